@@ -1,10 +1,11 @@
 /** Connects the console to the terminal through Ink: drawing, keys and size. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { render, useApp, useInput, usePaste, useWindowSize } from 'ink';
-import { useEffect, useLayoutEffect, useSyncExternalStore } from 'react';
+import { useCallback, useEffect, useLayoutEffect, useSyncExternalStore } from 'react';
 import { Screens } from './index.js';
 import { keysOf, mouseOf } from './ink-keys.js';
 import type { Shell } from './shell.js';
+import { TextDrawn } from './text.js';
 
 /** Effectively no limit, because the shell limits the frames. Ink's own limit would delay a frame after a key. */
 const framesPerSecondMax = 1_000;
@@ -119,5 +120,15 @@ function App({ shell, onReady, mouse }: AppProps) {
     for (const press of keysOf(input, key)) shell.act({ type: 'key', ...press });
   });
   usePaste((text) => shell.act({ type: 'paste', text }));
-  return <Screens state={state} />;
+  const textDrawn = useCallback(
+    (lastPageTop: number) => {
+      if (lastPageTop !== shell.state().lastPageTop) shell.act({ type: 'text-drawn', lastPageTop });
+    },
+    [shell],
+  );
+  return (
+    <TextDrawn.Provider value={textDrawn}>
+      <Screens state={state} />
+    </TextDrawn.Provider>
+  );
 }

@@ -1,5 +1,6 @@
 /** Screens that consist of text. Functions produce the lines, which scroll together. */
 import { Box } from 'ink';
+import { createContext, useContext, useLayoutEffect } from 'react';
 import { formatCount } from '../presentation/format.js';
 import { fitted, wrap } from '../presentation/text.js';
 import { countersInWords } from '../state/data/counters.js';
@@ -7,6 +8,9 @@ import type { Tone } from '../theme.js';
 import { Line, type Spans } from './components/line.js';
 import { Lines } from './components/lines.js';
 import { useViewport } from './components/viewport.js';
+
+/** Receives the first line of a text's last page, which the reducer needs to scroll back from the end. */
+export const TextDrawn = createContext<(lastPageTop: number) => void>(() => undefined);
 
 interface TextScreenProps {
   readonly lines: readonly Spans[];
@@ -21,7 +25,10 @@ export function TextScreen(props: TextScreenProps) {
   const columns = viewport.width;
   const scrolls = lines.length > height;
   const room = height - (scrolls ? 1 : 0);
-  const from = Math.max(0, Math.min(top, lines.length - room));
+  const lastPageTop = Math.max(0, lines.length - room);
+  const report = useContext(TextDrawn);
+  useLayoutEffect(() => report(lastPageTop), [report, lastPageTop]);
+  const from = Math.max(0, Math.min(top, lastPageTop));
   const where: Spans = [
     {
       text: ` lines ${formatCount(from + 1)} to ${formatCount(Math.min(lines.length, from + room))} of ${formatCount(lines.length)}  `,

@@ -85,3 +85,6 @@ export const tickMs = 250;
 
 export const columnsMin = 40;
 export const rowsMin = 12;
+
+/** Larger than the number of lines of any text. The screen itself stops scrolling at the last page. */
+export const scrollMax = 100_000;

@@ -114,6 +114,8 @@ export type Message =
   /** The reducer's only clock. Sent before the other messages of the same moment. */
   | { readonly type: 'tick'; readonly now: number }
   | { readonly type: 'resize'; readonly columns: number; readonly rows: number }
+  /** A text was drawn whose last page begins at this line. */
+  | { readonly type: 'text-drawn'; readonly lastPageTop: number }
   | { readonly type: 'connection'; readonly up: boolean; readonly server?: string }
   /** Whether NATS refuses the operator's changes. */
   | { readonly type: 'access'; readonly readOnly: boolean }

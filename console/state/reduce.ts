@@ -37,6 +37,8 @@ export function reduce(state: State, message: Message): Step<State> {
       return tick(state, message.now);
     case 'resize':
       return [{ ...state, size: { columns: message.columns, rows: message.rows } }, []];
+    case 'text-drawn':
+      return [{ ...state, lastPageTop: message.lastPageTop }, []];
     case 'connection':
       return connection(state, message.up, message.server);
     case 'access':

@@ -19,6 +19,7 @@ import type { ContextRow, Origin } from './clusters.js';
 import type { Measured } from './data/metrics.js';
 import type { Series } from './data/series.js';
 import type { TextInput } from './input/text-input.js';
+import { scrollMax } from './limits.js';
 import type { Overlay } from './overlays.js';
 import { type Poll, unread } from './poll.js';
 
@@ -264,6 +265,8 @@ export interface State {
   readonly colorDepth: ColorDepth;
   readonly keymap: Keymap;
   readonly size: { readonly columns: number; readonly rows: number };
+  /** First line of the last page of the text that was drawn last. Only the screen knows how long its text is. */
+  readonly lastPageTop: number;
   readonly connection: Connection;
   readonly nodes: ReadonlyMap<string, NodeRecord>;
   readonly routers: RouterData;
@@ -316,6 +319,7 @@ export function initialState({
     startedAt: given.now,
     count: 0,
     readOnly: false,
+    lastPageTop: scrollMax,
     connection: { up: true, since: given.now, lastHeardAt: null },
     nodes: new Map(),
     routers: { ...unread, views: [], pages: [] },

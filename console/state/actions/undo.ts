@@ -86,7 +86,7 @@ export function inUndo(state: State, dialog: UndoOverlay, action: Action | null,
     return plan(state, { ...pick(dialog), overwrite: phase.plan.position.index });
   if (action === 'enter') return confirm(state, dialog);
   const by = stride(action, bodyRows(state) - 4);
-  if (by !== null) return [put(state, dialog, { top: scrolled(dialog.top, by) }), []];
+  if (by !== null) return [put(state, dialog, { top: scrolled(state, dialog.top, by) }), []];
   const input = mayTypeUndo(dialog) ? edited(dialog.input, action, text) : null;
   return input === null ? [state, []] : [put(state, dialog, { input }), []];
 }

@@ -256,7 +256,7 @@ function inList(state: State, list: ListName, action: Action): Step<State> {
 
 function inText(state: State, action: Action): Step<State> {
   const by = stride(action, bodyRows(state) - 1);
-  return by === null ? [state, []] : [withView(state, { scroll: scrolled(state.view.scroll, by) }), []];
+  return by === null ? [state, []] : [withView(state, { scroll: scrolled(state, state.view.scroll, by) }), []];
 }
 
 type Prompt = NonNullable<View['prompt']>;

@@ -1,5 +1,7 @@
 /** Handles the keys that scroll a text or edit a line. */
 import type { Action } from '../../keys.js';
+import { scrollMax } from '../limits.js';
+import type { State } from '../state.js';
 import { type Edit, edit, insert, type TextInput } from './text-input.js';
 
 /** Number of lines that an action scrolls in a text with `height` visible lines; null: the action does not scroll. */
@@ -26,11 +28,9 @@ export function stride(action: Action | null, height: number): number | null {
   }
 }
 
-/** Larger than the number of lines of any text. The screen itself stops scrolling at the last page. */
-const scrollMax = 100_000;
-
-export function scrolled(top: number, by: number): number {
-  return Math.max(0, Math.min(scrollMax, top + by));
+/** The first visible line after scrolling. `top` may be past the last page, so the move starts from the line shown. */
+export function scrolled({ lastPageTop }: State, top: number, by: number): number {
+  return Math.max(0, Math.min(scrollMax, Math.min(top, lastPageTop) + by));
 }
 
 const edits: Partial<Record<Action, Edit>> = {

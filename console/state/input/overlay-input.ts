@@ -44,7 +44,9 @@ export function inOverlay(state: State, overlay: Overlay, action: Action | null,
 function inHelp(state: State, overlay: Extract<Overlay, { kind: 'help' }>, action: Action | null): Step<State> {
   if (action === 'back') return [withView(state, { overlay: null }), []];
   const by = stride(action, bodyRows(state) - 2);
-  return by === null ? [state, []] : [withView(state, { overlay: { ...overlay, top: scrolled(overlay.top, by) } }), []];
+  return by === null
+    ? [state, []]
+    : [withView(state, { overlay: { ...overlay, top: scrolled(state, overlay.top, by) } }), []];
 }
 
 /** The commands that match the typed text, best first. A command whose id is typed in full ranks highest. */
@@ -159,7 +161,7 @@ function inWorkflow(
   if (action === 'enter') return confirm(state, overlay);
   if (action === 'entities') return [withDialog(state, overlay, { lists: overlay.lists !== true, top: 0 }), []];
   const by = stride(action, bodyRows(state) - 4);
-  if (by !== null) return [withDialog(state, overlay, { top: scrolled(overlay.top, by) }), []];
+  if (by !== null) return [withDialog(state, overlay, { top: scrolled(state, overlay.top, by) }), []];
   if (!mayConfirm(overlay)) return [state, []];
   const input = edited(overlay.input, action, text);
   return input === null ? [state, []] : [withDialog(state, overlay, { input }), []];
@@ -203,7 +205,7 @@ function inChange(state: State, dialog: ChangeOverlay, action: Action | null, te
     withView(state, { overlay: { ...dialog, ...change } }),
     [],
   ];
-  if (by !== null) return put({ top: scrolled(dialog.top, by) });
+  if (by !== null) return put({ top: scrolled(state, dialog.top, by) });
   if (dialog.phase.step !== 'shown') return [state, []];
   const input = edited(dialog.input, action, text);
   return input === null ? [state, []] : put({ input });

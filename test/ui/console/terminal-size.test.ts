@@ -52,4 +52,18 @@ if (findTool('tmux') === undefined) {
     t.regex(screen, /^ Quorate none › Controllers /u);
     await terminal.kill();
   });
+
+  test('a text that was scrolled past its end scrolls back with the first key', async (t) => {
+    const terminal = await consoleAlone();
+    t.teardown(() => terminal.kill());
+    await terminal.waitForText('NO CONTROLLER', waitMs);
+    await terminal.resize(80, 24);
+    await terminal.type('?');
+    const total = Number(/lines 1 to \d+ of (\d+)/u.exec(await terminal.waitForText(/lines 1 to /u, waitMs))?.[1]);
+    await terminal.sendKeys(...Array.from({ length: 10 }, () => 'PageDown'));
+    await terminal.waitForText(`to ${total} of ${total}`, waitMs);
+    await terminal.sendKeys('Up');
+    await terminal.waitForText(`to ${total - 1} of ${total}`, waitMs);
+    t.pass();
+  });
 }
