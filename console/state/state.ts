@@ -13,7 +13,7 @@ import type {
   WireError,
 } from '../../messaging/index.js';
 import type { Rejections, Rollout } from '../../messaging/schemas/rollout.js';
-import { defaultKeymap, type Keymap } from '../keys.js';
+import { commandHint, defaultKeymap, type Keymap, keyFor } from '../keys.js';
 import type { ColorDepth, Level, ThemeName } from '../theme.js';
 import type { ContextRow, Origin } from './clusters.js';
 import type { Measured } from './data/metrics.js';
@@ -383,4 +383,9 @@ export function placeOf(state: State): Place {
 /** The state with some fields of the view changed. */
 export function withView(state: State, change: Partial<View>): State {
   return { ...state, view: { ...state.view, ...change } };
+}
+
+/** What this operator types to run a command of the palette, such as `:unlock`. */
+export function paletteHint({ keymap }: State, command: string): string {
+  return commandHint(keyFor(keymap, 'palette'), command);
 }

@@ -6,8 +6,7 @@
 
 import { isFresh, leaderOf, type MemberRow, mayJoin, membersOf } from '../../../messaging/health/members.js';
 import type { WorkflowParameters } from '../../../messaging/index.js';
-import { commandHint, keyFor } from '../../keys.js';
-import type { State } from '../state.js';
+import { paletteHint, type State } from '../state.js';
 
 export interface Offer {
   /** The command in words that can be typed, e.g. `join n4`. */
@@ -43,9 +42,10 @@ export function barredBy(state: State): string | null {
 }
 
 /** The reason why this operator may not make changes, regardless of the cluster's state; null if the operator may. */
-export function withheldBy({ readOnly, locked, operator, keymap }: State): string | null {
+export function withheldBy(state: State): string | null {
+  const { readOnly, locked, operator } = state;
   if (readOnly) return `${operator} has read-only access`;
-  return locked ? `the console is locked; ${commandHint(keyFor(keymap, 'palette'), 'unlock')} first` : null;
+  return locked ? `the console is locked; ${paletteHint(state, 'unlock')} first` : null;
 }
 
 /** A standalone controller accepts changes without a leader. */

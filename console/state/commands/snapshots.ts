@@ -2,14 +2,13 @@
 
 import { type MemberRow, membersOf } from '../../../messaging/health/members.js';
 import { formatPosition } from '../../../messaging/position.js';
-import { commandHint, keyFor } from '../../keys.js';
 import { formatBytes } from '../../presentation/format.js';
 import { barredBy, withheldBy } from '../actions/offers.js';
 import { prepareRestore, snapshotRows, verifySnapshot } from '../data/snapshots.js';
 import { flash, flashed } from '../input/navigation.js';
 import { snapshotTimeoutMs } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
-import type { State } from '../state.js';
+import { paletteHint, type State } from '../state.js';
 import { type Command, changing, plain } from './command.js';
 import { openMenu } from './menu.js';
 
@@ -18,7 +17,7 @@ export function snapshotCommands(state: State): readonly Command[] {
 }
 
 export function openSnapshotActions(state: State, id: string | undefined): Step<State> {
-  const create = commandHint(keyFor(state.keymap, 'palette'), 'snapshot');
+  const create = paletteHint(state, 'snapshot');
   if (id === undefined) return flashed(state, 'info', `There is no snapshot here. ${create} creates one.`);
   return openMenu(state, id, [
     { digit: 1, command: `verify ${id}` },

@@ -1,5 +1,5 @@
 /** Handles keys in overlays: help, palette, menus, and the dialogs of workflows and changes. */
-import { type Action, commandHint, keyFor } from '../../keys.js';
+import { type Action, keyFor } from '../../keys.js';
 import { changeAgain, confirmChange, editAgain } from '../actions/change.js';
 import { inUndo } from '../actions/undo.js';
 import { askAgain, confirm, withDialog } from '../actions/workflow.js';
@@ -12,7 +12,7 @@ import { historyMax } from '../limits.js';
 import { rank } from '../lists/search.js';
 import type { Step } from '../messages.js';
 import type { ChangeOverlay, Overlay, PreparingOverlay } from '../overlays.js';
-import { type State, withView } from '../state.js';
+import { paletteHint, type State, withView } from '../state.js';
 import { edited, scrolled, stride } from './moves.js';
 import { flash, flashed } from './navigation.js';
 import { inputOf } from './text-input.js';
@@ -108,9 +108,9 @@ function inPalette(
   }
 }
 
-function noCommand({ keymap }: State, text: string): string {
+function noCommand(state: State, text: string): string {
   return /^\s*(edit|delete|changes)\b/iu.test(text)
-    ? `Select the entity first: ${commandHint(keyFor(keymap, 'palette'), 'model')} lists them.`
+    ? `Select the entity first: ${paletteHint(state, 'model')} lists them.`
     : `There is no command "${text}".`;
 }
 

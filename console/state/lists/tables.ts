@@ -7,7 +7,7 @@ import { keepersOf, type MemberRow, membersOf } from '../../../messaging/health/
 import type { Incident } from '../../../messaging/history/incidents.js';
 import type { Entity, OperationView, PastChange, RouterView } from '../../../messaging/index.js';
 import { formatPosition } from '../../../messaging/position.js';
-import { commandHint, keyFor } from '../../keys.js';
+import { keyFor } from '../../keys.js';
 import { backupColumns } from '../../presentation/columns/backups.js';
 import { changeColumns } from '../../presentation/columns/changes.js';
 import { type Column, pickColumns } from '../../presentation/columns/column.js';
@@ -31,7 +31,7 @@ import { contextColumns } from '../data/contexts.js';
 import { historyRows, knownIncidents } from '../data/history.js';
 import { routerRows } from '../data/router-entities.js';
 import { type SnapshotRow, snapshotRows } from '../data/snapshots.js';
-import type { EventRow, HistoryRow, ListName, State } from '../state.js';
+import { type EventRow, type HistoryRow, type ListName, paletteHint, type State } from '../state.js';
 import { eventColumns, historyColumns } from './event-columns.js';
 import { type RolloutRow, rolloutColumns, rolloutRows } from './rollout-rows.js';
 import { parsedSelectors, selected } from './search.js';
@@ -196,7 +196,7 @@ export const tables = {
     empty: (state: State) =>
       state.snapshots.readAt === null
         ? 'Asking the controllers ...'
-        : `No controller has a snapshot. ${commandHint(keyFor(state.keymap, 'palette'), 'snapshot')} creates one.`,
+        : `No controller has a snapshot. ${paletteHint(state, 'snapshot')} creates one.`,
   } satisfies Table<SnapshotRow>,
   contexts: {
     rows: (state: State) => state.contexts.rows,
