@@ -25,11 +25,17 @@ export function keyLossFindings({ id, statuses, unreachable, revoked, remedy }: 
   // members.
   if (statuses.every(({ node, state }) => node !== id && state !== 'member' && state !== 'standalone')) {
     const sentence = `It is not known whether the cluster needs ${id}: ${unreachable ?? 'no member answers'}.`;
-    return [warn('cluster-heard', sentence, 'Check `quorate status`; --nats names other addresses.')];
+    return [warn('cluster-heard', sentence, 'Check `quorate status`; use --nats to try other addresses.')];
   }
   const own = statuses.find(({ node }) => node === id);
   if (own?.state === 'standalone')
-    return [fail('quorum-remains', `${id} serves alone: without its key, the routers have no controller.`, remedy)];
+    return [
+      fail(
+        'quorum-remains',
+        `${id} is a standalone controller: without its key, the routers have no controller.`,
+        remedy,
+      ),
+    ];
   const facts = factsOf(statuses);
   const configuration = configurationOf(facts)?.configuration ?? null;
   const membership = membershipIn(configuration, id);
@@ -49,8 +55,10 @@ export function keyLossFindings({ id, statuses, unreachable, revoked, remedy }: 
   if (spare >= 0)
     return [stays, ok('quorum-remains', `The others keep the quorum, and survive ${plural(spare, 'more failure')}.`)];
   const unable = configuration.voters.filter((voter) => voter !== id && !able.includes(voter));
-  const before = unable.length === 0 ? '' : `Bring back or remove ${listed(unable)}, which the quorum lacks. `;
-  return [fail('quorum-remains', `Without ${id}, the cluster has no quorum and takes no writes.`, before + remedy)];
+  const before = unable.length === 0 ? '' : `Bring back or remove ${listed(unable)} to restore the quorum first. `;
+  return [
+    fail('quorum-remains', `Without ${id}, the cluster would have no quorum and accept no writes.`, before + remedy),
+  ];
 }
 
 /**

@@ -100,7 +100,7 @@ function notSwitched(id: string, failure: QuorateError): FolderError {
     'operation-failed',
     `${id} did not switch to its new key: ${failure.message}`,
     ({ dirAndNats }) =>
-      `Its old key still works. Read its log, and begin again: \`quorate auth rotate controller ${shellOperands(id, dirAndNats)}\`.`,
+      `Its old key still works. Read its log, and try again: \`quorate auth rotate controller ${shellOperands(id, dirAndNats)}\`.`,
     failure,
   );
 }

@@ -151,10 +151,10 @@ export function withIdentity(deployment: Deployment, identity: Omit<Identity, 'p
       (each.role === identity.role || (sharesNames(each.role) && sharesNames(identity.role))),
   );
   if (other !== undefined)
-    throw new FolderError('already-exists', `there is ${other.role} ${other.name} already`, ({ dirAndNats }) =>
+    throw new FolderError('already-exists', `${other.role} ${other.name} already exists`, ({ dirAndNats }) =>
       other.role === identity.role
-        ? `A new key: \`quorate auth rotate ${other.role} ${shellOperands(other.name, dirAndNats)}\`.`
-        : 'Choose another name: controllers and operators share theirs.',
+        ? `To give it a new key: \`quorate auth rotate ${other.role} ${shellOperands(other.name, dirAndNats)}\`.`
+        : 'Choose another name: a controller and an operator cannot have the same name.',
     );
   return { ...deployment, identities: [...deployment.identities, { ...identity, previousKey: null }] };
 }
@@ -205,7 +205,7 @@ export function withEnrolment(deployment: Deployment, enrolment: Enrolment, now:
   if (identityOf(deployment, 'router', enrolment.router) !== undefined) throw routerHasKey(enrolment.router);
   const others = withoutExpired(deployment, now).enrolments.filter((each) => each.router !== enrolment.router);
   if (others.length >= enrolmentsMax)
-    throw new QuorateError('overloaded', `${others.length} tokens wait to be used`, {
+    throw new QuorateError('overloaded', `there are already ${others.length} unused tokens`, {
       remedy: 'Wait until they are used, or have expired.',
     });
   return { ...deployment, enrolments: [...others, enrolment] };
@@ -232,8 +232,8 @@ export function enrolled(deployment: Deployment, router: string, publicKey: stri
   const isUsed = deployment.identities.some((each) => each.publicKey === publicKey || each.previousKey === publicKey);
   const isRevoked = deployment.revoked.some((each) => each.publicKey === publicKey);
   if (isUsed || isRevoked)
-    throw new QuorateError('enrolment-refused', 'the key belongs to somebody else, or was revoked', {
-      remedy: 'Let the router make a key of its own: `quorate router enrol` with an empty directory.',
+    throw new QuorateError('enrolment-refused', 'the key belongs to another identity, or was revoked', {
+      remedy: 'Create a new key for the router: run `quorate router enrol` with an empty directory.',
       details: { isRevoked },
     });
   const rest = { ...deployment, enrolments: deployment.enrolments.filter((each) => each !== enrolment) };

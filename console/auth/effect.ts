@@ -41,7 +41,7 @@ export function serversIn({ servers }: Pick<Applied, 'servers'>, state: ServerEf
 }
 
 /**
- * Summarises the tests, as in `in effect on 2 of 3 servers; away: …`. Returns an empty string if no server was tested.
+ * Summarises the tests, as in `in effect on 2 of 3 servers; no answer from …`. Returns an empty string if no server was tested.
  */
 export function testedSentence(applied: Pick<Applied, 'servers'>): string {
   const all = applied.servers.length;
@@ -53,6 +53,6 @@ export function testedSentence(applied: Pick<Applied, 'servers'>): string {
     good === all ? `tested on ${plural(all, 'server')}` : `in effect on ${good} of ${plural(all, 'server')}`,
     ...(outdated.length === 0 ? [] : [`not yet on ${listed(outdated)}`]),
     ...(untested.length === 0 ? [] : [`confirmed by ${listed(untested)}, but not tested there`]),
-    ...(away.length === 0 ? [] : [`away: ${listed(away)}`]),
+    ...(away.length === 0 ? [] : [`no answer from ${listed(away)}`]),
   ].join('; ');
 }

@@ -70,7 +70,7 @@ function refuseOtherRouter(token: EnrolmentToken, directory: string): void {
   if (name === token.router && (cluster === token.cluster || !hasCreds)) return;
   throw new QuorateError(
     'already-exists',
-    `${directory} holds the key of router ${name} in cluster ${cluster}, but the token is for ${token.router} in ${token.cluster}`,
+    `${directory} contains the key of router ${name} in cluster ${cluster}, but the token is for ${token.router} in ${token.cluster}`,
     { remedy: 'Give each router its own --data-dir.' },
   );
 }
@@ -117,8 +117,8 @@ function keyIn(seedFile: string): string {
   if (existsSync(seedFile)) {
     const known = publicKeyOf(readTextFile(seedFile));
     if (known !== null) return known;
-    throw new QuorateError('invalid-config', `${seedFile} holds no NKey seed`, {
-      remedy: 'Move it away, and try again.',
+    throw new QuorateError('invalid-config', `${seedFile} contains no NKey seed`, {
+      remedy: 'Move the file elsewhere, and try again.',
     });
   }
   const pair = createKeyPair();

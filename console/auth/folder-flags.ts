@@ -51,7 +51,7 @@ export function notInFolder(what: string): FolderError {
 export function routerHasKey(router: string): FolderError {
   return new FolderError(
     'already-exists',
-    `router ${router} has a key already`,
+    `router ${router} already has a key`,
     ({ dirAndNats }) => `Revoke it first: \`quorate auth revoke router ${shellOperands(router, dirAndNats)}\`.`,
   );
 }

@@ -109,7 +109,7 @@ async function refuseIfEnded(client: ApiClient, { node }: KeyParameters, id: str
   if (isRevoking(operation)) return;
   throw new QuorateError(
     'operation-failed',
-    `the key of ${node} is still valid: the operation ${id} has ended meanwhile`,
+    `the key of ${node} is still valid: the operation ${id} has already ended`,
     {
       remedy: 'Run the command again, so that the checks are repeated.',
     },

@@ -86,7 +86,7 @@ export async function runRegistrar(options: RegistrarOptions): Promise<void> {
   });
   const tidying = setInterval(() => void tidy(store, say), tidyEveryMs);
   await connection.flush();
-  say(`takes enrolments for the cluster ${deployment.cluster}`);
+  say(`accepting enrolments for the cluster ${deployment.cluster}`);
   if (!reloadsAll(store, deployment))
     say(
       `cannot reload every NATS server, so each enrolment waits until the accounts are copied. ${reloadCommandRemedy}`,
@@ -107,7 +107,7 @@ function atMostEvery(everyMs: number, say: (sentence: string) => void): (sentenc
       leftOut += 1;
       return;
     }
-    say(leftOut === 0 ? sentence : `${sentence} (and ${leftOut} more before)`);
+    say(leftOut === 0 ? sentence : `${sentence} (${leftOut} more not logged)`);
     [saidAtMs, leftOut] = [performance.now(), 0];
   };
 }

@@ -110,7 +110,7 @@ export async function reload(
 ): Promise<Reload> {
   if (deployment.reloadCommand !== null) return runCommand(deployment.reloadCommand, store);
   const changed = files.map((name) => join(store.natsFolder, name)).join(' and ');
-  const byHand = `copy ${changed} to each host of a NATS server, and there: nats-server --signal reload (or systemctl reload nats-server)`;
+  const byHand = `copy ${changed} to each host of a NATS server, and run there: nats-server --signal reload (or systemctl reload nats-server)`;
   const pid = pidOf(join(store.natsFolder, fileNames.pid));
   if (pid === null) return { done: false, sentence: `no nats-server runs from ${store.natsFolder}: ${byHand}` };
   try {
@@ -119,7 +119,7 @@ export async function reload(
     const reason = error instanceof Error ? error.message : String(error);
     return {
       done: false,
-      sentence: `nats-server (process ${pid}) cannot be signalled: ${reason}: sudo kill -HUP ${pid}`,
+      sentence: `nats-server (process ${pid}) cannot be signalled: ${reason}; run: sudo kill -HUP ${pid}`,
     };
   }
   const others = deployment.hosts.length > 1 ? `; for the other hosts: ${byHand}` : '';
@@ -152,7 +152,7 @@ function runCommand(command: string, store: AuthStore): Promise<Reload> {
     child.once('error', (error) => failed(`cannot be run (${error.message})`));
     child.once('exit', (code, signal) => {
       if (code === 0) resolve({ done: true, sentence: 'the reload command succeeded' });
-      else failed(code === null ? `was ended by ${signal}` : `failed with exit code ${code}`);
+      else failed(code === null ? `was killed by ${signal}` : `failed with exit code ${code}`);
     });
   });
 }

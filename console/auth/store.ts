@@ -72,8 +72,8 @@ export class AuthStore {
   /** Begins a deployment with its certificate authority. @throws QuorateError `already-exists` if the folder has one. */
   createAuthority(cluster: string, now: number): void {
     if (this.exists())
-      throw new QuorateError('already-exists', `${this.directory} holds a deployment already`, {
-        remedy: `Choose another folder with --dir. To see who is in this one: \`quorate auth list --dir ${shellWord(this.directory)}\`.`,
+      throw new QuorateError('already-exists', `${this.directory} already contains a deployment`, {
+        remedy: `Choose another folder with --dir. To list the identities in this one: \`quorate auth list --dir ${shellWord(this.directory)}\`.`,
       });
     const authority = makeAuthority(authorityName(cluster), now);
     this.write(this.#authorityKeyFile, authority.privateKey);
@@ -124,7 +124,7 @@ export class AuthStore {
 
   /** @throws QuorateError `invalid-config` if there is no record, or it cannot be read. */
   read(): Deployment {
-    const remedy = 'Name the folder that `quorate deploy plan` or `quorate auth init` made with --dir.';
+    const remedy = 'Set --dir to the folder that `quorate deploy plan` or `quorate auth init` created.';
     const text = readTextFile(this.#recordFile, { remedy });
     let found: unknown;
     try {
@@ -197,8 +197,8 @@ export class AuthStore {
     const deadline = performance.now() + lockMaxMs;
     while (!tryLock(path)) {
       if (performance.now() > deadline)
-        throw new QuorateError('overloaded', `another process changes ${this.directory}`, {
-          remedy: `Wait for it. If no such command is running: rm ${shellWord(path)}`,
+        throw new QuorateError('overloaded', `another process is changing ${this.directory}`, {
+          remedy: `Try again when it has finished. If no such process is running: rm ${shellWord(path)}`,
         });
       await sleep(lockPollMs);
     }
@@ -246,7 +246,7 @@ function read(path: string): string {
 
 function unwritable(path: string, error: unknown): QuorateError {
   return new QuorateError('invalid-config', `${path} cannot be written: ${reasonOf(error)}`, {
-    remedy: 'Name a folder that `quorate auth init` made, and that you may write to, with --dir.',
+    remedy: 'Set --dir to a folder that `quorate auth init` created, and that you can write to.',
     cause: error,
   });
 }

@@ -241,7 +241,8 @@ const remedies: Readonly<Record<string, string>> = {
   'reference-missing': 'Add that entity to the files, or correct the reference.',
   'already-exists':
     'That entity has another name. To rename it, give its `id` in the file; for a new entity, give another id.',
-  'name-taken': 'That entity has another id. Give its id in the file or none, or rename or delete it first.',
+  'name-taken':
+    'That entity has another id. Give that id in the file or omit the id, or first rename or delete the entity.',
 };
 
 function located(manifest: Manifest, { code, message, remedy, details }: QuorateError): QuorateError {

@@ -37,7 +37,7 @@ export function readRows(
   const badQuote = (): Error =>
     invalidImport(
       `${where}: line ${line}: a quote is not closed, or text follows it`,
-      'Write a quote within quotes twice: "".',
+      'Inside a quoted cell, write each quote twice: "".',
     );
   const onRecord = (wrapped: unknown): null => {
     // With `raw`, the library wraps each record, which its types do not express.

@@ -205,6 +205,6 @@ export function refuseChanged(
     found.count === said
       ? `${where} was changed after the export: its ${said} entities do not match its checksum`
       : `${where} is incomplete: it should contain ${said} entities, but contains ${found.count}`,
-    'Export again. To write what was changed by hand, use `quorate apply -f FILE`.',
+    'Export again. To apply a file that was edited by hand, use `quorate apply -f FILE`.',
   );
 }

@@ -73,7 +73,7 @@ export function readManifests(text: string, where: string, kind: string | undefi
   const read = isTable ? fromTable(text, where, kind) : { entities: fromDocuments(text, where, kind), notes: [] };
   if (read.entities.length > 0) return read;
   // Reject an empty file, because with --prune the empty output of a failed generator would delete everything.
-  throw refusal(`${where} holds no entities`, 'Remove the file, or check the program that wrote it.');
+  throw refusal(`${where} contains no entities`, 'Remove the file, or check the program that wrote it.');
 }
 
 function fromTable(text: string, where: string, given: string | undefined): Manifests {

@@ -88,7 +88,7 @@ export class OpenZitiConfigs {
   #typeNamed(name: string): { readonly id: string; readonly schema: JsonMap } | undefined {
     if (name !== '' && !this.#types.has(name)) {
       this.takeType({ name });
-      this.#target.change('configType', name, 'it accepts any data, because the file does not hold its schema');
+      this.#target.change('configType', name, 'it accepts any data, because the file does not contain its schema');
     }
     return this.#types.get(name);
   }

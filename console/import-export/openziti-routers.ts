@@ -69,8 +69,11 @@ export class RouterRoles {
         remark: 'it selects no router, and so allows nothing: no router may serve all of its identities and services',
       };
     const somewhere = intersection(onIdentities.somewhere, onServices.somewhere).size;
-    const narrower = somewhere > roles.length ? `, of ${somewhere} that may serve some of them` : '';
-    return { roles, remark: `it names the routers that may serve all of its identities and services now${narrower}` };
+    const narrower = somewhere > roles.length ? ` (${somewhere} may serve at least some of them)` : '';
+    return {
+      roles,
+      remark: `it lists the routers that may currently serve all of its identities and services${narrower}`,
+    };
   }
 
   /**

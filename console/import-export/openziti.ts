@@ -131,8 +131,8 @@ function refusePart(file: Readonly<Record<string, unknown>>, where: string): voi
   const missing = withCounterpart.filter((key) => !(key in file));
   if (missing.length === 0) return;
   throw invalidImport(
-    `${where} is a part of an export: it has service policies, and not what they name (${missing.join(', ')})`,
-    'Export all of it: ziti ops export all --output-file network.yaml',
+    `${where} is a partial export: it has service policies, but not the entities that they refer to (${missing.join(', ')})`,
+    'Export everything: ziti ops export all --output-file network.yaml',
   );
 }
 
@@ -210,7 +210,7 @@ class Translation {
     const { name, cost, noTraversal, disabled } = router;
     const id = this.#idOf('router', name, identifierPattern);
     if (id === null) return;
-    if (id !== name) this.#change('router', name, `its id here is ${id}: start it with that one`);
+    if (id !== name) this.#change('router', name, `its id here is ${id}: start the router with that id`);
     if (router.isTunnelerEnabled === true) this.#change('router', name, 'built-in tunnelers are not supported');
     const spec = {
       roleAttributes: this.#attributes('router', name, router.roleAttributes),
@@ -228,7 +228,11 @@ class Translation {
     if (id === null) return;
     const isKnown = terminatorStrategy == null || strategies.includes(terminatorStrategy);
     if (!isKnown)
-      this.#change('service', name, `the terminator strategy ${terminatorStrategy} is not known here: smartrouting`);
+      this.#change(
+        'service',
+        name,
+        `the terminator strategy ${terminatorStrategy} is not supported, so smartrouting is used`,
+      );
     this.#take('service', id, name, service.tags, {
       roleAttributes: this.#attributes('service', name, service.roleAttributes),
       encryptionRequired: encryptionRequired ?? null,
@@ -244,7 +248,8 @@ class Translation {
     if (typeId === 'Router') return leaveOut('it is the identity of an edge router, which needs none here');
     const id = this.#idOf('identity', name);
     if (id === null) return;
-    if (identity.isAdmin === true) this.#change('identity', name, 'it was an administrator, which means nothing here');
+    if (identity.isAdmin === true)
+      this.#change('identity', name, 'it was an administrator, which has no effect in Quorate');
     this.#take('identity', id, name, identity.tags, {
       roleAttributes: this.#attributes('identity', name, identity.roleAttributes),
       type: identityTypes[typeId ?? ''] ?? null,
@@ -261,7 +266,7 @@ class Translation {
       const { name, type } = policy;
       const leaveOut = (why: string): void => void this.#leftOut.push({ kind: 'policy', name, why });
       if (policy.postureCheckRoles.length > 0) {
-        leaveOut('it asks for posture checks, which are not supported: without them it would allow more');
+        leaveOut('it requires posture checks, which are not supported: without them it would allow more');
         continue;
       }
       const identityRoles = this.#roles('identity', policy.identityRoles, name);
@@ -358,23 +363,23 @@ class Translation {
     };
     if (name.length > 256 || name.trim() !== name || /\p{Cc}/u.test(name) || !name.isWellFormed())
       return leaveOut(
-        'its name is longer than 256 characters, or begins or ends with a space, or holds control characters',
+        'its name is longer than 256 characters, or begins or ends with a space, or contains control characters',
       );
     const lengthMax = pattern === undefined ? 128 : 64;
     const id = madeFrom(name, lengthMax, (given) =>
       pattern === undefined ? entityIdSchema.safeParse(given).success : pattern.test(given),
     );
     if (kind !== 'router' && id !== name && isCutOff(name, lengthMax))
-      this.#change(kind, name, `its id is cut off: ${id}`);
+      this.#change(kind, name, `its id is shortened: ${id}`);
     if (kind === 'policy') return id;
-    if (this.#ids[kind].has(name)) return leaveOut('there is another one of this name in the file');
+    if (this.#ids[kind].has(name)) return leaveOut('the file has another entity of this kind with the same name');
     this.#ids[kind].set(name, id);
     return id;
   }
 
   #attributes(kind: string, name: string, attributes: readonly string[]): string[] {
     const distinct = [...new Set(attributes.map((attribute) => this.#attribute(attribute)))];
-    if (distinct.length > 64) this.#change(kind, name, `with 64 of its ${distinct.length} role attributes`);
+    if (distinct.length > 64) this.#change(kind, name, `with only 64 of its ${distinct.length} role attributes`);
     return distinct.slice(0, 64);
   }
 

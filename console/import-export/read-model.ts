@@ -129,8 +129,8 @@ function lay(entities: Map<string, Entity>, { type, entity }: ModelChange): void
  */
 export function later(held: Position, seen: Position): Position {
   if (!comparable(held, seen))
-    throw new QuorateError('snapshot-required', 'a new history of the model began while it was read', {
-      remedy: 'Run it again.',
+    throw new QuorateError('snapshot-required', 'a new timeline began while the model was being read', {
+      remedy: 'Run the command again.',
     });
   return seen.index > held.index ? seen : held;
 }

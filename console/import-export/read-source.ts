@@ -46,7 +46,7 @@ export async function readSource(text: string, where: string, kind: string | und
   if (looksLikeTable(text, where)) return readTable(text, where, kind);
   if (kind !== undefined)
     throw new QuorateError('usage', '--kind is for tables (CSV)', {
-      remedy: 'Leave it out: the file says what its entities are.',
+      remedy: 'Omit --kind: this file gives the kind of each entity.',
     });
   const documents = parseFile(text, where);
   if (isExport(documents)) {
@@ -56,7 +56,7 @@ export async function readSource(text: string, where: string, kind: string | und
   if (isOpenZiti(documents)) return readOpenZiti(documents, where, await loadSchemaChecker());
   throw invalidImport(
     `${where} is not an export of Quorate or OpenZiti, and not a table`,
-    'Give a file as `quorate export` or `ziti ops export` writes it, or a CSV with a header; single entities are taken by `quorate apply -f FILE`.',
+    'Give a file as `quorate export` or `ziti ops export` writes it, or a CSV with a header; for single entities, use `quorate apply -f FILE`.',
   );
 }
 
@@ -105,10 +105,10 @@ function wantedOf(entity: Entity): Wanted {
 
 function sourceOfExport(head: ExportHead, wanted: Iterable<Wanted>): AnySource {
   const { cluster, position, exportedAt, entitiesSha256, router, scope } = head;
-  const what = router === undefined ? 'an export of' : `the model that the router ${router} saved of`;
-  const part = `it holds only the part of the model that concerns ${router}: import the files of the other routers too, and this one again if a policy was refused`;
+  const what = router === undefined ? 'an export of' : `router ${router}'s saved model of`;
+  const part = `it contains only the part of the model that concerns ${router}: import the files of the other routers too, and this one again if a policy was refused`;
   return {
-    title: `${what} the cluster ${cluster} at ${formatPosition(position)}, of ${exportedAt}`,
+    title: `${what} the cluster ${cluster} at ${formatPosition(position)}, written at ${exportedAt}`,
     wanted,
     leftOut: [],
     changed: [],

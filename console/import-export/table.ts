@@ -26,7 +26,7 @@ export function readTable(text: string, where: string, kind: string | undefined)
   if (header === null)
     throw invalidImport(
       `${where} has no header with column names`,
-      'Write a row with `name` above the entities, and beside it kind, id, roleAttributes or another field.',
+      'Add a header row with `name`, and optionally kind, id, roleAttributes or other fields.',
     );
   const table = new Table(header, where, kind);
   const { separator, offset, line: firstLine } = header;
@@ -92,7 +92,7 @@ class Table {
       this.#refuse(
         line,
         `"${cells[surplus]}" has no column: the row has more cells than the header`,
-        'Quote texts that hold the separator, or name the column.',
+        'Quote cells that contain the separator, or name the column.',
       );
     const given = { kind: this.#kind, id: undefined, name: undefined } as Record<
       'kind' | 'id' | 'name',
@@ -106,7 +106,7 @@ class Table {
       if (/\p{Cc}/u.test(text))
         this.#refuse(
           line,
-          `${JSON.stringify(text)} holds a line break or a control character`,
+          `${JSON.stringify(text)} contains a line break or a control character`,
           'Write it in one line.',
         );
       if (meaning.what !== 'field' || typeOfField(meaning.field) === 'text') this.#refuseSpoilt(cells[at] ?? '', line);
@@ -132,7 +132,7 @@ class Table {
     if (meanings.some((meaning, at) => rows.filter((row) => isTypedValue(meaning, row[at])).length > 1))
       this.#refuse(
         line,
-        `a quote makes one cell of the text up to line ${line + lines.length - 1}, although these lines look like rows`,
+        `a quote joins the text into one cell up to line ${line + lines.length - 1}, although these lines look like rows`,
         'If they are rows, put each cell with a quote between quotes, and write its own quote twice: "19""". Otherwise write the cell in one line.',
       );
   }
@@ -244,12 +244,12 @@ class Table {
       this.#refuse(
         line,
         `"${id}" cannot be the id of a ${kind}`,
-        'Use the characters A-Z a-z 0-9 _ -, or leave the cell empty: then one is made from the name.',
+        'Use the characters A-Z a-z 0-9 _ -, or leave the cell empty to derive the id from the name.',
       );
     for (const key of [`${kind} with the id ${id}`, `${kind} called ${name}`]) {
       const before = this.#lines.get(key);
       if (before !== undefined)
-        this.#refuse(line, `line ${before} has a ${key} already`, 'Correct one of the two rows, or delete it.');
+        this.#refuse(line, `line ${before} already has a ${key}`, 'Correct one of the two rows, or delete it.');
       this.#lines.set(key, line);
     }
     this.#wanted.push({
@@ -267,9 +267,9 @@ class Table {
   #idFrom(kind: string, name: string): string {
     const id = idFromName(kind, name);
     if (kind === 'router' && id !== name)
-      this.#changed.push({ kind, name, why: `its id is ${id}: start it with that one` });
+      this.#changed.push({ kind, name, why: `its id is ${id}: start the router with that id` });
     else if (id !== name && isCutOff(name, idLengthMax(kind)))
-      this.#changed.push({ kind, name, why: `its id is cut off: ${id}` });
+      this.#changed.push({ kind, name, why: `its id is shortened: ${id}` });
     return id;
   }
 
@@ -310,7 +310,7 @@ class Table {
     if (this.#footer !== null)
       this.#refuse(
         this.#footer.line,
-        `"${this.#footer.name}" looks like a sum or a remark below the table`,
+        `"${this.#footer.name}" looks like a total or a note below the table`,
         'Delete the row. If it is an entity, move it up, or add a column `kind`.',
       );
     // Some programs end every row with a separator. If only some rows have extra cells, their cells have probably
@@ -319,7 +319,7 @@ class Table {
       this.#refuse(
         this.#widest.line,
         'the row has more cells than the header and other rows, so its cells may have shifted',
-        'Quote texts that hold the separator, or remove the separator at the end of the row.',
+        'Quote cells that contain the separator, or remove the separator at the end of the row.',
       );
     const { line, separator, titles, meanings } = this.#header;
     const warnings = [

@@ -100,7 +100,7 @@ export function entityYaml(entity: Entity): string {
 export function patchOf(entity: Entity, document: EntityDocument): EntityPatch {
   if ((document.id ?? entity.id) !== entity.id || (document.kind ?? entity.kind) !== entity.kind) {
     throw new QuorateError('invalid-config', 'kind and id of an entity cannot be changed', {
-      remedy: 'Create another one and delete this one.',
+      remedy: 'Create a new entity, and delete this one.',
     });
   }
   return {

@@ -145,7 +145,7 @@ export function shownStep({ state, startedAt, finishedAt }: StepRecord, now: num
 export const resumptionSentences = {
   anew: 'It starts again with all its checks, because its steps were undone.',
   forward: 'It continues from the failed step, because the steps before it cannot be undone.',
-  back: 'It continues to undo its steps.',
+  back: 'It resumes undoing its steps.',
   none: 'It is running.',
 } as const;
 

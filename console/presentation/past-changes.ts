@@ -23,7 +23,7 @@ export function countsText(
 /** Explains that an undo of several entities is not atomic. Empty for a single entity. */
 export function undoPartsText(total: number): string {
   return total > 1
-    ? `These ${plural(total, 'change')} are made one after another. If that is interrupted, undo it again: it continues with the rest.`
+    ? `These ${plural(total, 'change')} are made one after another. If the undo is interrupted, run it again to make the rest.`
     : '';
 }
 

@@ -5,7 +5,7 @@ const verbs = { created: 'restores', updated: 'changes', deleted: 'deletes' } as
 
 /** One line for each entity, such as `restores service web`. The leader lists up to 100 entities of each kind. */
 export function entityTexts({ entities }: Pick<OperationPlan, 'entities'>): readonly string[] {
-  if (entities === undefined) return ['The leader runs an older version, which does not list them.'];
-  if (entities.length === 0) return ['None would change.'];
+  if (entities === undefined) return ['The leader runs an older version, which cannot list the entities.'];
+  if (entities.length === 0) return ['No entity would change.'];
   return entities.map(({ type, kind, name }) => `${verbs[type]} ${kind} ${name}`);
 }

@@ -49,7 +49,7 @@ export function stagingOf(
       type: 'failed',
       error: new QuorateError('snapshot-invalid', `${node} could not read the whole file ${file.name}`),
     };
-  if (state === 'verifying') return { type: 'waiting', progress: `${node} verifies it`, isWorking: true };
+  if (state === 'verifying') return { type: 'waiting', progress: `${node} is verifying it`, isWorking: true };
   const progress = `${node} has ${formatBytes(receivedBytes)} of ${formatBytes(file.sizeBytes)}`;
   return { type: 'waiting', progress, isWorking: false };
 }

@@ -85,7 +85,7 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
 function fieldLinesOf({ aim, base, document }: ChangeOverlay, width: number): readonly Spans[] {
   if (aim === 'delete') {
     return [
-      ...sentenceLines(glyphs.warn, 'All of this is deleted.', width, 'warn'),
+      ...sentenceLines(glyphs.warn, 'All of this will be deleted.', width, 'warn'),
       [],
       ...(base === null ? [] : textLines(entityYaml(base), width)),
     ];

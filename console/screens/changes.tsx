@@ -69,7 +69,7 @@ function undoLines(viewport: Viewport, dialog: UndoOverlay): readonly Spans[] {
   const title = (info: Spans): Spans => headingSpans({ title: `Undo ${change}`, info, width });
   switch (phase.step) {
     case 'planning':
-      return [title([{ text: 'asking the leader what it would do', tone: 'info' }])];
+      return [title([{ text: 'asking the leader for a preview', tone: 'info' }])];
     case 'planned':
       return [
         title([
@@ -82,7 +82,7 @@ function undoLines(viewport: Viewport, dialog: UndoOverlay): readonly Spans[] {
       ];
     case 'undoing':
       return [
-        title([{ text: `the leader undoes it, ${formatAge(viewport.now - phase.since)}`, tone: 'info' }]),
+        title([{ text: `the leader is undoing it, ${formatAge(viewport.now - phase.since)}`, tone: 'info' }]),
         ...planLines(viewport, phase.plan),
       ];
     case 'refused':

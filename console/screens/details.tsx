@@ -58,7 +58,7 @@ export function routerLines(viewport: Viewport, facts: Facts, routers: RouterDat
     ...fieldLines(routerFields(facts, routers, view), width),
     [],
     ...section('Controllers announced to routers', width, fieldLines(toldOf(facts), width)),
-    ...section('Counted since it started', width, counterLines(view.counters, 'router', width)),
+    ...section('Counters since its start', width, counterLines(view.counters, 'router', width)),
   ];
 }
 
@@ -75,12 +75,18 @@ function rejectionLines({ applied }: RouterView, width: number): readonly Spans[
 }
 
 const routerTroubles = {
-  offline: ['The router sends nothing.', 'Check that it runs and reaches a NATS server. It catches up by itself.'],
-  behind: ['The router has not applied the newest changes yet.', 'Wait some seconds. If this continues, read its log.'],
-  checking: ["The leader has not yet compared the router's model with its own.", 'Wait some seconds.'],
+  offline: [
+    'No messages arrive from the router.',
+    'Check that it is running and can reach a NATS server. It catches up automatically.',
+  ],
+  behind: [
+    'The router has not applied the newest changes yet.',
+    'Wait a few seconds. If this continues, read its log.',
+  ],
+  checking: ["The leader has not yet compared the router's model with its own.", 'Wait a few seconds.'],
   differs: [
-    'The router holds changes that this cluster does not have.',
-    'Wait some seconds: routers then reload the model. If this continues, `quorate status` shows whether another cluster has this name.',
+    'The router has changes that this cluster does not have.',
+    'Wait a few seconds for the router to reload the model. If this continues, `quorate status` shows whether another cluster has this name.',
   ],
 } as const;
 
@@ -94,7 +100,7 @@ function troubleLines(view: RouterView, width: number): readonly Spans[] {
 /** The controllers that are announced to routers: the leader's list of members, with their addresses. */
 function toldOf(facts: Facts): readonly Field[] {
   const leader = leaderOf(facts)?.record;
-  if (leader === undefined) return [{ name: '-', value: 'no leader is heard', tone: 'warn' }];
+  if (leader === undefined) return [{ name: '-', value: 'no leader is reachable', tone: 'warn' }];
   const rows = new Map(membersOf(facts).map((row) => [row.id, row]));
   return leader.status.members.map(({ id, addresses }): Field => {
     const row = rows.get(id);
@@ -116,13 +122,13 @@ function routerFields(facts: Facts, routers: RouterData, view: RouterView): read
     {
       name: 'Applied',
       value:
-        view.applied === undefined ? 'its program does not report' : `up to ${formatPosition(view.applied.position)}`,
+        view.applied === undefined ? 'not reported by the router' : `up to ${formatPosition(view.applied.position)}`,
     },
     {
       name: 'Position',
       value: `${formatPosition(position)}${behind === null ? '' : `, ${formatCount(behind)} behind the newest change`}`,
     },
-    { name: 'Holds', value: view.scope === 'own' ? 'its own part of the model' : 'the whole model' },
+    { name: 'Scope', value: view.scope === 'own' ? 'its own part of the model' : 'the whole model' },
     {
       name: 'Index types',
       value: view.indexTypes === null ? 'not reported' : view.indexTypes.join(', '),
@@ -187,7 +193,7 @@ export function eventLines(viewport: Viewport, row: EventRow): readonly Spans[] 
 export function SnapshotScreen({ snapshots, id }: { readonly snapshots: SnapshotData; readonly id: string }) {
   const viewport = useViewport();
   const row = snapshotRows({ snapshots }).find((each) => each.id === id);
-  const gone = `${id} is no longer there.`;
+  const gone = `${id} no longer exists.`;
   const lines =
     row === undefined ? sentenceLines(glyphs.warn, gone, viewport.width, 'warn') : snapshotLines(viewport, row);
   return <TextScreen lines={lines} />;

@@ -38,7 +38,7 @@ function eventLines(viewport: Viewport, history: HistoryData, row: EventRow): re
     ...sentenceLines(' ', row.sentence, width, 'plain'),
     [],
     ...section('Before and after', width, timeLine(around, row.at, new Set([row.key]), width)),
-    ...section('As it was published', width, yamlLines(row.event, width)),
+    ...section('Event as published', width, yamlLines(row.event, width)),
   ];
 }
 

@@ -55,7 +55,7 @@ function changesInfo(viewport: Viewport, { readAt, error, more, forgotten }: Cha
 }
 
 export function Events({ pane, events }: Props<{ events: EventData }>) {
-  const kept = `${formatCount(events.heard)} heard, ${formatCount(events.rows.length)} kept, newest first`;
+  const kept = `${formatCount(events.heard)} received, ${formatCount(events.rows.length)} kept, newest first`;
   return <ListScreen pane={pane} title="Events" info={[{ text: kept, tone: 'dim' }, ...pausedSpans(events)]} />;
 }
 
@@ -116,11 +116,10 @@ export function Backups({
 
 function schedulesInfo({ nodes }: Facts): Spans {
   const planned = [...nodes.values()].filter(({ status }) => status.backup !== null);
-  if (planned.length === 0)
-    return [{ text: 'no controller makes backups: quorate node --backup-every 1h', tone: 'warn' }];
+  if (planned.length === 0) return [{ text: 'no backups are scheduled: quorate node --backup-every 1h', tone: 'warn' }];
   const failed = planned.filter(({ status }) => status.backup?.failure != null).length;
   return [
-    { text: `${plural(planned.length, 'controller')} make backups`, tone: 'dim' },
+    { text: `scheduled on ${plural(planned.length, 'controller')}`, tone: 'dim' },
     ...(failed > 0 ? [{ text: `  ${glyphs.bad} ${failed} failed`, tone: 'bad' as const }] : []),
   ];
 }

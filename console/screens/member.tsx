@@ -101,7 +101,7 @@ function hearsayFields(facts: Facts, { id, progress }: MemberRow): readonly Fiel
       ? []
       : [
           { name: 'Name', value: member.name },
-          { name: 'Version', value: `${member.version}, when it was last heard` },
+          { name: 'Version', value: `${member.version}, at the last contact` },
           { name: 'Member since', value: formatTime(member.addedAt) },
           { name: 'Reached at', value: member.addresses.join(', ') || '-' },
         ]),
@@ -140,7 +140,7 @@ function raftFields(row: MemberRow, raft: RaftView): readonly Field[] {
   const fields: Field[] = [
     {
       name: 'Role',
-      value: `${raft.role} in term ${formatCount(raft.term)}, hears ${raft.hasQuorum ? 'a quorum' : 'no quorum'}`,
+      value: `${raft.role} in term ${formatCount(raft.term)}, ${raft.hasQuorum ? 'has a quorum' : 'has no quorum'}`,
       tone: raft.hasQuorum ? undefined : 'bad',
     },
     { name: 'Leader', value: raft.leader ?? 'none known', tone: raft.leader === null ? 'bad' : undefined },
@@ -151,7 +151,7 @@ function raftFields(row: MemberRow, raft: RaftView): readonly Field[] {
     { name: 'Voters', value: `${group(configuration.voters)}${leaving}` },
     { name: 'Learners', value: group([...configuration.learners, ...configuration.learnersNext]) },
   ];
-  if (raft.transferringTo !== null) fields.push({ name: 'Handing over to', value: raft.transferringTo, tone: 'warn' });
+  if (raft.transferringTo !== null) fields.push({ name: 'Transferring to', value: raft.transferringTo, tone: 'warn' });
   if (row.progress !== null) fields.push(progressField(row.progress));
   return fields;
 }
@@ -160,7 +160,7 @@ function progressField(progress: ProgressView): Field {
   const { state, match, lastContactMs, active } = progress;
   const lag = lagOf(progress);
   const held = lag === null ? 'its log is unknown' : `match ${formatCount(match)}, ${formatCount(lag)} behind`;
-  const contact = lastContactMs === null ? 'no contact since it leads' : `last contact ${formatAge(lastContactMs)} ago`;
+  const contact = lastContactMs === null ? 'no contact in this term' : `last contact ${formatAge(lastContactMs)} ago`;
   return { name: 'Seen by the leader', value: `${state}, ${held}, ${contact}`, tone: active ? undefined : 'bad' };
 }
 

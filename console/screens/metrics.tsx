@@ -37,7 +37,7 @@ export function Metrics({ facts, wanted, window }: MetricsProps) {
     const sentence =
       wanted === null
         ? `No leader. Press ${viewport.keyOf('next')} to see the metrics of each controller.`
-        : `${wanted} has not been heard.`;
+        : `No status has been received from ${wanted}.`;
     return <TextScreen lines={sentenceLines(glyphs.warn, sentence, columns, 'warn')} />;
   }
   const across = columns >= 160 ? 3 : 2;
@@ -51,7 +51,7 @@ export function Metrics({ facts, wanted, window }: MetricsProps) {
     title: `Metrics of ${who}`,
     info: [
       { text: minutes === 1 ? 'the last minute' : `the last ${minutes} minutes`, tone: 'dim' },
-      { text: `, each bar the highest of ${each} s`, tone: 'dim' },
+      { text: `, each bar is the peak of ${each} s`, tone: 'dim' },
       ...ageSpans(viewport, record.heardAt, null),
     ],
     width: columns,

@@ -54,7 +54,7 @@ function stepLines(facts: Facts, replaces: string | null, { width, keyOf }: View
     ...text('With `--ssh root`, the first command does all three steps.'),
     [],
     ...text(
-      'In a cluster that was set up by hand, start it with a new id and an empty directory. If NATS asks for keys, add the options that `quorate auth add controller ID` prints.',
+      'In a cluster that was set up by hand, start the controller with a new id and an empty directory. If NATS asks for keys, add the options that `quorate auth add controller ID` prints.',
     ),
     ...command(startByHand(facts)),
     ...text(replaces === null ? 'When it appears below, join it:' : `When it appears below, replace ${replaces}:`),

@@ -194,7 +194,9 @@ function membersInfo(facts: Facts): Spans {
   const moving = leader?.raft.transferringTo ?? null;
   return [
     ...(parts.length === 0 ? [] : [{ text: parts.join(', '), tone: 'dim' as const }]),
-    ...(moving === null ? [] : [{ text: `  ${glyphs.warn} handing leadership to ${moving}`, tone: 'warn' as const }]),
+    ...(moving === null
+      ? []
+      : [{ text: `  ${glyphs.warn} transferring leadership to ${moving}`, tone: 'warn' as const }]),
   ];
 }
 

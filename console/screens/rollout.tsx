@@ -53,7 +53,7 @@ function problemSpans(error: WireError | null): Spans {
   if (error === null) return [];
   // A leader of an older release rejects this request with the same error as a request for the history.
   const text = isWithoutHistory(error)
-    ? 'The leader runs an older version, which does not follow changes.'
+    ? 'The leader runs an older version, which does not track rollouts.'
     : error.message;
   return [{ text: ` ${glyphs.bad} ${text}`, tone: 'bad' }];
 }

@@ -90,7 +90,9 @@ function dialogLines(viewport: Viewport, records: Records, dialog: WorkflowOverl
   const title = (info: Spans): Spans => headingSpans({ title: capital(what), info, width });
   switch (phase.step) {
     case 'planning':
-      return [title([{ text: `the leader runs the checks, ${formatAge(viewport.now - phase.since)}`, tone: 'info' }])];
+      return [
+        title([{ text: `the leader is running the checks, ${formatAge(viewport.now - phase.since)}`, tone: 'info' }]),
+      ];
     case 'asking':
       return dialog.aim.type === 'cancel' ? cancelLines(viewport, records, title, dialog.aim.operation) : [];
     case 'starting':
@@ -141,7 +143,7 @@ function cancelLines(
   id: string,
 ): readonly Spans[] {
   const { width } = viewport;
-  const what = 'Its steps are undone. The leader refuses if a step has begun that cannot be undone.';
+  const what = 'Its steps will be undone. The leader refuses if a step has begun that cannot be undone.';
   return [
     title([{ text: 'it keeps running until you confirm', tone: 'dim' }]),
     ...sentenceLines(glyphs.info, what, width, 'info'),
@@ -190,7 +192,7 @@ function recordLines(
       ? [
           [
             {
-              text: ` ${glyphs.warn} No news of it for ${formatDuration(silent)}${records.connection.up ? '; requesting its record' : ''}.`,
+              text: ` ${glyphs.warn} No update for ${formatDuration(silent)}${records.connection.up ? '; requesting its record' : ''}.`,
               tone: 'warn',
             },
           ],

@@ -43,7 +43,7 @@ export async function createOperatorDeployment(
   const hosts = checkedHosts(given.hosts);
   if (new Set([port, clusterPort, leafPort]).size < 3)
     throw new QuorateError('invalid-config', 'clients, routes and leaf nodes need three different ports', {
-      remedy: `Choose other ports than ${port}, ${clusterPort} and ${leafPort}.`,
+      remedy: `Change one of the ports that are equal: clients ${port}, routes ${clusterPort}, leaf nodes ${leafPort}.`,
     });
   store.createAuthority(cluster, now);
   const trust = { ...(await createTrust(store, cluster)), clusterPort, leafPort, natsFolder: given.natsFolder };
@@ -111,7 +111,7 @@ async function createSystemUser(store: AuthStore, { systemAccount }: Pick<Trust,
  */
 export function setHosts(store: AuthStore, hosts: readonly string[], now: number): Promise<Deployment> {
   return store.change(now, (held) => ({
-    ...inOperatorMode(held, 'a change of hosts without a change on the others'),
+    ...inOperatorMode(held, 'changing the list of hosts'),
     hosts: checkedHosts(hosts),
   }));
 }

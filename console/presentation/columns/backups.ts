@@ -14,7 +14,7 @@ function backupOf(row: MemberRow): Backup | null {
 /** A backup that is late by a whole interval counts as overdue. */
 export function backupState(row: MemberRow, now: number): Cell {
   const backup = backupOf(row);
-  if (backup === null) return stateCell('info', 'none planned', 'dim');
+  if (backup === null) return stateCell('info', 'no schedule', 'dim');
   if (backup.failure !== null) return stateCell('bad', 'failed');
   if (now - backup.nextAt > backup.everyMs) return stateCell('warn', 'overdue');
   return backup.last === null ? stateCell('info', 'none yet') : stateCell('ok', 'verified');

@@ -135,8 +135,8 @@ export const routerColumns = {
   position: positionColumn,
   endpoints: {
     key: 'endpoints',
-    title: 'List at',
-    width: 8,
+    title: 'List index',
+    width: 10,
     align: 'right',
     dropOrder: 5,
     cell: (row) => (row.endpointsIndex === 0 ? none : numberCell(row.endpointsIndex)),
@@ -153,7 +153,7 @@ export const routerColumns = {
   },
   controller: {
     key: 'controller',
-    title: 'Hello by',
+    title: 'Controller',
     header: 'CONTROLLER',
     width: 10,
     widthMax: 20,

@@ -38,7 +38,7 @@ export function barredBy(state: State): string | null {
   const withheld = withheldBy(state);
   if (withheld !== null) return withheld;
   if (!state.connection.up) return 'the console is cut off from NATS';
-  return leaderOf(state) === null && !servesAlone(state) ? 'no leader is heard' : null;
+  return leaderOf(state) === null && !servesAlone(state) ? 'no leader is reachable' : null;
 }
 
 /** The reason why this operator may not make changes, regardless of the cluster's state; null if the operator may. */
@@ -85,7 +85,7 @@ function offersFor(row: MemberRow, rows: readonly MemberRow[]): readonly Offer[]
     to: id,
   });
   // For the leader itself, the palette lists the transfer as blocked with the reason, and the leader's menu omits it.
-  if (row.leads) offers.push({ ...transfer, node: null, blocked: `${id} leads already` });
+  if (row.leads) offers.push({ ...transfer, node: null, blocked: `${id} is already the leader` });
   else if (rows.some((each) => each.leads) && membership === 'voter' && !row.silent) offers.unshift(transfer);
   return offers;
 }
@@ -109,7 +109,7 @@ function migrateOffer(id: string): Offer {
 
 function clusterOffers(state: State): readonly Offer[] {
   if (leaderOf(state) === null) return [];
-  const title = 'Transfer leadership to the most up to date';
+  const title = 'Transfer leadership to an up-to-date voter';
   return [
     offer(null, 'transfer', title, 'leader move step down', { workflow: 'transfer', to: null }),
     offer(null, 'rollback', 'Go back to one standalone controller', 'migrate undo', {

@@ -118,6 +118,10 @@ function undo(state: State, dialog: UndoOverlay, known: UndoPlan, requestId: str
 function close(state: State, { phase }: UndoOverlay): Step<State> {
   const closed = withView(state, { overlay: null });
   return phase.step === 'undoing'
-    ? flashed(closed, 'warn', 'The undo was sent and not answered yet: the list of changes shows whether it was made.')
+    ? flashed(
+        closed,
+        'warn',
+        'The undo was sent, but there is no answer yet. The list of changes shows whether it was applied.',
+      )
     : [closed, []];
 }

@@ -60,7 +60,7 @@ function takeCommands(state: State): readonly Command[] {
 function takeSnapshot(state: State, node: string): Step<State> {
   const count = state.count + 1;
   const request = { verb: 'snapshot.create', node, params: {}, requestId: `${state.nonce}-${count}` } as const;
-  return flashed({ ...state, count }, 'info', `${node} writes a snapshot ...`, [
+  return flashed({ ...state, count }, 'info', `${node} is writing a snapshot ...`, [
     { type: 'request', request, timeoutMs: snapshotTimeoutMs },
   ]);
 }

@@ -3,7 +3,7 @@
  */
 const controllerCounters: Readonly<Record<string, string>> = {
   committed: 'log entries committed and applied',
-  elections: 'elections started by it',
+  elections: 'elections started',
   events: 'events published',
   leaderChanges: 'changes of leader noticed',
   proposals: 'changes proposed here',
@@ -21,10 +21,10 @@ const controllerCounters: Readonly<Record<string, string>> = {
 
 const routerCounters: Readonly<Record<string, string>> = {
   alertsDropped: 'alerts dropped: too many were waiting',
-  badReplies: 'wrong answers of controllers, each followed by a full reload',
+  badReplies: 'invalid replies from controllers, each followed by a full reload',
   bufferOverflows: 'times that too many changes were waiting',
   changesFetched: 'missed changes fetched later',
-  conflicts: 'changes refused: from a conflicting history',
+  conflicts: 'changes refused: from a conflicting timeline',
   continuations: 'migrations and restores followed without a reload',
   duplicates: 'changes ignored: received before',
   endpointsAccepted: 'lists of controllers accepted',
@@ -36,7 +36,7 @@ const routerCounters: Readonly<Record<string, string>> = {
   hellosRefused: 'times that a controller refused it',
   pageRestarts: 'reloads started again: the model had changed',
   resyncs: 'full reloads of the model',
-  staleEvents: 'changes ignored: from an older history',
+  staleEvents: 'changes ignored: from an older timeline',
   syncRetries: 'retries of a fetch',
   targetsGivenUp: 'announced changes that no controller had',
   undecodable: 'messages that it could not read',

@@ -27,19 +27,19 @@ interface Metric {
 
 export const metrics: Readonly<Record<MetricKey, Metric>> = {
   commits: { title: 'Commits/s', kind: 'rate', explains: 'entries committed' },
-  proposals: { title: 'Proposals/s', kind: 'rate', explains: 'entries that it proposed as leader' },
-  commitP50: { title: 'Commit p50', kind: 'milliseconds', explains: 'from proposal to commit, over the minute before' },
-  commitP99: { title: 'Commit p99', kind: 'milliseconds', explains: 'the slowest hundredth of them' },
+  proposals: { title: 'Proposals/s', kind: 'rate', explains: 'entries proposed as leader' },
+  commitP50: { title: 'Commit p50', kind: 'milliseconds', explains: 'from proposal to commit, over the last minute' },
+  commitP99: { title: 'Commit p99', kind: 'milliseconds', explains: 'the slowest 1% of commits' },
   syncP99: {
     title: 'Disk sync p99',
     kind: 'milliseconds',
-    explains: 'writes of its log to disk, over the minute before',
+    explains: 'log writes to disk, over the last minute',
   },
-  applyLag: { title: 'Apply lag', kind: 'entries', explains: 'committed and not yet in its model' },
+  applyLag: { title: 'Apply lag', kind: 'entries', explains: 'committed, but not yet applied' },
   replicationLag: { title: 'Replication lag', kind: 'entries', explains: 'of the follower that is furthest behind' },
   reads: { title: 'Reads/s', kind: 'rate', explains: 'linearizable reads' },
-  requests: { title: 'Requests/s', kind: 'rate', explains: 'requests that it answered' },
-  routers: { title: 'Routers online', kind: 'count', explains: 'as it hears them' },
+  requests: { title: 'Requests/s', kind: 'rate', explains: 'requests answered' },
+  routers: { title: 'Routers online', kind: 'count', explains: 'as seen by this controller' },
 };
 
 /** The readings of one status, and their time by the controller's clock. */

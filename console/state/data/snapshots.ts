@@ -53,7 +53,7 @@ export function takeSnapshots(state: State, { request, outcome }: Extract<Answer
 export function verifySnapshot(state: State, { node, name }: SnapshotRow): Step<State> {
   const count = state.count + 1;
   const request: Request = { verb: 'snapshot.verify', node, params: { name }, requestId: `${state.nonce}-${count}` };
-  return flashed({ ...state, count }, 'info', `${node} reads ${name} ...`, [
+  return flashed({ ...state, count }, 'info', `${node} is verifying ${name} ...`, [
     { type: 'request', request, timeoutMs: snapshotTimeoutMs },
   ]);
 }
@@ -75,7 +75,7 @@ function withPreparing(state: State, dialog: PreparingOverlay, change: Partial<P
   return withView(state, { overlay: { ...dialog, ...change } });
 }
 
-/** Prepares a restore: the controller reads the file, the leader fetches it, and the checks follow. */
+/** Prepares a restore: the controller reads the file, the leader is fetching it, and the checks follow. */
 export function prepareRestore(state: State, { node, name }: SnapshotPlace): Step<State> {
   const barred = barredBy(state);
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
@@ -87,7 +87,7 @@ export function prepareRestore(state: State, { node, name }: SnapshotPlace): Ste
     name,
     since: state.now,
     file: null,
-    progress: `${node} reads it`,
+    progress: `${node} is reading it`,
     asking: true,
     notBefore: 0,
     error: null,
@@ -110,7 +110,7 @@ export function onRestoreFileRead(state: State, answer: Extract<Answer, { verb: 
   if (dialog === null || dialog.number !== answer.request.number || dialog.file !== null) return [state, []];
   if (!answer.outcome.ok) return [withPreparing(state, dialog, { asking: false, error: answer.outcome.error }), []];
   const { sha256, sizeBytes } = answer.outcome.value;
-  return askStaged(state, { ...dialog, file: { sha256, sizeBytes }, progress: 'the leader fetches it' });
+  return askStaged(state, { ...dialog, file: { sha256, sizeBytes }, progress: 'the leader is fetching it' });
 }
 
 function askStaged(state: State, dialog: PreparingOverlay): Step<State> {

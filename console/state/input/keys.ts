@@ -141,7 +141,7 @@ function onScreen(state: State, action: Action | null): Step<State> {
               state,
               'info',
               `Sent ${text.what} to the clipboard of your terminal.`,
-              `If it did not arrive, the terminal does not allow it (OSC 52): ${keyHere(state, 'save')} writes rows to a file.`,
+              `If it did not arrive, the terminal does not allow OSC 52. ${keyHere(state, 'save')} writes rows to a file.`,
             ),
             [{ type: 'copy', text: text.text }],
           ];

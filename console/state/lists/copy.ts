@@ -19,7 +19,7 @@ export function copyTextOf(state: State): Copied | null {
   const list = listOf(state);
   if (list === null) return ofPlace(state);
   const marked = markedValues(state, list);
-  return marked.length === 0 ? ofRow(state, list) : json(plural(marked.length, 'marked row'), marked);
+  return marked.length === 0 ? ofRow(state, list) : json(plural(marked.length, 'selected row'), marked);
 }
 
 function json(what: string, value: unknown): Copied | null {

@@ -53,7 +53,7 @@ function rowOf(view: RouterView, rollout: Rollout): RolloutRow {
   if (named !== undefined) return row('rejected', `${named.kind} ${named.name}: ${named.reason}`);
   if (!view.online) return row('offline', view.refused?.message ?? `last seen at ${formatPosition(position)}`);
   if (!hasReached(position, rollout.position)) return row('pending', `has received ${formatPosition(position)}`);
-  if (applied === undefined) return row('received', 'its program does not report');
+  if (applied === undefined) return row('received', 'does not report what it applies');
   if (!hasReached(applied.position, rollout.position)) return row('pending', 'received, and not applied yet');
   // The leader names only the first rejecting routers, and its answer may be older than this router's report.
   const isCut = rollout.counts.rejected > rollout.rejections.length;

@@ -71,7 +71,7 @@ const members: Table<MemberRow> = {
     'age',
   ]),
   follows: false,
-  empty: () => 'No controller has been heard yet.',
+  empty: () => 'No controller has answered yet.',
 };
 
 const columnsOfRouters: readonly Column<RouterView, State>[] = [
@@ -142,7 +142,7 @@ export const tables = {
     search: (row: PastChange) => `${formatPosition(row.position)} ${row.by} ${changeText(row)} ${row.entity.id}`,
     columns: Object.values(changeColumns),
     follows: true,
-    empty: (state: State) => (state.changes.readAt === null ? 'Reading ...' : 'No change is kept.'),
+    empty: (state: State) => (state.changes.readAt === null ? 'Reading ...' : 'No changes are recorded.'),
   } satisfies Table<PastChange>,
   events,
   history: {

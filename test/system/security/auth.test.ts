@@ -247,7 +247,7 @@ test.serial(
     t.timeout(180_000);
     const { auth, client, secured, store } = await running;
     const registrar = await startQuorate(['auth', 'serve', ...auth]);
-    await registrar.waitForLog('takes enrolments');
+    await registrar.waitForLog('accepting enrolments');
     const tokenOf = async (): Promise<string> => {
       const given = await run('auth', 'enrol', 'router', 'edge-1', ...auth, '--json');
       t.is(given.code, 0, given.stderr);
@@ -460,7 +460,7 @@ test('a client that holds a token and sends anything else is refused, fills no l
   const token = { role: 'enrolment', name: 'edge-3' } as const;
   const secured = await startSecuredServer({ cluster: 'demo', identities: [token] });
   const registrar = await startQuorate(['auth', 'serve', '--dir', secured.store.directory, '--nats', secured.url]);
-  await registrar.waitForLog('takes enrolments');
+  await registrar.waitForLog('accepting enrolments');
   const connection = await secured.connect(token);
   const random = seededRandom(Date.now());
   const subject = subjectsOf('demo').enrolment('edge-3');

@@ -150,7 +150,7 @@ test('the operation of a suspended command fails, and the command then revokes n
   writeSync(pipe, `${unusedPid}`);
   closeSync(pipe);
   t.is((await command.waitForExit(60_000)).code, 1);
-  t.regex(command.stderr(), /the key of ctrl3 is still valid: the operation \S+ has ended meanwhile/);
+  t.regex(command.stderr(), /the key of ctrl3 is still valid: the operation \S+ has already ended/);
   t.deepEqual(await trials(old), accepted);
   t.is((await auth('rotate', 'controller', 'ctrl3')).code, 0);
   t.deepEqual([await trials(old), await trials(credsOf('ctrl3'))], [refused, accepted]);

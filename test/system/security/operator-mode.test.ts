@@ -64,7 +64,7 @@ test('a server that is away is named, there is no tick, and it takes the revocat
   const first = await auth('revoke', 'operator', 'carol');
   t.is(first.code, 1);
   t.notRegex(first.stdout, /✔/);
-  t.true(first.stdout.includes(`in effect on 2 of 3 servers; away: ${urls[2]}`), first.stdout);
+  t.true(first.stdout.includes(`in effect on 2 of 3 servers; no answer from ${urls[2]}`), first.stdout);
   t.true(first.stdout.includes(`Then: quorate auth revoke operator carol --dir ${store.directory}\n`));
   const throughOne = (times: number) =>
     auth('revoke', 'operator', 'carol', '--nats', Array(times).fill(urls[0]).join());
@@ -117,12 +117,12 @@ test('the controllers enrol a router: a token works once, and a newer one replac
   const { directory, creds } = both.find(({ code }) => code === 0) ?? both[0];
   t.deepEqual(await trials(creds), accepted);
   t.is((await enrol(token, directory)).code, 0, 'again, after an interruption');
-  t.regex((await enrol(await tokenFor('edge-other'), directory)).stderr, /holds the key of router edge-1/);
+  t.regex((await enrol(await tokenFor('edge-other'), directory)).stderr, /contains the key of router edge-1/);
   const foreign = { ...decodeToken(token), authority: makeAuthority('other', Date.now()).certificate };
   t.regex((await enrol(encodeToken({ ...foreign, cluster: 'other' }), directory)).stderr, /edge-1 in cluster demo/);
   t.is((await enrol(encodeToken(foreign), directory)).code, 1);
   t.is(readFileSync(path.join(directory, 'ca.pem'), 'utf8'), decodeToken(token).authority, 'a failure changes nothing');
-  t.regex((await auth('enrol', 'router', 'edge-1')).stderr, /has a key already/);
+  t.regex((await auth('enrol', 'router', 'edge-1')).stderr, /already has a key/);
   t.regex((await auth('list')).stdout, /router\tedge-1\t\tmay connect[\s\S]*router\tedge-other\t\ttoken given out/);
   t.regex((await auth('serve')).stderr, /the controllers enrol routers/);
   for (const each of controllers) t.notRegex(each.logs(), seedPattern);
@@ -332,7 +332,7 @@ test('a voter whose revocation has not reached its server yet does not count for
   store.save(withoutIdentity(before, 'controller', 'ctrl3', Date.now()));
   t.regex(
     (await auth('revoke', 'controller', 'ctrl2', '--dry-run')).stdout,
-    /Without ctrl2, the cluster has no quorum.*\n +Bring back or remove ctrl3,/,
+    /Without ctrl2, the cluster would have no quorum.*\n +Bring back or remove ctrl3 to/,
   );
 });
 
@@ -360,7 +360,7 @@ test('a key that a controller still needs is not taken, unless the operator insi
   await controllers[2]?.stop();
 
   t.like(JSON.parse((await auth('revoke', 'controller', 'ctrl2', '--dry-run', '--json')).stdout), { mayRun: false });
-  t.regex((await auth('revoke', 'controller', 'ctrl2', '--yes')).stderr, /has no quorum[\s\S]*check-failed/);
+  t.regex((await auth('revoke', 'controller', 'ctrl2', '--yes')).stderr, /would have no quorum[\s\S]*check-failed/);
   t.is((await auth('rotate', 'controller', 'ctrl2', '--keep-old')).code, 0);
   t.regex((await auth('rotate', 'controller', 'ctrl2', '--drop-old', '--yes')).stderr, /check-failed/);
   const old = copyOf(credsOf('ctrl2'));

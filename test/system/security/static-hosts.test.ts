@@ -115,7 +115,7 @@ step('without a reload command, each step of an enrolment says what to copy; wit
 
   await auth('set', '--reload-command', reloadOf(2));
   const token = (await auth('enrol', 'router', 'edge-2')).stdout;
-  t.regex((await enrol(token, directory)).stderr, /holds the key of router edge-1/);
+  t.regex((await enrol(token, directory)).stderr, /contains the key of router edge-1/);
   const second = await enrol(token, temporaryDirectory('edge-2'));
   t.is(second.code, 0, second.stderr);
   await registrar.stop();

@@ -57,7 +57,7 @@ test('the server of a former host does not stand in for one that is away', async
   await running.get('127.0.0.2')?.stop();
   const { code, stdout } = await auth('revoke', 'operator', 'bob', '--nats', `${urls[0]},${urls[2]}`);
   t.is(code, 1);
-  t.regex(stdout, /^▲.*\n.*2 of 3 servers; away: 127.0.0.2\n/);
+  t.regex(stdout, /^▲.*\n.*2 of 3 servers; no answer from 127.0.0.2\n/);
 });
 
 /** Passes each connection to the server that `choose` returns. */
@@ -136,7 +136,7 @@ test('a leaf node is tested at its own address, and no other server stands in fo
   t.is(revoked.code, 1, 'any key of the account works at a leaf');
   t.regex(
     revoked.stdout,
-    /^▲.*\n.*away: leaf site1\n.*quorate auth revoke leaf site1.*\n +Then: quorate auth revoke op/,
+    /^▲.*\n.*no answer from leaf site1\n.*quorate auth revoke leaf site1.*\n +Then: quorate auth revoke op/,
   );
   t.regex((await auth('leaf', 'site1', '--drop-old')).stdout, /^✔.*\n.*tested on 1 server\n/, 'but no link does');
 

@@ -528,7 +528,10 @@ test('the palette offers first what a typed name or word most likely means', (t)
 });
 
 test('the palette says why leadership cannot go to the leader', (t) => {
-  t.like(paletteCommands(degradedState(), 'transfer n1')[0], { id: 'transfer n1', blocked: 'n1 leads already' });
+  t.like(paletteCommands(degradedState(), 'transfer n1')[0], {
+    id: 'transfer n1',
+    blocked: 'n1 is already the leader',
+  });
 });
 
 test('the palette finds by words, runs what may be typed in full, and recalls', (t) => {

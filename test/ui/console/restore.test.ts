@@ -76,9 +76,9 @@ test('a snapshot that was just taken is looked for at once', (t) => {
 
 test('a file is made ready first: only then come the checks, and nothing was started', (t) => {
   const { state, number } = taking();
-  t.is(preparingOf(state)?.progress, 'the leader fetches it');
+  t.is(preparingOf(state)?.progress, 'the leader is fetching it');
   const verifying = stateAfter(state, staged(number, 'verifying'));
-  t.is(preparingOf(verifying)?.progress, 'n2 verifies it');
+  t.is(preparingOf(verifying)?.progress, 'n2 is verifying it');
   const again = requests(verifying, tick(verifying.now + 600));
   t.true(
     again.some(({ verb }) => verb === 'restore.stage'),

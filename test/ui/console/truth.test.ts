@@ -43,7 +43,7 @@ const screens: Readonly<Record<string, readonly [state: State, row: string]>> = 
   model: [withModel(healthyState(size)), 'service  at'],
   'one entity': [entity, 'service billing  at'],
   operations: [stateAfter(withOperation, ...keys('6')), 'Operations  '],
-  'one operation': [stateAfter(withOperation, ...keys('6', 'enter')), 'No news of it'],
+  'one operation': [stateAfter(withOperation, ...keys('6', 'enter')), 'No update for'],
   metrics: [stateAfter(healthyState(size), ...keys('8')), 'Metrics of'],
   snapshots: [scenes['backups']?.(size) ?? healthyState(size), 'Snapshots  '],
 };
@@ -87,7 +87,7 @@ test('of a follower that a new leader has not heard yet, nothing is made up', (t
   const leader = statusOf('n1', { raft: { progress: [progressOf('n1'), progressOf('n2'), unheard] } });
   const state = healthyState(size, [leader, statusOf('n2'), statusOf('n3')]);
   const follower = frameOf(stateAfter(state, ...keys('2', 'j', 'j', 'enter')));
-  t.regex(follower, /Seen by the leader +probe, its log is unknown, no contact since it leads/);
+  t.regex(follower, /Seen by the leader +probe, its log is unknown, no contact in this term/);
   const followers = frameOf(stateAfter(state, ...keys('2', 'enter')));
   t.regex(followers, /n3 +no contact +unknown +18,205 +- +none yet/);
 });
@@ -96,7 +96,7 @@ test('a router that has not said which list of controllers it holds is not said 
   const routers = fiveRouters.map((router) => ({ ...router, endpointsIndex: 0 }));
   const answer = answerOf('routers.list', { verb: 'routers.list', params: {} }, { routers, more: false });
   const read = stateAfter(healthyState({ columns: 160, rows: 50 }), tick(startAt + 2_000), answer, ...keys('3'));
-  t.regex(frameOf(read), /Behind +List at[\s\S]*edge-ams-1 .* r18190@1 +0 +- /);
+  t.regex(frameOf(read), /Behind +List index[\s\S]*edge-ams-1 .* r18190@1 +0 +- /);
   t.regex(frameOf(stateAfter(read, ...keys('enter'))), /List of controllers +not reported/);
 });
 

@@ -119,8 +119,8 @@ test.serial('bad input gets its file, line and cause, and nothing is written', a
     [`${fine}kind: service\nname: fine`, /:4: bad\.yaml:1 has a service with the same name/],
     [`${fine}name: what`, /:4: the entity has no kind/],
     ['[{"kind":"service","name":"a"},\n{"kind":"service","name":"b","name":"c"}]', /:2: the key "name" is given twice/],
-    ['# nothing\n', /bad\.yaml holds no entities/],
-    ['', /bad\.yaml holds no entities/],
+    ['# nothing\n', /bad\.yaml contains no entities/],
+    ['', /bad\.yaml contains no entities/],
   ] as const) {
     write('bad.yaml', text);
     const { code, stderr } = await run('apply -f bad.yaml');
@@ -198,7 +198,7 @@ test.serial("a router's saved model is read by `quorate import`", async (t) => {
   const saved = streamSource(linesOfFile(path.join(dataDirectory, 'model.json')), 'f');
   t.deepEqual([...(saved?.byKind?.keys() ?? [])], ['config', 'configType', 'router']);
   const { source, there, notes } = await json('import router/model.json --dry-run');
-  t.regex(source, /^the model that the router edge-3 saved/);
+  t.regex(source, /^router edge-3's saved model/);
   t.deepEqual(there, { configType: 1, config: 1, router: 1 });
   t.regex(notes[0], /only the part of the model that concerns edge-3/);
 });

@@ -53,7 +53,7 @@ test('ids are made from the names: the name where it fits, else one that is the 
   t.is(taken(read(openZitiFile), 'pump 7')?.id, taken(whole, 'pump 7')?.id);
   const similar = read({ identities: ['a b', 'a-b', 'a/b', 'ä', '!'].map((name) => ({ name })) });
   t.is(new Set(similar.wanted.map(({ id }) => id)).size, 5);
-  t.regex(why(whole.changed, 'edge west'), /its id here is edge-west-[0-9a-f]{8}: start it with that one/);
+  t.regex(why(whole.changed, 'edge west'), /its id here is edge-west-[0-9a-f]{8}: start the router with that id/);
 });
 
 test('an entity without a counterpart is left out, with the reason', (t) => {
@@ -69,7 +69,7 @@ test('an entity without a counterpart is left out, with the reason', (t) => {
     ],
   );
   t.true(whole.leftOut.every((each) => each.why !== ''));
-  t.regex(why(whole.changed, 'camera'), /sticky-2 is not known here/);
+  t.regex(why(whole.changed, 'camera'), /sticky-2 is not supported/);
   t.regex(why(whole.changed, 'olga'), /administrator/);
   t.regex(why(whole.changed, 'edge-north'), /tunneler/);
   t.true(whole.notes.some((note) => /"night shift" is called night-shift-[0-9a-f]{8}/.test(note)));
@@ -96,7 +96,7 @@ test('the routers of a policy: roles are taken over where they mean the same, el
   t.deepEqual(taken(whole, 'operators dial control')?.spec['routerRoles'], ['#public']);
   // Each of the two pumps has its own policy, and only one router may serve both.
   t.deepEqual(taken(whole, 'pumps dial metrics')?.spec['routerRoles'], ['@edge-south']);
-  t.regex(why(whole.changed, 'pumps dial metrics'), /of 2 that may serve some of them/);
+  t.regex(why(whole.changed, 'pumps dial metrics'), /2 may serve at least some of them/);
   // The operators may not use the router of the pump.
   t.deepEqual(taken(whole, 'offer metrics')?.spec['routerRoles'], ['@edge-south']);
 
@@ -125,7 +125,7 @@ test('imported entities satisfy the rules of the model, in the order of the plan
 
 test('configs come with their types, and one that the controllers would refuse is left out alone', (t) => {
   t.deepEqual(taken(whole, 'scada-host')?.spec, { type: 'host.v1', data: { address: 'localhost', port: 502 } });
-  t.regex(why(whole.changed, 'host.v1'), /accepts any data, because the file does not hold its schema/);
+  t.regex(why(whole.changed, 'host.v1'), /accepts any data, because the file does not contain its schema/);
   const source = read({
     configTypes: [
       { name: 'strict', schema: { required: ['port'] } },
@@ -164,7 +164,7 @@ test('a part of an export is refused, with the command that exports all of it', 
   const { servicePolicies, identities } = openZitiFile;
   const error = t.throws(() => read({ servicePolicies, identities }), { instanceOf: QuorateError });
   t.is(error?.code, 'import-invalid');
-  t.regex(error?.message ?? '', /is a part of an export: .*\(edgeRouters, services,/);
+  t.regex(error?.message ?? '', /is a partial export: .*\(edgeRouters, services,/);
   t.regex(error?.remedy ?? '', /ziti ops export all/);
   // A partial export without policies is accepted, because nothing depends on the missing lists.
   t.true(read({ identities }).wanted.length > 0);
@@ -179,7 +179,7 @@ test('shortened values are reported: an id made from a long name, and too many r
   t.is(id.length, 128);
   t.deepEqual(
     source.changed.map((each) => each.why),
-    [`its id is cut off: ${id}`, 'with 64 of its 70 role attributes'],
+    [`its id is shortened: ${id}`, 'with only 64 of its 70 role attributes'],
   );
   const [left] = read({ services: [{ name: 'x'.repeat(257) }] }).leftOut;
   t.regex(left?.why ?? '', /longer than 256 characters/);

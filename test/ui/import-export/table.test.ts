@@ -84,7 +84,7 @@ test('a row that makes no sense is refused with its line', (t) => {
   t.regex(refused(saved(',')), /line 1: no column gives the kind of the rows \| .*--kind router/);
   t.regex(refused('kind,name,cost\nrouter,a,5\nservice,b,5'), /line 3: a service has no cost/);
   t.regex(refused('kind,name,cost\nrouter,a,"1,5 km"'), /line 2: cost is "1,5 km" \| Write a whole number/);
-  t.regex(refused('kind,name\nrouter,a\n\nrouter,a'), /line 4: line 2 has a router with the id a already/);
+  t.regex(refused('kind,name\nrouter,a\n\nrouter,a'), /line 4: line 2 already has a router with the id a/);
   t.regex(refused('kind,name\nrouter,"a\nrouter,b'), /line 2: a quote is not closed/);
   t.regex(refused('kind,name\nrouter,a,b'), /"b" has no column/);
   t.regex(refused('kind,id,name\nrouter,a b,c'), /"a b" cannot be the id of a router/);
@@ -95,7 +95,7 @@ test('a row that makes no sense is refused with its line', (t) => {
   t.regex(refused('name,cost\na,"12,000"', 'router'), /line 2: cost is "12,000", which is ambiguous/);
   t.regex(refused('name,cost\na,1\n\ncost,name,disabled\n2,b,no', 'router'), /line 4: .* a second header/);
   t.regex(refused('name\na\nname\nb', 'router'), /line 3: .* a second header/);
-  t.regex(refused('id,cost\nedge-1,5\nTotal,5', 'router'), /line 3: "Total" looks like a sum/);
+  t.regex(refused('id,cost\nedge-1,5\nTotal,5', 'router'), /line 3: "Total" looks like a total/);
   t.regex(refused('name,cost\na,1\nb;2', 'router'), /line 3: this row is separated by semicolons/);
   t.regex(refused('name,cost\n# spare routers\na,1', 'router'), /line 2: .* a comment/);
   t.regex(refused('name,tags.sim\na,8.94902E+18', 'router'), /line 2: .* a spreadsheet has rounded/);
@@ -110,13 +110,16 @@ test('shifted cells, failed formulas, ruled lines and remarks do not become enti
     ['name,tags.site\na,#N/A', /line 2: "#N\/A" is the error of a formula/],
     ['name;cost\n#BEZUG!;1', /line 2: "#BEZUG!" is the error of a formula/],
     ['name,tags.site\n----,---------\na,x', /line 2: .* a ruled line/],
-    ['name,cost\na,5\n(1 row)', /line 3: "\(1 row\)" looks like a sum or a remark/],
+    ['name,cost\na,5\n(1 row)', /line 3: "\(1 row\)" looks like a total or a note/],
     ['name,cost\na,5\n,\nExported by Ann,\nPage 1,', /line 4: "Exported by Ann" looks like/],
     ['name,cost\na,5\nTotal (1),5', /line 3: "Total \(1\)" looks like/],
-    ['name,note,disabled\na,"19 inch,yes\nb,ok,no\nc,rack 21",no', /line 2: a quote makes one cell .* up to line 4/],
+    [
+      'name,note,disabled\na,"19 inch,yes\nb,ok,no\nc,rack 21",no',
+      /line 2: a quote joins the text into one cell up to line 4/,
+    ],
     ['Name,Standort\na,Bonn\nname,disabled\nb,no', /line 3: .* a second header, after the one in line 1/],
-    ['name,note,disabled\na,"19 inch,yes\nb,ok\nc,rack 21",no', /line 2: a quote makes one cell/],
-    ['kind,name,note\nrouter,a,"19 inch\nrouter,b,21"', /line 2: a quote makes one cell/],
+    ['name,note,disabled\na,"19 inch,yes\nb,ok\nc,rack 21",no', /line 2: a quote joins the text into one cell/],
+    ['kind,name,note\nrouter,a,"19 inch\nrouter,b,21"', /line 2: a quote joins the text into one cell/],
     ['Name,Standort,Notiz\na,Bonn\n\nname,disabled\nb,no', /line 4: .* a second header/],
     ['name,tags.site\na,x\nName,Site\nb,y', /line 3: .* a second header/],
     ['name,tags.site\na,x\nSite,Name\ny,b', /line 3: .* a second header/],
