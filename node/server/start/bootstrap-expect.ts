@@ -96,6 +96,7 @@ export class Bootstrapper {
     if (own.clusterId !== null) refuse(`${nodeId} belongs to the cluster ${own.clusterId} of this name`);
     if (this.#working || this.#beginsAlone) refuse(`${nodeId} is beginning a cluster of this name`);
     if (earlier.sign !== undefined) refuse(`${nodeId} knows of an earlier cluster of this name: ${earlier.sign}`);
+    if (earlier.awaitsBackups) refuse(`${nodeId} has not checked its backup directory for an earlier cluster yet`);
     const now = clock.monotonicMs();
     const held = this.#promised;
     const isOther = held !== undefined && held.clusterId !== clusterId && held.by !== by;

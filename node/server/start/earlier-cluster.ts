@@ -2,14 +2,15 @@
  * On a blank controller, watches for signs that a cluster with its name has existed: a status from a member, a router
  * that has its model, or its backups in the backup directory. Silence does not prove that such a cluster is gone,
  * because its volumes may merely not be mounted. The first sign is therefore persisted, and this controller founds no
- * cluster automatically until an operator overrules it.
+ * cluster automatically until an operator overrules it. Backups that cannot be read prevent founding too, but only until
+ * they can be read.
  */
 import * as z from 'zod';
 import { parseJson } from '../../../messaging/api-client.js';
+import { toQuorateError } from '../../../messaging/errors.js';
 import { formatPosition, positionSchema } from '../../../messaging/position.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { subjectToken } from '../../../messaging/subjects.js';
-import type { CataloguedSnapshot } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
 
@@ -26,7 +27,10 @@ const heartbeatsToListen = 1.2;
  * controller.
  */
 const silentAfterMs = 3_000;
+const readBackupsAgainMs = 5_000;
 const alarm = 'earlier-cluster';
+
+type Folder = ReturnType<Context['openBackupFolder']>;
 
 export class EarlierCluster {
   readonly #context: Context;
@@ -35,6 +39,9 @@ export class EarlierCluster {
   #listeningSinceMs = Number.POSITIVE_INFINITY;
   #memberHeardAtMs = Number.NEGATIVE_INFINITY;
   #hasReadBackups = false;
+  /** Why the last attempt to read the backups failed. */
+  #backupsProblem: string | undefined;
+  #cancelRetry: (() => void) | undefined;
   #isOverruled = false;
 
   constructor(context: Context, parts: EarlierClusterParts) {
@@ -54,8 +61,13 @@ export class EarlierCluster {
     return this.#isOverruled || (hasListened && this.#hasReadBackups);
   }
 
+  /** Whether the backups have not been read yet, and no operator has chosen to ignore them. */
+  get awaitsBackups(): boolean {
+    return !this.#hasReadBackups && !this.#isOverruled;
+  }
+
   start(): void {
-    const { connection, subjects, clock } = this.#context;
+    const { connection, subjects, clock, config, openBackupFolder } = this.#context;
     this.#listeningSinceMs = clock.monotonicMs();
     const subscriptions = (['hello', 'heartbeat'] as const).map((verb) =>
       connection.subscribe(subjects.routerRequests(verb), {
@@ -72,12 +84,15 @@ export class EarlierCluster {
       this.#parts.board.onStatus((status) => this.#heard(status)),
       ...subscriptions.map((each) => () => each.unsubscribe()),
     ];
-    void this.#readBackups();
+    if (config.backup === undefined) this.#hasReadBackups = true;
+    // All attempts share one folder object, which starts no new process while an earlier one still hangs.
+    else void this.#readBackups(openBackupFolder(config.backup.directory));
   }
 
   /** Call this when the controller is no longer blank. */
   stop(): void {
     for (const stop of this.#stopListening.splice(0)) stop();
+    this.#cancelRetry?.();
     this.#context.alarms.clear(alarm);
   }
 
@@ -91,9 +106,17 @@ export class EarlierCluster {
     this.#context.alarms.clear(alarm);
   }
 
-  /** Raises an alarm with the sign while it prevents a new cluster from being founded. */
+  /** Raises an alarm while a sign or unreadable backups prevent a new cluster from being founded. */
   report(): void {
     const { alarms, clock, cluster, nodeId } = this.#context;
+    if (this.sign === undefined && this.awaitsBackups && this.#backupsProblem !== undefined)
+      return alarms.raise(alarm, {
+        code: alarm,
+        severity: 'error',
+        message: `${nodeId} does not begin a new cluster, because it cannot check for backups of an earlier one named ${cluster}: ${this.#backupsProblem}`,
+        remedy:
+          'Make the backup directory and its files readable; the controller retries automatically. To begin an empty cluster without this check: `quorate bootstrap`.',
+      });
     if (this.sign === undefined || clock.monotonicMs() - this.#memberHeardAtMs < silentAfterMs)
       return alarms.clear(alarm);
     alarms.raise(alarm, {
@@ -112,20 +135,32 @@ export class EarlierCluster {
     this.#found(`${node} belonged to it (cluster id ${clusterId})`);
   }
 
-  async #readBackups(): Promise<void> {
-    const { cluster } = this.#context;
-    // Ignore errors. The backup schedule logs a warning if the directory cannot be read.
-    const found = (await this.#listBackups().catch(() => [])).find(({ manifest }) => manifest?.clusterName === cluster);
-    if (found !== undefined && this.#stopListening.length > 0) this.#found(`${found.path} is a backup of it`);
-    this.#hasReadBackups = true;
+  async #readBackups(folder: Folder): Promise<void> {
+    const { clock, config } = this.#context;
+    this.#backupsProblem = await this.#searchBackups(folder);
+    this.#hasReadBackups = this.#backupsProblem === undefined;
+    const mayFound = config.bootstrapExpect !== undefined && this.#stopListening.length > 0;
+    if (mayFound && !this.#hasReadBackups)
+      this.#cancelRetry = clock.after(readBackupsAgainMs, () => void this.#readBackups(folder));
   }
 
-  async #listBackups(): Promise<readonly CataloguedSnapshot[]> {
-    const { config, openBackupFolder } = this.#context;
-    if (config.backup === undefined) return [];
-    const folder = openBackupFolder(config.backup.directory);
+  /** Records a backup of this cluster as a sign. Returns the reason if the search was incomplete. */
+  async #searchBackups(folder: Folder): Promise<string | undefined> {
+    const { cluster } = this.#context;
     try {
-      return await folder.run('list');
+      // A directory that does not exist is listed as empty.
+      const files = await folder.run('list');
+      const found = files.find(({ manifest }) => manifest?.clusterName === cluster);
+      if (found !== undefined && this.#stopListening.length > 0) this.#found(`${found.path} is a backup of it`);
+      // Scheduled backups are named after their cluster. Other unreadable files are no reason to wait.
+      const unread = files.find(
+        ({ manifest, name }) => manifest === null && name.startsWith(`${cluster}-`) && name.endsWith('.snapshot'),
+      );
+      return found === undefined && unread !== undefined
+        ? `${unread.path} cannot be read (${unread.problem})`
+        : undefined;
+    } catch (error) {
+      return `${this.#context.config.backup?.directory} cannot be listed (${toQuorateError(error).message})`;
     } finally {
       folder.close();
     }
