@@ -170,7 +170,6 @@ export class Services {
   stop(): void {
     this.#parts.api.setServing(false);
     this.#news.stop();
-    this.#parts.watches.disk.stop();
     this.#duties?.close();
     for (const task of this.#leaderTasks) task.stop();
     this.#leaderTasks = [];

@@ -52,6 +52,7 @@ export class LocalReplica {
 
   createMember(): Member {
     const { config, storage, clock, log, transport, state, protocol } = this.#context;
+    this.#watches.disk.replicaReplaced();
     const generation = state.generation();
     const snapshots = new SnapshotFetcher({
       storage,
@@ -90,6 +91,7 @@ export class LocalReplica {
 
   createStandalone(): Standalone {
     const { config, storage, clock } = this.#context;
+    this.#watches.disk.replicaReplaced();
     const standalone = new Standalone({
       nodeId: config.nodeId,
       model: storage.model,

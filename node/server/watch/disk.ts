@@ -26,6 +26,14 @@ export class DiskNews {
   }
 
   /**
+   * Call this before a new replica is created. A replica reports only changes, and starts by assuming that the disk has
+   * room, so it would never clear the alarm of its predecessor.
+   */
+  replicaReplaced(): void {
+    if (this.#told) this.changed(false);
+  }
+
+  /**
    * Reports that a snapshot which this member needs did not fit on the disk. The member falls behind until there is
    * room.
    */

@@ -60,6 +60,7 @@ export class Watches {
 
   stop(): void {
     this.board.stop();
+    this.disk.stop();
     this.directory.stop();
     this.subscriptions.stop();
     this.#stopLookingAtExpiry?.();
