@@ -62,8 +62,10 @@ export interface AlarmOutlets {
   readonly events: Pick<EventPublisher, 'alarm' | 'cluster'>;
 }
 
-/** Maximum number of active alarms. An operator would not read more. */
-const alarmsMax = 64;
+/** Maximum number of alarms in the status. An operator would not read more. */
+const listedMax = 64;
+/** Maximum number of active alarms. Further conditions are only logged. */
+const alarmsMax = 1_000;
 
 export class Alarms {
   readonly #alarms = new Map<string, Alarm>();
@@ -81,12 +83,13 @@ export class Alarms {
   raise(key: string, alarm: RaisedAlarm): void {
     const { code, severity, message, remedy, event } = alarm;
     const held = this.#alarms.get(key);
-    if (held?.message === message || (held === undefined && this.#alarms.size >= alarmsMax)) return;
-    const raised = { code, severity, message, remedy, since: held?.since ?? this.#clock.now() };
-    this.#alarms.set(key, raised);
+    if (held?.message === message) return;
     const { log, events } = this.#outlets ?? {};
     if (alarm.summary !== undefined) log?.coded(alarm.code, alarm.summary, { ...alarm.fields, remedy });
     else if (held === undefined) log?.warn('alarm', 'an alarm was raised', { alarm: code, found: message, remedy });
+    if (held === undefined && this.#alarms.size >= alarmsMax) return;
+    const raised = { code, severity, message, remedy, since: held?.since ?? this.#clock.now() };
+    this.#alarms.set(key, raised);
     if (held === undefined) events?.alarm(raised, 'raised');
     if (held === undefined && event !== undefined)
       events?.cluster(event.type, { peers: [{ id: event.about }], message });
@@ -101,7 +104,11 @@ export class Alarms {
     this.#onChange();
   }
 
+  /** The alarms for the status. If there are too many, the list still has at least one alarm of each code. */
   list(): readonly Alarm[] {
-    return [...this.#alarms.values()];
+    const all = [...this.#alarms.values()];
+    if (all.length <= listedMax) return all;
+    const oneOfEach = new Map(all.map((alarm) => [alarm.code, alarm])).values();
+    return [...new Set([...oneOfEach, ...all])].slice(0, listedMax);
   }
 }

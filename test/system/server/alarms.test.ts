@@ -1,12 +1,48 @@
 /** How alarms are logged, published and listed, and that they end when their condition does. */
 import test from 'ava';
 import { type ServiceParts, Services } from '../../../node/server/controller/services.js';
+import { createLog } from '../../../node/server/log/index.js';
 import { LocalReplica } from '../../../node/server/replica/local-replica.js';
 import { DiskNews } from '../../../node/server/watch/disk.js';
 import type { Watches } from '../../../node/server/watch/index.js';
 import { metaAt } from '../../core/storage/model-store-contract.js';
 import { clockAt, fakeContext } from '../../support/context.js';
 import { ManualClock } from '../router/support/manual-clock.js';
+
+/** A controller with an alarm about each of `count` other controllers. */
+function withAlarms(count: number) {
+  const logged: string[] = [];
+  const { alarms } = fakeContext({
+    log: createLog({ clock: clockAt(() => 0), write: (line) => void logged.push(JSON.parse(line).found) }),
+  });
+  const raise = (code: 'foreign-cluster' | 'lost-log', message: string): void =>
+    alarms.raise(message, { code, severity: 'error', message, remedy: '' });
+  for (let number = 1; number <= count; number += 1) raise('foreign-cluster', `n${number}`);
+  return { alarms, raise, logged, listed: () => alarms.list().map(({ message }) => message) };
+}
+
+test('an alarm that does not fit in the status is logged once, and is listed when there is room', (t) => {
+  const { alarms, raise, logged, listed } = withAlarms(65);
+  raise('foreign-cluster', 'n65');
+  t.deepEqual(logged.slice(63), ['n64', 'n65']);
+  t.is(listed().length, 64);
+  alarms.clear('n1');
+  t.deepEqual(listed(), logged.slice(1));
+});
+
+test('many alarms with one code do not hide an alarm with another code', (t) => {
+  const { raise, listed } = withAlarms(64);
+  raise('lost-log', 'lost');
+  t.true(listed().includes('lost'));
+  t.is(listed().length, 64);
+});
+
+test('beyond the number of alarms that are remembered, a condition is only logged', (t) => {
+  const { raise, logged, listed } = withAlarms(1_000);
+  raise('lost-log', 'lost');
+  t.is(logged.at(-1), 'lost');
+  t.false(listed().includes('lost'));
+});
 
 /** A controller whose disk is full. */
 function withFullDisk() {
