@@ -117,8 +117,9 @@ export class LostHistory {
   async look(): Promise<void> {
     const { clock } = this.#context;
     const { mustWait, replica } = this.#parts;
-    this.#reportLoss();
+    // This comes first, so that a check that is beginning a timeline raises the alarm itself, together with its event.
     if (this.#looking) return;
+    this.#reportLoss();
     const now = clock.monotonicMs();
     const hasListened = now - this.#startedAtMs >= firstLookMs;
     this.#looking = true;
@@ -217,7 +218,7 @@ export class LostHistory {
   }
 
   async #begin(witnesses: readonly Witness[]): Promise<void> {
-    const { clock, log, events } = this.#context;
+    const { clock } = this.#context;
     const { replica } = this.#parts;
     const held = this.#reader.position();
     if (held === null) return;
@@ -227,14 +228,7 @@ export class LostHistory {
     const hasBegun = await new Promise<boolean>((resolve) =>
       replica.propose(command, (result) => resolve(result.ok && result.entry.outcome.type === 'timeline')),
     );
-    if (!hasBegun) return;
-    this.#reportLoss();
-    log.warn('history-lost', 'routers held what this cluster does not have; a new timeline began', {
-      routers: witnesses.slice(0, 10).map(({ id }) => id),
-      epoch: timeline.epoch,
-    });
-    // Readers of events treat this like a restore, after which earlier positions no longer apply.
-    events.cluster('model.restored', { message });
+    if (hasBegun) this.#reportLoss(witnesses);
   }
 
   /**
@@ -247,16 +241,25 @@ export class LostHistory {
     return isRecent ? loss.message : undefined;
   }
 
-  #reportLoss(): void {
+  /** `witnesses` is given only when the timeline has just begun, so that later leaders do not repeat the event. */
+  #reportLoss(witnesses?: readonly Witness[]): void {
     const { alarms } = this.#context;
     const message = this.#recentLoss();
     if (message === undefined) return alarms.clear(alarm);
     alarms.raise(alarm, {
-      code: alarm,
+      code: 'history-lost',
       severity: 'warning',
       message,
       remedy:
         'The routers need nothing more. If data is missing in the cluster, restore the newest backup: `quorate restore FILE`.',
+      summary: 'routers had changes that this cluster does not have; a new timeline began',
+      fields: {
+        found: message,
+        routers: witnesses?.slice(0, 10).map(({ id }) => id),
+        epoch: this.#reader.position()?.timeline.epoch,
+      },
+      // Readers of events treat this like a restore, after which earlier positions no longer apply.
+      event: witnesses && { type: 'model.restored' },
     });
   }
 }

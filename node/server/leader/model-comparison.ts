@@ -69,7 +69,7 @@ export class ModelWatch {
   diverged(node: string, position: Position): void {
     if (this.#isAlarmed || !this.#members().includes(node)) return;
     const message = `${node} holds acknowledged writes that the leader lacks: another member's disk went back in time`;
-    this.#report({ message, remedy: saveAndReplace(node) }, [node], position);
+    this.#raise({ message, remedy: saveAndReplace(node) }, { differing: [node], position });
   }
 
   /** Called for the status of every member, even while this controller is not the leader. */
@@ -168,24 +168,27 @@ export class ModelWatch {
       agreeing.length === 0
         ? 'Find out which model is right with `quorate model list KIND`. Then remove the member with the wrong one.'
         : saveAndReplace(differing[0] ?? '');
-    this.#report({ message, remedy }, differing, position);
+    this.#raise({ message, remedy }, { differing, position });
   }
 
-  #report(found: Pick<Alarm, 'message' | 'remedy'>, differing: readonly string[], position: Position): void {
-    const { storage, events, log } = this.#context;
-    const { message } = found;
-    const isNews = storage.raft.notes().modelsDiffer?.message !== message;
-    this.#raise(found);
-    if (!isNews) return;
-    log.error('models-differ', 'members hold different models', { found: message, index: position.index });
-    events.cluster('model.differs', { position, message, peers: differing.map((id) => ({ id })) });
-  }
-
-  #raise({ message, remedy }: Pick<Alarm, 'message' | 'remedy'>): void {
+  /** `found` is absent for an alarm that is taken over after a restart or an election, whose event was already published. */
+  #raise(
+    { message, remedy }: Pick<Alarm, 'message' | 'remedy'>,
+    found?: { readonly differing: readonly string[]; readonly position: Position },
+  ): void {
     const { storage, alarms } = this.#context;
     if (storage.raft.notes().modelsDiffer?.message !== message)
       storage.raft.note({ modelsDiffer: { message, remedy } });
-    alarms.raise(alarmKey, { code: alarmKey, severity: 'error', message, remedy });
+    alarms.raise(alarmKey, {
+      code: alarmKey,
+      severity: 'error',
+      message,
+      remedy,
+      logCode: 'models-differ',
+      summary: 'members have different models',
+      fields: { found: message, index: found?.position.index },
+      event: found && { type: 'model.differs', position: found.position, peers: found.differing.map((id) => ({ id })) },
+    });
   }
 
   #clear(): void {

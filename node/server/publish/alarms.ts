@@ -40,20 +40,22 @@ export const alarmCodes = [
 ] as const;
 export type AlarmCode = (typeof alarmCodes)[number];
 
+type LogCode = WarningCode | FailureCode;
+type EventFields = NonNullable<Parameters<EventPublisher['cluster']>[1]>;
+
 /**
- * An alarm that this controller raises. (Alarms received from other controllers may have newer codes.) If the alarm's
- * code is also a log code, the alarm can be logged under that code with `summary` and `fields`. Any other alarm is
- * logged under the code `alarm`.
+ * An alarm that this controller raises. (Alarms received from other controllers may have newer codes.) An alarm with a
+ * `summary` is logged with its `fields`, under `logCode` or else under its own code. Any other alarm is logged under
+ * the code `alarm`.
  */
 type RaisedAlarm = Omit<Alarm, 'since' | 'code'> & {
-  /**
-   * A cluster event to publish with the alarm's message, in addition to the alert, when the alarm is first raised.
-   * `about` is the id of a controller.
-   */
-  readonly event?: { readonly type: string; readonly about: string } | undefined;
+  /** A cluster event to publish with the alarm's message, when the alarm is raised or its message changes. */
+  readonly event?: (EventFields & { readonly type: string }) | undefined;
+  readonly fields?: LogFields;
 } & (
-    | { readonly code: AlarmCode; readonly summary?: undefined; readonly fields?: undefined }
-    | { readonly code: AlarmCode & (WarningCode | FailureCode); readonly summary: string; readonly fields?: LogFields }
+    | { readonly code: AlarmCode; readonly logCode?: undefined; readonly summary?: undefined }
+    | { readonly code: AlarmCode & LogCode; readonly logCode?: undefined; readonly summary: string }
+    | { readonly code: AlarmCode; readonly logCode: LogCode; readonly summary: string }
   );
 
 /** Where alarms are reported besides the status. */
@@ -85,14 +87,18 @@ export class Alarms {
     const held = this.#alarms.get(key);
     if (held?.message === message) return;
     const { log, events } = this.#outlets ?? {};
-    if (alarm.summary !== undefined) log?.coded(alarm.code, alarm.summary, { ...alarm.fields, remedy });
+    const fields = { ...alarm.fields, remedy };
+    if (alarm.logCode !== undefined) log?.coded(alarm.logCode, alarm.summary, fields);
+    else if (alarm.summary !== undefined) log?.coded(alarm.code, alarm.summary, fields);
     else if (held === undefined) log?.warn('alarm', 'an alarm was raised', { alarm: code, found: message, remedy });
     if (held === undefined && this.#alarms.size >= alarmsMax) return;
     const raised = { code, severity, message, remedy, since: held?.since ?? this.#clock.now() };
     this.#alarms.set(key, raised);
     if (held === undefined) events?.alarm(raised, 'raised');
-    if (held === undefined && event !== undefined)
-      events?.cluster(event.type, { peers: [{ id: event.about }], message });
+    if (event !== undefined) {
+      const { type, ...about } = event;
+      events?.cluster(type, { ...about, message });
+    }
     this.#onChange();
   }
 

@@ -121,6 +121,7 @@ export class DataLossWatch {
       return;
     }
     const { message, remedy } = describeLoss(nodeId, code, core.waitsFor());
+    const type = code === 'past-lost' ? 'member.doubtful' : 'log.damaged';
     alarms.raise(code, {
       code,
       severity: 'warning',
@@ -128,7 +129,7 @@ export class DataLossWatch {
       remedy,
       summary: message,
       fields: { lastIndex: storage.raft.lastIndex() },
-      event: { type: code === 'past-lost' ? 'member.doubtful' : 'log.damaged', about: nodeId },
+      event: before === code ? undefined : { type, peers: [{ id: nodeId }] },
     });
   }
 
@@ -159,7 +160,7 @@ export class DataLossWatch {
       remedy: this.#remedy(),
       summary: 'damaged: out of service',
       fields: { found },
-      event: { type: 'member.damaged', about: nodeId },
+      event: { type: 'member.damaged', peers: [{ id: nodeId }] },
     });
     try {
       storage.raft.markDamaged(found);

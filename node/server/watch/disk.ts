@@ -73,7 +73,7 @@ export class DiskNews {
       remedy,
       summary,
       fields: { found: message },
-      event: { type: 'storage.full', about: nodeId },
+      event: { type: 'storage.full', peers: [{ id: nodeId }] },
     });
   }
 

@@ -115,7 +115,7 @@ export class TimelineWatch {
       severity: 'error',
       message,
       remedy: `Decide which history to keep. Stop the controllers of the other one, make them blank with \`quorate reset --data-dir DIR\` (a backup is kept), and join them again.`,
-      event: state.isLeading ? { type: 'timeline.conflict', about: node } : undefined,
+      event: state.isLeading ? { type: 'timeline.conflict', peers: [{ id: node }] } : undefined,
     });
   }
 

@@ -188,7 +188,7 @@ test('every code of the table is used somewhere, so that the docs explain nothin
   const sources = filesBelow(path.join(checkoutRoot, 'node')).filter((file) => !file.endsWith('log-codes.ts'));
   const all = sources.map((file) => readFileSync(file, 'utf8')).join('\n');
   // An alarm with a summary is logged under its own code.
-  const before = String.raw`\b(?:warn|error|log)\??\.?\(\s*|\b(?:code|alarmKey|failedKey|lateAlarm) = |\[code, summary\] = \[|\bcode: `;
+  const before = String.raw`\b(?:warn|error|log)\??\.?\(\s*|\b(?:code|alarmKey|failedKey|lateAlarm) = |\[code, summary\] = \[|\b(?:code|logCode): `;
   const unused = Object.keys(logCodes).filter((code) => !new RegExp(`(?:${before})'${code}'`).test(all));
   t.deepEqual(unused, []);
 });

@@ -5,6 +5,7 @@ import { decodeCommand, type ModelMeta } from '../../../node/model/index.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
 import { DivergedRouters } from '../../../node/server/leader/diverged-routers.js';
 import { LostHistory, type LostHistoryParts, witnessesOfLoss } from '../../../node/server/leader/lost-history.js';
+import { createLog } from '../../../node/server/log/index.js';
 import { Alarms } from '../../../node/server/publish/alarms.js';
 import type { RouterService } from '../../../node/server/routers/index.js';
 import { epochStepMax, type Holding, isBeyond, objectionOf } from '../../../node/server/routers/objections.js';
@@ -38,7 +39,13 @@ class Cluster {
   mustWait = false;
   readonly model = new MemoryModelStore();
   readonly #clock = { now: () => this.now, monotonicMs: () => this.now, after: never, every: never };
-  readonly #alarms = new Alarms(this.#clock, () => undefined);
+  /** The codes of log lines and the types of cluster events. */
+  readonly reported: string[] = [];
+  readonly #outlets = {
+    log: createLog({ clock: this.#clock, write: (line) => void this.reported.push(JSON.parse(line).code) }),
+    events: { alarm: () => undefined, cluster: (type: string) => void this.reported.push(type) },
+  };
+  readonly #alarms = new Alarms(this.#clock, () => undefined, this.#outlets);
   #meta: ModelMeta = {
     clusterId: own.clusterId,
     logTimeline: at(10).timeline,
@@ -68,6 +75,7 @@ class Cluster {
     const context = fakeContext({
       clock: this.#clock,
       alarms: this.#alarms,
+      ...this.#outlets,
       storage: { model: this.model },
       state: { timeline: () => this.position.timeline },
     });
@@ -119,6 +127,15 @@ test('a router objects if it holds what the cluster does not have', (t) => {
   t.is(reasonOf(holding('r', at(5, 2, 'twin'), null)), 'other-timeline', 'an older router names no cluster');
   t.is(reasonOf({ ...holding('r', null), endpoints: at(1, 3) }), 'other-timeline', 'after its restart');
   t.is(reasonOf({ ...holding('r', null), endpoints: at(12, 2) }), undefined, 'members changed after the last write');
+});
+
+test('a lost history is logged once by each leader, and published only by the one that began the timeline', async (t) => {
+  const cluster = new Cluster();
+  cluster.holdings = [holding('a', at(20)), holding('b', at(20))];
+  await cluster.look();
+  t.deepEqual(cluster.reported.splice(0), ['history-lost', 'model.restored']);
+  await cluster.look();
+  t.deepEqual(cluster.reported, ['history-lost']);
 });
 
 const kept = [1, 'routers-not-following'];

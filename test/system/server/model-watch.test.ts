@@ -6,7 +6,7 @@ import { initialConfiguration } from '../../../node/raft/index.js';
 import type { Context } from '../../../node/server/context/index.js';
 import { hasDiverged } from '../../../node/server/leader/diverged-log.js';
 import { ModelWatch } from '../../../node/server/leader/model-comparison.js';
-import { Alarms } from '../../../node/server/publish/alarms.js';
+import { createLog } from '../../../node/server/log/index.js';
 import type { Notes } from '../../../node/storage/index.js';
 import { metaAt } from '../../core/storage/model-store-contract.js';
 import { VirtualClock } from '../../core/workflows/clock.js';
@@ -32,14 +32,20 @@ function watchOf(hashes: Record<string, string>, notes: Notes = {}) {
     };
   };
   const clock = { ...systemClock, after, monotonicMs: () => time.now() };
-  const alarms = new Alarms(clock, () => undefined);
-  const seen = { comparisons: 0 };
+  const seen = { comparisons: 0, logCodes: [] as string[], events: [] as unknown[] };
   const meta = { ...metaAt(5), configuration: initialConfiguration(members) };
   const storage: Given<Context['storage']> = {
     raft: { notes: () => notes, note: (changes) => void Object.assign(notes, changes) },
     model: { meta: () => meta },
   };
-  const watch = new ModelWatch(fakeContext({ clock, alarms, storage }), {
+  const context = fakeContext({
+    clock,
+    storage,
+    log: createLog({ clock, write: (line) => void seen.logCodes.push(JSON.parse(line).code) }),
+    events: { alarm: () => undefined, cluster: (type, fields) => void seen.events.push([type, fields?.peers]) },
+  });
+  const { alarms } = context;
+  const watch = new ModelWatch(context, {
     compare: async () => {
       seen.comparisons++;
       const groups = Map.groupBy(Object.keys(hashes), (node) => hashes[node] ?? '');
@@ -77,6 +83,19 @@ test('a member that was restarted is compared at once, and only once', async (t)
   t.true(isAlarmed());
   await hear(statusOf('n3', { incarnation: 2 }));
   t.is(seen.comparisons, 2);
+});
+
+test('each new difference is logged once and published once, and a restart does not publish it again', async (t) => {
+  const { time, seen, hashes, notes } = await afterUnseenChange();
+  await time.pass(700_000);
+  Object.assign(hashes, { n2: 'b', n3: 'a' });
+  await time.pass(700_000);
+  t.deepEqual(seen.logCodes, ['models-differ', 'models-differ']);
+  t.deepEqual(seen.events, [
+    ['model.differs', [{ id: 'n3' }]],
+    ['model.differs', [{ id: 'n2' }]],
+  ]);
+  t.deepEqual(watchOf({}, notes).seen.events, []);
 });
 
 test('a member that returns is compared at once, and again if the comparison missed it', async (t) => {
