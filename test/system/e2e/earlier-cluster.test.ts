@@ -2,7 +2,7 @@
  * A controller on an empty volume founds no cluster while there is evidence of an earlier one, until an operator
  * decides.
  */
-import { readdirSync, renameSync, rmSync } from 'node:fs';
+import { readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import test from 'ava';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
@@ -67,5 +67,22 @@ test('a backup is a sign; quorate bootstrap begins a cluster only when its name 
   const { code, stdout, stderr } = await bootstrap('--yes', '--i-understand', cluster.name, '--json');
   t.is(code, 0, stderr);
   t.false([null, earlierId].includes(JSON.parse(stdout).clusterId));
+  await cluster.end();
+});
+
+test('a backup directory that cannot be listed delays founding, until quorate bootstrap is run', async (t) => {
+  t.timeout(3 * patienceMs);
+  const backups = `${temporaryDirectory('backups')}/folder`;
+  const scheduled = ['--backup-every', '1h', '--backup-dir', backups];
+  const cluster = await startCluster({ controllers: 1, founding: true, nodeArguments: scheduled });
+  await cluster.stop('n1');
+  for (const lost of [cluster.node('n1').dataDirectory, backups]) rmSync(lost, { recursive: true, force: true });
+  // A link to itself cannot be listed, not even by root.
+  symlinkSync(backups, backups);
+  await cluster.restart('n1');
+  t.regex(await signOf(cluster), /folder cannot be listed/);
+  const target = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
+  const { code, stderr } = await callQuorate(['bootstrap', ...target, '--yes', '--i-understand', cluster.name]);
+  t.is(code, 0, stderr);
   await cluster.end();
 });
