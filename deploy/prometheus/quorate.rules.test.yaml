@@ -24,8 +24,8 @@ tests:
           - exp_labels: { severity: critical, job: quorate, instance: "a:4280" }
             exp_annotations:
               summary: Controller at a:4280 cannot be scraped
-              description: Prometheus gets no answer from the controller at a:4280; its process is down, or the way to it is cut.
-              remedy: Start it again on its directory; it follows on by itself. If it refuses, its last line says why, and `quorate doctor` what it holds.
+              description: Prometheus gets no response from the controller at a:4280. The process is down, or the network path to it is broken.
+              remedy: Restart the controller on its data directory; it catches up automatically. If it does not start, read its last log line, and inspect the directory with `quorate doctor --data-dir DIR`.
       - eval_time: 105s
         alertname: QuorateControllerDown
         exp_alerts: []
@@ -51,8 +51,8 @@ tests:
           - exp_labels: { severity: critical, cluster: c }
             exp_annotations:
               summary: Cluster c has no leader
-              description: No member of cluster c leads or hears a leader. Writes and linearizable reads are refused; routers keep the model that they hold.
-              remedy: Bring enough voters back that a majority runs and reaches NATS (`quorate members`). Where they are lost for good, `quorate recover` on the survivor that holds most.
+              description: No member of cluster c is the leader or can reach one. Writes and linearizable reads are refused; routers keep their current model.
+              remedy: Restart or reconnect voters until a majority is running and connected to NATS (`quorate members`). If they are permanently lost, run `quorate recover`.
       - eval_time: 105s
         alertname: QuorateNoLeader
         exp_alerts: []
@@ -78,9 +78,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, cluster: three, node: n1 }
             exp_annotations:
-              summary: Cluster three survives no further failure
-              description: In cluster three, led by n1, no more voters can store entries than a majority needs. One more failure ends all writes.
-              remedy: "`quorate status` names the others: free their disks, bring them back, or replace them with `quorate members replace OLD NEW`."
+              summary: Cluster three cannot tolerate another failure
+              description: In cluster three, led by n1, at most a bare majority of the voters can store entries. One more failure stops all writes.
+              remedy: "`quorate status` shows the unhealthy voters. Free space on their disks, restart them, or replace them with `quorate members replace OLD NEW`."
       - eval_time: 120s
         alertname: QuorateNoFailureTolerated
         exp_alerts: []
@@ -108,9 +108,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, cluster: c, node: n1, job: quorate }
             exp_annotations:
-              summary: Cluster c survives no further failure
-              description: In cluster c, led by n1, no more voters can store entries than a majority needs. One more failure ends all writes.
-              remedy: "`quorate status` names the others: free their disks, bring them back, or replace them with `quorate members replace OLD NEW`."
+              summary: Cluster c cannot tolerate another failure
+              description: In cluster c, led by n1, at most a bare majority of the voters can store entries. One more failure stops all writes.
+              remedy: "`quorate status` shows the unhealthy voters. Free space on their disks, restart them, or replace them with `quorate members replace OLD NEW`."
       - eval_time: 45s
         alertname: QuorateNoWrites
         exp_alerts: []
@@ -119,9 +119,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, cluster: c }
             exp_annotations:
-              summary: Cluster c takes no writes
-              description: It has a leader, but writes are refused or not committed. Reads are served; routers keep the model that they hold.
-              remedy: "`quorate status` says which voters, and why; most often their disks are full."
+              summary: Cluster c accepts no writes
+              description: The cluster has a leader, but writes are refused or not committed. Reads are served; routers keep their current model.
+              remedy: "`quorate status` shows which voters are affected, and why. The most common cause is full disks."
       - eval_time: 150s
         alertname: QuorateNoWrites
         exp_alerts: []
@@ -161,17 +161,17 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: quorate }
             exp_annotations:
-              summary: Prometheus knows no controller
-              description: The job `quorate` has no targets, so no other alert of Quorate can fire.
-              remedy: Check that the controllers run, and the scrape configuration and service discovery of the job `quorate`.
+              summary: Prometheus has no Quorate controllers to scrape
+              description: The job `quorate` has no targets, so no other Quorate alert can fire.
+              remedy: Check that the controllers are running, and check the scrape configuration and service discovery of the job `quorate`.
       - eval_time: 4m
         alertname: QuorateClusterMissing
         exp_alerts:
           - exp_labels: { severity: critical, cluster: c }
             exp_annotations:
-              summary: No controller of cluster c is scraped
+              summary: No controller of cluster c is being scraped
               description: The cluster had metrics within the last hour, and has none now.
-              remedy: Check that its controllers run, and that service discovery still lists them.
+              remedy: Check that its controllers are running, and that service discovery still lists them.
 
   - name: two leaders, two timelines, two versions
     interval: 1m
@@ -203,9 +203,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, cluster: c }
             exp_annotations:
-              summary: Cluster c has 2 controllers that believe to lead
-              description: A leader that is cut off steps down within a second. For longer, two clusters use one name, or a recovery left somebody behind.
-              remedy: Compare term and timeline of both with `quorate status`, and stop the one that does not belong to the cluster.
+              summary: Cluster c has 2 controllers that claim to be the leader
+              description: An isolated leader steps down within a second. If this lasts longer, two clusters use the same name, or a controller was left behind by a recovery.
+              remedy: Compare the terms and timelines of the leaders with `quorate status`, and stop the controller that does not belong to the cluster.
       - eval_time: 6m
         alertname: QuorateTwoLeaders
         exp_alerts: []
@@ -217,9 +217,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, cluster: c }
             exp_annotations:
-              summary: Members of cluster c hold models of different timelines
-              description: After a restore, a recovery or a migration every member takes the new timeline within seconds; one has not for five minutes.
-              remedy: See which with `quorate members`; a controller that was left behind is made blank with `quorate reset`, and joined again.
+              summary: Members of cluster c are on different timelines
+              description: After a restore, a recovery or a migration, every member switches to the new timeline within seconds. At least one member has not switched for five minutes.
+              remedy: Find the member with `quorate members`. If it was left behind by a recovery, stop it, make it blank with `quorate reset --data-dir DIR`, and join it again.
       - eval_time: 12m
         alertname: QuorateTimelinesDiffer
         exp_alerts: []
@@ -232,8 +232,8 @@ tests:
           - exp_labels: { severity: info, cluster: c }
             exp_annotations:
               summary: Controllers of cluster c run different versions
-              description: A rolling upgrade takes minutes; it has not been ended for two hours.
-              remedy: "`quorate members` shows who runs what; `quorate upgrade` sees the rest through it."
+              description: A rolling upgrade normally takes minutes, but the versions have differed for two hours.
+              remedy: "`quorate members` shows the version of each member. Upgrade the remaining members with `quorate upgrade`."
 
   - name: who is not ready, and who only waits to be joined
     interval: 30s
@@ -259,8 +259,8 @@ tests:
           - exp_labels: { severity: warning, cluster: c, node: n1 }
             exp_annotations:
               summary: Controller n1 of cluster c is not ready
-              description: It runs and cannot serve. The metric quorate_ready_condition says which condition is not met.
-              remedy: Read its /readyz, which says why in words.
+              description: The controller is running, but cannot serve requests. The metric quorate_ready_condition shows which condition is not met.
+              remedy: Request /readyz from the controller; the response explains the cause.
       - eval_time: 0m
         alertname: QuorateAlarm
         exp_alerts: []
@@ -270,16 +270,16 @@ tests:
           - exp_labels: { severity: critical, cluster: c, node: n1, code: storage-full }
             exp_annotations:
               summary: Alarm storage-full on controller n1 of cluster c
-              description: The controller itself says that something is wrong.
-              remedy: "`quorate status` shows the alarm with a sentence and its remedy."
+              description: The controller has raised an alarm.
+              remedy: "`quorate status` shows the message of the alarm and its remedy."
       - eval_time: 2m
         alertname: QuorateNatsDisconnected
         exp_alerts:
           - exp_labels: { severity: warning, cluster: c, node: n1 }
             exp_annotations:
-              summary: Controller n1 of cluster c has lost NATS
-              description: It runs, and is cut off from the other controllers and from all routers.
-              remedy: Check the NATS server that it is configured with and the way there; `quorate check nats` tries all that is needed.
+              summary: Controller n1 of cluster c has lost a connection to NATS
+              description: The controller is running, but at least one of its connections is down, which cuts it off from the other controllers or from routers.
+              remedy: Check its NATS server and the network path to it. `quorate check nats` tests everything that a controller needs.
 
   - name: who is behind
     interval: 1m
@@ -306,9 +306,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: c }
             exp_annotations:
-              summary: Cluster c changes its leader again and again
-              description: More than five times in a quarter of an hour. Each change costs writes some hundred milliseconds.
-              remedy: Look at event-loop delay, log sync time and NATS connections of the members; on a slow network raise `--election-timeout` on all of them.
+              summary: Cluster c changes its leader frequently
+              description: The leader changed more than five times in 15 minutes. Each change delays writes by a few hundred milliseconds.
+              remedy: Check the event-loop delay, the log sync time and the NATS connections of the members. On a slow network, raise `--election-timeout` on all of them.
       - eval_time: 40m
         alertname: QuorateLeaderChangesOften
         exp_alerts: []
@@ -318,8 +318,8 @@ tests:
           - exp_labels: { severity: warning, cluster: c, node: n1, follower: n2 }
             exp_annotations:
               summary: Controller n2 of cluster c is 20000 entries behind
-              description: The leader hears it, and it does not catch up. If the leader fails now, it cannot take over.
-              remedy: Look at its disk (log sync time), its processor and its way to NATS; `quorate members` shows how far it is.
+              description: The follower is reachable, but is not catching up. If the leader fails now, this follower cannot take over.
+              remedy: Check the follower's disk (log sync time), CPU and connection to NATS. `quorate members` shows its lag.
       - eval_time: 4m
         alertname: QuorateApplyBehind
         exp_alerts:
@@ -327,7 +327,7 @@ tests:
             exp_annotations:
               summary: The model of n2 of cluster c is 30000 entries behind its log
               description: Entries are committed faster than this controller applies them.
-              remedy: Look at its processor and the disk of its data directory.
+              remedy: Check the controller's CPU and the disk of its data directory.
       - eval_time: 6m
         alertname: QuorateApplyBehind
         exp_alerts: []
@@ -339,9 +339,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster: c, node: n2 }
             exp_annotations:
-              summary: Controller n2 of cluster c took 10 snapshots in an hour
-              description: It falls behind the compacted log again and again.
-              remedy: Let the members keep more of the log (`--compact-keep`), or find out why it is away so often.
+              summary: Controller n2 of cluster c received 10 snapshots in an hour
+              description: The controller repeatedly falls so far behind that the leader has already compacted the entries that it needs.
+              remedy: Keep more of the log on all members (`--compact-keep`), or find out why the controller is unreachable so often.
 
   - name: what is slow
     interval: 1m
@@ -377,32 +377,32 @@ tests:
           - exp_labels: { severity: warning, cluster: c, node: n1 }
             exp_annotations:
               summary: The disk of n1 of cluster c syncs slowly
-              description: One write of the log in a hundred takes longer than 100 ms; commits wait for it, and elections may begin.
-              remedy: Give its data directory a disk of its own that syncs in a few milliseconds.
+              description: More than 1% of log writes take longer than 100 ms. This delays commits, and may cause elections.
+              remedy: Move the data directory to a dedicated disk that syncs within a few milliseconds.
       - eval_time: 12m
         alertname: QuorateCommitSlow
         exp_alerts:
           - exp_labels: { severity: warning, cluster: c, node: n1 }
             exp_annotations:
-              summary: Writes through n1 of cluster c take long
-              description: One in a hundred takes longer than a second from its proposal to its commit.
-              remedy: Compare log sync time and event-loop delay of the members, and the load on NATS.
+              summary: Writes through n1 of cluster c are slow
+              description: More than 1% of writes take longer than a second from being proposed to being applied.
+              remedy: Check the log sync time and the event-loop delay of the members, and the load on NATS.
       - eval_time: 12m
         alertname: QuorateEventLoopBusy
         exp_alerts:
           - exp_labels: { severity: warning, cluster: c, node: n1 }
             exp_annotations:
-              summary: Controller n1 of cluster c is at the limit of its processor
-              description: Its event loop had work in more than 90 % of the last five minutes.
-              remedy: Find out who asks so much (requests, events, routers on the dashboard); give it a faster processor.
+              summary: Controller n1 of cluster c is saturating its CPU
+              description: Its event loop was busy for more than 90% of the last five minutes.
+              remedy: Find the source of the load on the dashboard (requests, events or routers), or give the controller a faster CPU.
       - eval_time: 12m
         alertname: QuorateOverloaded
         exp_alerts:
           - exp_labels: { severity: warning, cluster: c, node: n1, source: api }
             exp_annotations:
-              summary: Controller n1 of cluster c turns api messages away
-              description: A queue or a socket is full; who was refused tries again later.
-              remedy: See quorate_queue_depth beside quorate_queue_limit for which queue it is.
+              summary: Controller n1 of cluster c is rejecting api messages
+              description: A queue or a socket buffer is full. The senders retry later.
+              remedy: Compare quorate_queue_depth with quorate_queue_limit to find the full queue.
 
   - name: disk, backups, routers
     interval: 1m
@@ -444,8 +444,8 @@ tests:
           - exp_labels: { severity: warning, cluster: c, node: n1, instance: a, job: quorate, site: east }
             exp_annotations:
               summary: Controller n1 of cluster c has 4.657GiB left on its disk
-              description: Less than 1 GB, or less than a snapshot of its model on the way in would need. When it is full, it takes no writes.
-              remedy: Free space where its data directory is, or enlarge it. Nothing inside the data directory may be deleted but files in `backups/`.
+              description: The free space is below 1 GB, or too small to receive a snapshot of the model. When the disk is full, the controller accepts no writes.
+              remedy: Free space on the disk of the data directory, or enlarge the disk. Inside the data directory, delete only files in `backups/`.
       - eval_time: 2h
         alertname: QuorateBackupOverdue
         exp_alerts: []
@@ -455,16 +455,16 @@ tests:
           - exp_labels: { severity: warning, cluster: c, node: n1 }
             exp_annotations:
               summary: Controller n1 of cluster c has made no backup for 2h 10m 0s
-              description: Two of its scheduled backups did not come about.
-              remedy: Its log says why; see that the folder is there, can be written, and has room.
+              description: At least two scheduled backups in a row were missed.
+              remedy: Find the cause in the controller's log. Check that the backup directory exists, is writable and has free space.
       - eval_time: 10m
         alertname: QuorateRoutersAway
         exp_alerts:
           - exp_labels: { severity: warning, cluster: c, node: n1 }
             exp_annotations:
-              summary: 30% of the routers of cluster c are away
-              description: More than a fifth of the routers that the leader knows is silent.
-              remedy: "`quorate routers` names them with when they were heard last; check their NATS servers and leaf nodes."
+              summary: 30% of the routers of cluster c are offline
+              description: More than a fifth of the routers known to the leader have stopped sending heartbeats.
+              remedy: "`quorate routers --offline` lists them, and shows when each was last seen. Check their NATS servers and leaf nodes."
       - eval_time: 4m
         alertname: QuorateRoutersRejectChange
         exp_alerts: []
@@ -474,8 +474,8 @@ tests:
           - exp_labels: { severity: warning, cluster: c }
             exp_annotations:
               summary: "Routers of cluster c that reject a change: 2"
-              description: Their programs could not apply an entity, so they do not run as the model says.
-              remedy: "`quorate routers --offline` names them with the reason. Remove the cause, or take the change back with `quorate model undo`."
+              description: The programs on these routers could not apply an entity, so their configuration differs from the model.
+              remedy: "`quorate routers --offline` lists them with the reason. Fix the cause, or revert the change with `quorate model undo`."
       - eval_time: 11m
         alertname: QuorateRoutersRejectChange
         exp_alerts: []

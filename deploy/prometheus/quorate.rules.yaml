@@ -10,8 +10,8 @@ groups:
           severity: critical
         annotations:
           summary: Cluster {{ $labels.cluster }} has no leader
-          description: No member of cluster {{ $labels.cluster }} leads or hears a leader. Writes and linearizable reads are refused; routers keep the model that they hold.
-          remedy: Bring enough voters back that a majority runs and reaches NATS (`quorate members`). Where they are lost for good, `quorate recover` on the survivor that holds most.
+          description: No member of cluster {{ $labels.cluster }} is the leader or can reach one. Writes and linearizable reads are refused; routers keep their current model.
+          remedy: Restart or reconnect voters until a majority is running and connected to NATS (`quorate members`). If they are permanently lost, run `quorate recover`.
 
       - alert: QuorateNoWrites
         # Only the leader's view counts: a member that is cut off cannot write, while the cluster can. Without a leader,
@@ -22,9 +22,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Cluster {{ $labels.cluster }} takes no writes
-          description: It has a leader, but writes are refused or not committed. Reads are served; routers keep the model that they hold.
-          remedy: "`quorate status` says which voters, and why; most often their disks are full."
+          summary: Cluster {{ $labels.cluster }} accepts no writes
+          description: The cluster has a leader, but writes are refused or not committed. Reads are served; routers keep their current model.
+          remedy: "`quorate status` shows which voters are affected, and why. The most common cause is full disks."
 
       - alert: QuorateControllerDown
         expr: up{job="quorate"} == 0
@@ -33,8 +33,8 @@ groups:
           severity: critical
         annotations:
           summary: Controller at {{ $labels.instance }} cannot be scraped
-          description: Prometheus gets no answer from the controller at {{ $labels.instance }}; its process is down, or the way to it is cut.
-          remedy: Start it again on its directory; it follows on by itself. If it refuses, its last line says why, and `quorate doctor` what it holds.
+          description: Prometheus gets no response from the controller at {{ $labels.instance }}. The process is down, or the network path to it is broken.
+          remedy: Restart the controller on its data directory; it catches up automatically. If it does not start, read its last log line, and inspect the directory with `quorate doctor --data-dir DIR`.
 
       - alert: QuorateTargetsMissing
         # Targets that service discovery has dropped have no `up` series, so no other alert could fire.
@@ -43,9 +43,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Prometheus knows no controller
-          description: The job `quorate` has no targets, so no other alert of Quorate can fire.
-          remedy: Check that the controllers run, and the scrape configuration and service discovery of the job `quorate`.
+          summary: Prometheus has no Quorate controllers to scrape
+          description: The job `quorate` has no targets, so no other Quorate alert can fire.
+          remedy: Check that the controllers are running, and check the scrape configuration and service discovery of the job `quorate`.
 
       - alert: QuorateClusterMissing
         # One of several clusters has gone from the job. A cluster that was retired on purpose stops firing after an hour.
@@ -54,20 +54,20 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No controller of cluster {{ $labels.cluster }} is scraped
+          summary: No controller of cluster {{ $labels.cluster }} is being scraped
           description: The cluster had metrics within the last hour, and has none now.
-          remedy: Check that its controllers run, and that service discovery still lists them.
+          remedy: Check that its controllers are running, and that service discovery still lists them.
 
       - alert: QuorateNoFailureTolerated
-        # Controllers of earlier versions only know who is heard.
+        # Controllers of earlier versions report only the number of reachable voters.
         expr: quorate_raft_voters >= 3 and (quorate_raft_voters_able or quorate_raft_voters_active) <= floor(quorate_raft_voters / 2) + 1
         for: 30s
         labels:
           severity: critical
         annotations:
-          summary: Cluster {{ $labels.cluster }} survives no further failure
-          description: In cluster {{ $labels.cluster }}, led by {{ $labels.node }}, no more voters can store entries than a majority needs. One more failure ends all writes.
-          remedy: "`quorate status` names the others: free their disks, bring them back, or replace them with `quorate members replace OLD NEW`."
+          summary: Cluster {{ $labels.cluster }} cannot tolerate another failure
+          description: In cluster {{ $labels.cluster }}, led by {{ $labels.node }}, at most a bare majority of the voters can store entries. One more failure stops all writes.
+          remedy: "`quorate status` shows the unhealthy voters. Free space on their disks, restart them, or replace them with `quorate members replace OLD NEW`."
 
       - alert: QuorateTwoLeaders
         expr: count by (cluster) (quorate_raft_is_leader == 1) > 1
@@ -75,12 +75,12 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Cluster {{ $labels.cluster }} has {{ $value }} controllers that believe to lead
-          description: A leader that is cut off steps down within a second. For longer, two clusters use one name, or a recovery left somebody behind.
-          remedy: Compare term and timeline of both with `quorate status`, and stop the one that does not belong to the cluster.
+          summary: Cluster {{ $labels.cluster }} has {{ $value }} controllers that claim to be the leader
+          description: An isolated leader steps down within a second. If this lasts longer, two clusters use the same name, or a controller was left behind by a recovery.
+          remedy: Compare the terms and timelines of the leaders with `quorate status`, and stop the controller that does not belong to the cluster.
 
       - alert: QuorateTimelinesDiffer
-        # Who was removed keeps what it had.
+        # A removed controller stays on its old timeline.
         expr: >-
           max by (cluster) (quorate_timeline_epoch unless on (cluster, node) quorate_state{state="removed"} == 1)
           != min by (cluster) (quorate_timeline_epoch unless on (cluster, node) quorate_state{state="removed"} == 1)
@@ -88,9 +88,9 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Members of cluster {{ $labels.cluster }} hold models of different timelines
-          description: After a restore, a recovery or a migration every member takes the new timeline within seconds; one has not for five minutes.
-          remedy: See which with `quorate members`; a controller that was left behind is made blank with `quorate reset`, and joined again.
+          summary: Members of cluster {{ $labels.cluster }} are on different timelines
+          description: After a restore, a recovery or a migration, every member switches to the new timeline within seconds. At least one member has not switched for five minutes.
+          remedy: Find the member with `quorate members`. If it was left behind by a recovery, stop it, make it blank with `quorate reset --data-dir DIR`, and join it again.
 
       - alert: QuorateNotReady
         expr: quorate_ready == 0 unless on (cluster, node) quorate_state{state=~"blank|removed|stopping"} == 1
@@ -99,8 +99,8 @@ groups:
           severity: warning
         annotations:
           summary: Controller {{ $labels.node }} of cluster {{ $labels.cluster }} is not ready
-          description: It runs and cannot serve. The metric quorate_ready_condition says which condition is not met.
-          remedy: Read its /readyz, which says why in words.
+          description: The controller is running, but cannot serve requests. The metric quorate_ready_condition shows which condition is not met.
+          remedy: Request /readyz from the controller; the response explains the cause.
 
       - alert: QuorateAlarm
         expr: quorate_alarms > 0
@@ -109,8 +109,8 @@ groups:
           severity: '{{ if eq $labels.severity "error" }}critical{{ else }}warning{{ end }}'
         annotations:
           summary: Alarm {{ $labels.code }} on controller {{ $labels.node }} of cluster {{ $labels.cluster }}
-          description: The controller itself says that something is wrong.
-          remedy: "`quorate status` shows the alarm with a sentence and its remedy."
+          description: The controller has raised an alarm.
+          remedy: "`quorate status` shows the message of the alarm and its remedy."
 
       - alert: QuorateLeaderChangesOften
         expr: max by (cluster) (increase(quorate_raft_leader_changes_total[15m])) > 5
@@ -118,9 +118,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Cluster {{ $labels.cluster }} changes its leader again and again
-          description: More than five times in a quarter of an hour. Each change costs writes some hundred milliseconds.
-          remedy: Look at event-loop delay, log sync time and NATS connections of the members; on a slow network raise `--election-timeout` on all of them.
+          summary: Cluster {{ $labels.cluster }} changes its leader frequently
+          description: The leader changed more than five times in 15 minutes. Each change delays writes by a few hundred milliseconds.
+          remedy: Check the event-loop delay, the log sync time and the NATS connections of the members. On a slow network, raise `--election-timeout` on all of them.
 
       - alert: QuorateFollowerBehind
         expr: quorate_raft_follower_lag_entries > 10000 and quorate_raft_follower_active == 1
@@ -129,8 +129,8 @@ groups:
           severity: warning
         annotations:
           summary: Controller {{ $labels.follower }} of cluster {{ $labels.cluster }} is {{ $value }} entries behind
-          description: The leader hears it, and it does not catch up. If the leader fails now, it cannot take over.
-          remedy: Look at its disk (log sync time), its processor and its way to NATS; `quorate members` shows how far it is.
+          description: The follower is reachable, but is not catching up. If the leader fails now, this follower cannot take over.
+          remedy: Check the follower's disk (log sync time), CPU and connection to NATS. `quorate members` shows its lag.
 
       - alert: QuorateApplyBehind
         expr: quorate_raft_commit_index - quorate_raft_applied_index > 10000
@@ -140,16 +140,16 @@ groups:
         annotations:
           summary: The model of {{ $labels.node }} of cluster {{ $labels.cluster }} is {{ $value }} entries behind its log
           description: Entries are committed faster than this controller applies them.
-          remedy: Look at its processor and the disk of its data directory.
+          remedy: Check the controller's CPU and the disk of its data directory.
 
       - alert: QuorateSnapshotsRepeat
         expr: increase(quorate_snapshots_installed_total[1h]) > 3
         labels:
           severity: warning
         annotations:
-          summary: Controller {{ $labels.node }} of cluster {{ $labels.cluster }} took {{ $value }} snapshots in an hour
-          description: It falls behind the compacted log again and again.
-          remedy: Let the members keep more of the log (`--compact-keep`), or find out why it is away so often.
+          summary: Controller {{ $labels.node }} of cluster {{ $labels.cluster }} received {{ $value }} snapshots in an hour
+          description: The controller repeatedly falls so far behind that the leader has already compacted the entries that it needs.
+          remedy: Keep more of the log on all members (`--compact-keep`), or find out why the controller is unreachable so often.
 
       - alert: QuorateLogSyncSlow
         expr: histogram_quantile(0.99, sum by (cluster, node, le) (rate(quorate_log_sync_duration_seconds_bucket[5m]))) > 0.1
@@ -158,8 +158,8 @@ groups:
           severity: warning
         annotations:
           summary: The disk of {{ $labels.node }} of cluster {{ $labels.cluster }} syncs slowly
-          description: One write of the log in a hundred takes longer than 100 ms; commits wait for it, and elections may begin.
-          remedy: Give its data directory a disk of its own that syncs in a few milliseconds.
+          description: More than 1% of log writes take longer than 100 ms. This delays commits, and may cause elections.
+          remedy: Move the data directory to a dedicated disk that syncs within a few milliseconds.
 
       - alert: QuorateCommitSlow
         expr: histogram_quantile(0.99, sum by (cluster, node, le) (rate(quorate_commit_duration_seconds_bucket[5m]))) > 1
@@ -167,9 +167,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Writes through {{ $labels.node }} of cluster {{ $labels.cluster }} take long
-          description: One in a hundred takes longer than a second from its proposal to its commit.
-          remedy: Compare log sync time and event-loop delay of the members, and the load on NATS.
+          summary: Writes through {{ $labels.node }} of cluster {{ $labels.cluster }} are slow
+          description: More than 1% of writes take longer than a second from being proposed to being applied.
+          remedy: Check the log sync time and the event-loop delay of the members, and the load on NATS.
 
       - alert: QuorateEventLoopBusy
         expr: rate(quorate_event_loop_busy_seconds_total[5m]) > 0.9
@@ -177,9 +177,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Controller {{ $labels.node }} of cluster {{ $labels.cluster }} is at the limit of its processor
-          description: Its event loop had work in more than 90 % of the last five minutes.
-          remedy: Find out who asks so much (requests, events, routers on the dashboard); give it a faster processor.
+          summary: Controller {{ $labels.node }} of cluster {{ $labels.cluster }} is saturating its CPU
+          description: Its event loop was busy for more than 90% of the last five minutes.
+          remedy: Find the source of the load on the dashboard (requests, events or routers), or give the controller a faster CPU.
 
       - alert: QuorateOverloaded
         expr: sum by (cluster, node, source) (rate(quorate_rejected_messages_total{reason=~"overloaded|backlog"}[5m])) > 0
@@ -187,9 +187,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Controller {{ $labels.node }} of cluster {{ $labels.cluster }} turns {{ $labels.source }} messages away
-          description: A queue or a socket is full; who was refused tries again later.
-          remedy: See quorate_queue_depth beside quorate_queue_limit for which queue it is.
+          summary: Controller {{ $labels.node }} of cluster {{ $labels.cluster }} is rejecting {{ $labels.source }} messages
+          description: A queue or a socket buffer is full. The senders retry later.
+          remedy: Compare quorate_queue_depth with quorate_queue_limit to find the full queue.
 
       - alert: QuorateNatsDisconnected
         expr: min by (cluster, node) (quorate_nats_connected) == 0
@@ -197,9 +197,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Controller {{ $labels.node }} of cluster {{ $labels.cluster }} has lost NATS
-          description: It runs, and is cut off from the other controllers and from all routers.
-          remedy: Check the NATS server that it is configured with and the way there; `quorate check nats` tries all that is needed.
+          summary: Controller {{ $labels.node }} of cluster {{ $labels.cluster }} has lost a connection to NATS
+          description: The controller is running, but at least one of its connections is down, which cuts it off from the other controllers or from routers.
+          remedy: Check its NATS server and the network path to it. `quorate check nats` tests everything that a controller needs.
 
       - alert: QuorateStorageLow
         expr: quorate_storage_free_bytes < 1e9 or quorate_storage_free_bytes < 2 * sum without (database) (quorate_storage_size_bytes)
@@ -208,8 +208,8 @@ groups:
           severity: warning
         annotations:
           summary: Controller {{ $labels.node }} of cluster {{ $labels.cluster }} has {{ $value | humanize1024 }}B left on its disk
-          description: Less than 1 GB, or less than a snapshot of its model on the way in would need. When it is full, it takes no writes.
-          remedy: Free space where its data directory is, or enlarge it. Nothing inside the data directory may be deleted but files in `backups/`.
+          description: The free space is below 1 GB, or too small to receive a snapshot of the model. When the disk is full, the controller accepts no writes.
+          remedy: Free space on the disk of the data directory, or enlarge the disk. Inside the data directory, delete only files in `backups/`.
 
       - alert: QuorateBackupOverdue
         expr: time() - quorate_backup_last_success_timestamp_seconds > 2 * quorate_backup_interval_seconds + 300 and time() - process_start_time_seconds > 2 * quorate_backup_interval_seconds + 300
@@ -217,8 +217,8 @@ groups:
           severity: warning
         annotations:
           summary: Controller {{ $labels.node }} of cluster {{ $labels.cluster }} has made no backup for {{ $value | humanizeDuration }}
-          description: Two of its scheduled backups did not come about.
-          remedy: Its log says why; see that the folder is there, can be written, and has room.
+          description: At least two scheduled backups in a row were missed.
+          remedy: Find the cause in the controller's log. Check that the backup directory exists, is writable and has free space.
 
       - alert: QuorateRoutersAway
         expr: quorate_routers{state="away"} / ignoring (state) sum without (state) (quorate_routers) > 0.2 and on (cluster, node) quorate_raft_is_leader == 1
@@ -226,9 +226,9 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $value | humanizePercentage }} of the routers of cluster {{ $labels.cluster }} are away"
-          description: More than a fifth of the routers that the leader knows is silent.
-          remedy: "`quorate routers` names them with when they were heard last; check their NATS servers and leaf nodes."
+          summary: "{{ $value | humanizePercentage }} of the routers of cluster {{ $labels.cluster }} are offline"
+          description: More than a fifth of the routers known to the leader have stopped sending heartbeats.
+          remedy: "`quorate routers --offline` lists them, and shows when each was last seen. Check their NATS servers and leaf nodes."
 
       - alert: QuorateRoutersRejectChange
         expr: max by (cluster) (quorate_router_reports{state="rejected"}) > 0
@@ -237,8 +237,8 @@ groups:
           severity: warning
         annotations:
           summary: "Routers of cluster {{ $labels.cluster }} that reject a change: {{ $value }}"
-          description: Their programs could not apply an entity, so they do not run as the model says.
-          remedy: "`quorate routers --offline` names them with the reason. Remove the cause, or take the change back with `quorate model undo`."
+          description: The programs on these routers could not apply an entity, so their configuration differs from the model.
+          remedy: "`quorate routers --offline` lists them with the reason. Fix the cause, or revert the change with `quorate model undo`."
 
       - alert: QuorateVersionsDiffer
         expr: count by (cluster) (count by (cluster, version) (quorate_info)) > 1
@@ -247,5 +247,5 @@ groups:
           severity: info
         annotations:
           summary: Controllers of cluster {{ $labels.cluster }} run different versions
-          description: A rolling upgrade takes minutes; it has not been ended for two hours.
-          remedy: "`quorate members` shows who runs what; `quorate upgrade` sees the rest through it."
+          description: A rolling upgrade normally takes minutes, but the versions have differed for two hours.
+          remedy: "`quorate members` shows the version of each member. Upgrade the remaining members with `quorate upgrade`."
