@@ -155,7 +155,10 @@ async function start(
 ): Promise<RunningController> {
   const { min, max } = config.protocol ?? supportedVersions;
   if (max < supportedVersions.max)
-    log.warn('older-protocol', 'acts as an older version', { protocol: { min, max }, because: protocolMaxVariable });
+    log.warn('older-protocol', 'using an older protocol version', {
+      protocol: { min, max },
+      because: protocolMaxVariable,
+    });
   let routersOnline = (): number => 0;
   const connections = await connectAll(config, log, observer, () => routersOnline());
   let settle: { resolve: () => void; reject: (error: unknown) => void } | undefined;
@@ -178,7 +181,7 @@ async function start(
     httpAddress: observer.address,
     onFatal: (error) => {
       const { code, message, remedy } = toQuorateError(error);
-      log.error('cannot-go-on', 'cannot go on', {
+      log.error('cannot-go-on', 'stopping because of an error', {
         error: message,
         errorCode: code,
         remedy,
@@ -245,7 +248,7 @@ function keepHome(config: ControllerConfig, connections: Connections, controller
     server,
     probe: async () => await (await openConnection(options)).close(),
     handOver: () => controller.handOver(),
-    onReturn: (connection) => log.info('returns to its own NATS server', { server, connection }),
+    onReturn: (connection) => log.info('returning to the preferred NATS server', { server, connection }),
   });
 }
 

@@ -219,7 +219,10 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
         if (changedBy !== undefined) {
           const change = storage.model.outcomeOf(changedBy);
           if (change === undefined || change.type === 'refused' || change.entity.kind !== kind)
-            throw new QuorateError('not-found', `no ${kind} is known to be changed by the request ${changedBy}`);
+            throw new QuorateError(
+              'not-found',
+              `the journal has no ${kind} that was changed by the request ${changedBy}`,
+            );
           return resultOf(change);
         }
         const found = id ?? (name === undefined ? undefined : storage.model.idOfName(kind, name));
@@ -303,7 +306,7 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
       repeats.once('snapshot.verify', requestId, name, async () => {
         const found = (await catalogue()).find((each) => each.name === name);
         if (found === undefined)
-          throw new QuorateError('not-found', `there is no snapshot ${name} here`, {
+          throw new QuorateError('not-found', `this controller has no snapshot ${name}`, {
             remedy: 'List the snapshots: `quorate snapshot list`.',
           });
         if (found.path === scheduleFolder?.directory) throw new QuorateError('disk-failed', found.problem ?? undefined);

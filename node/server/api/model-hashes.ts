@@ -28,7 +28,7 @@ export class ModelHashes {
     const prepared = await storage.prepareHash();
     const hasBegun = await this.#begin(prepared, index, waitMs);
     if (hasBegun === 'missed') return this.#missed();
-    if (!hasBegun) throw new QuorateError('overloaded', 'The hashing thread did not begin in time.');
+    if (!hasBegun) throw new QuorateError('overloaded', 'The hashing thread did not start in time.');
     return prepared.result;
   }
 

@@ -55,7 +55,7 @@ export function rowAt(meta: ModelMeta, text: string): { readonly row: number; re
     ({ timeline, indexType }) => timeline.epoch === named.epoch && indexType === named.indexType,
   );
   if (span === undefined)
-    throw new QuorateError('not-found', `${text} belongs to another history of the model`, {
+    throw new QuorateError('not-found', `${text} belongs to another timeline of the model`, {
       remedy: `The history of this model begins at ${formatPosition(journalBeginning(meta))}. Earlier models are in the backups: \`quorate snapshot list\`.`,
     });
   const row = named.index - span.offset;
@@ -230,7 +230,7 @@ async function idOf(journal: Journal, kind: string, ref: string): Promise<string
   const isMeant = ({ entity }: ChangeRow): boolean => entity.kind === kind && [entity.name, entity.id].includes(ref);
   const last = await firstOf(matching(changesBack(journal, { entityText: text }), isMeant));
   if (last !== undefined) return last.entity.id;
-  throw new QuorateError('not-found', `there is no ${kind} ${ref}, and none in the history`, {
+  throw new QuorateError('not-found', `there is no ${kind} ${ref} in the model or in its history`, {
     remedy: `Changes up to ${formatPosition(journalBeginning(metaOf(journal)))} are not kept. List the entities: \`quorate model list ${kind}\`.`,
   });
 }

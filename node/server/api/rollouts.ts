@@ -100,7 +100,7 @@ export class Rollouts {
       return given.index < newest.index ? given : newest;
     throw new QuorateError(
       'not-found',
-      `${formatPosition(given)} is not on the present timeline, which stands at ${formatPosition(newest)}`,
+      `${formatPosition(given)} is not on the current timeline, which is at ${formatPosition(newest)}`,
       { remedy: listRemedy },
     );
   }

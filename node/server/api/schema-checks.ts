@@ -83,7 +83,8 @@ export class SchemaChecks {
       // retried.
       const [first, ...others] = this.#waiting;
       first?.reject(new QuorateError('invalid-entity', `the schema could not be checked: ${error.message}`));
-      for (const other of others) other.reject(new QuorateError('overloaded', 'the check of the config was cut short'));
+      for (const other of others)
+        other.reject(new QuorateError('overloaded', 'the check of the config was interrupted'));
       this.#end();
     });
     return worker;

@@ -194,7 +194,7 @@ function rowNamed(store: Store, change: string): ChangeRow {
   if (named === null) {
     const row = store.outcomeOf(change);
     if (row !== undefined && row.type !== 'refused') return row;
-    throw new QuorateError('not-found', `no change is known by the name ${change}`, { remedy: listRemedy });
+    throw new QuorateError('not-found', `there is no change ${change}`, { remedy: listRemedy });
   }
   if (!named.isKept) throw notKept(store, `the change ${change}`);
   const [row] = store.changesBefore({ before: named.row + 1, after: named.row - 1, limit: 1 });
@@ -206,7 +206,7 @@ function rowNamed(store: Store, change: string): ChangeRow {
 function notKept(store: Store, what: string): QuorateError {
   const start = journalBeginning(metaOf(store));
   return new QuorateError('not-found', `${what} is not kept any more`, {
-    remedy: `Changes up to ${formatPosition(start)} are not kept. To go back further, restore a snapshot, or write what you want with \`quorate model edit KIND ID\`.`,
+    remedy: `Changes up to ${formatPosition(start)} are not kept. To go back further, restore a snapshot, or edit the entity with \`quorate model edit KIND ID\`.`,
   });
 }
 
@@ -253,7 +253,7 @@ class LaterChanges {
   of(net: NetChange): ChangeRow | undefined {
     const { position } = metaOf(this.#store);
     if (position.timeline.id !== this.seenThrough.timeline.id)
-      throw new QuorateError('version-mismatch', 'a new timeline began while the undo was planned', {
+      throw new QuorateError('version-mismatch', 'a new timeline began while the undo was being planned', {
         remedy: 'Run the undo again.',
       });
     if (position.index > this.seenThrough.index)
@@ -275,9 +275,9 @@ function changedSince({ entity, type, by, index }: ChangeRow, meta: ModelMeta): 
   const at = formatPosition(positionOfRow(meta, index));
   return new QuorateError(
     'version-mismatch',
-    `the ${entity.kind} ${entity.name} was ${type} again since, by ${by} at ${at}`,
+    `the ${entity.kind} ${entity.name} was ${type} after that change, by ${by} at ${at}`,
     {
-      remedy: `Undo that first: \`quorate model undo ${at}\`; or overwrite it with --overwrite.`,
+      remedy: `Undo the later change first (\`quorate model undo ${at}\`), or overwrite it with --overwrite.`,
     },
   );
 }

@@ -70,7 +70,7 @@ export class ScheduledBackups {
     try {
       await this.#findLast();
     } catch (error) {
-      log.warn('backups-unreadable', 'the folder for backups cannot be read', { error: toQuorateError(error).message });
+      log.warn('backups-unreadable', 'the backup directory cannot be read', { error: toQuorateError(error).message });
     }
     if (this.#stopLooking === undefined) return;
     const { everyMs } = this.#schedule;
@@ -159,7 +159,7 @@ export class ScheduledBackups {
         fields: { error: message },
         severity: 'error',
         message: `the scheduled backup on ${nodeId} failed: ${message}`,
-        remedy: `${remedy} The controller retries by itself. For a snapshot elsewhere: \`quorate snapshot create ${shellOption('node', nodeId)}\`.`,
+        remedy: `${remedy} The controller retries automatically. To write a snapshot to the data directory instead: \`quorate snapshot create ${shellOption('node', nodeId)}\`.`,
       });
       return false;
     }
@@ -178,7 +178,7 @@ export class ScheduledBackups {
     // A file system may get another device number when it is remounted. It is then recognised by the last backup in it.
     const holdsLast = this.#last !== null && found.names.includes(basename(this.#last.path));
     if (found.device !== (this.#device ?? found.device) && !holdsLast)
-      throw new QuorateError('invalid-path', `${directory} is no longer the same file system`, { remedy });
+      throw new QuorateError('invalid-path', `${directory} is no longer on the same file system`, { remedy });
     this.#device = found.device;
     return found.names;
   }
@@ -227,7 +227,7 @@ export class ScheduledBackups {
     alarms.raise(overdueKey, {
       code: overdueKey,
       severity: 'error',
-      message: `the scheduled backup on ${nodeId} is overdue: the last one ${this.#last === null ? 'was never made' : `stands at ${formatPosition(this.#last.position)}, of ${new Date(this.#last.at).toISOString()}`}${this.#isRunning ? '; one is being written' : ''}`,
+      message: `the scheduled backup on ${nodeId} is overdue: ${this.#last === null ? 'none has been written yet' : `the last one is from ${new Date(this.#last.at).toISOString()}, at ${formatPosition(this.#last.position)}`}${this.#isRunning ? '; one is being written' : ''}`,
       remedy: `Read the log of ${nodeId}, and check that writes to ${this.#schedule.directory} are fast enough.`,
     });
   }

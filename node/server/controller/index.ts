@@ -254,7 +254,7 @@ export class Controller {
     const { bootstrapExpect: expected, nodeId } = config;
     if (expected === undefined)
       log.info('blank: waiting to be joined', { command: `quorate members join ${shellOperands(nodeId)}` });
-    else log.info('blank: waiting for the others, to begin or join a cluster', { expected });
+    else log.info('blank: waiting for other controllers to form or join a cluster', { expected });
   }
 
   /** Founds a cluster together with other blank controllers, from the plan that they agreed on. */

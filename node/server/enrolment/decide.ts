@@ -58,7 +58,7 @@ export function decideKey(
   if (replacedKeysOf(entity).length >= replacedKeysMax)
     throw new QuorateError(
       'enrolment-refused',
-      `router ${router} has ${replacedKeysMax} earlier keys that still work`,
+      `router ${router} has ${replacedKeysMax} earlier keys that are still valid`,
       {
         remedy: "Revoke them with `quorate auth push` on the operator's machine, then try again.",
       },

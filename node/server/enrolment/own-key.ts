@@ -78,7 +78,7 @@ export class OwnKey {
     // Check the name and the issuer. NATS would also accept a JWT for another name or role, whose permissions would cut
     // this controller off.
     if (given === null || given.name !== held?.name || given.iss !== held.iss)
-      throw new QuorateError('invalid-request', `the JWT is not that of the controller ${this.#context.nodeId}`);
+      throw new QuorateError('invalid-request', `the JWT does not belong to the controller ${this.#context.nodeId}`);
     const beside = `${file}.next`;
     try {
       writeSecretFile(beside, formatCreds({ jwt, seed }));
@@ -106,7 +106,7 @@ export class OwnKey {
     const isNew = (): boolean =>
       connection.info?.client_id !== before?.client_id || connection.info?.server_id !== before?.server_id;
     while (!(isNew() && (await connection.rtt().catch(() => null)) !== null)) {
-      if (clock.monotonicMs() > deadline) throw new QuorateError('timeout', `${nodeId} did not connect again in time`);
+      if (clock.monotonicMs() > deadline) throw new QuorateError('timeout', `${nodeId} did not reconnect in time`);
       await new Promise<void>((resolve) => clock.after(reconnectPollMs, resolve));
     }
   }

@@ -40,7 +40,9 @@ export class DivergedRouters {
       const before = this.#reloads.get(id);
       if (before !== undefined && nowMs - before.lastAtMs < reloadEveryMs) continue;
       if (before === undefined)
-        log.warn('router-differs', 'a router holds other entities, and is reloaded', { router: id });
+        log.warn('router-differs', 'the entities of a router differ from the model; it was told to reload', {
+          router: id,
+        });
       this.#reloads.set(id, { firstAtMs: before?.firstAtMs ?? nowMs, lastAtMs: nowMs });
       routers()?.reload(id);
     }
@@ -50,8 +52,9 @@ export class DivergedRouters {
       alarms.raise('router-differs', {
         code: 'router-differs',
         severity: 'warning',
-        message: `${routersInWords(stuck)} ${stuck.length === 1 ? 'holds' : 'hold'} other entities than the cluster, and did not reload`,
-        remedy: 'Restart the routers that `quorate routers --offline` lists. Routers before 0.3.0 cannot be reloaded.',
+        message: `${routersInWords(stuck)} ${stuck.length === 1 ? 'has' : 'have'} entities that differ from the model, and did not reload`,
+        remedy:
+          'Restart these routers; `quorate routers --offline` lists them as not in sync. Routers older than 0.3.0 cannot be told to reload.',
       });
     return differing.some((id) => this.isReloading(id, nowMs));
   }
@@ -71,7 +74,7 @@ export class DivergedRouters {
       severity: 'warning',
       message: `${named} ${objections.length === 1 ? 'does' : 'do'} not follow this cluster: ${first.id} ${heldInWords(first)}`,
       remedy:
-        'If that data still exists, start its controllers or restore its newest backup (`quorate restore FILE`). To make the routers give up their model instead: `quorate routers adopt`.',
+        'If that data still exists, start its controllers or restore its newest backup (`quorate restore FILE`). To make the routers discard their model and follow this cluster instead: `quorate routers adopt`.',
     });
   }
 
@@ -94,6 +97,6 @@ function heldInWords({ reason, clusterId, position }: Objection): string {
     case 'other-timeline':
       return `is on the timeline ${position.timeline.id} (epoch ${position.timeline.epoch}), which this cluster does not have`;
     case 'ahead':
-      return `holds changes up to ${formatPosition(position)}, which this cluster does not have`;
+      return `has changes up to ${formatPosition(position)}, which this cluster does not have`;
   }
 }

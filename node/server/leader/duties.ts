@@ -238,19 +238,23 @@ export class LeaderDuties {
     if (now - (this.#calledBackAt.get(node) ?? Number.NEGATIVE_INFINITY) < callBackEveryMs) return;
     this.#calledBackAt.set(node, now);
     transport.request(node, 'member.return', encode(invitationOf(meta, node)), callBackTimeoutMs).then(
-      () => log.warn('past-lost', 'a member came back without its data, and receives it again', { node }),
+      () => log.warn('past-lost', 'a member returned without its data, and is receiving it again', { node }),
       (error: unknown) => {
         const { code, message } = toQuorateError(error);
         // Only these errors prove that the member runs an older version. After any other error, a retry may succeed.
         if (code !== 'unknown-verb' && code !== 'unsupported-version')
-          return log.warn('member-not-recalled', 'a blank member could not be called back', { node, error: message });
+          return log.warn(
+            'member-not-recalled',
+            'a member that lost its data could not be prepared to receive it again',
+            { node, error: message },
+          );
         // Do not raise the alarm if leadership was lost in the meantime, because a former leader would never clear it.
         if (this.#stopWatching === undefined) return;
         alarms.raise(`lost-log.${node}`, {
           code: 'lost-log',
           severity: 'error',
-          message: `the member ${node} has lost its data and is blank, and its version cannot be restored as a member`,
-          remedy: `Install the version of the other members on it; it then receives its data by itself. Otherwise remove it (quorate members remove ${shellOperands(node)}), then join it again.`,
+          message: `the member ${node} has lost its data and is blank, and its software version cannot rejoin automatically`,
+          remedy: `Upgrade it to the version of the other members; it then receives its data automatically. Otherwise remove it (quorate members remove ${shellOperands(node)}), then join it again.`,
         });
       },
     );

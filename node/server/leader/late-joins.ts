@@ -63,7 +63,7 @@ export class LateJoins {
       );
     } catch (error) {
       const { message, remedy } = error instanceof QuorateError ? error : toQuorateError(error);
-      log.warn('late-join-refused', 'a controller that expects to be a voter is not joined yet', {
+      log.warn('late-join-refused', 'a blank controller that was started with --bootstrap-expect cannot join yet', {
         candidate: node,
         error: message,
         remedy,

@@ -72,7 +72,7 @@ export class LeadershipNews {
       waitedMs,
       handedOver,
       previousLeaderId: before === undefined || since !== before.atMs ? nodeId : before.id,
-      message: `${nodeId} takes writes; they waited up to ${(waitedMs / 1_000).toFixed(waitedMs < 1_000 ? 2 : 1)} s`,
+      message: `${nodeId} accepts writes; they waited up to ${(waitedMs / 1_000).toFixed(waitedMs < 1_000 ? 2 : 1)} s`,
     });
   }
 
@@ -103,7 +103,7 @@ export class LeadershipNews {
     events.cluster('quorum.lost', {
       term,
       leaderId: null,
-      message: `${nodeId} reaches no quorum of the voters: writes stop`,
+      message: `${nodeId} cannot reach a quorum of the voters: writes stop`,
     });
   }
 

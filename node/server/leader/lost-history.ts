@@ -251,7 +251,7 @@ export class LostHistory {
       severity: 'warning',
       message,
       remedy:
-        'The routers need nothing more. If data is missing in the cluster, restore the newest backup: `quorate restore FILE`.',
+        'No action is needed on the routers. If data is missing in the cluster, restore the newest backup: `quorate restore FILE`.',
       summary: 'routers had changes that this cluster does not have; a new timeline began',
       fields: {
         found: message,

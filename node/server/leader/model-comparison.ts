@@ -68,7 +68,7 @@ export class ModelWatch {
   /** Reports that the member has committed entries that this leader lacks. */
   diverged(node: string, position: Position): void {
     if (this.#isAlarmed || !this.#members().includes(node)) return;
-    const message = `${node} holds acknowledged writes that the leader lacks: another member's disk went back in time`;
+    const message = `${node} has acknowledged writes that the leader lacks: another member's disk was rolled back`;
     this.#raise({ message, remedy: saveAndReplace(node) }, { differing: [node], position });
   }
 
@@ -162,11 +162,11 @@ export class ModelWatch {
     const { agreeing, differing } = minorityOf(comparison);
     const message =
       agreeing.length === 0
-        ? `${differing.join(' and ')} hold different models, and no majority says which is right`
+        ? `${differing.join(' and ')} have different models, and no majority agrees on one`
         : `the model of ${differing.join(' and ')} differs from that of ${agreeing.join(' and ')}`;
     const remedy =
       agreeing.length === 0
-        ? 'Find out which model is right with `quorate model list KIND`. Then remove the member with the wrong one.'
+        ? 'Find out which model is right: `quorate model list KIND` shows the model of the leader, and `quorate members transfer ID` changes the leader. Then remove the member with the wrong model.'
         : saveAndReplace(differing[0] ?? '');
     this.#raise({ message, remedy }, { differing, position });
   }
@@ -198,5 +198,5 @@ export class ModelWatch {
 }
 
 function saveAndReplace(node: string): string {
-  return `Save its model, which may hold writes that the others lost: \`quorate snapshot create ${shellOption('node', node)}\`. Then start a blank controller with a new id, NEW, and replace the member: \`quorate members replace ${shellOperands([node, 'NEW'])}\`.`;
+  return `Save its model, which may contain writes that the others lost: \`quorate snapshot create ${shellOption('node', node)}\`. Then start a blank controller with a new id, NEW, and replace the member: \`quorate members replace ${shellOperands([node, 'NEW'])}\`.`;
 }

@@ -41,8 +41,8 @@ export function encodeAnswer(verb: string, result: unknown, { node, bytesMax }: 
     if (smaller === null)
       throw new QuorateError(
         'too-large',
-        `the answer to ${verb} has ${bytes.byteLength} bytes; the nats-server carries ${bytesMax} in one message`,
-        { remedy: 'Raise `max_payload` of the nats-server.' },
+        `the answer to ${verb} has ${bytes.byteLength} bytes; the NATS server accepts at most ${bytesMax} in one message`,
+        { remedy: 'Raise `max_payload` of the NATS server.' },
       );
     fitting = smaller;
   }

@@ -80,7 +80,7 @@ export const logCodes = {
   'nats-subscriptions': {
     level: 'warn',
     meaning: 'NATS refused a subscription because of a limit, so some requests or messages do not arrive.',
-    remedy: 'Raise the limit of subscriptions of the account, the user or the server; `quorate check nats` tests it.',
+    remedy: 'Raise the subscription limit of the account, the user or the server; `quorate check nats` tests it.',
     repeats: true,
   },
   'credentials-expire': {
@@ -93,7 +93,7 @@ export const logCodes = {
     level: 'warn',
     meaning:
       'The sender in a message differs from the sender in its subject, which means that a client is using the id of another client. The message was ignored.',
-    remedy: 'Find out who uses that id. To prevent this, use keys and permissions: `quorate auth init`.',
+    remedy: 'Find out which client uses that id. To prevent this, use keys and permissions: `quorate auth init`.',
     repeats: true,
   },
   // requests
@@ -102,7 +102,7 @@ export const logCodes = {
     meaning:
       'A request could not be answered because of an error in the controller; the client received the error `internal`.',
     remedy:
-      'Report the error, and include this log line. It contains the verb, the request id and the place of the failure.',
+      'Report the error, and include this log line. It contains the verb, the request id and the location of the failure.',
     repeats: true,
   },
   'answer-not-sent': {
@@ -127,13 +127,13 @@ export const logCodes = {
   },
   'router-unanswered': {
     level: 'error',
-    meaning: 'A request of a router for the model or for changes failed because of an error in the controller.',
+    meaning: 'A request from a router for the model or for changes failed because of an error in the controller.',
     remedy: 'Report the error, and include this log line. The router retries, possibly with another controller.',
     repeats: true,
   },
   'router-message-failed': {
     level: 'error',
-    meaning: 'A message of a router could not be handled because of an error in the controller; it was dropped.',
+    meaning: 'A message from a router could not be handled because of an error in the controller; it was dropped.',
     remedy: 'Report the error, and include this log line.',
     repeats: true,
   },
@@ -142,7 +142,7 @@ export const logCodes = {
     level: 'warn',
     meaning: 'This controller was removed from its cluster, and no longer serves requests.',
     remedy:
-      'Stop it; to use its machine again, make its directory blank with `quorate reset --data-dir DIR`, and join it again.',
+      'Stop the controller. To reuse its machine, make its directory blank with `quorate reset --data-dir DIR`, and join it again.',
   },
   'standing-aside': {
     level: 'warn',
@@ -156,7 +156,7 @@ export const logCodes = {
     meaning:
       'The cluster was recovered on another controller after a loss of quorum. Entries that exist only in the log of this controller are lost.',
     remedy:
-      'Stop it, make its directory blank with `quorate reset --data-dir DIR` (a backup is kept), and join it again.',
+      'Stop the controller, make its directory blank with `quorate reset --data-dir DIR` (a backup is kept), and join it again.',
   },
   'recovery-begun': {
     level: 'warn',
@@ -183,7 +183,7 @@ export const logCodes = {
   'history-lost': {
     level: 'warn',
     meaning:
-      'Routers held changes that this cluster does not have, because its controllers were started from older copies. A new timeline began, and all routers reload the model.',
+      'Routers had changes that this cluster does not have, because its controllers were started from older copies. A new timeline began, and all routers reload the model.',
     remedy: 'If data is missing in the cluster, restore the newest backup: `quorate restore FILE`.',
   },
   'router-differs': {
@@ -222,12 +222,12 @@ export const logCodes = {
   'storage-full': {
     level: 'error',
     meaning: 'The disk of the data directory is full: the controller accepts no writes, but serves reads.',
-    remedy: 'Free space there; the controller then continues by itself.',
+    remedy: 'Free space on that disk; the controller then resumes automatically.',
   },
   'data-dir-lost': {
     level: 'error',
     meaning:
-      'The files of the data directory were deleted, replaced or hidden by a mount. The controller is out of service, but still holds its model.',
+      'The files of the data directory were deleted, replaced or hidden by a mount. The controller is out of service, but can still read its model.',
     remedy: 'Save the model with `quorate snapshot create --node ID` before you stop it: docs/operations.md.',
   },
   'cannot-open-files': {
@@ -247,7 +247,7 @@ export const logCodes = {
     level: 'error',
     meaning: 'The controller is the leader, but no majority acknowledges its entries, so writes cannot be committed.',
     remedy:
-      'The controller reconnects and hands leadership over by itself. If this continues, check the disks of the members and their connections to NATS.',
+      'The controller reconnects and transfers leadership automatically. If this continues, check the disks of the members and their connections to NATS.',
   },
   'log-damaged': {
     level: 'warn',
@@ -264,7 +264,7 @@ export const logCodes = {
   'past-lost': {
     level: 'warn',
     meaning:
-      'The data directory is an older copy: it lacks entries that this member had acknowledged. The member does not vote until it has received them again.',
+      'The data directory of a member is empty or an older copy: it lacks entries that the member had acknowledged. The member does not vote until it has received them again.',
     remedy: 'Do nothing while a majority of the other voters is healthy. Otherwise, start them.',
   },
   'member-not-recalled': {
@@ -287,8 +287,8 @@ export const logCodes = {
   },
   'backup-failed': {
     level: 'error',
-    meaning: 'A scheduled backup could not be written or verified. The controller tries again by itself.',
-    remedy: 'Check that its folder exists, is writable and has free space.',
+    meaning: 'A scheduled backup could not be written or verified. The controller retries automatically.',
+    remedy: 'Check that the backup directory exists, is writable and has free space.',
     repeats: true,
   },
   'model-not-saved': {
@@ -306,8 +306,8 @@ export const logCodes = {
   'backups-unreadable': {
     level: 'warn',
     meaning:
-      'The folder for scheduled backups cannot be read, so the last backup is unknown. The next one is made soon.',
-    remedy: 'Make the folder readable for the user of the controller.',
+      'The backup directory cannot be read, so the time of the last backup is unknown. The next backup is written soon.',
+    remedy: 'Make the directory readable by the user that runs the controller.',
   },
 } as const satisfies Record<string, LogCode>;
 

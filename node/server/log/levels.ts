@@ -32,7 +32,7 @@ export class LogLevels {
     this.#cancel = undefined;
     this.#until = forMs === undefined ? null : this.#clock.now() + forMs;
     if (forMs !== undefined)
-      this.#cancel = this.#clock.after(forMs, () => void this.set(this.#configured, 'its time is over'));
+      this.#cancel = this.#clock.after(forMs, () => void this.set(this.#configured, 'the temporary level has expired'));
     const before = this.#log.level;
     // Log the change once, while the more detailed of the two levels is active.
     const fields = { from: before, to: level, because, until: this.#until };

@@ -21,14 +21,14 @@ export type Probe = 'livez' | 'readyz';
  * conditions.
  */
 export const conditionMeanings: Readonly<Record<Probe, Readonly<Record<string, string>>>> = {
-  livez: { 'event-loop': 'the process answers, so its event loop turns' },
+  livez: { 'event-loop': 'the process responds, so its event loop is running' },
   readyz: {
     nats: 'all three connections to NATS are up',
     state: 'the controller is a member of a cluster, or standalone',
     leader: 'a leader is known, so there is a quorum',
     model: 'the controller has applied every entry that was committed when it started, and serves routers',
     writes: 'the controller knows of no reason why the cluster would not accept writes',
-    storage: 'it can store: its disk is not full',
+    storage: 'the disk of the data directory is not full',
   },
 };
 
@@ -39,7 +39,7 @@ export function aliveness(_facts: Facts): readonly Condition[] {
 export function readiness({ nats, controller }: Facts): readonly Condition[] {
   const judged: readonly Condition[] = [
     { name: 'nats', failure: natsFailure(nats) },
-    { name: 'state', failure: controller === null ? 'starting: waits for a NATS server' : stateFailure(controller) },
+    { name: 'state', failure: controller === null ? 'starting: waiting for a NATS server' : stateFailure(controller) },
   ];
   if (controller === null || !isServing(controller.status)) return judged;
   return [

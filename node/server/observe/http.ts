@@ -129,8 +129,8 @@ function answerTo({ method, url = '/' }: IncomingMessage, routes: HttpRoutes): H
   const address = URL.parse(url, 'http://controller');
   const route = address === null || !Object.hasOwn(routes, address.pathname) ? undefined : routes[address.pathname];
   if (address === null || route === undefined)
-    return text(404, `there is nothing at this address; there is ${Object.keys(routes).join(', ')}\n`);
-  if (method !== 'GET' && method !== 'HEAD') return text(405, 'only GET and HEAD are answered\n');
+    return text(404, `not found; the available paths are ${Object.keys(routes).join(', ')}\n`);
+  if (method !== 'GET' && method !== 'HEAD') return text(405, 'only GET and HEAD are supported\n');
   try {
     return route(address.searchParams);
   } catch (error) {

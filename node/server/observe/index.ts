@@ -94,9 +94,9 @@ export class Observer {
       return;
     }
     const { address } = this.#server;
-    log.info('serves health and metrics', { http: `http://${address}` });
+    log.info('serving health and metrics', { http: `http://${address}` });
     if (wanted.type === 'address' && !isLoopback(wanted.host))
-      log.warn('http-open', 'health and metrics are served beyond this machine, without authentication', {
+      log.warn('http-open', 'health and metrics are reachable from other machines, without authentication', {
         http: address,
       });
   }

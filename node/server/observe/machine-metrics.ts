@@ -64,7 +64,7 @@ export const processMetrics: readonly Metric[] = [
     name: 'quorate_event_loop_busy_seconds_total',
     type: 'counter',
     group: 'Process',
-    help: 'Time that the event loop was busy; a rate near 1 means that the controller is saturated',
+    help: 'Total time for which the event loop was busy; a rate near 1 means that the controller is saturated',
     read: ({ runtime }) => runtime.loopBusySeconds,
   },
   {

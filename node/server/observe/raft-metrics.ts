@@ -110,7 +110,7 @@ export const raftMetrics: readonly Metric[] = [
     name: 'quorate_raft_has_leader',
     type: 'gauge',
     group: 'Raft',
-    help: 'Whether the controller knows a leader; if this is 0 on all members, the cluster accepts no writes',
+    help: 'Whether the controller knows of a leader; if this is 0 on all members, the cluster accepts no writes',
     read: ofRaft(({ leader }) => one(leader !== null)),
   },
   {

@@ -275,12 +275,12 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
       sources.alarms.raise(unknownOperation, {
         code: 'unknown-operation',
         severity: 'warning',
-        message: `the operation ${id} (${parameters.workflow}) was begun by a newer version, last run by ${runner}; ${nodeId} leads, does not know it, and finds no other leader that does: the operation waits`,
-        remedy: `Start ${runner} again, or upgrade the voters. The operation continues by itself when a voter with the newer version can lead.`,
+        message: `the operation ${id} (${parameters.workflow}) is waiting: it was started by a newer version and last run by ${runner}; the leader ${nodeId} does not support it, and has found no voter that does`,
+        remedy: `Start ${runner} again, or upgrade the voters. The operation continues automatically when a voter with the newer version can lead.`,
       });
     },
     reportError: (error, operationId) =>
-      sources.log.warn('operation-trouble', 'an operation is held up', {
+      sources.log.warn('operation-trouble', 'an operation has hit an error, and will retry', {
         operationId,
         error: toQuorateError(error).message,
       }),

@@ -52,7 +52,7 @@ export function createRestoreActions(
 
   async function gatherFile({ sha256 }: RestoreFile): Promise<RestoreFacts['file']> {
     const manifest = restoreFiles.manifestOf(sha256);
-    if (manifest === undefined) return { type: 'missing', reason: `${nodeId} does not hold it` };
+    if (manifest === undefined) return { type: 'missing', reason: `${nodeId} does not have the file` };
     const { clusterName, createdAt, countByKind } = manifest;
     const { position, clusterId } = manifest.meta;
     const differences = await restoreFiles.differences(sha256);

@@ -82,7 +82,7 @@ export class RestoreFiles {
     const path = join(this.#context.backupDirectory, name);
     // Reject symbolic links. The name contains no slash, so only a link could lead out of the folder.
     if (lstatSync(path, { throwIfNoEntry: false })?.isFile() !== true)
-      throw new QuorateError('not-found', `there is no file ${name} in the folder for backups`, {
+      throw new QuorateError('not-found', `there is no file ${name} in the backup directory`, {
         remedy: 'List the snapshots: `quorate snapshot list`.',
       });
     const file = await this.#context.storage.inspectSnapshot(path);
@@ -131,7 +131,7 @@ export class RestoreFiles {
   /** The changes that restoring the file would make. Calls within a short time get the same answer. */
   async differences(sha256: string): Promise<readonly KindDifference[]> {
     const held = this.#held;
-    if (held?.meta.sha256 !== sha256) throw new QuorateError('not-found', 'the file is not here');
+    if (held?.meta.sha256 !== sha256) throw new QuorateError('not-found', 'this controller does not have the file');
     const { storage, clock } = this.#context;
     const kept = this.#differences;
     // Reuse a count that is in progress. For a large model, counting takes longer than a client waits before it
@@ -196,7 +196,7 @@ export class RestoreFiles {
       .map(({ value }) => value.operation)
       .find(isUnderWay);
     if (running?.parameters.workflow === 'restore' && running.parameters.sha256 !== sha256)
-      throw new QuorateError('operation-running', `the operation ${running.id} restores another file`);
+      throw new QuorateError('operation-running', `the operation ${running.id} is restoring another file`);
   }
 
   #write(held: Held, offset: number, bytes: Uint8Array): void {
@@ -243,7 +243,7 @@ export class RestoreFiles {
       ({ manifest }) => {
         const unknown = Object.keys(manifest.countByKind).filter((kind) => findKind(kind) === undefined);
         if (unknown.length > 0) {
-          const message = `the file holds entities of kinds that this version does not know: ${unknown.join(', ')}`;
+          const message = `the file contains entities of kinds that this version does not know: ${unknown.join(', ')}`;
           this.#fail(held, new QuorateError('newer-schema', message, { remedy: 'Upgrade the controllers first.' }));
           return;
         }
@@ -257,7 +257,7 @@ export class RestoreFiles {
   #fail(held: Held, error: unknown): void {
     held.state = 'failed';
     held.problem = toQuorateError(error);
-    this.#context.log.warn('restore-file-refused', 'a file that is to be restored was refused', {
+    this.#context.log.warn('restore-file-refused', 'the file for a restore was refused', {
       error: held.problem.message,
     });
     if (this.#held === held) this.#context.storage.discardRestore();

@@ -160,8 +160,8 @@ function refusalOf(
       remedy: `Wait for it: \`quorate operations watch ${shellOperands(pausedBy)}\`.`,
     };
   if (raft?.transferTarget === undefined) return undefined;
-  const message = `${config.nodeId} is handing leadership to ${raft.transferTarget}`;
-  return { code: 'transferring', message, remedy: 'Wait: clients retry by themselves.' };
+  const message = `${config.nodeId} is transferring leadership to ${raft.transferTarget}`;
+  return { code: 'transferring', message, remedy: 'Wait: clients retry automatically.' };
 }
 
 function beginsAlone({ bootstrap, restoreFrom, standalone = false }: ControllerConfig): boolean {

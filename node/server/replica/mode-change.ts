@@ -35,7 +35,10 @@ export async function changeMode(
     else await serveAs(was);
     throw error;
   }
-  log.info('counts in another way', { indexType: change.indexType, epoch: change.timeline.epoch });
+  log.info('switched between standalone and cluster mode', {
+    indexType: change.indexType,
+    epoch: change.timeline.epoch,
+  });
   services.setLeading(false);
   events.restart(change.index);
   await serveAs(!was, clock.monotonicMs() + modeChangeLeadMaxMs);

@@ -32,7 +32,7 @@ export function refusalOf(hello: HelloRequest, facts: HelloFacts): WireError | n
     const { min, max } = hello.protocol;
     return new QuorateError(
       'unsupported-version',
-      `the router supports versions ${min} to ${max}, the controllers ${ours.min} to ${ours.max}`,
+      `the router supports versions ${min} to ${max}, but the controllers support ${ours.min} to ${ours.max}`,
       {
         remedy: max < ours.min ? 'Upgrade the router.' : 'Upgrade the controllers.',
         details: { controllers: othersThatSpeak(hello.protocol, facts) },
@@ -97,7 +97,7 @@ export function answerHello(hello: HelloRequest, facts: HelloFacts): HelloReply 
     return {
       v: protocolVersion,
       ok: false,
-      error: new QuorateError('behind', 'this controller is not a member with a model yet').toWire(),
+      error: new QuorateError('behind', 'this controller is not yet a member, or has no model yet').toWire(),
     };
   }
   return {

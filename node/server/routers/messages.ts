@@ -126,7 +126,7 @@ export class RouterMessages {
     if (bound === router) return;
     this.#options.counters.mismatched += 1;
     this.#options.onMismatch?.(router, bound);
-    throw new QuorateError('invalid-request', 'the message names another router than its subject');
+    throw new QuorateError('invalid-request', 'the router in the message differs from the router in its subject');
   }
 
   stop(): void {

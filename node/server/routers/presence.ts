@@ -283,8 +283,8 @@ export class Presence {
     this.#compare(seen);
     if (isLeaving) return null;
     if (isBehind(heartbeat.position, expected.model) && !this.#isComingOver(seen, expected.model, nowMs))
-      return 'the model has changed since';
-    return isBehind(heartbeat.endpoints, expected.endpoints) ? 'the list of controllers has changed since' : null;
+      return 'the model has changed';
+    return isBehind(heartbeat.endpoints, expected.endpoints) ? 'the list of controllers has changed' : null;
   }
 
   /**
@@ -573,7 +573,7 @@ function firstAfter(ids: readonly string[], after: string): number {
 function awaySentence(seen: Seen, nowMs: number): string {
   if (seen.left) return `router ${seen.id} has stopped`;
   if (seen.refused !== null) return `router ${seen.id} was refused: ${seen.refused.message}`;
-  return `router ${seen.id} was last heard ${((nowMs - seen.heardAt) / 1000).toFixed(1)} s ago`;
+  return `router ${seen.id} was last seen ${((nowMs - seen.heardAt) / 1000).toFixed(1)} s ago`;
 }
 
 /**

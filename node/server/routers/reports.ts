@@ -58,7 +58,7 @@ export class RouterReports {
       if (nowMs - atMs >= promptEveryMs) this.#promptedAtMs.delete(router);
     for (const router of routers.filter((each) => !this.#promptedAtMs.has(each)).slice(0, promptsAtOnceMax)) {
       this.#promptedAtMs.set(router, nowMs);
-      this.#options.nudge(router, 'an operator waits for its report');
+      this.#options.nudge(router, 'an operator is waiting for the report of this router');
     }
   }
 

@@ -71,14 +71,14 @@ function checkReachable(after: Position, position: Position): void {
     case 'conflict':
       throw new QuorateError(
         'timeline-conflict',
-        `epoch ${after.timeline.epoch} is that of the timeline ${position.timeline.id} here, not of ${after.timeline.id}`,
+        `on this controller, epoch ${after.timeline.epoch} belongs to the timeline ${position.timeline.id}, not to ${after.timeline.id}`,
       );
     case 'newer':
-      throw new QuorateError('snapshot-required', 'another history has begun since');
+      throw new QuorateError('snapshot-required', 'a new timeline has begun since that position');
     case 'same':
       break;
   }
   if (after.indexType !== position.indexType)
-    throw new QuorateError('snapshot-required', 'changes are counted in another way since');
+    throw new QuorateError('snapshot-required', 'the index type has changed since that position');
   if (after.index > position.index) throw new QuorateError('behind');
 }

@@ -114,7 +114,7 @@ export class Bootstrapper {
     const there = [report.status(), ...this.#fresh()].find(({ clusterId }) => clusterId !== null);
     if (there !== undefined)
       throw new QuorateError('cluster-exists', `${there.node} belongs to the cluster ${there.clusterId} of this name`, {
-        remedy: `Use that cluster: \`quorate status\`. To give it up, stop ${there.node} and make it blank with \`quorate reset --data-dir DIR\`.`,
+        remedy: `Use that cluster: \`quorate status\`. To discard it, stop ${there.node} and make it blank with \`quorate reset --data-dir DIR\`.`,
       });
     earlier.overrule();
   }

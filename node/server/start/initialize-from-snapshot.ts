@@ -30,14 +30,14 @@ export function refuseUnusable(path: string, countByKind: Readonly<Record<string
   if (unknown.length > 0) {
     throw new QuorateError(
       'newer-schema',
-      `${path} holds entities of kinds that this version does not know: ${unknown}.`,
+      `${path} contains entities of kinds that this version does not know: ${unknown}.`,
       {
         remedy: 'Use the version that wrote it, or a newer one.',
       },
     );
   }
   if (Object.values(countByKind).every((count) => count === 0)) {
-    throw new QuorateError('snapshot-invalid', `${path} holds no entities at all.`, {
+    throw new QuorateError('snapshot-invalid', `${path} contains no entities.`, {
       remedy: 'Choose another file; to begin an empty cluster, use --bootstrap.',
     });
   }
@@ -78,9 +78,12 @@ function recordOf(
     parameters: { workflow: 'new-cluster', node, sha256, sizeBytes, name: basename(path) },
     by,
     findings: [
-      ok('file-is-whole', `${path} is whole, written by ${manifest.createdBy} of ${manifest.clusterName}.`),
-      ok('directory-is-blank', `The directory of ${node} held no history.`),
-      ok('no-such-cluster', `No cluster ${clusterName} was heard.`),
+      ok(
+        'file-is-whole',
+        `${path} is intact, and was written by ${manifest.createdBy} of the cluster ${manifest.clusterName}.`,
+      ),
+      ok('directory-is-blank', `The directory of ${node} was blank.`),
+      ok('no-such-cluster', `No cluster named ${clusterName} responded.`),
     ],
     before: null,
     details: { 'take-entities': countsInWords(manifest.countByKind) },

@@ -75,7 +75,7 @@ export async function beginOnSnapshot(context: Context, bootstrapper: Founders):
   });
   await storage.initialise(state);
   const { clusterId } = state.identity;
-  log.info('began a new cluster on a snapshot', { clusterId, file: file.path, timeline: state.timeline });
+  log.info('began a new cluster from a snapshot', { clusterId, file: file.path, timeline: state.timeline });
 }
 
 /** @throws QuorateError `cluster-exists` */
@@ -88,7 +88,7 @@ export async function beginStandalone(context: Context, bootstrapper: Founders):
     timeline: createTimeline([]),
     members: [describeSelf(context)],
   });
-  log.info('began to serve alone', { clusterId });
+  log.info('initialised a standalone controller', { clusterId });
 }
 
 /**
@@ -107,7 +107,7 @@ export async function listenIfAlone(context: Context): Promise<void> {
   const isJustBegun = isUnused(meta, storage.raft.lastIndex());
   const isShared = meta.configuration.voters.length > 1;
   if (isShared && !isJustBegun) return;
-  const remedy = `Join this controller to it: make the directory blank (\`quorate reset --data-dir ${shellWord(config.dataDirectory)}\`), start it, then \`quorate members join ${shellOperands(config.nodeId)}\`. If the other one is wrong, stop it first.`;
+  const remedy = `Join this controller to it: make the directory blank (\`quorate reset --data-dir ${shellWord(config.dataDirectory)}\`), start it, then \`quorate members join ${shellOperands(config.nodeId)}\`. If the existing cluster is the wrong one, stop it first.`;
   await listenForOthers(
     context,
     remedy,
@@ -132,9 +132,13 @@ export async function refuseToBeTwin({ config, client, storage }: Context): Prom
   const isBlank = storage.raft.identity() === null;
   const twin = await client.request('status.get', {}, once).catch((error: unknown) => {
     if (isBlank && toQuorateError(error).code === 'nats-refused')
-      throw new QuorateError('nats-refused', `the NATS server does not let these credentials speak for ${nodeId}`, {
-        remedy: `Each controller needs its own: \`quorate auth add controller ${shellOperands(nodeId)}\` makes a key, and says how to use it.`,
-      });
+      throw new QuorateError(
+        'nats-refused',
+        `the NATS server does not allow these credentials to be used for the controller ${nodeId}`,
+        {
+          remedy: `Each controller needs its own credentials: \`quorate auth add controller ${shellOperands(nodeId)}\` creates a key, and explains how to use it.`,
+        },
+      );
     return undefined;
   });
   if (twin === undefined || twin.state === 'stopping') return;
@@ -150,7 +154,7 @@ export async function refuseToBeTwin({ config, client, storage }: Context): Prom
     isBlank
       ? {}
       : {
-          remedy: `If this directory is a copy of the other one's, make it blank: \`quorate reset --data-dir ${shellWord(config.dataDirectory)}\`, start it with a new --id, and join that: \`quorate members join ID\`. Else stop the other one.`,
+          remedy: `If this directory is a copy of that controller's directory, make it blank: \`quorate reset --data-dir ${shellWord(config.dataDirectory)}\`, start it with a new --id, and join it: \`quorate members join ID\`. Otherwise, stop the other controller.`,
         },
   );
 }

@@ -6,6 +6,7 @@ import { ok, warn } from '../../../messaging/finding.js';
 import { formatPosition } from '../../../messaging/position.js';
 import { isMoreUpToDate, type KeptByRecovery, keptByRecovery, type RecoveryView } from '../../../messaging/recovery.js';
 import type { Finding, Operation } from '../../../messaging/schemas/operations.js';
+import { listed, plural } from '../../../messaging/text/words.js';
 import type { Begun } from '../../storage/index.js';
 import type { Requester } from '../../workflows/engine/control.js';
 import { beginningRecord } from '../../workflows/leaderless.js';
@@ -37,7 +38,7 @@ export function recoveryRecord(sources: RecoveryRecordSources): Operation {
     before: { voters: heard + view.missing.length, healthyVoters: heard },
     details: {
       'back-up': `in ${begun.backup}`,
-      'apply-log': kept === 0 ? '' : `${kept} entries were kept that may not have been committed`,
+      'apply-log': kept === 0 ? '' : `kept ${plural(kept, 'entry')} that may not have been committed`,
       'begin-timeline': `at ${formatPosition(begun.position)}`,
     },
     startedAt,
@@ -58,20 +59,20 @@ function findingsOf({ nodeId, view, leaveBehind, promised }: RecoveryRecordSourc
           'No other controller was asked: the recovery ran on the data directory.',
           'Check that no former member is leading.',
         )
-      : ok('quorum-is-lost', `No leader was heard, and ${heard} of ${voters} voters.`),
-    ok('is-a-voter', `${nodeId} votes; its log ended at ${self.lastIndex} in term ${self.lastTerm}.`),
+      : ok('quorum-is-lost', `No leader responded, and ${heard} of ${plural(voters, 'voter')} did.`),
+    ok('is-a-voter', `${nodeId} is a voter; its log ended at ${self.lastIndex} in term ${self.lastTerm}.`),
     left.length === 0
       ? ok('holds-the-newest', 'No reachable controller has a newer log.')
       : warn(
           'holds-the-newest',
-          `${left.join(', ')} held more, and was left behind as asked.`,
-          'Check which of its changes are missing.',
+          `${listed(left)} had newer log entries, which were discarded as requested.`,
+          'Check whether recent changes are missing.',
         ),
     ok(
       'others-promise',
       promised === null || promised.length === 0
         ? 'No other controller was reachable.'
-        : `Promised by ${promised.join(', ')}.`,
+        : `${listed(promised)} agreed to the recovery.`,
     ),
     keptFinding(keptByRecovery(view, self)),
   ];
@@ -86,5 +87,9 @@ function keptFinding({ everything, elsewhere, damaged }: KeptByRecovery): Findin
       ? [`The log of ${damaged.join(', ')} was missing or incomplete: acknowledged writes may be lost.`]
       : []),
   ];
-  return warn(check, sentences.join(' '), 'Ask those who wrote.');
+  return warn(
+    check,
+    sentences.join(' '),
+    'Check that the latest changes are in the model, and repeat any that are missing.',
+  );
 }

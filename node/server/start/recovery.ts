@@ -99,7 +99,7 @@ export class Recovery {
       events.cluster('cluster.recovered', {
         position: meta.position,
         peers: removed.map((id) => ({ id })),
-        message: `${nodeId} continues alone, on a timeline of epoch ${timeline.epoch}; ${removed.join(', ')} cannot come back with their data`,
+        message: `${nodeId} continues alone, on a timeline of epoch ${timeline.epoch}; ${removed.join(', ')} cannot rejoin without a reset`,
       });
       return { position: meta.position, lastIndex, uncommittedKept, removed, backup };
     } finally {
@@ -114,7 +114,7 @@ export class Recovery {
     if (held !== undefined && held.by !== by && leftSeconds > 0) {
       // The promise stays in effect even if that recovery was refused, so tell the operator when it expires.
       const promise = `${nodeId} has already agreed to the recovery of ${held.by}`;
-      throw new QuorateError('recovery-running', `${promise}, and agrees to no other for ${leftSeconds} s`);
+      throw new QuorateError('recovery-running', `${promise}, and refuses any other for ${leftSeconds} s`);
     }
     if (held?.by === nodeId && by === nodeId) throw new QuorateError('recovery-running');
     this.#claim = { by, untilMs: clock.monotonicMs() + claimMs };
@@ -143,7 +143,7 @@ export class Recovery {
     if (best !== undefined) {
       throw new QuorateError(
         'better-survivor',
-        `${best.node} holds the log up to ${best.lastIndex} (term ${best.lastTerm}), ${nodeId} up to ${self.lastIndex} (term ${self.lastTerm})`,
+        `${best.node} has the log up to ${best.lastIndex} (term ${best.lastTerm}), ${nodeId} up to ${self.lastIndex} (term ${self.lastTerm})`,
         { details: { better: better.map(({ node }) => node) } },
       );
     }
@@ -161,7 +161,10 @@ export class Recovery {
         transport.request(node, 'recovery.claim', new Uint8Array(), claimTimeoutMs).catch((error: unknown) => {
           const { code, message } = toQuorateError(error);
           if (code === 'quorum-present' || code === 'recovery-running') throw error;
-          throw new QuorateError('recovery-running', `${node} was heard, but gave no promise: ${message}`);
+          throw new QuorateError(
+            'recovery-running',
+            `${node} is reachable, but did not agree to the recovery: ${message}`,
+          );
         }),
       ),
     );
@@ -173,7 +176,10 @@ export class Recovery {
     const { timeline, leftBehind } = request;
     const { nodeId, cluster, storage, log, clock, onFatal } = this.#context;
     const { pause, resume } = this.#parts;
-    log.warn('recovery-begun', 'the quorum is lost for good: continuing alone', { epoch: timeline.epoch, leftBehind });
+    log.warn('recovery-begun', 'the quorum is permanently lost: continuing as the only voter', {
+      epoch: timeline.epoch,
+      leftBehind,
+    });
     let committed = false;
     pause();
     try {

@@ -73,7 +73,7 @@ export async function restoreOffline(request: OfflineRestore): Promise<RestoredD
       const state = stateFromFile(file, cluster, { ...member, addedAt: now() }, { ...by, now: now() });
       await storage.initialise(state);
       const position = storage.model.meta()?.position;
-      if (position === undefined) throw new Error('a history that was begun stands nowhere');
+      if (position === undefined) throw new Error('the restored model has no position');
       return { clusterId: state.identity.clusterId, position };
     } finally {
       storage.close();
@@ -96,7 +96,7 @@ function refuseUnlessBlank(facts: DirectoryFacts, { directory, cluster, nodeId, 
   const held = contentsOf(facts);
   throw new QuorateError(
     'not-blank',
-    `the data directory ${directory} belongs to ${held.node} of the cluster ${held.cluster} already`,
+    `the data directory ${directory} already belongs to ${held.node} of the cluster ${held.cluster}`,
     {
       remedy: `To restore into that cluster, start it, then \`quorate restore ${shellWord(file.path)} ${shellOption('cluster', held.cluster ?? 'CLUSTER')}\`. To begin a new one here, make the directory blank first: \`quorate reset --data-dir ${shellWord(directory)}\`.`,
     },

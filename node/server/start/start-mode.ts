@@ -45,6 +45,6 @@ function startModeOf(action: StartAction): StartMode {
     case 'restore':
       return action;
     case 'recover':
-      throw new QuorateError('ambiguous-state', 'a recovery is not begun by a start');
+      throw new QuorateError('ambiguous-state', 'starting a controller cannot begin a recovery; use `quorate recover`');
   }
 }

@@ -32,7 +32,7 @@ export class DataDirectoryWatch {
   reportLoss(found: string): void {
     const { nodeId, dataDirectory, alarms } = this.#context;
     const message = `${nodeId} is out of service, because ${found}`;
-    const remedy = `Do not stop it yet: first save the model that it still holds with \`quorate snapshot create ${shellOption('node', nodeId)}\`. Then put the directory back, or restart it to be refilled by a healthy majority. If no majority has its data, stop all controllers and begin from the newest saved file: \`quorate restore --from FILE ${shellOption('id', nodeId)} --data-dir ${shellWord(dataDirectory)}\`.`;
+    const remedy = `Do not stop it yet: first save its model with \`quorate snapshot create ${shellOption('node', nodeId)}\`. Then put the directory back, or restart the controller, so that it receives the data from a healthy majority. If no majority has its data, stop all controllers and begin from the newest saved file: \`quorate restore --from FILE ${shellOption('id', nodeId)} --data-dir ${shellWord(dataDirectory)}\`.`;
     const [code, summary] = ['data-dir-lost', 'the data directory is gone: out of service'] as const;
     alarms.raise(code, { code, severity: 'error', message, remedy, summary, fields: { found } });
   }

@@ -20,17 +20,17 @@ function describeLoss(nodeId: string, code: Owed, missing: readonly string[]): {
   if (code === 'log-damaged')
     return {
       message: `damaged entries in the log of ${nodeId} were dropped; it requests them again, and does not vote until it has them`,
-      remedy: `Wait: this normally ends by itself. ${disk}`,
+      remedy: `Wait: this normally resolves automatically. ${disk}`,
     };
   const lost = `the data directory of ${nodeId} is an older copy: it lacks entries that ${nodeId} had acknowledged`;
   if (missing.length === 0)
     return {
       message: `${lost}; it does not vote until it has received them again`,
-      remedy: 'Wait: this ends by itself while a majority of the other voters is healthy.',
+      remedy: 'Wait: this resolves automatically while a majority of the other voters is healthy.',
     };
   return {
-    message: `${lost}; there is no leader, and it must not vote before ${missing.join(', ')} answers, which may have them`,
-    remedy: `Start ${missing.join(', ')}. If that is impossible for good, use \`quorate recover\`: it finds the member with the newest data, and shows what would be lost.`,
+    message: `${lost}; there is no leader, and it must not vote until it reaches ${missing.join(', ')}, which may have them`,
+    remedy: `Start ${missing.join(', ')}. If that is not possible, use \`quorate recover\`: it finds the member with the newest data, and shows what would be lost.`,
   };
 }
 
@@ -45,9 +45,9 @@ export function reuseOf(dataDirectory: string): string {
 export function idTakenOver({ nodeId, dataDirectory }: { nodeId: string; dataDirectory: string }): QuorateError {
   return new QuorateError(
     'id-in-use',
-    `this data directory was removed from the cluster, and another controller has joined as ${nodeId} since`,
+    `this data directory was removed from the cluster, and another controller has since joined as ${nodeId}`,
     {
-      remedy: `Leave the other one running. To use this machine again, make it blank with \`quorate reset --data-dir ${shellWord(dataDirectory)}\`, and start it with another --id.`,
+      remedy: `Leave the other controller running. To use this machine again, make it blank with \`quorate reset --data-dir ${shellWord(dataDirectory)}\`, and start it with another --id.`,
     },
   );
 }
@@ -82,7 +82,7 @@ export class DataLossWatch {
    */
   #lookAtLateRecoveries({ lateRecoveries }: Member['core']): void {
     const { nodeId, storage, alarms } = this.#context;
-    const message = `${nodeId} voted or acknowledged before it learned that its data directory had gone back in time: acknowledged writes may be lost, and members may hold different data`;
+    const message = `${nodeId} voted or acknowledged entries before it detected that its data directory is an older copy: acknowledged writes may be lost, and members may have different data`;
     if (lateRecoveries > this.#lateRecoveries) {
       this.#lateRecoveries = lateRecoveries;
       storage.raft.note({ promisedAfterLoss: true });
@@ -94,7 +94,7 @@ export class DataLossWatch {
       severity: 'error',
       message,
       remedy:
-        'Compare the members with `quorate verify`, and check that your latest writes are there. Restore a backup if they are not. Then end this alarm: `quorate verify --acknowledge`.',
+        'Compare the members with `quorate verify`, and check that your latest writes are there. Restore a backup if they are not. Then clear this alarm: `quorate verify --acknowledge`.',
     });
   }
 
@@ -166,7 +166,7 @@ export class DataLossWatch {
       storage.raft.markDamaged(found);
     } catch (error) {
       // Even without the mark, the checks at the next start may detect the damage.
-      log.warn('damage-not-marked', 'the mark that it is damaged could not be written', { error: String(error) });
+      log.warn('damage-not-marked', 'the data directory could not be marked as damaged', { error: String(error) });
     }
   }
 

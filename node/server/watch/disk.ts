@@ -64,7 +64,7 @@ export class DiskNews {
     const { nodeId, dataDirectory, alarms } = this.#context;
     this.#told = true;
     const message = why ?? `the disk of ${nodeId} is full: it accepts no writes, but serves reads`;
-    const remedy = `Free space on the disk of ${dataDirectory}; ${nodeId} then continues by itself.`;
+    const remedy = `Free space on the disk of ${dataDirectory}; ${nodeId} then resumes automatically.`;
     const summary = 'the disk is full';
     alarms.raise(alarmKey, {
       code: alarmKey,

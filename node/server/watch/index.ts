@@ -81,7 +81,7 @@ export class Watches {
 
 /** Raises an alarm while the NATS credentials are about to expire. Returns a function that stops watching. */
 function watchExpiry({ config, clock, alarms }: Context): () => void {
-  const [code, summary] = ['credentials-expire', 'credentials for NATS expire'] as const;
+  const [code, summary] = ['credentials-expire', 'the NATS credentials are about to expire'] as const;
   const watch = new ExpiryWatch({
     files: config.nats,
     now: clock.now,

@@ -29,11 +29,11 @@ export class SenderWatch {
     const [inContent, onSubject] = [shown(claimed), shown(bound)];
     alarms.raise(code, {
       code,
-      summary: 'a message names another sender than its subject; it was dropped',
+      summary: 'the sender in a message differs from the sender in its subject; the message was dropped',
       fields: { what, claimed: inContent, bound: onSubject },
       severity: 'warning',
       message: `${what} in the name of ${inContent} came from ${onSubject}, and was ignored`,
-      remedy: 'Find out who uses that id. To prevent this, use keys and permissions: `quorate auth init`.',
+      remedy: 'Find out which client uses that id. To prevent this, use keys and permissions: `quorate auth init`.',
     });
     this.#stopTimer?.();
     this.#stopTimer = clock.after(alarmMs, () => alarms.clear(code));
@@ -45,9 +45,9 @@ export class SenderWatch {
     alarms.raise('id-in-use', {
       code: 'id-in-use',
       severity: 'error',
-      message: `another controller runs as ${node} too, since ${new Date(startedAt).toISOString()} (cluster id ${clusterId ?? 'none yet'}): either of them may answer`,
+      message: `another controller has also been running as ${node} since ${new Date(startedAt).toISOString()} (cluster id ${clusterId ?? 'none yet'}): either of them may answer`,
       remedy:
-        'Stop one of the two. To use its machine under another id: make its directory blank if it is not (`quorate reset --data-dir DIR`), start it with a new --id, and join that.',
+        'Stop one of the two. To use its machine under another id: make its directory blank if it is not (`quorate reset --data-dir DIR`), start it with a new --id, and join it.',
     });
     this.#stopTwinTimer?.();
     this.#stopTwinTimer = clock.after(twinGoneMs, () => alarms.clear('id-in-use'));

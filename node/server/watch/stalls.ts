@@ -6,11 +6,11 @@ const code = 'writes-stalled';
 
 export function tellOfStall(stalled: boolean, { nodeId, alarms, log }: Context): void {
   if (!stalled) {
-    log.info('writes are committed again, or somebody else leads');
+    log.info('writes are no longer stalled on this controller: commits resumed, or it is no longer the leader');
     return alarms.clear(code);
   }
   const message = `${nodeId} leads, but no majority acknowledges its entries: writes wait`;
-  const remedy = `${nodeId} reconnects and hands leadership over by itself. If this continues, check the disks, and the NATS server of ${nodeId}.`;
-  const summary = 'writes wait, and nothing is committed';
+  const remedy = `${nodeId} reconnects and transfers leadership automatically. If this continues, check the disks, and the NATS server of ${nodeId}.`;
+  const summary = 'writes are stalled: no entries are being committed';
   alarms.raise(code, { code, severity: 'error', message, remedy, summary, fields: { found: message } });
 }

@@ -25,7 +25,7 @@ export class SubscriptionWatch {
   refused(connection: keyof Connections): void {
     const { nodeId, alarms, clock } = this.#context;
     this.#lacking.add(connection);
-    const message = `NATS refuses subscriptions of ${nodeId} because of a limit, so requests or messages of routers do not reach it`;
+    const message = `NATS refuses subscriptions of ${nodeId} because of a limit, so some requests or router messages do not reach it`;
     const remedy = `Allow at least ${controllerSubscriptionsNeeded} subscriptions per connection: \`subs\` of the account and the user, and max_subscriptions of the servers. Controllers notice within seconds.`;
     const summary = 'NATS refuses subscriptions';
     alarms.raise(code, { code, severity: 'error', message, remedy, summary, fields: { connection } });

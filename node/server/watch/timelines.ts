@@ -90,7 +90,7 @@ export class TimelineWatch {
     if (before === undefined && state.isLeading)
       events.cluster('member.left-behind', {
         peers: [{ id: node }],
-        message: `${node} has returned with data from before the recovery; it is told that it was removed`,
+        message: `${node} has returned with data from before the recovery; it is being notified that it was removed`,
       });
     // The controller with the old directory learns from the timeline in the envelope that it was left behind. A new
     // member with the same id has a later generation, and ignores this message.

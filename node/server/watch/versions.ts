@@ -34,7 +34,7 @@ export class VersionWatch {
     alarms.raise(`unsupported-version.${node}`, {
       code: 'unsupported-version',
       severity: 'error',
-      message: `${node} speaks protocol versions ${inWords(theirs)} and ${nodeId} ${inWords(ours)}: they have no version in common, so messages from ${node} are ignored`,
+      message: `${node} supports protocol versions ${inWords(theirs)}, and ${nodeId} supports ${inWords(ours)}: they have no version in common, so messages from ${node} are ignored`,
       remedy: `Install a version on ${older} that understands protocol version ${version}; if there are versions in between, install each of them on all members first.`,
     });
   }

@@ -33,7 +33,7 @@ function startOld(cluster: TestCluster, id: string, directory: string): Promise<
 
 async function endsAsTakenOver(old: RunningProcess): Promise<boolean> {
   await eventually(() => !old.isRunning(), { what: 'the old directory to end', timeoutMs: patienceMs });
-  return /another controller has joined as/.test(old.logs());
+  return /another controller has since joined as/.test(old.logs());
 }
 
 async function isNeededVoter(cluster: TestCluster, id: string, other: string): Promise<void> {

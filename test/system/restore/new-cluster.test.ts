@@ -156,7 +156,7 @@ test('an empty, a stray and a damaged file are refused, and the controller stays
     [path.join(folder, 'nowhere'), /there is no such file/],
     [empty, /not a snapshot of a controller|not a whole, undamaged snapshot/],
     [stray, /not a snapshot of a controller/],
-    [nothing, /holds no entities at all/],
+    [nothing, /contains no entities/],
   ] as const) {
     const refused = await startInVain('n1', directory, '--restore-from', wrong);
     t.is(refused.code, 1, wrong);

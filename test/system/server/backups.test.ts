@@ -304,7 +304,7 @@ test('a folder that has vanished is a failure, and is not created again in the p
   renameSync(folder, `${folder}-away`);
   symlinkSync(other, folder);
   await after(everyMs, () => backups.status().failure !== null, 'the failure');
-  t.regex(alarms.list()[0]?.message ?? '', /is no longer the same file system/);
+  t.regex(alarms.list()[0]?.message ?? '', /is no longer on the same file system/);
   t.deepEqual(readdirSync(other), []);
   backups.stop();
   storage.close();
@@ -328,7 +328,7 @@ test('one that hangs is overdue after two intervals', async (t) => {
   t.deepEqual(codes(alarms), []);
   await clock.virtual.pass(everyMs + 20_000);
   t.deepEqual(codes(alarms), ['backup-overdue']);
-  t.regex(alarms.list()[0]?.message ?? '', /was never made; one is being written/);
+  t.regex(alarms.list()[0]?.message ?? '', /none has been written yet; one is being written/);
   backups.stop();
   storage.close();
 });

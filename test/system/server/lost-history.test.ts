@@ -193,7 +193,7 @@ test('a router that differs is told to reload once a minute, and is named if tha
   diverged.reload(['old', 'new'], 500);
   t.deepEqual([told, messages()], [['old', 'new'], []]);
   t.false(diverged.reload(['old'], 20_000));
-  t.deepEqual(messages(), ['router old holds other entities than the cluster, and did not reload']);
+  t.deepEqual(messages(), ['router old has entities that differ from the model, and did not reload']);
   diverged.reload(['old'], 61_000);
   diverged.reload([], 62_000);
   t.deepEqual([told, messages()], [['old', 'new', 'old'], []]);

@@ -15,7 +15,7 @@ test('a second survivor is refused, and is told when the promise to the first on
   nowMs = 30_000;
   t.throws(() => recovery.promise('n4'), {
     code: 'recovery-running',
-    message: 'n3 has already agreed to the recovery of n5, and agrees to no other for 90 s',
+    message: 'n3 has already agreed to the recovery of n5, and refuses any other for 90 s',
   });
   nowMs = 120_000;
   t.notThrows(() => recovery.promise('n4'));

@@ -78,7 +78,7 @@ test('a later change of the entity stands in the way, and may be overwritten fie
   t.false(refused.mayRun);
   const [obstacle] = refused.obstacles;
   t.like(obstacle, { error: { code: 'version-mismatch' }, later: { by: 'bob' } });
-  t.regex(obstacle?.error.message ?? '', /^the router r1 was updated again since, by bob at r\d+@1$/);
+  t.regex(obstacle?.error.message ?? '', /^the router r1 was updated after that change, by bob at r\d+@1$/);
   await t.throwsAsync(undo(model, change), { code: 'version-mismatch' });
 
   const seen = model.index;

@@ -27,7 +27,7 @@ test('a member that this one does not understand is named in an alarm, with what
   watch.refused('n2', { min: 1, max: 1 });
   t.is(alarms().length, 1);
   t.like(alarms()[0], { code: 'unsupported-version' });
-  t.regex(alarms()[0]?.message ?? '', /n2 speaks protocol versions 1 and n1 2 to 3/);
+  t.regex(alarms()[0]?.message ?? '', /n2 supports protocol versions 1, and n1 supports 2 to 3/);
   t.regex(alarms()[0]?.remedy ?? '', /on n2 .* version 2;/);
   watch.refused('n3', { min: 7, max: 9 });
   t.regex(alarms()[1]?.remedy ?? '', /on n1 .* version 7;/);
