@@ -283,7 +283,9 @@ export function createApiClient(
     } catch (error) {
       throw asRequestError(error, `the request ${verb}`);
     }
-    const response = validate(apiResponseSchema, message.json(), 'internal', 'the answer is not understood');
+    const json = parseJson(message);
+    if (json === undefined) throw new QuorateError('internal', `the answer to the request ${verb} is not JSON`);
+    const response = validate(apiResponseSchema, json, 'internal', 'the answer is not understood');
     if (!response.ok) throw QuorateError.fromWire(response.error);
     // The result is trusted to match its schema, apart from fields of newer versions, because validating it would cost
     // more than everything else that the client does. Only a status is parsed, because older controllers omit fields

@@ -180,6 +180,21 @@ test('an attempt gets more time only after one without an answer, not after a re
   t.deepEqual(timeouts, [600, 600, 600, 1_200, 1_200, 2_400]);
 });
 
+test('an answer that is not JSON fails the request with a code and a remedy', async (t) => {
+  const connection: ForeignConnection = {
+    request: async (subject) => ({ subject, json: () => JSON.parse('not JSON') }),
+    requestMany: () => Promise.reject(new Error('not needed')),
+    subscribe: () => ({ unsubscribe: () => undefined }),
+    async *status() {},
+  };
+  const client = createApiClient({ connection, cluster, from: 'test' });
+  await t.throwsAsync(client.request('members.list', {}), {
+    instanceOf: QuorateError,
+    code: 'internal',
+    message: 'the answer to the request members.list is not JSON',
+  });
+});
+
 test('of a command that makes several changes, the error names the id with which the whole command is repeated', async (t) => {
   const details = { mayBeDone: true };
   const answering: Pick<ApiClient, 'request'> = {
