@@ -12,8 +12,8 @@ export const lacks = ['authentication', 'tls'] as const;
  */
 export function lacksOf(reached: readonly string[], credentials: Omit<ConnectionOptions, 'servers' | 'name'>): Lack[] {
   if (reached.every(isLoopback)) return [];
-  const { user, token, tokenFile, nkeySeedFile, credsFile, tls } = credentials;
-  const isAuthenticated = [user, token, tokenFile, nkeySeedFile, credsFile, tls?.certFile].some(
+  const { user, token, tokenFile, nkeySeedFile, credsFile, creds, tls } = credentials;
+  const isAuthenticated = [user, token, tokenFile, nkeySeedFile, credsFile, creds, tls?.certFile].some(
     (each) => each !== undefined,
   );
   const isEncrypted = tls !== undefined || reached.every(asksForTls);

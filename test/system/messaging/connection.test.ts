@@ -6,6 +6,7 @@ import { nkeys } from 'nats';
 import { QuorateError } from '../../../messaging/errors.js';
 import { type ConnectionOptions, openConnection } from '../../../messaging/nats/connection.js';
 import { connectNats } from '../../../messaging/nats/legacy-v2-connection.js';
+import { lacksOf } from '../../../messaging/nats/security.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { startNatsServer } from '../../support/nats.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -109,4 +110,11 @@ test('nobody there', async (t) => {
   const nowhere = `nats://${'x'.repeat(64)}.invalid:4222`;
   const unknown = { instanceOf: QuorateError, message: /host name is not found/ };
   await t.throwsAsync(openConnection({ name: 'test', servers: [nowhere], waitMs: 2_000 }), unknown);
+});
+
+test('creds count as authentication, whether they are given as a file or as text', (t) => {
+  const servers = ['tls://nats.example:4222'];
+  t.deepEqual(lacksOf(servers, {}), ['authentication']);
+  t.deepEqual(lacksOf(servers, { credsFile: 'admin.creds' }), []);
+  t.deepEqual(lacksOf(servers, { creds: 'a JWT and a seed' }), []);
 });
