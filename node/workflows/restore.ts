@@ -163,14 +163,13 @@ const switchModels: Step = {
       await commitRestore(work);
     }
     const position = actions.position();
-    const deadline = actions.now() + othersMaxMs;
     await waitUntil(work, {
-      forMs: othersMaxMs * 2,
+      forMs: othersMaxMs,
       until: () => {
         const behind = heard(work).filter((id) => !standsOnNewTimeline(work, id));
-        return behind.length === 0 || actions.now() >= deadline || `waiting for ${behind.join(', ')}`;
+        return behind.length === 0 || `waiting for ${behind.join(', ')}`;
       },
-      otherwise: failed,
+      otherwise: 'continue',
     });
     return `the new history begins at ${formatPosition(position)}, timeline ${position.timeline.id}`;
   },

@@ -32,13 +32,10 @@ export async function handOver(work: Work, from: string, to: () => string | null
     } catch (error) {
       if (!isPassing(error)) throw error;
     }
-    const deadline = actions.now() + transferAttemptMs;
     await waitUntil(work, {
       forMs: transferAttemptMs,
-      // Reaching the deadline ends the wait without an error, so that the next attempt follows.
-      until: () =>
-        actions.leadership().leader !== from || actions.now() >= deadline || `waiting for ${successor} to take over`,
-      otherwise: () => failed(last),
+      until: () => actions.leadership().leader !== from || `waiting for ${successor} to take over`,
+      otherwise: 'continue',
     });
   }
   if (actions.leadership().leader !== from) return `${actions.leadership().leader ?? 'nobody'} leads`;

@@ -94,16 +94,15 @@ export const routersFollow: Step = {
   title: () => 'Wait until the connected routers have the model on the new timeline',
   noReturn: exchanged,
   run: async (work) => {
-    const deadline = work.actions.now() + followMaxMs;
     let seen = await work.actions.routersArrived(leaveBehindOf(work));
     await waitUntil(work, {
-      forMs: followMaxMs * 2,
+      forMs: followMaxMs,
       everyMs: () => arrivedPollMs(seen.connected),
       until: async () => {
         seen = await work.actions.routersArrived(leaveBehindOf(work));
-        return seen.verified === seen.connected || work.actions.now() >= deadline || inWords(seen);
+        return seen.verified === seen.connected || inWords(seen);
       },
-      otherwise: failed,
+      otherwise: 'continue',
     });
     return inWords(seen);
   },

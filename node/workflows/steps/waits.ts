@@ -35,8 +35,11 @@ export interface Wait {
   readonly everyMs?: () => number;
   /** True when the goal is reached; otherwise a description of the present state. */
   readonly until: () => true | string | Promise<true | string>;
-  /** Creates the error for a timeout. `last` is the last description that `until` returned. */
-  readonly otherwise: (last: string) => QuorateError;
+  /**
+   * Creates the error for a timeout. `last` is the last description that `until` returned. With `'continue'`, a timeout
+   * ends the wait without an error.
+   */
+  readonly otherwise: ((last: string) => QuorateError) | 'continue';
 }
 
 export async function waitUntil(work: Work, wait: Wait): Promise<void> {
@@ -46,7 +49,10 @@ export async function waitUntil(work: Work, wait: Wait): Promise<void> {
     work.checkpoint();
     const seen = await wait.until();
     if (seen === true) return;
-    if (work.actions.now() - beganAt >= forMs()) throw wait.otherwise(seen);
+    if (work.actions.now() - beganAt >= forMs()) {
+      if (wait.otherwise === 'continue') return;
+      throw wait.otherwise(seen);
+    }
     await work.say(seen);
     await work.pause(wait.everyMs?.() ?? pollIntervalMs);
   }

@@ -2,6 +2,8 @@
 import test from 'ava';
 import type { Operation, WorkflowParameters } from '../../../messaging/index.js';
 import { membersOf } from '../../../node/raft/index.js';
+import type { Work } from '../../../node/workflows/definition.js';
+import { handOver, transferAttemptMs } from '../../../node/workflows/steps/leadership.js';
 import { World } from './world.js';
 
 const olga = { requestedBy: 'olga', origin: null };
@@ -212,6 +214,28 @@ test('transfer: one that is not taken over is given up after a bounded number of
   t.is(ended.state, 'failed');
   t.is(world.actionsTaken.filter((action) => action === 'a transfer c').length, 3);
   t.is(world.leader, 'a');
+});
+
+test('transfer: the next attempt follows even if the clock ticks just as an attempt times out', async (t) => {
+  let nowMs = 0;
+  const actions: Partial<Work['actions']> = {
+    // The clock reaches the time limit between two readings in the same poll.
+    now: () => (nowMs === transferAttemptMs - 1 ? nowMs++ : nowMs),
+    leadership: () => ({ leading: true, leader: 'a', term: 1 }),
+    transferLeadership: async () => undefined,
+  };
+  const work: Partial<Work> = {
+    actions: actions as Work['actions'],
+    checkpoint: () => undefined,
+    say: async () => undefined,
+    pause: async () => {
+      nowMs += 1;
+    },
+  };
+  await t.throwsAsync(
+    handOver(work as Work, 'a', () => 'c'),
+    { message: 'leadership stayed with a: c did not take over in 3 attempts' },
+  );
 });
 
 test('a change whose outcome is not known is looked for, not proposed a second time', async (t) => {
