@@ -1,7 +1,8 @@
 /**
  * The contract between controllers, routers and the console: subjects, message schemas, versions and errors, the
  * connection to NATS, the API client and the router client. Every message is defined here, and is validated when it is
- * received. Nothing here depends on how a controller works.
+ * received. The exception is the result inside an API response, which the API client trusts unless it is a status.
+ * Nothing here depends on how a controller works.
  */
 export * from './api-client.js';
 export * from './entity-hash.js';

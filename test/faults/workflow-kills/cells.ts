@@ -49,10 +49,10 @@ const victims: Readonly<Record<Cell['workflow'], readonly Victim[]>> = {
 /** Explains, for the report, why a workflow is not tested with some victims. */
 export const leftOut: Readonly<Partial<Record<Cell['workflow'], string>>> = {
   upgrade:
-    'No *target for good*: the step `restart` waits for the operator as long as it takes, and one who does not come back is what it waits for.',
-  migrate: 'No *target*: there is one controller, which runs it, and is started again.',
-  adopt: 'No *target*: it is about routers, which follow whenever they return.',
-  recover: 'No *leader*: there is none. No *target for good*: the survivor is all that is left.',
+    'No *target for good*: the step `restart` waits up to an hour for the target to return, which is too long for a test.',
+  migrate: 'No *target*: the only controller runs the operation, and is restarted after the kill.',
+  adopt: 'No *target*: the workflow concerns routers, which follow the cluster when they return.',
+  recover: 'No *leader*: there is none. No *target for good*: the survivor is the only controller left.',
 };
 
 export const cellNames = Object.keys(victims) as readonly (keyof typeof victims)[];
