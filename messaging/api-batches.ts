@@ -95,9 +95,6 @@ function settle(batch: readonly Gathered[], { answers }: ApiBatchResult): void {
     const answer = answers[place];
     if (answer === undefined) reject(new QuorateError('timeout', 'the answer did not fit into the message'));
     else if (answer.ok) resolve(answer.result);
-    else
-      reject(
-        QuorateError.fromWire(validate(wireErrorSchema, answer.error, 'internal', 'the answer is not understood')),
-      );
+    else reject(QuorateError.fromWire(validate(wireErrorSchema, answer.error, 'internal', 'the answer is not valid')));
   }
 }

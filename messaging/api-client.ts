@@ -272,7 +272,7 @@ export function createApiClient(
     const heard = await collectStatus(explainWaitMs).catch(() => []);
     if (heard.length === 0) return error;
     const names = heard.map((status) => `${status.node} (${status.state})`).join(', ');
-    return new QuorateError('no-leader', `no leader answered; controllers heard: ${names}`, { cause: error });
+    return new QuorateError('no-leader', `no leader answered; reachable controllers: ${names}`, { cause: error });
   }
 
   async function attemptOnce({ verb, subject, body, timeoutMs }: Attempt): Promise<unknown> {
@@ -285,7 +285,7 @@ export function createApiClient(
     }
     const json = parseJson(message);
     if (json === undefined) throw new QuorateError('internal', `the answer to the request ${verb} is not JSON`);
-    const response = validate(apiResponseSchema, json, 'internal', 'the answer is not understood');
+    const response = validate(apiResponseSchema, json, 'internal', 'the answer is not valid');
     if (!response.ok) throw QuorateError.fromWire(response.error);
     // The result is trusted to match its schema, apart from fields of newer versions, because validating it would cost
     // more than everything else that the client does. Only a status is parsed, because older controllers omit fields

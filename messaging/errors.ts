@@ -31,7 +31,7 @@ export const errorTable = {
     'Install it, or give its path as the message says.',
   ),
   'process-ended': entry(
-    'A process that this command started has ended unexpectedly.',
+    'A process that this command started has exited unexpectedly.',
     'Read the log lines in the message.',
   ),
   'output-failed': entry(
@@ -59,7 +59,7 @@ export const errorTable = {
   ),
   'no-responders': entry(
     'No controller answered.',
-    'Check that controllers run and use this cluster name and NATS server: `quorate status`.',
+    'Check that the controllers are running, and use this cluster name and NATS server: `quorate status`.',
     true,
   ),
   'nats-unreachable': entry(
@@ -83,7 +83,7 @@ export const errorTable = {
   // raft
   'not-leader': entry(
     'This controller is not the leader.',
-    'Send the request to the leader; the clients of Quorate find it by themselves.',
+    "Send the request to the leader; Quorate's clients find it automatically.",
     true,
   ),
   'no-leader': entry(
@@ -148,11 +148,11 @@ export const errorTable = {
   // import and export
   'import-invalid': entry(
     'The file cannot be imported.',
-    'Give a complete file from `quorate export` or `ziti ops export`.',
+    'Use a complete file from `quorate export` or `ziti ops export`.',
   ),
   'change-rejected': entry(
     'The change was written, but at least one router rejected it.',
-    'Remove the cause on the router, correct the entity, or take the change back with `quorate model undo CHANGE`.',
+    'Fix the cause on the router, correct the entity, or undo the change with `quorate model undo CHANGE`.',
   ),
   'import-incomplete': entry(
     'Some entities of the file were not imported.',
@@ -169,7 +169,7 @@ export const errorTable = {
   ),
   'gate-closed': entry(
     'This feature is not enabled yet, because a member runs an older version.',
-    'Upgrade the members that run an older version (`quorate members`). The leader then enables the feature by itself.',
+    'Upgrade the members that run an older version (`quorate members`). The leader then enables the feature automatically.',
   ),
   // start-up and storage
   'data-dir-locked': entry(
@@ -182,11 +182,11 @@ export const errorTable = {
   ),
   'address-in-use': entry(
     'Another process already listens on this address.',
-    'Give another address with --http HOST:PORT (port 0 means any free port), use `--http off`, or stop the other process.',
+    'Choose another address with --http HOST:PORT (port 0 means any free port), use `--http off`, or stop the other process.',
   ),
   'not-blank': entry(
     'The data directory is not empty.',
-    'Give an empty directory, or make this one blank: `quorate reset --data-dir DIR`.',
+    'Use an empty directory, or make this one blank: `quorate reset --data-dir DIR`.',
   ),
   'cluster-exists': entry(
     'A cluster with this name already exists. A second one was not created.',
@@ -198,11 +198,11 @@ export const errorTable = {
   ),
   'wrong-cluster': entry(
     'The data directory belongs to another cluster.',
-    'Start the controller with the name of that cluster, or give another data directory.',
+    'Start the controller with the name of that cluster, or use another data directory.',
   ),
   'wrong-node': entry(
     'The data directory belongs to another controller.',
-    'Start the controller with the id of the directory, or give another data directory.',
+    'Start the controller with the id that the directory belongs to, or use another data directory.',
   ),
   damaged: entry(
     'The data directory is damaged.',
@@ -218,7 +218,7 @@ export const errorTable = {
   ),
   'storage-full': entry(
     'The disk of a controller is full.',
-    'Free space on the disk of its data directory. A running controller continues by itself; start a stopped one again.',
+    'Free space on the disk of its data directory. A running controller resumes automatically; a stopped one must be restarted.',
     true,
   ),
   'data-dir-lost': entry(
@@ -254,7 +254,7 @@ export const errorTable = {
   ),
   'better-survivor': entry(
     'Another reachable controller has newer log entries than the chosen one.',
-    'Recover on that controller. To give up its newer entries, name it with --leave-behind.',
+    'Recover on that controller. To discard its newer entries, name it with --leave-behind.',
   ),
   'recovery-running': entry(
     'Another recovery of this cluster is in progress.',
@@ -274,11 +274,11 @@ export const errorTable = {
   'not-resumable': entry('The operation cannot be resumed.', 'See how it ended: `quorate operations show ID`.'),
   'not-confirmed': entry(
     'The operation needs a confirmation that was not given.',
-    'Confirm it as asked, or use --yes where that is allowed.',
+    'Answer the prompt, or use --yes. An operation that cannot be undone also needs --i-understand.',
   ),
   'models-differ': entry(
     'Members have different models at the same position.',
-    'Find out which model is right with `quorate model list KIND`. Then replace the members with the wrong one: `quorate members remove ID`, then `quorate reset --data-dir DIR`, and join it again.',
+    'Find the member that differs with `quorate verify`, and save its model with `quorate snapshot save FILE --node ID`. Then remove it with `quorate members remove ID`, make it blank with `quorate reset --data-dir DIR`, and join it again.',
   ),
   // routers
   'hello-refused': entry('The controllers do not accept this router.', 'Read the reason in the message.'),

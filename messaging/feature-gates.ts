@@ -32,11 +32,11 @@ export const featureGates = {
   },
   'model-undo': {
     since: 3,
-    summary: 'The journal keeps the values that an update replaced, so that `quorate model undo` can put them back.',
+    summary: 'The journal keeps the values that an update replaced, so that `quorate model undo` can restore them.',
   },
   'json-commands': {
     since: 4,
-    summary: 'The log holds changes of entities as JSON, which members read faster.',
+    summary: 'The log stores changes to entities as JSON, which members read faster.',
   },
   'lasting-journal': {
     since: 5,
@@ -52,11 +52,11 @@ export const featureGates = {
   },
   'typed-config': {
     since: 6,
-    summary: 'The model takes configs and config types, and routers and services refer to configs.',
+    summary: 'The model can contain configs and config types, and routers and services can refer to configs.',
   },
   'key-operations': {
     since: 7,
-    summary: 'The revocation or rotation of the key of a controller runs as an operation.',
+    summary: 'Revoking or rotating the key of a controller runs as an operation.',
   },
 } as const satisfies Record<string, GateEntry>;
 

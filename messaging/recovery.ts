@@ -87,7 +87,7 @@ function obstacleOf(
   survivors: readonly Survivor[],
   halves: readonly (readonly string[])[],
 ): RecoveryView['obstacle'] {
-  if (survivors.length === 0) return { code: 'no-responders', message: 'no member of the cluster is heard' };
+  if (survivors.length === 0) return { code: 'no-responders', message: 'no member of the cluster is reachable' };
   const following = survivors.find(({ leader }) => leader !== null);
   if (following !== undefined) return { code: 'quorum-present', message: `${following.leader} leads the cluster` };
   const starting = members.find(({ state }) => state === 'starting');
@@ -103,7 +103,7 @@ function obstacleOf(
   const [voters = []] = halves;
   return {
     code: 'quorum-present',
-    message: `${count(voters, heard)} of ${voters.length} voters are heard: they can elect a leader`,
+    message: `${count(voters, heard)} of ${voters.length} voters reachable: enough to elect a leader`,
   };
 }
 

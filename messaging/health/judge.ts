@@ -117,7 +117,7 @@ function cutOff(facts: ClusterFacts): Health {
     code: 'console-cut-off',
     level: 'bad',
     sentence: 'This console has lost its connection to NATS; the cluster may still be healthy.',
-    remedy: `It reconnects by itself. Check ${server ?? 'the NATS server'} and the network to it.`,
+    remedy: `It reconnects automatically. Check ${server ?? 'the NATS server'} and the network to it.`,
     node: null,
   };
   return result('bad', `Console disconnected from NATS for ${forText}; ${seen}`, [reason], null);
@@ -135,7 +135,7 @@ function nobodyHeard(facts: ClusterFacts): Health {
     node: null,
   };
   const forText = waited === null ? '' : ` for ${formatDuration(waited)}`;
-  return result('bad', `NO CONTROLLER of cluster ${facts.cluster} heard${forText}`, [reason], null, noWrites);
+  return result('bad', `NO CONTROLLER of cluster ${facts.cluster} seen${forText}`, [reason], null, noWrites);
 }
 
 function allSilent(facts: ClusterFacts): Health {
@@ -144,13 +144,13 @@ function allSilent(facts: ClusterFacts): Health {
   const reason: Reason = {
     code: 'all-silent',
     level: 'bad',
-    sentence: `All ${plural(facts.nodes.size, 'controller')} stopped sending status, but this console is connected to NATS.`,
-    remedy: 'Check that their processes run and that they reach this NATS server.',
+    sentence: `${facts.nodes.size === 1 ? 'The controller' : `All ${plural(facts.nodes.size, 'controller')}`} stopped sending status, but this console is connected to NATS.`,
+    remedy: 'Check that the controllers are running and can reach this NATS server.',
     node: null,
   };
   return result(
     'bad',
-    `NO CONTROLLER heard for ${silentFor}; the data shown is from ${formatClock(heardLast)}`,
+    `NO CONTROLLER seen for ${silentFor}; the data shown is from ${formatClock(heardLast)}`,
     [reason],
     null,
     noWrites,
@@ -168,20 +168,20 @@ function noCluster(facts: ClusterFacts, rows: readonly MemberRow[], commands: Re
   if (alone?.record != null) {
     const refused = refusedWrites(alone.record.status, reasons, 0, []);
     if (refused !== null) return refused;
-    const sentence = `Standalone: ${listed(standalone.map((row) => row.id))} serves without a cluster, survives no failure`;
+    const sentence = `Standalone: ${listed(standalone.map((row) => row.id))} ${standalone.length === 1 ? 'serves' : 'serve'} without a cluster, survives no failure`;
     return result('warn', sentence, reasons, 0, { ableVoters: [], takesWrites: true });
   }
   const damaged = rows.filter((row) => row.record?.status.state === 'damaged').map((row) => row.id);
   // These controllers belonged to a cluster, so it would be wrong to advise creating a new one.
   if (damaged.length > 0) {
-    const sentence = `NO WRITES: ${listed(damaged)} ${damaged.length === 1 ? 'is' : 'are'} out of service, and no other member is heard`;
+    const sentence = `NO WRITES: ${listed(damaged)} ${damaged.length === 1 ? 'is' : 'are'} out of service, and no other member is reachable`;
     return result('bad', sentence, reasons, null, noWrites);
   }
   const blank = rows.filter((row) => row.record?.status.state === 'blank');
   if (reasons.some(({ code }) => code === 'earlier-cluster'))
     return result(
       'bad',
-      `NO CLUSTER: no member is heard, only ${plural(blank.length, 'blank controller')}`,
+      `NO CLUSTER: no member is reachable, only ${plural(blank.length, 'blank controller')}`,
       reasons,
       null,
     );
@@ -193,16 +193,16 @@ function noCluster(facts: ClusterFacts, rows: readonly MemberRow[], commands: Re
     level: 'bad',
     sentence:
       missing > 0
-        ? `${waiting} of ${plural(expected, 'controller')} are ready to form the cluster.`
+        ? `${waiting} of ${plural(expected, 'controller')} ${waiting === 1 ? 'is' : 'are'} ready to form the cluster.`
         : 'The cluster does not exist yet: none of these controllers is a member.',
     remedy:
       missing > 0
-        ? `Start ${missing} more with --bootstrap-expect ${expected}: they then form the cluster by themselves.`
+        ? `Start ${missing} more with --bootstrap-expect ${expected}: the cluster then forms automatically.`
         : 'Start all of them with the same --bootstrap-expect N, or exactly one with --bootstrap, and join the others to it.',
     node: null,
   };
   const who = blank.length === 0 ? plural(rows.length, 'controller') : plural(blank.length, 'blank controller');
-  return result('bad', `NO CLUSTER yet: ${who} heard, none is a member`, [reason, ...reasons], null, noWrites);
+  return result('bad', `NO CLUSTER yet: ${who} found, none is a member`, [reason, ...reasons], null, noWrites);
 }
 
 /** Error codes of deliberate write pauses, which end without any action by the operator. */
@@ -254,7 +254,7 @@ function withoutLeader(
     };
     return result(
       'warn',
-      `DEGRADED: no status from leader ${id}, but others follow it; ${up} of ${voters.length} voters heard`,
+      `DEGRADED: no status from leader ${id}, but others follow it; ${up} of ${voters.length} voters reachable`,
       [reason, ...reasons],
       null,
     );
@@ -266,12 +266,12 @@ function withoutLeader(
       code: 'no-quorum',
       level: 'bad',
       sentence: 'No writes until a majority of the voters is back.',
-      remedy: `${away.length === 0 ? '' : `Start ${inOrder(away)}. `}If they are lost for good, run \`quorate recover\` in a shell.`,
+      remedy: `${away.length === 0 ? '' : `Start ${inOrder(away)}. `}If they are permanently lost, run \`quorate recover\` in a shell.`,
       node: away[0] ?? null,
     };
     return result(
       'bad',
-      `NO QUORUM: ${up} of ${voters.length} voters heard, ${majority(configuration.voters.length)} needed; no writes`,
+      `NO QUORUM: ${up} of ${voters.length} voters reachable, ${majority(configuration.voters.length)} needed; no writes`,
       [reason, ...reasons],
       null,
       noWrites,
@@ -288,7 +288,7 @@ function withoutLeader(
       code: 'no-quorum',
       level: 'bad',
       sentence: `${inOrder(recovering)} lost log entries, and may not vote without an answer from ${inOrder(awaited)}.`,
-      remedy: `Start ${inOrder(awaited)} on the original data. If that is lost for good, run \`quorate recover\` in a shell.`,
+      remedy: `Start ${inOrder(awaited)} on the original data. If that is permanently lost, run \`quorate recover\` in a shell.`,
       node: awaited[0] ?? null,
     };
     const count = `${voters.filter(mayVote).length} of ${voters.length} voters may vote`;
@@ -305,7 +305,7 @@ function withoutLeader(
   const reason: Reason = {
     code: 'no-leader',
     level: 'bad',
-    sentence: 'No controller leads now; writes wait for an election.',
+    sentence: 'There is no leader; writes are waiting for an election.',
     remedy:
       full.length === 0
         ? `${electionTakes} If this continues, check the network between the voters.`
@@ -314,7 +314,7 @@ function withoutLeader(
   };
   return result(
     'bad',
-    `NO LEADER${forText}: ${up} of ${voters.length} voters heard, an election is due`,
+    `NO LEADER${forText}: ${up} of ${voters.length} voters reachable, an election is due`,
     [reason, ...reasons],
     null,
     noWrites,
@@ -336,7 +336,7 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
       code: 'no-quorum',
       level: 'bad',
       sentence: `${id} leads term ${formatCount(raft.term)} but does not reach a majority: nothing can be committed.`,
-      remedy: 'Start the unreachable voters. If they are lost for good, run `quorate recover` in a shell.',
+      remedy: 'Start the unreachable voters. If they are permanently lost, run `quorate recover` in a shell.',
       node: id,
     };
     return result(
@@ -357,7 +357,7 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
     };
     return result(
       'bad',
-      `UNCERTAIN: leader ${id} not heard for ${formatDuration(age)}; its last status is from ${formatClock(record.heardAt)}`,
+      `UNCERTAIN: leader ${id} silent for ${formatDuration(age)}; its last status is from ${formatClock(record.heardAt)}`,
       [reason, ...reasons],
       null,
     );
@@ -434,7 +434,7 @@ function stoppedWrites(
         sentence: `Nothing can be written: ${inabilitiesInWords(inabilities)}.`,
         remedy:
           full.length > 0
-            ? `Free space on the data disk of ${inOrder(full)}; writes then resume by themselves.`
+            ? `Free space on the data disk of ${inOrder(full)}; writes then resume automatically.`
             : 'Start these voters, or fix their disks and their connections to NATS.',
         node: full[0] ?? [...inabilities].find(([, found]) => found !== null)?.[0] ?? null,
       },
@@ -443,12 +443,12 @@ function stoppedWrites(
   const stalledMs = raft.stalledMs ?? 0;
   if (stalledMs < (raft.stalledMsMax ?? commitMsMax)) return null;
   return {
-    sentence: `leader ${id} is heard, but has committed nothing for ${formatDuration(stalledMs)} while writes wait`,
+    sentence: `leader ${id} is running, but has committed nothing for ${formatDuration(stalledMs)} while writes wait`,
     reason: {
       code: 'writes-stalled',
       level: 'bad',
       sentence: `A majority answers the heartbeats of ${id}, but does not acknowledge its entries.`,
-      remedy: `${id} reconnects and hands leadership over by itself. If this continues, check the disks and the connection of ${id} to NATS.`,
+      remedy: `${id} reconnects and transfers leadership automatically. If this continues, check the disks and the connection of ${id} to NATS.`,
       node: id,
     },
   };

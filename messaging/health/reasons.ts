@@ -113,9 +113,9 @@ function outsiderReasons(row: MemberRow, leader: Leader | null, commands: Remedy
           row,
           'removed-runs',
           'info',
-          'was removed from the cluster, but still runs.',
+          'was removed from the cluster, but is still running.',
           leader === null
-            ? 'Keep its data directory while there is no leader: it may have the newest data. `quorate recover --dry-run` compares.'
+            ? 'Keep its data directory while there is no leader: it may have the newest data. Compare with `quorate recover --dry-run`.'
             : 'Stop it, or reset its data directory and join it again.',
         ),
       ];
@@ -196,7 +196,7 @@ function insiderReasons(
         row,
         'ignored-settings',
         'info',
-        `has settings without effect: ${listed(record.status.ignoredSettings.map((name) => flagOf[name] ?? name))}.`,
+        `has settings that have no effect: ${listed(record.status.ignoredSettings.map((name) => flagOf[name] ?? name))}.`,
         '',
       ),
     );
@@ -228,7 +228,7 @@ function contactReason(row: MemberRow, leader: Leader | null, commandIfLost: str
           `(${row.membership}) ${how}.`,
           leader === null
             ? 'Start it, or fix its network. It cannot be removed while there is no leader.'
-            : `Start it, or fix its network. If it is lost for good: ${commandIfLost}`,
+            : `Start it, or fix its network. If it will not return: ${commandIfLost}`,
         );
   }
   if (progress === null) return null;
@@ -256,7 +256,7 @@ function contactReason(row: MemberRow, leader: Leader | null, commandIfLost: str
       'unheard',
       'warn',
       'has not answered the new leader yet.',
-      'Wait a second: it answers, or is reported as silent.',
+      'Wait a second: it will either answer or be reported as silent.',
     );
   }
   if (isStalled(progress) && progress.state !== 'snapshot' && progress.full !== true) {
@@ -304,7 +304,7 @@ function catchUpReason(row: MemberRow): Reason | null {
     'lags',
     'warn',
     `is ${formatCount(lag)} entries behind the leader.`,
-    'If the lag does not fall, check its disk (sync latency) and its network.',
+    'If the lag does not decrease, check its disk (sync latency) and its network.',
   );
 }
 
@@ -353,7 +353,7 @@ export function configurationReasons(configuration: ConfigurationView, rows: rea
     reasons.push({
       code: 'even-voters',
       level: voters.length === 2 ? 'warn' : 'info',
-      sentence: `${voters.length} voters survive no more failures than ${voters.length - 1}, and each write needs one more of them.`,
+      sentence: `${voters.length} voters survive no more failures than ${voters.length - 1}, and need a larger quorum.`,
       remedy: 'Join or remove one controller.',
       node: null,
     });

@@ -20,7 +20,7 @@ export function versionReasons(rows: readonly MemberRow[]): readonly Reason[] {
   const wait =
     behind.length === 0
       ? ''
-      : ` ${plural(waiting.length, 'feature')} (${waiting.join(', ')}) ${waiting.length === 1 ? 'waits' : 'wait'} for ${names}.`;
+      : ` ${plural(waiting.length, 'feature')} (${waiting.join(', ')}) ${waiting.length === 1 ? 'is' : 'are'} waiting for ${names}.`;
   return [
     {
       code: 'mixed-versions',
@@ -34,5 +34,5 @@ export function versionReasons(rows: readonly MemberRow[]): readonly Reason[] {
 
 /** Names of the gates for operators; a gate that this version does not know is marked. */
 export function gateText(gates: readonly string[]): string {
-  return gates.map((gate) => (gate in featureGates ? gate : `${gate} (not known here)`)).join(', ');
+  return gates.map((gate) => (gate in featureGates ? gate : `${gate} (unknown to this version)`)).join(', ');
 }

@@ -163,7 +163,7 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
       return;
     case 'quorum.regained':
       // No `leadership.gained` follows if the leader only paused, or if just one member lost contact with it.
-      groups.close(event, at, noLeader, [event.leaderId ?? 'the leader', 'was heard again', at]);
+      groups.close(event, at, noLeader, [event.leaderId ?? 'the leader', 'was reachable again', at]);
       return;
     case 'members.changed':
       groups.close(event, at, noLeader);
@@ -195,7 +195,7 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
  */
 function readLeaderless(groups: Groups, event: ClusterEvent, at: number): void {
   const { event_src_id: id, eventType } = event;
-  const words = eventType === 'quorum.lost' ? 'lost its quorum' : 'heard no leader';
+  const words = eventType === 'quorum.lost' ? 'lost its quorum' : 'had no leader';
   const absence = eventType === 'quorum.lost' ? undefined : groups.find(away(id));
   if (absence !== undefined) {
     absence.group.events.add(event);
@@ -258,7 +258,7 @@ function readResumed(groups: Groups, event: ClusterEvent, at: number): void {
   const told: Trouble['told'] =
     previousLeaderId === undefined
       ? []
-      : [[previousLeaderId, previousLeaderId === leader ? 'lost the lead' : 'did not answer', at - waitedMs]];
+      : [[previousLeaderId, previousLeaderId === leader ? 'lost leadership' : 'did not answer', at - waitedMs]];
   const isElected: Trouble['told'][number] = [leader, 'was elected', at];
   const held =
     recentElection(groups, at) ??
@@ -344,7 +344,7 @@ function asIncident({ troubles, events, writesWaitedMs }: Group): Incident {
 const ofSeveral: Readonly<Record<string, string>> = {
   'was stopped': 'were stopped',
   'was removed': 'were removed',
-  'was heard again': 'were heard again',
+  'was reachable again': 'were reachable again',
   'was elected': 'were elected in turn',
   'lost its quorum': 'lost their quorum',
 };
@@ -390,7 +390,7 @@ export function writesDuring({ writesWaitedMs, events }: Incident): string {
     return isCutOff ? '' : event.eventType;
   });
   const starts = kinds.filter((kind) => kind === 'controller.started').length;
-  return starts > 1 || kinds.some((kind) => threatsToWrites.has(kind)) ? 'may have stopped' : 'went on';
+  return starts > 1 || kinds.some((kind) => threatsToWrites.has(kind)) ? 'may have stopped' : 'continued';
 }
 
 /**
@@ -401,7 +401,7 @@ const outageMs = 2_000;
 /** Whether the whole cluster accepted no writes for longer than an election takes. Such an incident is an error, not a warning. */
 export function isOutage(incident: Incident): boolean {
   const { writesWaitedMs } = incident;
-  return writesWaitedMs === null ? writesDuring(incident) !== 'went on' : writesWaitedMs >= outageMs;
+  return writesWaitedMs === null ? writesDuring(incident) !== 'continued' : writesWaitedMs >= outageMs;
 }
 
 /** `0.4 s`, `12 s`, `3 min` */

@@ -15,7 +15,7 @@ export const configTypeKind = defineKind({
 export const configKind = defineKind({
   kind: 'config',
   plural: 'configs',
-  summary: 'Settings for the routers and services that refer to it, which fit the schema of its type.',
+  summary: 'Settings for the routers and services that refer to it. They must match the schema of its type.',
   fields: { type: entityIdSchema, data: document.default({}) },
   fixed: ['type'],
   references: ({ type }) => [{ kind: 'configType', id: type }],

@@ -5,7 +5,7 @@ import { defineKind, type EntityReference, roles } from './kind.js';
 export const policyKind = defineKind({
   kind: 'policy',
   plural: 'policies',
-  summary: 'Joins identities to services, on the routers that it selects.',
+  summary: 'Links identities to services, on the routers that it selects.',
   fields: {
     /** Dial: the identities may use the services. Bind: they may offer them. */
     type: z.enum(['Dial', 'Bind']),

@@ -5,7 +5,7 @@ import { defineKind, roleAttributes } from './kind.js';
 export const routerKind = defineKind({
   kind: 'router',
   plural: 'routers',
-  summary: 'A router that the controllers serve; its id is the one that it says hello with.',
+  summary: 'A router that the controllers serve. Its id is the id that the router connects with.',
   fields: {
     roleAttributes,
     /** A disabled router is refused at hello. */

@@ -5,7 +5,7 @@ import { defineKind, roleAttributes } from './kind.js';
 export const serviceKind = defineKind({
   kind: 'service',
   plural: 'services',
-  summary: 'Something that identities reach, or offer, through routers.',
+  summary: 'A network service that identities use or offer through routers.',
   fields: {
     roleAttributes,
     encryptionRequired: z.boolean().default(true),

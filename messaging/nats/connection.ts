@@ -114,7 +114,7 @@ async function connectWithin(options: ConnectionOptions, waitMs: number): Promis
   let reason: Error | undefined;
   // The library calls `waitOnFirstConnect` after each failed attempt, except when the host name could not be resolved.
   // So if there were several attempts and no reason was recorded, the host name was not found.
-  const unexplained = (): Error => new Error(attempts > 1 ? 'its host name is not found' : 'no answer in time');
+  const unexplained = (): Error => new Error(attempts > 1 ? 'its host name cannot be resolved' : 'no answer in time');
   const connecting = connectPersistently(
     {
       ...natsOptions,
@@ -267,7 +267,7 @@ export function asConnectionError(
     if (expired === undefined) return new QuorateError('nats-refused', refused, { cause: error });
     const since = `${expired.subject} expired at ${new Date(expired.expiresAt).toISOString()}`;
     return new QuorateError('nats-refused', `${refused}; ${since}`, {
-      remedy: `Renew ${expired.file}. A running controller or router reads it again by itself.`,
+      remedy: `Renew ${expired.file}. A running controller or router reloads it automatically.`,
       cause: error,
     });
   }
@@ -282,10 +282,14 @@ export function asConnectionError(
       cause: error,
     });
   if (code === 'ERR_SSL_WRONG_VERSION_NUMBER' && files.tls?.handshakeFirst === true)
-    return new QuorateError('nats-unreachable', `the NATS server at ${where} greets before the TLS handshake`, {
-      remedy: 'Leave out --tls-first, or set `handshake_first: true` in the `tls` block of the server.',
-      cause: error,
-    });
+    return new QuorateError(
+      'nats-unreachable',
+      `the NATS server at ${where} sends its greeting before the TLS handshake`,
+      {
+        remedy: 'Leave out --tls-first, or set `handshake_first: true` in the `tls` block of the server.',
+        cause: error,
+      },
+    );
   if (strangersCodes.has(code))
     return new QuorateError(
       'nats-unreachable',
@@ -322,9 +326,9 @@ export function asRequestError(error: unknown, what: string): QuorateError {
   if (error instanceof QuorateError) return error;
   switch (natsFailureOf(error)) {
     case 'no-responders':
-      return new QuorateError('no-responders', `nobody answered ${what}`, { cause: error });
+      return new QuorateError('no-responders', `no responders for ${what}`, { cause: error });
     case 'timeout':
-      return new QuorateError('timeout', `no answer to ${what} came in time`, { cause: error });
+      return new QuorateError('timeout', `timed out waiting for an answer to ${what}`, { cause: error });
     case 'too-large':
       return new QuorateError('too-large', `${what} is larger than the NATS server accepts`, { cause: error });
     case 'not-permitted':

@@ -136,14 +136,14 @@ function certificatesIn(text: string, path: string): readonly X509Certificate[] 
   const blocks = text.match(/-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g) ?? [];
   const what = /-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(text) ? 'a private key, not a certificate' : 'no certificate';
   if (blocks.length === 0)
-    throw new QuorateError('invalid-config', `${path} holds ${what}`, {
+    throw new QuorateError('invalid-config', `${path} contains ${what}`, {
       remedy: 'Give the file with the lines BEGIN CERTIFICATE and END CERTIFICATE.',
     });
   return blocks.map((block) => {
     try {
       return new X509Certificate(block);
     } catch (error) {
-      throw new QuorateError('invalid-config', `a certificate in ${path} is damaged or cut off`, {
+      throw new QuorateError('invalid-config', `a certificate in ${path} is damaged or truncated`, {
         remedy: 'Copy the file again.',
         cause: error,
       });

@@ -18,7 +18,7 @@ export const isWebSocket = (server: string): boolean => /^wss?:\/\//.test(server
 export function usesWebSockets(servers: readonly string[]): boolean {
   const [one, other] = [servers.find(isWebSocket), servers.find((server) => !isWebSocket(server))];
   if (one === undefined || other === undefined) return one !== undefined;
-  throw new QuorateError('invalid-config', `${one} is a WebSocket and ${other} is not`, {
+  throw new QuorateError('invalid-config', `${one} is a WebSocket address and ${other} is not`, {
     remedy: 'Give either only ws:// and wss:// addresses, or none of them.',
   });
 }

@@ -28,7 +28,10 @@ export async function runRouterAgent(config: RouterAgentConfig): Promise<void> {
   );
   client.on('phase', (phase) => {
     if (phase === 'live')
-      log('info', `the model has ${client.model.size} entities`, { phase, index: client.model.position?.index });
+      log('info', `the model has ${client.model.size} ${client.model.size === 1 ? 'entity' : 'entities'}`, {
+        phase,
+        index: client.model.position?.index,
+      });
   });
   onClient?.(client);
   await new Promise<void>((resolve) => {

@@ -29,8 +29,8 @@ export class ChangeQueue implements AsyncIterableIterator<RouterChange> {
     if (this.#queue.length - this.#taken >= this.#behindMax) {
       this.#queue = [];
       this.#taken = 0;
-      this.#error = new QuorateError('overloaded', `this iteration fell ${this.#behindMax} changes behind`, {
-        remedy: 'Read the model, then begin a new iteration; do less between two changes.',
+      this.#error = new QuorateError('overloaded', `the iterator fell ${this.#behindMax} changes behind`, {
+        remedy: 'Read the current model, then create a new iterator. Spend less time on each change.',
       });
       this.end();
       return;

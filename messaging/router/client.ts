@@ -470,7 +470,9 @@ class NatsRouterClient implements RouterClient {
 }
 
 function closedError(): QuorateError {
-  return new QuorateError('stopping', 'the router client is closed', { remedy: 'Make a new one with connectRouter.' });
+  return new QuorateError('stopping', 'the router client is closed', {
+    remedy: 'Create a new client with connectRouter.',
+  });
 }
 
 function emptyCounters(): Record<RouterCounter | 'handlerErrors', number> {

@@ -103,7 +103,7 @@ function compare(held: EndpointList, list: EndpointList, at: string): EndpointDe
       break;
   }
   if (comparable(held.position, list.position) && list.position.index < held.position.index) {
-    return refuse('older', `it is from ${at}, but the router has the one from ${formatPosition(held.position)}`);
+    return refuse('older', `it is from position ${at}, but the current list is from ${formatPosition(held.position)}`);
   }
   return JSON.stringify(held) === JSON.stringify(list) ? { decision: 'same' } : { decision: 'accept', list };
 }

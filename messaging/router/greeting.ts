@@ -49,7 +49,7 @@ type Welcome = HelloReply & { readonly ok: true };
 function onWelcome(turn: Turn, reply: Welcome): void {
   const { protocol } = turn.state.settings;
   if (reply.protocolVersion < protocol.min || reply.protocolVersion > protocol.max) {
-    const message = `the controller ${reply.controller} speaks version ${reply.protocolVersion}`;
+    const message = `the controller ${reply.controller} uses protocol version ${reply.protocolVersion}`;
     onDeclined(turn, new QuorateError('unsupported-version', message).toWire());
   } else if (isOfStranger(turn, reply)) helloAgain(turn, limits.unservedRetryMs);
   else onAccepted(turn, reply);

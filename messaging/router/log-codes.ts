@@ -13,7 +13,7 @@ export const routerLogCodes = {
     remedy: 'Check the servers, the network, and the credentials of the router.',
   },
   'router.message.failed': {
-    meaning: 'A message of a controller could not be handled because of an error in the client; it was dropped.',
+    meaning: 'A message from a controller could not be handled because of an error in the client; it was dropped.',
     remedy: 'Report the error, and include this log line. The router requests any data that it missed.',
   },
   'router.handler.failed': {
@@ -39,7 +39,7 @@ export const routerLogCodes = {
     meaning:
       'A new timeline lacks entities or versions that the router held, so the router kept its previous model in a file.',
     remedy:
-      'Do nothing after an intended restore. To get the entities back, import that file with `quorate import FILE`.',
+      'No action is needed after an intended restore. To get the entities back, import that file with `quorate import FILE`.',
   },
   'router.hello.refused': {
     meaning:
@@ -54,7 +54,7 @@ export const routerLogCodes = {
   'router.endpoints.fallback': {
     meaning:
       'The file with the last good list of controllers is missing, empty or damaged; the configured list is used.',
-    remedy: 'Do nothing at a first start. Otherwise check the disk of the router.',
+    remedy: 'No action is needed at the first start. Otherwise check the disk of the router.',
   },
   'router.endpoints.unsaved': {
     meaning:

@@ -157,7 +157,7 @@ function raiseConflict(turn: Turn, conflict: { readonly known: Timeline; readonl
     code: 'router.timeline.conflict',
     kind: '',
     severity: 'error',
-    message: `two histories of the model claim epoch ${conflict.known.epoch}: ${conflict.known.id}, which is kept, and ${conflict.claimed.id}, which is ignored`,
+    message: `two timelines have epoch ${conflict.known.epoch}: the router keeps ${conflict.known.id} and ignores ${conflict.claimed.id}`,
     details: [conflict.known.id, conflict.claimed.id],
   });
 }

@@ -574,7 +574,7 @@ export const apiVerbs = {
     result: z.object({ servers: z.array(z.object({ name: z.string(), refuses: z.boolean() })) }),
   },
   'key.start': {
-    summary: 'Like `operation.start`, but only for the workflows that take a key from a controller.',
+    summary: 'Like `operation.start`, but only for the workflows `revoke-key` and `rotate-key`.',
     to: 'leader',
     takesLong: true,
     changes: true,

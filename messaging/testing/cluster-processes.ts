@@ -126,7 +126,7 @@ export class ClusterProcesses {
 
   get nats(): NatsServer {
     if (this.server === undefined)
-      throw new Error('this cluster was given its nats-server: the test that gave it holds it');
+      throw new Error('this cluster uses an external nats-server, which the test must control itself');
     return this.server;
   }
 
@@ -308,7 +308,7 @@ export class ClusterProcesses {
     return [...this.#controllers.values()].map((controller) => {
       const status = this.statuses().get(controller.id);
       const raft = status?.raft;
-      const state = controller.isRunning() ? (status?.state ?? 'running, not heard') : 'ended';
+      const state = controller.isRunning() ? (status?.state ?? 'running, no status') : 'ended';
       const position = raft && {
         role: raft.role,
         term: raft.term,

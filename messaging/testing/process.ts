@@ -243,7 +243,7 @@ function waitUntilStopped(pid: number): void {
     if (readdirSync(tasks).every((task) => isStopped(path.join(tasks, task, 'stat')))) return;
     Atomics.wait(pauser, 0, 0, 1);
   }
-  throw new Error(`process ${pid} was sent SIGSTOP and goes on`);
+  throw new Error(`process ${pid} is still running after SIGSTOP`);
 }
 
 /**

@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { inspect } from 'node:util';
 
 export interface EventuallyOptions<T> {
-  /** The awaited condition, as the end of the sentence "waited in vain for …". */
+  /** The awaited condition, as the end of the sentence "timed out waiting for …". */
   readonly what: string;
   /** Default 30,000. */
   readonly timeoutMs?: number;
@@ -52,7 +52,7 @@ export async function eventually<T>(
       seen = () => (error instanceof Error ? `${error.name}: ${error.message}` : inspect(error));
     }
     if (performance.now() >= deadline) {
-      throw new WaitedInVain(`waited in vain for ${what} (${timeoutMs} ms); seen last: ${seen()}`);
+      throw new WaitedInVain(`timed out waiting for ${what} (${timeoutMs} ms); last seen: ${seen()}`);
     }
     await sleep(intervalMs ?? pauseMs);
   }
@@ -62,7 +62,7 @@ export async function eventually<T>(
 export async function within<T>(promise: Promise<T>, what: string, timeoutMs = defaultTimeoutMs): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_resolve, reject) => {
-    timer = setTimeout(() => reject(new WaitedInVain(`waited in vain for ${what} (${timeoutMs} ms)`)), timeoutMs);
+    timer = setTimeout(() => reject(new WaitedInVain(`timed out waiting for ${what} (${timeoutMs} ms)`)), timeoutMs);
   });
   try {
     return await Promise.race([promise, late]);

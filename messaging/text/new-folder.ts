@@ -13,9 +13,9 @@ import { reasonOf } from './text-file.js';
 export function refuseUnwritable(folder: string, flag: string): void {
   let nearest = resolve(folder);
   while (!existsSync(nearest)) nearest = dirname(nearest);
-  const remedy = `Name a directory that you may write to with ${flag}; a missing one is created.`;
+  const remedy = `Specify a writable directory with ${flag}. It is created if it does not exist.`;
   if (!statSync(nearest).isDirectory())
-    throw new QuorateError('invalid-config', `${folder} is a file, or lies below one`, { remedy });
+    throw new QuorateError('invalid-config', `${folder} is a file, or one of its parents is`, { remedy });
   try {
     accessSync(nearest, constants.W_OK | constants.X_OK);
   } catch (error) {

@@ -21,9 +21,9 @@ const clusterIdsMax = 128;
 
 const adoptRouters: Step = {
   name: 'adopt-routers',
-  title: () => "Begin a timeline above the routers' own",
+  title: () => 'Begin a timeline with a higher epoch than the routers have',
   noReturn: {
-    because: 'routers may already have given up their model',
+    because: 'routers may already have discarded their model',
     instead: 'Wait until the operation ends. To bring back the earlier entities, restore a backup of them.',
   },
   run: async (work) => {
@@ -43,13 +43,13 @@ const adoptRouters: Step = {
       },
       otherwise: (last) => failed(`the entry was not committed within ${commitMaxMs / 1_000} s: ${last}`),
     });
-    return `it continues at ${formatPosition(actions.position())}, timeline ${actions.position().timeline.id}`;
+    return `the model continues at ${formatPosition(actions.position())}, timeline ${actions.position().timeline.id}`;
   },
 };
 
 export const adopt: Workflow<ParametersOf<'adopt'>> = {
   name: 'adopt',
-  summary: 'Makes routers that hold the model of another cluster or timeline give it up, and follow this cluster.',
+  summary: 'Makes routers that hold the model of another cluster or timeline discard it, and follow this cluster.',
   example: { workflow: 'adopt', clusterIds: [], epoch: null },
   title: () => 'adopt the routers that do not follow',
   outcome: () => 'The routers are adopted',

@@ -192,7 +192,7 @@ export const promote: Step = {
     });
     return `${work.target} is a voter`;
   },
-  undo: async (work) => `${work.target} is removed completely`,
+  undo: async (work) => `${work.target} will be removed from the cluster`,
 };
 
 export const configurationHoldsIt: Verification = {
@@ -248,12 +248,12 @@ export const saysMember: Verification = {
         if (status === undefined) return 'it sends no status';
         if (status.state !== 'member') return `it reports the state ${status.state}`;
         return (
-          status.raft?.configuration[role].includes(target) === true || `it does not find itself among the ${role}`
+          status.raft?.configuration[role].includes(target) === true || `it does not list itself among the ${role}`
         );
       },
       otherwise: (last) => failed(`${target} does not report its role: ${last}`),
     });
-    return 'it reports this itself';
+    return 'confirmed by its status';
   },
 };
 

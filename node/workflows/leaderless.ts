@@ -16,7 +16,7 @@ import { failed, waitUntil } from './steps/waits.js';
 export const leadsAloneMaxMs = 60_000;
 
 const noWayBack = {
-  because: 'the timeline of this record began with it',
+  because: 'the new timeline has already begun',
   instead: 'The previous state is in the snapshot that the record names.',
 } as const;
 
@@ -59,7 +59,7 @@ const recover: Workflow<ParametersOf<'recover'>> = {
   outcome: ({ node }) => `${node} leads alone`,
   controller: ({ node }) => node,
   summary:
-    'Continues with one survivor on a new timeline after the quorum was lost for good: `quorate recover`. There is no leader, so the survivor runs it, and its record begins with the new timeline.',
+    'Continues with one survivor on a new timeline after the quorum was permanently lost: `quorate recover`. There is no leader, so the survivor runs it, and its record begins with the new timeline.',
   steps: [
     { ...backUp, noReturn: noWayBack },
     committed('apply-log', (target) => `Apply the whole log of ${target}`),

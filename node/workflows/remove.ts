@@ -107,20 +107,20 @@ export async function untilItKnows(work: Work, target: string): Promise<string> 
   });
   switch (seen.answer) {
     case 'knows':
-      return 'it knows';
+      return 'it has confirmed its removal';
     case 'blank':
       return 'it is blank: it has lost its directory, and can be joined again';
     case 'damaged':
       return 'it is damaged, and out of service';
     case 'away':
     case 'not-yet':
-      return 'it is unreachable; the members refuse its messages and tell it when it returns';
+      return 'it is unreachable; if it returns, the members refuse its messages and tell it that it was removed';
   }
 }
 
 export const remove: Workflow<ParametersOf<'remove'>> = {
   name: 'remove',
-  summary: 'Removes a member; a leader hands leadership over first.',
+  summary: 'Removes a member; if it is the leader, leadership is transferred first.',
   example: { workflow: 'remove', node: 'ID' },
   title: ({ node }) => `remove ${node}`,
   outcome: ({ node }) => `${node} is removed`,

@@ -14,7 +14,7 @@ import { changeMembership, failed, resumeRemedy } from './steps/waits.js';
 type Replace = Extract<OperationParameters, { workflow: 'replace' }>;
 
 function replaceOf(parameters: OperationParameters): Replace {
-  if (parameters.workflow !== 'replace') throw new TypeError(`${parameters.workflow} replaces nobody`);
+  if (parameters.workflow !== 'replace') throw new TypeError(`${parameters.workflow} is not a replacement`);
   return parameters;
 }
 
@@ -86,7 +86,7 @@ const exchange: Step = {
 export const replace: Workflow<ParametersOf<'replace'>> = {
   name: 'replace',
   summary:
-    'Replaces a member with a blank controller, even if the member is dead or damaged. The new controller catches up first; then both change in one step.',
+    'Replaces a member with a blank controller, even if the member is dead or damaged. The new controller catches up first; then the two are swapped in one membership change.',
   example: { workflow: 'replace', node: 'ID', with: 'NEW', role: 'voter' },
   title: ({ node, with: newMember }) => `replace ${node} with ${newMember}`,
   outcome: ({ node, with: newMember }) => `${newMember} has replaced ${node}`,

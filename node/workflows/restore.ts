@@ -61,7 +61,7 @@ const stageFile: Step = {
         ready = [...answers].flatMap(([id, answer]) => (answer?.state === 'ready' ? [id] : []));
         return watch.look(work, answers);
       },
-      otherwise: (last) => failed(`the file did not get to all members within ${stageMaxMs / 60_000} minutes: ${last}`),
+      otherwise: (last) => failed(`the file did not reach all members within ${stageMaxMs / 60_000} minutes: ${last}`),
     });
     return `verified on ${ready.join(', ')}`;
   },
@@ -110,7 +110,7 @@ class StageWatch {
     const holders = voters.filter((id) => answers.get(id)?.state === 'ready');
     if (missing.length === 0 && holders.length * 2 > voters.length) return true;
     const refused = missing.find(([, answer]) => answer?.state === 'failed');
-    if (refused !== undefined) throw failed(`${refused[0]} cannot take the file: ${refused[1]?.problem ?? ''}`);
+    if (refused !== undefined) throw failed(`${refused[0]} cannot accept the file: ${refused[1]?.problem ?? ''}`);
     const receivedBytes = [...answers.values()].reduce((sum, each) => sum + (each?.receivedBytes ?? 0), 0);
     const verifying = [...answers.values()].some((each) => each?.state === 'verifying');
     if (receivedBytes !== this.receivedBytes || verifying) this.movedAt = now;
@@ -141,7 +141,7 @@ function inWords(id: string, answer: RestoreAnswer | null): string {
 
 export const pauseWrites: Step = {
   name: pauseStep,
-  title: () => 'Pause writes; clients retry by themselves',
+  title: () => 'Pause writes; clients retry automatically',
   // There is nothing to do here: every member pauses writes when it applies the record that shows this step as running.
   run: async ({ actions }) => `no write was accepted after ${formatPosition(actions.position())}`,
 };
@@ -171,7 +171,7 @@ const switchModels: Step = {
       },
       otherwise: 'continue',
     });
-    return `the new history begins at ${formatPosition(position)}, timeline ${position.timeline.id}`;
+    return `the restored model begins at ${formatPosition(position)}, timeline ${position.timeline.id}`;
   },
   undo: async (work) => {
     // The restore entry comes before the record with `rolling-back`, so if it was committed, it is applied by now.
@@ -231,7 +231,7 @@ const timelineEverywhere: Verification = {
       otherwise: (last) => failed(`not all members are on the new timeline: ${last}`, 'Read their logs.'),
     });
     const away = membersOf(work.actions.configuration()).filter((id) => !heard(work).includes(id));
-    const said = `${heard(work).join(', ')} are on it`;
+    const said = `on the new timeline: ${heard(work).join(', ')}`;
     return away.length === 0 ? said : `${said}; ${away.join(', ')} will receive it as a snapshot`;
   },
 };
@@ -248,10 +248,11 @@ const modelsAgree: Verification = {
         const { groups, missing, position } = await work.actions.compareModels(nodes);
         work.checkpoint();
         if (groups.length > 1) {
-          const named = groups.map(({ nodes: alike }) => alike.join(', ')).join(' against ');
-          throw failed(`the restored models differ: ${named}`, 'Find the member with `quorate verify`.');
+          const named = groups.map(({ nodes: alike }) => alike.join(', ')).join(' versus ');
+          throw failed(`the restored models differ: ${named}`, 'Find the member that differs with `quorate verify`.');
         }
-        said = `${groups[0]?.nodes.join(', ')} have the same model at ${formatPosition(position)} (${groups[0]?.sha256.slice(0, 12)})`;
+        const compared = groups[0]?.nodes ?? [];
+        said = `${compared.join(', ')} ${compared.length === 1 ? 'has the' : 'have the same'} model at ${formatPosition(position)} (${groups[0]?.sha256.slice(0, 12)})`;
         const absent = missing.filter(({ node }) => heard(work).includes(node));
         return (
           (groups.length === 1 && absent.length === 0) ||

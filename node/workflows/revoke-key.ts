@@ -9,12 +9,12 @@ import { failed, waitUntil } from './steps/waits.js';
 
 const targetCutOff: Verification = {
   name: 'target-cut-off',
-  title: (target) => `The leader no longer hears ${target}`,
+  title: (target) => `The leader receives no more messages from ${target}`,
   run: async (work) => {
     const { target } = work;
     await waitUntil(work, {
       forMs: connectionMaxMs,
-      until: () => isCutOff(work) || 'it was heard a moment ago',
+      until: () => isCutOff(work) || 'it sent a message a moment ago',
       otherwise: () =>
         failed(
           `${target} is still connected, although the NATS servers refuse its key`,
@@ -28,7 +28,7 @@ const targetCutOff: Verification = {
 export const revokeKey: Workflow<ParametersOf<'revoke-key'>> = {
   name: 'revoke-key',
   summary:
-    'Revokes the key of a controller. `quorate auth revoke controller` starts it, and must run until it ends, because the keys are on its machine.',
+    'Revokes the key of a controller. `quorate auth revoke controller` starts the operation, and must keep running until it ends, because the keys are on its machine.',
   example: { workflow: 'revoke-key', node: 'ID' },
   title: ({ node }) => `revoke the key of ${node}`,
   outcome: ({ node }) => `The key of ${node} is revoked`,

@@ -75,7 +75,7 @@ const demoteMember: Step = {
 
 export const demote: Workflow<ParametersOf<'demote'>> = {
   name: 'demote',
-  summary: 'Makes a voter a learner; a leader hands leadership over first.',
+  summary: 'Makes a voter a learner; if it is the leader, leadership is transferred first.',
   example: { workflow: 'demote', node: 'ID' },
   title: ({ node }) => `make ${node} a learner`,
   outcome: ({ node }) => `${node} is a learner`,

@@ -30,9 +30,9 @@ const othersOf = ({ actions, target }: Work) => membersOf(actions.configuration(
 
 const removeOthers: Step = {
   name: 'remove-others',
-  title: () => 'Remove the other members, and tell them',
+  title: () => 'Remove the other members, and notify them',
   noReturn: {
-    because: 'the other members are being removed for good',
+    because: 'the other members are being removed permanently',
     instead: 'Wait until the operation ends, then create a cluster again: `quorate migrate`.',
   },
   run: async (work) => {

@@ -19,7 +19,7 @@ const targetConnected: Verification = {
   title: (target, parameters) =>
     keys.cutsOff(parameters)
       ? `${target} has reconnected, or waits for its new key`
-      : `The leader hears ${target} with its new key`,
+      : `${target} reaches the leader with its new key`,
   run: async (work) => {
     const { actions, target, parameters } = work;
     const beganAt = actions.now();
@@ -27,10 +27,11 @@ const targetConnected: Verification = {
       silencesOf(work).every((silentMs) => silentMs < Math.min(contactHealthyMs, actions.now() - beganAt));
     await waitUntil(work, {
       forMs: connectionMaxMs,
-      until: () => isHeard() || (keys.cutsOff(parameters) && isCutOff(work)) || 'it was not heard since the revocation',
+      until: () =>
+        isHeard() || (keys.cutsOff(parameters) && isCutOff(work)) || 'it has been silent since the revocation',
       otherwise: () =>
         failed(
-          `${target} was not heard since its old key was revoked`,
+          `${target} has been silent since its old key was revoked`,
           `Read the log of ${target}, and run \`quorate check nats\` on its host.`,
         ),
     });
@@ -41,7 +42,7 @@ const targetConnected: Verification = {
 export const rotateKey: Workflow<ParametersOf<'rotate-key'>> = {
   name: 'rotate-key',
   summary:
-    'Replaces the key of a controller. `quorate auth rotate controller` starts it, and must run until it ends, because the keys are on its machine. The first two steps are omitted if the controller can switch to its new key before the old one is revoked.',
+    'Replaces the key of a controller. `quorate auth rotate controller` starts the operation, and must keep running until it ends, because the keys are on its machine. The first two steps are omitted if the controller can switch to its new key before the old one is revoked.',
   example: { workflow: 'rotate-key', node: 'ID', cutsOff: false },
   title: ({ node }) => `rotate the key of ${node}`,
   outcome: ({ node }) => `The key of ${node} is replaced`,

@@ -31,7 +31,7 @@ const targetLeads: Verification = {
     await waitUntil(work, {
       forMs: leadsMaxMs,
       // The target was not the leader when the operation began, and each term has one leader, so the target leads a newer term.
-      until: () => actions.leadership().leader === target || `${actions.leadership().leader ?? 'nobody'} leads`,
+      until: () => actions.leadership().leader === target || `${actions.leadership().leader ?? 'no member'} leads`,
       otherwise: (last) => failed(`${target} does not lead: ${last}`),
     });
     return `it leads in term ${actions.leadership().term}`;

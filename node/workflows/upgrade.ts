@@ -18,7 +18,7 @@ export const restartMaxMs = 3_600_000;
 export const hearsMaxMs = 20_000;
 
 function before({ parameters }: Work): Extract<WorkflowParameters, { workflow: 'upgrade' }>['from'] {
-  if (parameters.workflow !== 'upgrade') throw new TypeError(`${parameters.workflow} upgrades nobody`);
+  if (parameters.workflow !== 'upgrade') throw new TypeError(`${parameters.workflow} is not an upgrade`);
   return parameters.from;
 }
 
@@ -71,7 +71,7 @@ const catchUp: Step = {
 
 const runsNewVersion: Verification = {
   name: 'runs-new-version',
-  title: (target) => `${target} runs another version than before`,
+  title: (target) => `${target} runs a different version than before`,
   run: async (work) => {
     const { target } = work;
     const from = before(work);
@@ -106,7 +106,7 @@ const hearsQuorum: Verification = {
       },
       otherwise: (last) => failed(`${target} is not healthy: ${last}`),
     });
-    return 'it reports this itself';
+    return 'confirmed by its status';
   },
 };
 

@@ -8,7 +8,7 @@ const namedMax = 3;
 
 export const adoptionUnderstood: Check = {
   name: 'adoption-understood',
-  remedy: 'Upgrade the older members. The leader then enables the feature by itself.',
+  remedy: 'Upgrade the older members. The leader then enables the feature automatically.',
   answer: ({ gates, adoption }) => {
     if (gates.some(({ gate }) => gate === adoptionGate)) return ok('all members support it; the journal is kept');
     const missing = `the feature ${adoptionGate} is not enabled yet`;
@@ -25,8 +25,8 @@ export const whatRoutersLose: Check = {
     const routers = adoption?.routers ?? [];
     if (routers.length === 0)
       return fail(
-        'no router is heard that holds another model',
-        'Start the routers, and run this when `quorate status` names them.',
+        'no connected router has another model',
+        'Start the routers, and try again when `quorate status` lists them.',
       );
     const ids = routers.slice(0, namedMax).map(({ id }) => id);
     if (routers.length > namedMax) ids.push(`${formatCount(routers.length - namedMax)} more`);
@@ -40,7 +40,7 @@ export const whatRoutersLose: Check = {
     const unknown = routers.length - counts.length;
     const rest = unknown > 0 && counts.length > 0 ? `; ${plural(unknown, 'older router')} may hold more` : '';
     return warn(
-      `${listed(ids)} will give up ${held} for the ${formatCount(adoption?.entities ?? 0)} of this cluster${rest}. Routers that are away follow when they return`,
+      `${listed(ids)} will replace ${held} with the ${formatCount(adoption?.entities ?? 0)} of this cluster${rest}. Offline routers follow when they return`,
     );
   },
 };

@@ -76,9 +76,9 @@ export const candidateIdUnused: Check = {
     return gates.some(({ gate }) => gate === 'id-reuse')
       ? warn(
           `${said}; the blank controller joins as a new member, and the old data directory stays removed`,
-          'Check that this is the controller that you mean. Nothing of the old data directory is used.',
+          'Check that this is the controller that you mean. No data from the old directory is used.',
         )
-      : fail(`${said}, and the cluster cannot use an id again yet`);
+      : fail(`${said}, and the cluster cannot reuse ids yet`);
   },
 };
 
@@ -191,7 +191,7 @@ export const candidateClock = ofCandidate({
 
 export const candidateDiskSpace = ofCandidate({
   name: 'candidate-disk-space',
-  remedy: 'Free or add disk space where its data directory is.',
+  remedy: 'Free or add space on the disk of its data directory.',
   judge: ({ diskFreeBytes }, { leader }) => {
     const needed = Math.max(diskFreeMinBytes, leader.dataBytes * diskFactor);
     const said = `${bytes(diskFreeBytes)} are free, ${bytes(needed)} are needed`;
@@ -204,7 +204,7 @@ export const candidateDiskLatency = ofCandidate({
   name: 'candidate-disk-latency',
   remedy: 'Use a faster disk, or stop other programs that write to this one.',
   judge: ({ syncLatencyMs }) => {
-    const said = `a write with a sync takes ${milliseconds(syncLatencyMs)}`;
+    const said = `a synced disk write takes ${milliseconds(syncLatencyMs)}`;
     if (syncLatencyMs > syncLatencyFailMs) return fail(`${said}: too long for the default election timeout`);
     return syncLatencyMs > syncLatencyWarnMs ? warn(`${said}: this would slow down every commit`) : ok(said);
   },

@@ -10,7 +10,7 @@ export const votersSensibleMax = 7;
 
 export const leaderCommittedInTerm: Check = {
   name: 'leader-committed-in-term',
-  remedy: 'Wait a moment. If this continues, the leader does not reach a quorum: `quorate members`.',
+  remedy: 'Wait a moment. If this continues, the leader cannot reach a quorum: `quorate members`.',
   answer: ({ leader }) =>
     leader.committedInTerm
       ? ok(`${leader.id} leads and has committed in term ${leader.term}`)
@@ -104,14 +104,14 @@ export const oneTimeline: Check = {
 
 export const votersOddAfter: Check = {
   name: 'voters-odd-after',
-  remedy: 'Plan for 3 or 5 voters: an even number survives no more failures than one voter fewer.',
+  remedy: 'Plan for 3 or 5 voters: an even number survives no more failures than the odd number below it.',
   answer: (facts, { after: { voters } }) => {
     const before = impactNow(facts);
     if (voters === before.voters) return ok(`the number of voters stays ${voters}`);
     if (voters > votersSensibleMax)
       return warn(
         `there will be ${voters} voters: more of them must confirm each write`,
-        `Join it as a learner, or keep to ${votersSensibleMax} voters.`,
+        `Join it as a learner, or use at most ${votersSensibleMax} voters.`,
       );
     return voters % 2 === 0
       ? warn(`there will be ${plural(voters, 'voter')}, an even number`)

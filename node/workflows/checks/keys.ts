@@ -14,7 +14,7 @@ export function cutsOff(parameters: OperationParameters): boolean {
 
 export const keyOperationsUnderstood: Check = {
   name: 'key-operations-understood',
-  remedy: 'Upgrade the older members. The leader then enables the feature by itself.',
+  remedy: 'Upgrade the older members. The leader then enables the feature automatically.',
   answer: ({ gates }) =>
     gates.some(({ gate }) => gate === keysGate)
       ? ok('all members support this operation')

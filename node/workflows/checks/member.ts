@@ -2,7 +2,7 @@
 
 import { inabilitiesInWords } from '../../../messaging/health/voters.js';
 import { shellOperands } from '../../../messaging/text/shell-word.js';
-import { formatCount, plural } from '../../../messaging/text/words.js';
+import { plural } from '../../../messaging/text/words.js';
 import { isVoter, votersOf } from '../../raft/index.js';
 import {
   bestSuccessor,
@@ -112,7 +112,7 @@ export const failuresSurvived: Check = {
   remedy: 'Join another voter before or soon after: `quorate members join ID`.',
   answer: (facts, { parameters, target, after: { failuresSurvived: after } }) => {
     const before = impactNow(facts).failuresSurvived;
-    const said = `it survives ${plural(after, 'failure')} afterwards, ${before} before`;
+    const said = `the cluster survives ${plural(after, 'failure')} afterwards, ${before} before`;
     if (after >= before && after > 0) return ok(said);
     const blank = heardNow(facts).find(({ status }) => status.state === 'blank' && !isMemberNow(facts, status.node));
     if (parameters.workflow !== 'remove' || blank === undefined) return warn(said);
@@ -134,7 +134,7 @@ export const leaderTransferable: Check = {
     if (successor === null) return fail(`${target} leads, and no other voter is healthy`);
     const lag = progressOf(facts, successor)?.lag ?? 0;
     return lag > transferLagMax
-      ? fail(`${target} leads, and ${successor} is ${formatCount(lag)} entries behind`)
+      ? fail(`${target} leads, and ${successor} is ${plural(lag, 'entry')} behind`)
       : ok(`${target} leads; leadership is first transferred to ${successor}`);
   },
 };
@@ -177,7 +177,7 @@ export const routersKeepController: Check = {
       return ok(
         routers.length === 0
           ? 'no routers are online'
-          : `${plural(routers.length, 'router')} online ${routers.length === 1 ? 'knows' : 'know'} all controllers`,
+          : `${plural(routers.length, 'online router')} ${routers.length === 1 ? 'knows' : 'know'} all controllers`,
       );
     const named = behind.slice(0, routersNamedMax).map(({ id }) => id);
     const others = behind.length > named.length ? `, and ${behind.length - named.length} more` : '';
@@ -220,7 +220,7 @@ export const targetHealthy: Check = {
     const inability = inabilityIn(facts, target);
     if (inability === null) return ok(`the leader reaches ${target}`);
     return inability === 'away'
-      ? fail(`the leader does not reach ${target === '' ? 'any other voter' : target}`)
+      ? fail(`the leader cannot reach ${target === '' ? 'any other voter' : target}`)
       : fail(inabilitiesInWords(new Map([[target, inability]])));
   },
 };
@@ -234,7 +234,7 @@ export const targetCaughtUp: Check = {
       return target === facts.leader.id
         ? ok('it is the leader')
         : fail(`the log of ${target === '' ? 'the other voters' : target} is unknown`);
-    const said = `${target} is ${formatCount(progress.lag)} entries behind`;
+    const said = `${target} is ${plural(progress.lag, 'entry')} behind`;
     return progress.lag > transferLagMax || progress.state === 'snapshot' ? fail(said) : ok(said);
   },
 };

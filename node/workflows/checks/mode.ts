@@ -18,7 +18,7 @@ const namedMax = 10;
 const rollbackGate: FeatureGate = 'rollback';
 
 function withMode(answer: (mode: ModeFacts, facts: Facts) => ReturnType<Check['answer']>): Check['answer'] {
-  return (facts) => (facts.mode == null ? fail('this controller is unknown') : answer(facts.mode, facts));
+  return (facts) => (facts.mode == null ? fail('the state of this controller is unknown') : answer(facts.mode, facts));
 }
 
 export const isStandalone: Check = {
@@ -47,7 +47,7 @@ export const modelIntact: Check = {
 
 export const diskSpace: Check = {
   name: 'mode-disk-space',
-  remedy: 'Free or add disk space where its data directory is.',
+  remedy: 'Free or add space on the disk of its data directory.',
   answer: withMode(({ modelBytes, diskFreeBytes }) => {
     const wanted = modelBytes * copiesOfModel + roomMinBytes;
     const said = `${bytes(diskFreeBytes)} free, ${bytes(wanted)} needed`;
@@ -61,7 +61,8 @@ export const diskSpace: Check = {
  */
 export const clockRight: Check = {
   name: 'clock',
-  remedy: 'Synchronise the clock with NTP. If it is right and was wrong earlier, make any change to the model.',
+  remedy:
+    'Synchronise the clock with NTP. If the clock is correct now and was ahead earlier, make any change to the model.',
   answer: withMode(({ newestChangeAt }, { now, heard, leader }) => {
     if (newestChangeAt !== null && newestChangeAt - now > clockBehindMaxMs)
       return fail(`the clock is ${milliseconds(newestChangeAt - now)} behind the newest change of the model`);
@@ -93,8 +94,8 @@ export const clusterIdFree: Check = {
     );
     if (others.length === 0) return ok(`no other controller uses the name ${cluster}`);
     const named = others.map(({ status }) => {
-      const which = status.clusterId === clusterId ? 'this one' : `another one, ${status.clusterId}`;
-      return `${status.node} (${status.state}, of the cluster id of ${which})`;
+      const which = status.clusterId === clusterId ? 'the same cluster id' : `cluster id ${status.clusterId}`;
+      return `${status.node} (${status.state}, ${which})`;
     });
     return fail(`other controllers use the name ${cluster}: ${named.join(', ')}`);
   },
@@ -148,7 +149,7 @@ export const routersUnderstandLegacy: Check = {
 
 export const rollbackUnderstood: Check = {
   name: 'rollback-understood',
-  remedy: 'Upgrade the older members. The leader then enables the feature by itself.',
+  remedy: 'Upgrade the older members. The leader then enables the feature automatically.',
   answer: ({ gates }) =>
     gates.some(({ gate }) => gate === rollbackGate)
       ? ok('all members support it')
@@ -161,7 +162,7 @@ export const rollbackUnderstood: Check = {
  */
 export const othersReachable: Check = {
   name: 'others-reachable',
-  remedy: 'Start them first, or stop them for good. If they return later, they are told.',
+  remedy: 'Start them first, or stop them permanently. If they return later, they learn that they were removed.',
   answer: (facts, { target }) => {
     const { voters, learners } = facts.configuration;
     const others = [...voters, ...learners].filter((id) => id !== target);

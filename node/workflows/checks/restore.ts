@@ -57,7 +57,7 @@ export const fileOfThisCluster: Check = {
     return other === undefined
       ? ok('it was written by this cluster')
       : warn(
-          `it is on the timeline ${timeline.id}, this cluster on ${other.id}, and both have epoch ${other.epoch}: one cluster has two histories`,
+          `it is on the timeline ${timeline.id}, this cluster on ${other.id}, and both have epoch ${other.epoch}: the history of the cluster has diverged`,
         );
   }),
 };
@@ -71,14 +71,16 @@ export const membersReachable: Check = {
     const voters = votersOf(configuration);
     const answering = voters.filter((id) => members.some((each) => each.id === id && each.answer !== null));
     const named = away.map(({ id, reason }) => `${id} (${reason})`).join(', ');
-    if (answering.length * 2 <= voters.length) return fail(`too few voters answer: ${named} are unreachable`);
-    return away.length === 0 ? ok(`all ${plural(members.length, 'member')} answer`) : warn(`unreachable: ${named}`);
+    if (answering.length * 2 <= voters.length) return fail(`too few voters answer; unreachable: ${named}`);
+    return away.length === 0
+      ? ok(members.length === 1 ? 'the only member answers' : `all ${members.length} members answer`)
+      : warn(`unreachable: ${named}`);
   },
 };
 
 export const restoreUnderstood: Check = {
   name: 'restore-understood',
-  remedy: 'Upgrade the older members. The leader then enables the feature by itself.',
+  remedy: 'Upgrade the older members. The leader then enables the feature automatically.',
   answer: ({ gates }) =>
     gates.some(({ gate }) => gate === restoreGate)
       ? ok('all members support it')
@@ -87,7 +89,7 @@ export const restoreUnderstood: Check = {
 
 export const membersDiskSpace: Check = {
   name: 'members-disk-space',
-  remedy: 'Free or add disk space where their data directories are.',
+  remedy: 'Free or add space on the disks of their data directories.',
   answer: (facts, { parameters }) => {
     if (parameters.workflow !== 'restore') return ok('nothing to restore');
     const short = answering(facts.restore).flatMap(({ id, answer }) => {

@@ -51,14 +51,14 @@ export function judgeCancel(
   if (workflow === undefined)
     return refuse(
       `the leader does not know the workflow ${operation.parameters.workflow}`,
-      'Hand leadership to a member of the newer version: `quorate members transfer ID`.',
+      'Transfer leadership to a member that runs the newer version: `quorate members transfer ID`.',
     );
   const beyond = stepsBegun(workflow, operation).find(({ noReturn }) => noReturn !== undefined);
   if (beyond?.noReturn !== undefined)
     return refuse(`the step ${beyond.name} has begun: ${beyond.noReturn.because}`, beyond.noReturn.instead);
   if (operation.verifications.some(({ state }) => state !== 'pending'))
     return refuse(
-      'all its steps are done, and only their effect is still verified',
+      'all its steps are done, and only the verifications remain',
       `Wait until it ends: \`quorate operations watch ${shellOperands(operation.id)}\`.`,
     );
   const { requestedBy, origin, at } = by;
@@ -87,7 +87,7 @@ export function judgeResume(workflow: Workflow | undefined, operation: Operation
   });
   if (operation.resumptions?.some((each) => each.requestId === requestId) === true) return { type: 'nothing-to-do' };
   if (!isAsked(operation.parameters) && operation.state === 'failed')
-    return refuse('this timeline began with it, so it cannot start again', 'Check the cluster: `quorate status`.');
+    return refuse('it began the current timeline, and cannot run again', 'Check the cluster: `quorate status`.');
   switch (operation.state) {
     case 'running':
     case 'rolling-back':
@@ -102,9 +102,10 @@ export function judgeResume(workflow: Workflow | undefined, operation: Operation
   if (workflow === undefined)
     return refuse(
       `the leader does not know the workflow ${operation.parameters.workflow}`,
-      'Hand leadership to a member of the newer version: `quorate members transfer ID`.',
+      'Transfer leadership to a member that runs the newer version: `quorate members transfer ID`.',
     );
-  if (workflow.repeatRemedy !== undefined) return refuse('it needs the command that started it', workflow.repeatRemedy);
+  if (workflow.repeatRemedy !== undefined)
+    return refuse('it runs only together with the command that started it', workflow.repeatRemedy);
   if ((operation.resumptions?.length ?? 0) >= resumptionsMax)
     return refuse(`it was resumed ${resumptionsMax} times`, 'Start a new operation.');
   const isBeyond = workflow.steps.some(

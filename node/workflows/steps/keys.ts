@@ -29,7 +29,7 @@ export const keyChecks = [
 ];
 
 /** A revocation is first saved in the folder of the keys, and `quorate auth push` sends it to the NATS servers. */
-const pushRemedy = 'When all NATS servers run, use `quorate auth push` on the machine with the keys.';
+const pushRemedy = 'When all NATS servers are running, run `quorate auth push` on the machine with the keys.';
 export const repeatRemedy =
   'On the machine with the keys, run `quorate auth push`, which completes a revocation that was saved. If `quorate auth list` still shows the old key, repeat the command.';
 
@@ -39,7 +39,7 @@ const checkQuorum: Step = {
   applies: keys.cutsOff,
   run: async (work) => {
     await work.recheck([keys.quorumRemains]);
-    return 'it does not';
+    return `the quorum does not need ${work.target}`;
   },
 };
 
@@ -66,7 +66,7 @@ async function finalReport(work: Work): Promise<KeyReport> {
 
 const revoke: Step = {
   name: revokeStepName,
-  title: (target) => `Revoke the present key of ${target}`,
+  title: (target) => `Revoke the current key of ${target}`,
   noReturn: {
     because: 'the command is revoking the key, and a revoked key never works again',
     instead: 'Wait until the operation ends, which takes only seconds.',

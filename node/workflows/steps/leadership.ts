@@ -18,7 +18,7 @@ export async function handOver(work: Work, from: string, to: () => string | null
   let last = 'no voter took over';
   for (let attempt = 1; attempt <= transferAttemptsMax; attempt += 1) {
     work.checkpoint();
-    if (actions.leadership().leader !== from) return `${actions.leadership().leader ?? 'nobody'} leads`;
+    if (actions.leadership().leader !== from) return `${actions.leadership().leader ?? 'no member'} leads`;
     const successor = to();
     if (successor === null) throw failed(`${from} leads, and no other voter can take over`);
     await work.say(
@@ -38,7 +38,7 @@ export async function handOver(work: Work, from: string, to: () => string | null
       otherwise: 'continue',
     });
   }
-  if (actions.leadership().leader !== from) return `${actions.leadership().leader ?? 'nobody'} leads`;
+  if (actions.leadership().leader !== from) return `${actions.leadership().leader ?? 'no member'} leads`;
   throw failed(`leadership stayed with ${from}: ${last} in ${transferAttemptsMax} attempts`);
 }
 

@@ -7,7 +7,7 @@
 
 import type { QuorateError } from '../../../messaging/errors.js';
 import { formatPosition, type IndexType } from '../../../messaging/position.js';
-import { formatCount } from '../../../messaging/text/words.js';
+import { formatCount, plural } from '../../../messaging/text/words.js';
 import type { RoutersArrived } from '../actions.js';
 import type { Check } from '../checks/index.js';
 import type { NoReturn, Step, Verification, Work } from '../definition.js';
@@ -84,7 +84,7 @@ export function switchTo(indexType: IndexType, title: string, recheck: readonly 
         await actions.changeMode(indexType);
         work.checkpoint();
       }
-      return `it continues at ${formatPosition(actions.position())}, timeline ${actions.position().timeline.id}`;
+      return `the model continues at ${formatPosition(actions.position())}, timeline ${actions.position().timeline.id}`;
     },
   };
 }
@@ -117,7 +117,7 @@ export const routersArrived: Verification = {
     const givenUp = (why: string): QuorateError =>
       failed(
         `not all routers are on the new timeline${why}`,
-        'They keep trying by themselves: `quorate routers`. Restart a router that has a different model.',
+        'They retry automatically; check them with `quorate routers`. Restart a router that has a different model.',
       );
     await waitUntil(work, {
       forMs: () => arrivedMaxMs(seen?.connected ?? 0),
@@ -162,7 +162,7 @@ class Movement {
 
 function inWords({ connected, arrived, verified, waitingFor, different }: RoutersArrived): string {
   if (connected === 0) return 'no router is connected';
-  const said = `${formatCount(verified)} of ${formatCount(connected)} connected routers have the same model`;
+  const said = `${formatCount(verified)} of ${plural(connected, 'connected router')} ${connected === 1 ? 'has' : 'have'} the same model`;
   if (verified === connected) return said;
   const more = waitingFor.length > namedMax ? ` and ${waitingFor.length - namedMax} more` : '';
   const open = `${said} (${formatCount(arrived)} on the new timeline), not yet: ${waitingFor.slice(0, namedMax).join(', ')}${more}`;

@@ -217,7 +217,7 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
   ],
   'candidate-id-unused': [
     ['ok', join, {}, /never used/],
-    ['fail', join, removedX, /removed earlier, and the cluster cannot use an id again yet/],
+    ['fail', join, removedX, /removed earlier, and the cluster cannot reuse ids yet/],
     [
       'warn',
       join,
@@ -423,7 +423,7 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
   ],
   'routers-keep-a-controller': [
     ['ok', remove, {}, /no routers are online/],
-    ['ok', remove, { routers: [{ id: 'r1', endpointsIndex: 7 }], endpointsIndex: 7 }, /1 router online knows all/],
+    ['ok', remove, { routers: [{ id: 'r1', endpointsIndex: 7 }], endpointsIndex: 7 }, /1 online router knows all/],
     [
       'warn',
       remove,
@@ -454,7 +454,7 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
     ['fail', transfer, cFull, /^the disk of c is full$/],
     ['ok', transfer, {}, /the leader reaches c/],
     ['ok', transferAny, cAway, /the leader reaches b/],
-    ['fail', transfer, cAway, /does not reach c/],
+    ['fail', transfer, cAway, /cannot reach c/],
   ],
   'file-whole': [
     ['ok', restore, {}, /written 1970-01-01T00:00:00.000Z, at r17@\d/],
@@ -548,8 +548,8 @@ const modeCases: typeof cases = {
     ['ok', migrate, heardOnly('b', { ageMs: 60_000 }), /^no other controller uses/],
     ['ok', migrate, heardOnly('b', { state: 'removed' }), /controller uses/],
     ['ok', migrate, { ...mode({ standalone: false }), ...heardOnly('b', {}) }, /no other controller/],
-    ['fail', migrate, heardOnly('b', {}), /b \(member, of the cluster id of this one\)/],
-    ['fail', migrate, heardOnly('b', { clusterId: 'other' }), /another one, other/],
+    ['fail', migrate, heardOnly('b', {}), /b \(member, the same cluster id\)/],
+    ['fail', migrate, heardOnly('b', { clusterId: 'other' }), /cluster id other/],
   ],
   'nats-allows-member': [
     ['ok', migrate, mode({}), /all subjects are allowed/],
@@ -601,10 +601,10 @@ const adoptionCases: typeof cases = {
   ],
   'what-routers-lose': [
     ['ok', adopt, holding('old', 0), /nothing is lost/],
-    ['warn', adopt, holding('old', 20, 20), /^r0 and r1 will give up 20 entities for the 2 of this cluster\./],
-    ['warn', adopt, holding('old', 3, 20, null, 1), /r2 and 1 more will give up at most 20 .* 1 older router may/],
+    ['warn', adopt, holding('old', 20, 20), /^r0 and r1 will replace 20 entities with the 2 of this cluster\./],
+    ['warn', adopt, holding('old', 3, 20, null, 1), /r2 and 1 more will replace at most 20 .* 1 older router may/],
     ['warn', adopt, holding(null, null), /an unknown number of entities/],
-    ['fail', adopt, holding(null), /no router is heard/],
+    ['fail', adopt, holding(null), /no connected router has another model/],
   ],
 };
 

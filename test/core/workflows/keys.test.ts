@@ -39,7 +39,7 @@ test('a voter that fails after the checks stops the revocation before the comman
 test('an operation fails unless every server refuses the key, and says how to repeat it', async (t) => {
   const world = new World();
   startKeyCommand(world, 'c', { state: 'unconfirmed', sentence: 'away: nats3' });
-  const remedy = 'When all NATS servers run, use `quorate auth push` on the machine with the keys.';
+  const remedy = 'When all NATS servers are running, run `quorate auth push` on the machine with the keys.';
   const message = 'the key of c may still work: away: nats3';
   t.like(await world.run(revoke('c')), { state: 'failed', error: { message, remedy } });
   const refusal = await t.throwsAsync(world.ask((engine) => engine.planResume('operation-1')));
@@ -75,7 +75,7 @@ test('a revocation fails if the controller stays connected', async (t) => {
 
 for (const [cutsOff, silent, result] of [
   [false, null, /^it is connected/],
-  [false, 'c', /^c was not heard since its old key was revoked/],
+  [false, 'c', /^c has been silent since its old key was revoked/],
   [true, null, /^it is connected/],
   [true, 'c', /^it is cut off until it has the new file/],
 ] as const)

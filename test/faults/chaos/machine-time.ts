@@ -42,7 +42,7 @@ export function machineTimeOf(
           lookedAt = now;
           await sleep(lookEveryMs);
         }
-        throw new WaitedInVain(`waited in vain for ${what} (${limitMs} ms in which all processes could run)`);
+        throw new WaitedInVain(`timed out waiting for ${what} (${limitMs} ms in which all processes could run)`);
       };
       try {
         return await Promise.race([work, watch()]);

@@ -108,7 +108,7 @@ test('nobody there', async (t) => {
   await t.throwsAsync(openConnection({ name: 'test', servers: ['nats://127.0.0.1:1'], waitMs: 2_000 }), refused);
   // The label is too long for DNS, so no name server is queried.
   const nowhere = `nats://${'x'.repeat(64)}.invalid:4222`;
-  const unknown = { instanceOf: QuorateError, message: /host name is not found/ };
+  const unknown = { instanceOf: QuorateError, message: /host name cannot be resolved/ };
   await t.throwsAsync(openConnection({ name: 'test', servers: [nowhere], waitMs: 2_000 }), unknown);
 });
 

@@ -36,7 +36,7 @@ test('certificates', (t) => {
       .ca,
     ca,
   );
-  t.regex(asCa(certificate('client.key')), /client.key holds a private key, not a certificate/);
+  t.regex(asCa(certificate('client.key')), /client.key contains a private key, not a certificate/);
   t.regex(asCa(certificate('server.pem')), /is the certificate of .*, not of a certificate authority/);
   const [, base64 = ''] = /-----BEGIN CERTIFICATE-----([\s\S]*?)-----END/.exec(ca) ?? [];
   t.regex(

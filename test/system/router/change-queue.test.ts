@@ -70,7 +70,7 @@ test('a loop that falls too far behind is ended with an error that says what to 
   push(routerLimits.iterationBehindMax + 1, routerLimits.iterationBehindMax + 2);
   t.deepEqual(ended, [queue], 'nothing is pushed to it any more');
   const error = await t.throwsAsync(queue.next(), { code: 'overloaded', message: /fell 65536 changes behind/ });
-  t.regex(String((error as { readonly remedy?: string } | undefined)?.remedy), /begin a new iteration/);
+  t.regex(String((error as { readonly remedy?: string } | undefined)?.remedy), /create a new iterator/);
   t.is((await queue.next()).done, true, 'and it is told once');
 });
 
