@@ -2,11 +2,13 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
+import type { Msg } from '../../../messaging/nats/connection.js';
 import { eventSchema } from '../../../messaging/schemas/events.js';
 import { entitySchema } from '../../../messaging/schemas/model.js';
 import { operationPlanSchema, operationSchema } from '../../../messaging/schemas/operations.js';
 import { routerViewSchema } from '../../../messaging/schemas/router.js';
 import { nodeStatusSchema } from '../../../messaging/schemas/status.js';
+import { softwareVersion } from '../../../messaging/version.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { type FinishedProcess, quorateMain, runQuorate, startProcess, startQuorate } from '../../support/process.js';
@@ -151,6 +153,31 @@ test.serial('a script has to name the target of an irreversible change, and is a
   t.is(other.code, 'not-confirmed');
   t.regex(other.message, new RegExp(`the name to confirm is ${follower}, not n9`));
   t.is(cluster.statuses().get(follower)?.state, 'member');
+});
+
+test.serial('upgrade without an id warns before it downgrades a member, and only then', async (t) => {
+  // Relays requests from the cluster name "relayed" to the real cluster, and changes the version in the answers.
+  const { connection } = cluster;
+  let version = '';
+  const relay = connection.subscribe('quorate.relayed.api.>', {
+    callback: (_error, message) => void forward(message),
+  });
+  const forward = async (message: Msg): Promise<void> => {
+    const subject = message.subject.replace('relayed', cluster.name);
+    for await (const answer of await connection.requestMany(subject, message.data, { maxWait: 5_000 }))
+      message.respond(answer.string().replaceAll(`"${softwareVersion}"`, `"${version}"`));
+  };
+  t.teardown(() => relay.unsubscribe());
+  await connection.flush();
+  const preview = async (reported: string): Promise<string> => {
+    version = reported;
+    const { stderr } = await run('upgrade', '--dry-run', '--cluster', 'relayed');
+    t.regex(stderr, /in this order: n\d/);
+    return stderr;
+  };
+  t.regex(await preview('100.0.0'), /warning: n\d runs the newer version 100\.0\.0, so this is a downgrade/);
+  t.notRegex(await preview('0.0.1'), /downgrade/);
+  t.notRegex(await preview(`${softwareVersion}-rc.1`), /downgrade/);
 });
 
 test.serial('an operation is cancelled, says by whom and from where, and is not resumed', async (t) => {

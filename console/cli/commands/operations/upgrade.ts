@@ -3,6 +3,7 @@
 import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { supportedVersions } from '../../../../messaging/protocol.js';
+import { byText } from '../../../../messaging/text/words.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import { inOrder } from '../../../presentation/format.js';
 import { clientSettings } from '../../config/common.js';
@@ -16,20 +17,20 @@ export const upgradeCommand = defineCommand({
   path: ['upgrade'],
   summary: 'Guide you through a rolling upgrade, one member at a time',
   description:
-    'For each member: leadership is handed over if necessary; then you stop the member, install the new version and start it with the same command; the operation waits until it has caught up and is healthy. This command never stops a process itself. Without an ID: all members that do not run the version of this program, the leader last. You can interrupt it and run it again.',
+    'For each member: leadership is handed over if necessary; then you stop the member, install the new version and start it with the same command; the operation waits until it has caught up and is healthy. This command never stops a process itself. Without an ID, it covers all members that do not run the version of this program, the leader last, and warns if that means a downgrade. You can interrupt it and run it again.',
   changes: always,
   args: {
     node: argument({
       placeholder: 'ID',
       completes: 'member',
-      describe: 'Id of the member; without it, all members older than this program',
+      describe: 'Id of the member; without it, all members that do not run the version of this program',
       schema: nodeIdSchema.optional(),
     }),
   },
   settings: { ...operationSettings, ...understoodSettings, ...clientSettings },
   examples: [
     { comment: 'Preview the upgrade of ctrl2', line: 'quorate upgrade ctrl2 --dry-run' },
-    { comment: 'All that are older than this program, the leader last', line: 'quorate upgrade' },
+    { comment: 'Bring all members to the version of this program, the leader last', line: 'quorate upgrade' },
   ],
   async run(context, given) {
     const { out, signal } = context;
@@ -42,28 +43,44 @@ export const upgradeCommand = defineCommand({
       out.during('Asking the controllers', readCluster(client, given.cluster)),
     );
     if (view.rows.length === 0) throw new QuorateError('no-responders');
-    const older = olderMembers(view);
-    if (older.length === 0) {
-      out.note(`All members that are heard run version ${softwareVersion}.`);
+    const members = membersToChange(view);
+    if (members.length === 0) {
+      out.note(`All reachable members run version ${softwareVersion}.`);
       return 0;
     }
-    out.note(`To version ${softwareVersion}, in this order: ${older.join(', ')}\n`);
-    for (const node of older) {
+    for (const { id, record } of view.rows) {
+      const version = record?.status.version;
+      if (version !== undefined && members.includes(id) && isNewer(version))
+        out.warn(
+          `${id} runs the newer version ${version}, so this is a downgrade; see docs/upgrades.md for the limits`,
+        );
+    }
+    out.note(`To version ${softwareVersion}, in this order: ${members.join(', ')}\n`);
+    for (const node of members) {
       const requestId = given.requestId === undefined ? undefined : `${given.requestId}-${node}`;
       const code = await runOperation(context, { ...given, requestId }, { workflow: 'upgrade', node, from: null });
       if (code !== 0 || signal.aborted) return code;
     }
-    if (!given.dryRun) out.note(`${inOrder(older)}: upgraded.`);
+    if (!given.dryRun) out.note(`${inOrder(members)}: upgraded.`);
     return 0;
   },
 });
 
-/** Returns the members whose version differs from this program's, in the order of their ids, with the leader last. */
-export function olderMembers({ rows }: ClusterView): readonly string[] {
-  const older = rows.filter(({ membership, record }) => {
+/** Whether a version is a later release than this program. Suffixes such as `-rc.1` are ignored. */
+function isNewer(version: string): boolean {
+  const release = (text: string): string => text.replace(/[-+].*/, '');
+  return byText(release(version), release(softwareVersion)) > 0;
+}
+
+/**
+ * Returns the members whose version differs from this program's, in the order of their ids, with the leader last. Newer
+ * members are included, so that an older program can guide a downgrade.
+ */
+function membersToChange({ rows }: ClusterView): readonly string[] {
+  const differing = rows.filter(({ membership, record }) => {
     if (membership === 'none' || record === null) return false;
     const { version, protocol } = record.status;
     return version !== softwareVersion || protocol.max < supportedVersions.max;
   });
-  return [...older.filter(({ leads }) => !leads), ...older.filter(({ leads }) => leads)].map(({ id }) => id);
+  return [...differing.filter(({ leads }) => !leads), ...differing.filter(({ leads }) => leads)].map(({ id }) => id);
 }
