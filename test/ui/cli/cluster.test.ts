@@ -394,6 +394,12 @@ test.serial('snapshot: written by a controller, verified here; damage is found',
   t.regex(refused.stderr, /\(snapshot-invalid\)/);
 });
 
+test.serial('snapshot list names a controller that did not answer, and does not claim that it has none', async (t) => {
+  const { code, stderr } = await run('snapshot', 'list', '--node', 'n9', '--timeout', '1s');
+  t.is(code, 1);
+  t.regex(stderr, /^No snapshots were found\.\nwarning: the snapshots on n9 could not be listed: \S/);
+});
+
 test.serial('completion asks the running cluster, and says nothing where it is not there', async (t) => {
   await takeSnapshot();
   const { id } = await cluster.run({ workflow: 'transfer' });

@@ -94,7 +94,7 @@ export const snapshotListCommand = defineCommand({
   path: ['snapshot', 'list'],
   summary: 'List the snapshots on the controllers',
   description:
-    'Lists the files in each backup directory of each controller that answers, newest first. A directory shared by several controllers is listed once. For files elsewhere, use `quorate snapshot inspect FILE`. Exit code 1 if a file cannot be read, or a controller did not answer.',
+    'Lists the files in each backup directory of each controller that answers, newest first. A directory shared by several controllers is listed once. For files elsewhere, use `quorate snapshot inspect FILE`. Exit code 1 if a file cannot be read, or if a controller that was asked did not answer. Without --node, only reachable controllers are asked.',
   settings: {
     node: nodeSetting('Only those on this controller', 'all that are heard'),
     watch: watchSetting,
@@ -124,7 +124,7 @@ export const snapshotListCommand = defineCommand({
         return {
           json,
           lines,
-          notes: [...(lines.length === 0 ? ['There are none.'] : []), ...(given.watch ? problems : [])],
+          notes: [...(lines.length === 0 ? ['No snapshots were found.'] : []), ...(given.watch ? problems : [])],
         };
       };
       await printList(context, given, show, 'Asking the controllers');
@@ -138,7 +138,7 @@ export const snapshotListCommand = defineCommand({
 function problemsOf({ snapshots, silent }: SnapshotList): readonly string[] {
   return [
     ...snapshots.flatMap(({ name, node, problem }) => (problem === null ? [] : [`${name} on ${node}: ${problem}`])),
-    ...silent.map(({ node, reason }) => `${node} was not asked: ${reason}`),
+    ...silent.map(({ node, reason }) => `the snapshots on ${node} could not be listed: ${reason}`),
   ];
 }
 
