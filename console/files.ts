@@ -23,7 +23,7 @@ export function defaultKeysPath(env: Environment): string {
 export async function readKeys(given: string | undefined, env: Environment): Promise<Keymap | undefined> {
   const path = given ?? defaultKeysPath(env);
   if (given === undefined && !existsSync(path)) return undefined;
-  const text = readTextFile(path, { what: 'the file of keys', remedy: keysRemedy });
+  const text = readTextFile(path, { what: 'the key bindings file', remedy: keysRemedy });
   const { remapped } = await import('./keys-file.js');
   try {
     return remapped(parseYaml(text), path);
@@ -36,7 +36,7 @@ const keysRemedy = 'Correct it, or remove it: without it, all keys have their de
 
 function unreadable(path: string, error: unknown): QuorateError {
   const reason = error instanceof Error ? error.message.split('\n')[0] : String(error);
-  return new QuorateError('invalid-config', `the file of keys ${path} cannot be read: ${reason}`, {
+  return new QuorateError('invalid-config', `the key bindings file ${path} cannot be read: ${reason}`, {
     remedy: keysRemedy,
     cause: error,
   });
@@ -76,7 +76,7 @@ export async function saveFile(fileName: string, text: string): Promise<string> 
     return path;
   } catch (error) {
     throw new QuorateError('internal', `${path} cannot be written: ${error instanceof Error ? error.message : error}`, {
-      remedy: 'Start the console in a folder that you may write to, and that has room.',
+      remedy: 'Start the console in a folder that is writable and has free space.',
       cause: error,
     });
   }

@@ -28,7 +28,7 @@ const named = [
  */
 export function remapped(given: unknown, path: string): Keymap {
   const parsed = fileSchema.safeParse(given ?? null);
-  if (!parsed.success) throw invalid(path, 'must hold contexts, with actions and their keys in each', example);
+  if (!parsed.success) throw invalid(path, 'must map each context to actions and their keys', example);
   let changed: readonly Binding[] = bindings;
   for (const [context, actions] of Object.entries(parsed.data ?? {})) {
     if (!(contexts as readonly string[]).includes(context))
@@ -60,7 +60,7 @@ function withKeys(
 ): readonly Binding[] {
   const here = all.filter((binding) => binding.context === context).map((binding) => binding.action);
   if (!(here as readonly string[]).includes(action)) {
-    const remedy = didYouMean(action, here) ?? `In ${context} there are ${here.join(', ')}.`;
+    const remedy = didYouMean(action, here) ?? `The actions in ${context} are ${here.join(', ')}.`;
     throw invalid(path, `in ${context} there is no action "${action}"`, remedy);
   }
   const keys = (Array.isArray(given) ? given : [given]).map(String);
@@ -97,7 +97,7 @@ function refuseAmbiguous(all: readonly Binding[], path: string): void {
 }
 
 const example = 'Write it as `everywhere: { quit: ctrl-q }`; docs/console.md lists contexts and actions.';
-const contextsText = `There are ${contexts.join(', ')}.`;
+const contextsText = `The contexts are ${contexts.join(', ')}.`;
 const keysText = `A key is one character, ctrl- and a letter, or one of ${named.join(', ')}.`;
 
 function invalid(path: string, problem: string, remedy: string): QuorateError {

@@ -234,7 +234,7 @@ function refuseMisleading(
           );
         if (ancestors.includes(anchor)) throw problem(node, `*${node.source} refers to a value that contains it`);
         if (aliases > aliasesMax)
-          throw problem(node, `a document may have ${aliasesMax} aliases`, 'Split the document.');
+          throw problem(node, `a document may have at most ${aliasesMax} aliases`, 'Split the document.');
         return;
       }
       if (node.anchor !== undefined) anchors.set(node.anchor, node);

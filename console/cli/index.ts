@@ -171,7 +171,10 @@ function refuseGroup(line: ParsedLine, out: Output, tree: Tree): ExitCode {
   const names = tree.commands
     .filter((each) => each.path.length > 1 && each.path[0] === line.command.path[0])
     .map((each) => each.path.at(-1));
-  throw usageError(`\`quorate ${line.command.path.join(' ')}\` needs a command`, `It has ${names.join(', ')}.`);
+  throw usageError(
+    `\`quorate ${line.command.path.join(' ')}\` needs a command`,
+    `Its commands are ${names.join(', ')}.`,
+  );
 }
 
 async function printCompletions(words: readonly string[], io: Io, tree: Tree): Promise<ExitCode> {

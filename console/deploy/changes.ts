@@ -63,7 +63,7 @@ export function userChanges({ user, home }: Pick<Service, 'user' | 'home'>): rea
 function statOf(path: string, kind: 'file' | 'folder'): Stats | undefined {
   const found = lstatSync(path, { throwIfNoEntry: false });
   if (found === undefined || (kind === 'file' ? found.isFile() : found.isDirectory())) return found;
-  throw new QuorateError('invalid-path', `${path} is not an ordinary ${kind}`, {
+  throw new QuorateError('invalid-path', `${path} is not a regular ${kind}`, {
     remedy: 'Move it away. To keep data on another disk, mount that disk there.',
   });
 }

@@ -25,7 +25,7 @@ export function systemFindings(): readonly Finding[] {
     return [
       fail(
         'systemd',
-        'this machine is not run by systemd',
+        'this machine does not run systemd',
         'See "Containers" and "Manual setup" in docs/deployment.md; `quorate demo` runs a cluster on any machine.',
       ),
     ];
@@ -83,7 +83,7 @@ export async function addressFinding({ address, id }: Bundle): Promise<Finding> 
   const has = own.filter((each) => !isLoopback(each) && !each.startsWith('fe80:')).join(', ') || 'no address';
   return fail(
     'address',
-    `the bundle of ${id} is for ${address}, ${found.length === 0 ? 'whose name is not found' : `and this host has ${has}`}`,
+    `the bundle of ${id} is for ${address}, ${found.length === 0 ? 'which cannot be resolved' : `and this host has ${has}`}`,
     `Use the bundle of this host. If ${address} does lead here, through NAT, give --behind-nat.`,
   );
 }

@@ -104,7 +104,7 @@ function unfinishedReplacement({ id, address, replaces = 'ID' }: PlannedHost): F
     'already-exists',
     `${id} on ${address} replaces ${replaces} already`,
     ({ dir }) =>
-      `To finish that: \`quorate deploy add ${address} ${shellOption('replaces', replaces)}${dir}\`. To give that host up: \`quorate deploy remove ${shellOperands(id, dir)}\`.`,
+      `To finish that: \`quorate deploy add ${address} ${shellOption('replaces', replaces)}${dir}\`. To abandon that host: \`quorate deploy remove ${shellOperands(id, dir)}\`.`,
   );
 }
 
@@ -113,7 +113,7 @@ export function plannedHost(plan: HostsPlan, id: string): PlannedHost {
   const host = plan.hosts.find((each) => each.id === id);
   if (host !== undefined) return host;
   throw new QuorateError('not-found', `the plan has no host with the controller ${id}`, {
-    remedy: `It has ${plan.hosts.map((each) => `${each.id} (${each.address})`).join(', ')}.`,
+    remedy: `The plan has ${plan.hosts.map((each) => `${each.id} (${each.address})`).join(', ')}.`,
   });
 }
 

@@ -24,7 +24,7 @@ export async function installThroughSsh(
   const ssh = spawn('ssh', ['-l', user, '--', address, command], { env, signal, stdio: [input, 2, 2] });
   closeSync(input);
   const failure = await once(ssh, 'exit').then(
-    ([code, endedBy]) => (code === 0 ? null : `ssh ended with ${endedBy ?? `exit code ${code}`}`),
+    ([code, endedBy]) => (code === 0 ? null : `ssh failed with ${endedBy ?? `exit code ${code}`}`),
     (error: unknown) => `ssh cannot be run: ${reasonOf(error)}`,
   );
   if (failure === null) return;

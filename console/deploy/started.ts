@@ -108,15 +108,15 @@ export function controllerFinding(
       ? ok(check, `${id} runs, and is ready to be joined`)
       : warn(
           check,
-          `${id} runs, but hears no other controller`,
+          `${id} runs, but cannot reach any other controller`,
           '`quorate check nats` tests the routes between the hosts.',
         );
   if (heard.length < bootstrapExpect)
     return ok(
       check,
-      `${id} runs, and waits for the other hosts: it hears ${heard.length} of ${bootstrapExpect} controllers`,
+      `${id} runs, and waits for the other hosts: it sees ${heard.length} of ${bootstrapExpect} controllers`,
     );
-  return warn(check, `${id} runs and hears the others, but is still blank`, '`quorate status` says why.');
+  return warn(check, `${id} runs and can reach the others, but is still blank`, '`quorate status` says why.');
 }
 
 /** Waits until the router has received the model. A router answers no requests, so this watches its log. */

@@ -106,10 +106,10 @@ function countFinding(servers: readonly ServerFacts[]): Finding {
   if (given === 1)
     return warn(
       check,
-      `one server is named; its NATS cluster has ${known.size}`,
+      `only one server is given, but its NATS cluster has ${known.size}`,
       `Name all of them, so that clients can connect while one is down: ${[...known].join(', ')}.`,
     );
-  return ok(check, `${given} servers are named`);
+  return ok(check, `${given} servers are given`);
 }
 
 function routeFindings({ servers, routes }: NatsFacts): readonly Finding[] {
@@ -144,7 +144,7 @@ function gossipFinding(all: readonly { readonly url: string; readonly probe: Ser
     ? ok(check, 'each server knows the others (not tested: the credentials do not allow it)')
     : warn(
         check,
-        `${listed(alone.map(({ url }) => url))} ${alone.length === 1 ? 'knows' : 'know'} fewer servers than are named`,
+        `${listed(alone.map(({ url }) => url))} ${alone.length === 1 ? 'knows' : 'know'} fewer servers than were given`,
         'Put all into one NATS cluster: check `cluster { routes }` of their configurations.',
       );
 }
@@ -204,7 +204,7 @@ function permissionFinding({ url, connection }: ServerFacts, { role, name }: Nat
       ? ok('nats-permissions', `${url} allows what ${role} ${name} needs (tested${but})`)
       : fail(
           'nats-permissions',
-          `${url} refused what ${role} ${name} needs: ${shown}${more}`,
+          `${url} denied permissions that ${role} ${name} needs: ${shown}${more}`,
           `If the credentials are not those of ${role} ${name}, name their owner with --role and --id. Otherwise grant the NATS user these subjects; docs/protocol.md lists all that each role needs.`,
         ),
   ];
@@ -231,7 +231,7 @@ function tlsFinding({ url, probe, isLoopback }: ServerFacts): readonly Finding[]
           warn(
             'nats-tls',
             `${url} has no TLS: others on the network can read and change messages`,
-            'Give the server a certificate (`tls { ... }` of its configuration), and clients --tls-ca.',
+            'Give the server a certificate (`tls { ... }` in its configuration), and give the clients --tls-ca.',
           ),
         ];
   return [

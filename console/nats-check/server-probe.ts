@@ -74,9 +74,13 @@ export async function probeServer(url: string, tls: TlsGiven | undefined, timeou
     const other =
       mayBeOrder && (await probeSocket(url, { ...tls, handshakeFirst: !isFirst }, timeoutMs).catch(() => false));
     if (other === false) throw error;
-    throw new QuorateError('nats-unreachable', `it greets ${isFirst ? 'before' : 'only after'} the TLS handshake`, {
-      remedy: isFirst ? 'Leave out --tls-first.' : 'Give --tls-first.',
-    });
+    throw new QuorateError(
+      'nats-unreachable',
+      `the server ${isFirst ? 'does not expect' : 'expects'} the TLS handshake first`,
+      {
+        remedy: isFirst ? 'Leave out --tls-first.' : 'Give --tls-first.',
+      },
+    );
   }
 }
 

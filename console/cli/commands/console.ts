@@ -26,7 +26,7 @@ export const consoleSettings = {
     group: 'Options',
     choices: themes,
     describe: 'dark, light, colour-blind or none',
-    defaultText: 'dark; light where the terminal says so (COLORFGBG)',
+    defaultText: 'dark, or light if COLORFGBG indicates a light background',
     schema: choice(themes).optional(),
   }),
   noMouse: setting({
@@ -60,7 +60,7 @@ export const consoleCommand = defineCommand({
       comment: 'The cluster "demo"',
       line: 'quorate console --cluster demo --as alice --nats tls://10.0.0.1:4222 --tls-ca ca.pem --nkey-seed-file alice.seed',
     },
-    { comment: 'Look, but change nothing', line: 'quorate console --read-only' },
+    { comment: 'Without the ability to change anything', line: 'quorate console --read-only' },
   ],
   async run(context, given) {
     const { out } = context;

@@ -34,11 +34,11 @@ const knownName = argument({ ...nameArgument, completes: 'context' });
 
 export const contextGroup = defineGroup({
   path: ['context'],
-  summary: 'Keep several clusters by name, with how to connect to each',
+  summary: 'Store the connection options of several clusters by name',
   description:
     'A context holds what you would otherwise give as --nats, --cluster, --creds-file and so on. It names the file that holds the credentials; the credentials themselves are never stored or shown. The context in use applies unless a config file names the cluster; --context or QUORATE_CONTEXT selects another. If a config file and the context in use name different clusters, a command that changes something asks which one you mean; without a terminal it is refused until you give --context or --cluster.',
   examples: [
-    { comment: 'Which are there?', line: 'quorate context list' },
+    { comment: 'List the contexts', line: 'quorate context list' },
     { comment: 'One command on another cluster', line: 'quorate status --context staging' },
   ],
 });
@@ -70,7 +70,7 @@ const markSettings = {
     flag: 'label',
     placeholder: 'TEXT',
     group: 'Options',
-    describe: 'What the console shows in place of the cluster name, such as PRODUCTION',
+    describe: 'Label that the console shows in place of the cluster name, such as PRODUCTION',
     schema: textOf(labelSchema).optional(),
   }),
   color: setting({
@@ -78,7 +78,7 @@ const markSettings = {
     placeholder: 'COLOR',
     group: 'Options',
     choices: markColors,
-    describe: 'Colour of that name in the console: red, yellow, green or blue',
+    describe: 'Colour of that label in the console: red, yellow, green or blue',
     schema: choice(markColors).optional(),
   }),
 } as const satisfies SettingTable;
@@ -86,7 +86,7 @@ const markSettings = {
 export const contextAddCommand = defineCommand({
   path: ['context', 'add'],
   summary: 'Add a context from the given connection options',
-  description: 'The first context is used at once.',
+  description: 'The first context that you add becomes the context in use.',
   args: { name: nameArgument },
   settings: {
     ...given,
@@ -122,7 +122,8 @@ export const contextAddCommand = defineCommand({
     const context = { ...contextFrom(values), ...markFrom(values) };
     const current = storeContext(path, values.name, context);
     if (out.json) out.printJson({ name: values.name, current: current === values.name, context });
-    else out.print(`Context ${values.name} is kept in ${path}${current === values.name ? ', and in use' : ''}.`);
+    else
+      out.print(`Context ${values.name} is saved in ${path}${current === values.name ? ', and is now in use' : ''}.`);
     if (current === values.name) warnOfConfigFile({ out, env }, current);
   },
 });
@@ -205,7 +206,7 @@ function warnOfConfigFile({ out, env }: Pick<CommandContext, 'out' | 'env'>, nam
 
 export const contextRemoveCommand = defineCommand({
   path: ['context', 'remove'],
-  summary: 'Remove a context; the files it names stay',
+  summary: 'Remove a context, but not the files that it refers to',
   args: { name: knownName },
   settings: { yes: yesSetting },
   examples: [{ comment: 'A cluster that no longer exists', line: 'quorate context remove staging' }],
@@ -224,7 +225,7 @@ function known({ env }: CommandContext, name: string) {
   if (contexts.byName[name] !== undefined) return contexts;
   const names = Object.keys(contexts.byName);
   throw new QuorateError('invalid-config', `there is no context "${name}"`, {
-    remedy: names.length === 0 ? '`quorate context add` adds one.' : `There are ${names.join(', ')}.`,
+    remedy: names.length === 0 ? '`quorate context add` adds one.' : `Known contexts: ${names.join(', ')}.`,
   });
 }
 
@@ -242,7 +243,7 @@ export const contextListCommand = defineCommand({
       return {
         json,
         lines: [],
-        notes: ['There is no context yet: `quorate context add NAME --nats URL --cluster NAME`.'],
+        notes: ['There is no context yet. Add one with `quorate context add NAME --nats URL --cluster NAME`.'],
       };
     });
   },

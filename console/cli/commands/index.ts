@@ -80,7 +80,7 @@ export const root: Command = defineGroup({
   path: [],
   summary: 'Runs, shows and changes a replicated group of controllers for NATS-connected routers',
   description:
-    'Every setting can be given as a flag, as an environment variable, or in a YAML config file; the first of these that holds it counts. Exit codes: 0 done, 1 refused or failed, 2 usage or configuration, 129, 130 and 143 ended by SIGHUP, SIGINT and SIGTERM.',
+    'Every setting can be given as a flag, as an environment variable, or in a YAML config file, in that order of precedence. Exit codes: 0 done, 1 refused or failed, 2 usage or configuration, 129, 130 and 143 terminated by SIGHUP, SIGINT and SIGTERM.',
   examples: [
     { comment: 'A whole cluster on this machine, to try things out', line: 'quorate demo' },
     { comment: 'Is the cluster healthy?', line: 'quorate status --context demo' },

@@ -79,7 +79,7 @@ export function findCommand(
         `\`${line}\` has no command "${word}"`,
         homeOf(word, command, commands) ??
           didYouMean(word, names) ??
-          `It has ${names.join(', ')}; see \`${line} --help\`.`,
+          `Its commands are ${names.join(', ')}; see \`${line} --help\`.`,
       );
     }
     command = child;

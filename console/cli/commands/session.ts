@@ -6,6 +6,7 @@ import type { ConnectionOptions, NatsConnection } from '../../../messaging/nats/
 import { lackSentence, lacksOf } from '../../../messaging/nats/security.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { readTextFile } from '../../../messaging/text/text-file.js';
+import { listed } from '../../../messaging/text/words.js';
 import type { clientSettings, connectionSettings } from '../config/common.js';
 import type { SettingValues } from '../config/setting.js';
 import type { CommandContext } from './command.js';
@@ -126,8 +127,8 @@ function refuseSeveralCredentials(given: ConnectionSettings, token: string | und
     given.credsFile === undefined ? '' : 'a creds file',
   ].filter((way) => way !== '');
   if (ways.length < 2) return;
-  throw new QuorateError('invalid-config', `${ways.join(' and ')} are given, and NATS takes one`, {
-    remedy: 'Give one of them; look into the environment and the config file too.',
+  throw new QuorateError('invalid-config', `${listed(ways)} are given, but NATS accepts only one kind of credentials`, {
+    remedy: 'Give only one of them; also check the environment and the config file.',
   });
 }
 

@@ -28,7 +28,7 @@ export const outputSettings = {
     group: 'Output',
     choices: ['json', 'yaml', 'wide', 'name'],
     describe: 'json, yaml, wide (a table with every column, nothing cut) or name (only the names)',
-    defaultText: 'a table; into a pipe, with tabs between its values',
+    defaultText: 'a table, which is tab-separated in a pipe',
     schema: choice(['json', 'yaml', 'wide', 'name']).optional(),
   }),
   quiet: setting({
@@ -73,7 +73,7 @@ export const connectionSettings = {
     group: 'Connection',
     repeatable: true,
     describe:
-      'Addresses of the servers of one NATS cluster (nats:// or tls://; except for a controller, also ws:// or wss://); a controller tries them in this order, everything else in random order. NATS_URL, and then the selected context of the nats CLI, take the place of the default',
+      'Addresses of the servers of one NATS cluster (nats:// or tls://; except for a controller, also ws:// or wss://); a controller tries them in this order, other clients in random order. If none are given, NATS_URL is used, then the selected context of the nats CLI, then the default',
     defaultText: defaultServer,
     schema: list(natsUrl()).default([defaultServer]),
   }),
@@ -154,14 +154,14 @@ export const connectionSettings = {
     schema: path.optional(),
   }),
   tlsCa: tlsSetting('ca', 'Certificate authority that must have signed the certificate of the NATS server'),
-  tlsCert: tlsSetting('cert', 'Certificate to show to the NATS server'),
+  tlsCert: tlsSetting('cert', 'Client certificate to present to the NATS server'),
   tlsKey: tlsSetting('key', 'Private key of --tls-cert'),
   tlsFirst: setting({
     flag: 'tls-first',
     env: 'QUORATE_TLS_FIRST',
     key: 'tls.first',
     group: 'Connection',
-    describe: 'Make the TLS handshake before the greeting, for NATS servers with `handshake_first`',
+    describe: 'Perform the TLS handshake before the server sends its INFO, for NATS servers with `handshake_first`',
     schema: onOff,
   }),
   insecure: setting({
@@ -169,7 +169,7 @@ export const connectionSettings = {
     env: 'QUORATE_INSECURE',
     key: 'insecure',
     group: 'Connection',
-    describe: 'Allow NATS servers beyond this machine without authentication or TLS; a warning is shown everywhere',
+    describe: 'Allow NATS servers on other machines without authentication or TLS; a warning is shown everywhere',
     schema: onOff,
   }),
 } as const satisfies SettingTable;
@@ -184,7 +184,7 @@ export const clientSettings = {
     group: 'Connection',
     completes: 'context',
     describe:
-      'Context with the connection options; `quorate context list` shows them all. The one in use also applies beside a config file that has no connection options, unless that file was named',
+      'Context with the connection options; `quorate context list` shows them all. The context in use also applies together with a config file that has no connection options, unless that file was given explicitly',
     defaultText: 'the one in use, if there is no config file',
     schema: text(contextNameSchema).optional(),
   }),
@@ -249,8 +249,8 @@ export const requestIdSetting = setting({
   placeholder: 'ID',
   group: 'Options',
   describe:
-    'Your own id for this change: if you repeat the command with it, the change is made once and answered the same',
-  defaultText: 'one is made',
+    'Your own id for this change: if you repeat the command with it, the change is made only once, and the result is the same',
+  defaultText: 'generated',
   // The limit leaves room for the suffix that a command appends to the id for its second and later changes.
   schema: text(requestIdSchema.max(56, 'must be at most 56 characters')).optional(),
 });

@@ -72,7 +72,7 @@ export function contextsPath(env: NodeJS.ProcessEnv): string {
 /** @throws QuorateError `invalid-config` if the file exists but cannot be read. */
 export function readContexts(path: string): Contexts {
   if (!existsSync(path)) return { current: null, byName: {} };
-  const text = readTextFile(path, { what: 'the file of contexts', remedy: contextsRemedy });
+  const text = readTextFile(path, { what: 'the contexts file', remedy: contextsRemedy });
   let given: unknown;
   try {
     given = parseYaml(text, { texts: true }) ?? {};
@@ -139,7 +139,7 @@ export function withContext(file: ConfigFile | null, name: string, context: Cont
 const contextsRemedy = 'Correct it, or move it away and add the contexts again.';
 
 function unreadable(path: string, reason: string, cause?: unknown): QuorateError {
-  return new QuorateError('invalid-config', `the file of contexts ${path} cannot be read: ${reason}`, {
+  return new QuorateError('invalid-config', `the contexts file ${path} cannot be read: ${reason}`, {
     remedy: contextsRemedy,
     cause,
   });

@@ -82,7 +82,7 @@ chapter('three hosts become a healthy cluster with five commands and three copie
   const commands = blocks.flatMap(({ lines }) => lines.map(({ command }) => command.split(' ')[0]));
   t.deepEqual(commands.toSorted(), [...Array(5).fill('quorate'), ...Array(3).fill('scp')]);
   const transcript = await follow(t, blocks);
-  t.regex(transcript, /ctrl1 runs, and waits for the other hosts: it hears 1 of 3/);
+  t.regex(transcript, /ctrl1 runs, and waits for the other hosts: it sees 1 of 3/);
   t.regex(transcript, /ctrl3 runs, and is a member of the cluster production/);
   await sees('quorate status', /Healthy: 3 of 3/);
 });
@@ -117,7 +117,7 @@ chapter('a second installation changes nothing, and a wrong one is refused befor
   t.is(await starts(first), before);
 
   const install = 'quorate deploy install ctrl2.bundle --behind-nat';
-  await refuses(t, operator, 'quorate deploy install quorate-auth/bundles/ctrl1.bundle', /not run by systemd/);
+  await refuses(t, operator, 'quorate deploy install quorate-auth/bundles/ctrl1.bundle', /does not run systemd/);
   await refuses(t, spare, `chmod a+r ctrl2.bundle; setpriv --reuid nobody ${install}`, /only root can/);
   await refuses(t, spare, `NATS_SERVER=/missing ${install}`, /nats-server is not installed.*\n.*apt-get install/);
   t.regex(

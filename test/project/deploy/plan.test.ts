@@ -202,7 +202,7 @@ test('ssh gets the bundle on its standard input, and its failure is reported', a
   writeFileSync(path.join(folder, 'ssh'), mock, { mode: 0o755 });
   await install('root');
   t.is(readFileSync(seen, 'utf8'), 'keys -l root -- host.invalid quorate deploy install -\n');
-  await t.throwsAsync(install('ubuntu'), { message: /not installed on host\.invalid: ssh ended with exit code 1/ });
+  await t.throwsAsync(install('ubuntu'), { message: /not installed on host\.invalid: ssh failed with exit code 1/ });
   t.regex(readFileSync(seen, 'utf8'), /host\.invalid sudo -n quorate/);
 });
 

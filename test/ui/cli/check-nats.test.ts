@@ -134,17 +134,17 @@ test('each thing that is wrong is named, with a remedy', (t) => {
   );
   t.deepEqual(
     one({ connection: { ok: true, roundTripMs: 1, denied: ['publish a', 'publish b'], notTried: [], limits } }),
-    ['fail nats-permissions: nats://10.0.0.1:4222 refused what controller n1 needs: publish a, publish b'],
+    ['fail nats-permissions: nats://10.0.0.1:4222 denied permissions that controller n1 needs: publish a, publish b'],
   );
   t.deepEqual(judged({ servers: [server()], routes: [] }), [
-    'warn nats-servers: one server is named; its NATS cluster has 2',
+    'warn nats-servers: only one server is given, but its NATS cluster has 2',
   ]);
   t.deepEqual(judged({ routes: [{ from: 'nats://a', to: 'nats://b', ms: null }] }), [
     'fail nats-routes: messages sent to nats://a do not arrive at nats://b',
   ]);
   const alone = server({ url: 'nats://10.0.0.2:4222' }, { server_id: 'B', connect_urls: ['10.0.0.2:4222'] });
   t.deepEqual(judged({ servers: [server(), alone], routes: null }), [
-    'warn nats-routes: nats://10.0.0.2:4222 knows fewer servers than are named',
+    'warn nats-routes: nats://10.0.0.2:4222 knows fewer servers than were given',
   ]);
   t.deepEqual(judged({ servers: [server(), server()] }), [
     'warn nats-routes: two of the addresses lead to the same server',
@@ -280,7 +280,7 @@ test.serial(
     const pretender = await as(router, 'controller', 'n1');
     t.deepEqual(pretender.outcomes('nats-permissions'), ['fail']);
     const bold = await as(bob, 'operator');
-    t.regex(bold.found('nats-permissions')[0]?.sentence ?? '', /refused .*quorate\.demo\.api\./);
+    t.regex(bold.found('nats-permissions')[0]?.sentence ?? '', /denied permissions .*quorate\.demo\.api\./);
     await nats.process.stop();
   },
 );

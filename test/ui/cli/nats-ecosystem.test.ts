@@ -143,7 +143,7 @@ const isOldest = execFileSync(toolPath('nats-server'), ['--version'], { encoding
   // The server gives up after 2 s, before the check does.
   t.regex(
     (await check([...server, '--timeout', '20s'])).problems.join(),
-    /only after the TLS handshake\. Give --tls-first/,
+    /the server expects the TLS handshake first\. Give --tls-first/,
   );
 
   const env = { XDG_CONFIG_HOME: temporaryDirectory('config') };

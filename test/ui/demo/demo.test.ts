@@ -128,7 +128,7 @@ test.serial(
     t.is(second.code, 1);
     t.regex(
       second.stderr,
-      /a demo runs in .* already \(data-dir-locked\)\n {2}Attach to it: quorate console --config .*; or stop it: quorate demo --stop\.\n/,
+      /a demo is already running in .* \(data-dir-locked\)\n {2}Attach to it: quorate console --config .*; or stop it: quorate demo --stop\.\n/,
     );
     const stopped = await runQuorate(['demo', '--stop'], { env });
     t.is(stopped.code, 0, stopped.stderr);
@@ -137,7 +137,7 @@ test.serial(
     t.false(existsSync(ready.dataDirectory));
     const again = await callQuorate(['demo', '--stop'], { env });
     t.is(again.code, 1);
-    t.regex(again.stderr, /no demo runs in/);
+    t.regex(again.stderr, /no demo is running in/);
   },
 );
 

@@ -44,7 +44,10 @@ test.serial('a file is replaced only with --force, and a failure leaves it as it
   const path = join(folder, 'old');
   writeFileSync(path, 'old');
   t.regex((await save(path)).stderr, /exists already.*\n.*--force/u);
-  t.regex((await save(path, '--force', '--node', 'n9')).stderr, /n9 does not answer.*\n.*--node: n1/u);
+  t.regex(
+    (await save(path, '--force', '--node', 'n9')).stderr,
+    /n9 does not answer.*\n.*--node with a reachable controller: n1/u,
+  );
   t.regex((await save(folder, '--force')).stderr, /is not a file/u);
   t.regex((await save(join(folder, 'no', 'such'))).stderr, /no\/such: .*invalid-path/u);
   t.deepEqual([readdirSync(folder), readFileSync(path, 'utf8')], [['old'], 'old']);

@@ -149,7 +149,7 @@ step('inspect tells all of it without a cluster', async (t) => {
   t.is(code, 0);
   for (const line of [
     /complete and undamaged/,
-    /^why +it was asked for$/m,
+    /^why +requested by an operator$/m,
     /^versions +format 1, schema \d+$/m,
     /^position +r\d+@1: index \d+, term \d+, timeline \S+ of epoch 1$/m,
     /^voters +n1, n2, n3$/m,

@@ -50,7 +50,7 @@ export const acceptUntestedSetting = setting({
   env: 'QUORATE_AUTH_ACCEPT_UNTESTED',
   key: 'auth.acceptUntested',
   group: 'Options',
-  describe: 'Rely on the confirmation of a server or leaf node that cannot be reached for a test',
+  describe: 'Trust the confirmation of a server or leaf node that cannot be tested from this machine',
   schema: onOff,
 });
 
@@ -65,7 +65,7 @@ export const roleArgument = argument({
 export const nameArgument = argument({
   placeholder: 'NAME',
   required: true,
-  describe: 'Id of the controller or router, name of the operator',
+  describe: 'Id of the controller or router, or name of the operator',
   schema: text(nameSchemaOf('router')),
 });
 
@@ -111,20 +111,23 @@ export function adviceLines(access: Access, applied: Applied, command?: Repetiti
   const { dirAndNats } = flagsOf(access);
   const again = command ?? ((options = '') => `quorate auth push${dirAndNats}${options}`);
   if (!applied.reload.done)
-    return ['The change is saved in the folder; --nats names other addresses.', `Then: ${again()}`];
+    return ['The change is saved in the folder. To try other addresses, give --nats.', `Then: ${again()}`];
   if (applied.servers.every(({ state }) => state === 'applied' || state === 'untested'))
-    return ['Repeat this on a machine that reaches them, or rely on their confirmation:', again(' --accept-untested')];
+    return [
+      'Repeat this on a machine that can reach those servers, or trust their confirmation:',
+      again(' --accept-untested'),
+    ];
   const away = serversIn(applied, 'away');
   const leaves = (access.deployment.leaves ?? []).filter(({ name }) => away.includes(leafLabel(name)));
   const [leaf] = leaves;
   return [
     ...(leaf !== undefined && leaves.length === away.length
       ? []
-      : ['A server that returns takes the change from the others within seconds.']),
+      : ['A server that comes back receives the change from the others within seconds.']),
     ...(leaf === undefined
       ? []
       : [
-          `A leaf node takes it only while it is connected. If it is gone: \`quorate auth revoke leaf ${shellOperands(leaf.name, dirAndNats)}\`.`,
+          `A leaf node receives the change only while it is connected. If it no longer exists: \`quorate auth revoke leaf ${shellOperands(leaf.name, dirAndNats)}\`.`,
         ]),
     `Then: ${again()}`,
   ];

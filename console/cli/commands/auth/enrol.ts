@@ -24,15 +24,15 @@ const validDefaultMs = 3_600_000;
 
 export const authEnrolCommand = defineFolderCommand({
   path: ['auth', 'enrol'],
-  summary: 'Create a token with which a router can enrol, once',
+  summary: 'Create a single-use token with which a router can enrol',
   description:
-    'Prints the token on stdout, and stores it nowhere. On the router, `quorate router enrol --token TOKEN --data-dir DIR` creates a key and submits its public half. In operator mode the leader signs it; with static keys, `quorate auth serve` must be running where this folder is. A used or expired token is worthless; a second one for the same router replaces the first.',
+    'Prints the token on stdout, and stores it nowhere. On the router, `quorate router enrol --token TOKEN --data-dir DIR` creates a key and submits the public key. In operator mode the leader signs it; with static keys, `quorate auth serve` must be running on the machine that has this folder. A token stops working once it is used or has expired. A second token for the same router replaces the first.',
   args: {
     role: argument({
       placeholder: 'router',
       required: true,
       choices: ['router'],
-      describe: 'Only routers enrol',
+      describe: 'Must be router, because only routers enrol',
       schema: choice(['router']),
     }),
     name: nameArgument,
@@ -53,7 +53,7 @@ export const authEnrolCommand = defineFolderCommand({
       placeholder: 'URL,...',
       repeatable: true,
       group: 'Options',
-      describe: 'NATS servers that the router is to use',
+      describe: 'NATS servers that the router will connect to',
       defaultText: 'its leaf node, else --nats',
       schema: reachSetting.schema,
     }),
@@ -87,7 +87,7 @@ export const authEnrolCommand = defineFolderCommand({
     }
     out.print(token);
     out.note(`It works once, until ${new Date(expiresAt).toISOString()}; ${told.sentence}.`);
-    out.note(`The router will connect to ${servers.join(', ')}; --router-nats names other addresses.`);
+    out.note(`The router will connect to ${servers.join(', ')}. To use other addresses, give --router-nats.`);
     if (!isOperatorMode(deployment) && !reloadsAll(store, deployment))
       out.warn(`the accounts must be copied now, and again when the router has sent its key. ${reloadCommandRemedy}`);
     out.note('On the router: quorate router enrol --token TOKEN --data-dir DIR');
@@ -112,10 +112,10 @@ export const authServeCommand = defineFolderCommand({
   path: ['auth', 'serve'],
   summary: 'Accept the enrolments of routers, with static keys',
   description:
-    'Runs until SIGTERM or Ctrl-C, on the machine with the folder of `quorate auth`. Accepts the public keys that routers submit with their tokens, updates and reloads the configuration of nats-server, and deletes expired tokens. Only enrolment needs it, and in operator mode nothing does.',
+    'Runs until SIGTERM or Ctrl-C, on the machine with the folder of `quorate auth`. Accepts the public keys that routers submit with their tokens, updates and reloads the configuration of nats-server, and deletes expired tokens. It is needed only for enrolment, and never in operator mode.',
   runsUntilStopped: true,
   settings: { directory: folderSetting, ...reachSettings, exitWithParent: parentSetting },
-  examples: [{ comment: 'While routers are set up', line: 'quorate auth serve --dir /etc/quorate/auth' }],
+  examples: [{ comment: 'While routers are being set up', line: 'quorate auth serve --dir /etc/quorate/auth' }],
   async run(context, given) {
     if (isOperatorMode(accessOf(given).deployment))
       throw usageError(

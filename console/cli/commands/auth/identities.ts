@@ -29,9 +29,9 @@ import { defineFolderCommand } from './folder-command.js';
 
 export const authAddCommand = defineFolderCommand({
   path: ['auth', 'add'],
-  summary: 'Let one more controller, router or operator connect',
+  summary: 'Allow another controller, router or operator to connect',
   description:
-    'Creates its key here, and shows how to use it. Routers should create their own: `quorate auth enrol`. With --public-key, it adds the public half of a key that was created elsewhere; in operator mode, its owner then needs the JWT that is written for it. In operator mode, no NATS server has to be reached or changed.',
+    'Creates a key in the folder, and shows how to use it. Routers should create their own: `quorate auth enrol`. With --public-key, it adds a public key that was created elsewhere; in operator mode, its owner then needs the JWT that is written for it. In operator mode, no NATS server has to be reached or changed.',
   args: { role: roleArgument, name: nameArgument },
   settings: {
     directory: folderSetting,
@@ -56,8 +56,8 @@ export const authAddCommand = defineFolderCommand({
   },
   examples: [
     { comment: 'A fourth controller', line: 'quorate auth add controller ctrl4' },
-    { comment: 'Somebody who only looks', line: 'quorate auth add operator bob' },
-    { comment: 'Somebody who may change everything', line: 'quorate auth add operator alice --access admin' },
+    { comment: 'An operator with read-only access', line: 'quorate auth add operator bob' },
+    { comment: 'An administrator, who may change everything', line: 'quorate auth add operator alice --access admin' },
   ],
   async run({ out }, given) {
     const { role, name } = given;
@@ -70,7 +70,7 @@ export const authAddCommand = defineFolderCommand({
     const access: OperatorAccess | undefined = role === 'operator' ? (given.access ?? 'read-only') : undefined;
     const folder = accessOf(given);
     const applied = await addKey(folder, { role, name, access }, given.publicKey, Date.now());
-    refuseWithoutEffect(folder, applied, `${role} ${name} may not connect yet`);
+    refuseWithoutEffect(folder, applied, `${role} ${name} cannot connect yet`);
     // If the router was revoked earlier, mark it as enrolled again. Otherwise the controllers would keep refusing it.
     if (role === 'router' && folder.deployment.revoked.some((each) => each.role === role && each.name === name))
       await withControllers(folder, (client) => markEnrolled(client, name));
@@ -105,12 +105,12 @@ interface Row {
 
 export const authListCommand = defineFolderCommand({
   path: ['auth', 'list'],
-  summary: 'List who may connect, who no longer may, and which tokens are still unused',
+  summary: 'List the valid and revoked identities, and the unused tokens',
   description: 'In operator mode, the enrolled routers and their tokens are read from the model.',
   settings: { directory: folderSetting, ...reachSettings, watch: watchSetting },
   examples: [
     {
-      comment: 'Which routers?',
+      comment: 'The names of the routers',
       line: 'quorate auth list --json | jq -r \'.identities[] | select(.role == "router") | .name\'',
     },
   ],

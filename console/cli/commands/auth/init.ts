@@ -32,9 +32,9 @@ const defaultPort = 4222;
 
 export const authGroup = defineGroup({
   path: ['auth'],
-  summary: 'Manage who may connect to NATS, and what each may do there',
+  summary: 'Manage the identities that may connect to NATS, and their permissions',
   description:
-    "Keeps a folder with the identities of a deployment (NKeys: files of mode 0600, never shown) and a complete configuration of nats-server: TLS, one account, and for each identity exactly the subjects that its role needs. In NATS's operator mode, which `quorate deploy plan` uses, no change of keys touches a NATS host. docs/security.md says how.",
+    "Keeps a folder with the identities of a deployment (NKeys: files of mode 0600, never shown) and a complete configuration of nats-server: TLS, one account, and for each identity exactly the subjects that its role needs. In NATS's operator mode, which `quorate deploy plan` uses, keys can be changed without touching the NATS hosts. See docs/security.md.",
   examples: [
     {
       comment: 'Begin',
@@ -48,7 +48,7 @@ export const authInitCommand = defineFolderCommand({
   path: ['auth', 'init'],
   summary: 'Create the keys of a deployment, and the configuration of its NATS servers',
   description:
-    'Creates a certificate authority and a certificate for the NATS servers, an NKey for each named controller and operator, and the folder nats/ with everything that the hosts of the NATS servers need. With several --nats-host, the servers form one NATS cluster, and all get the same folder. With --mode operator, each gets its own folder hosts/HOST, which never changes with the keys. Nothing is overwritten.',
+    'Creates a certificate authority and a certificate for the NATS servers, an NKey for each named controller and operator, and the folder nats/ with everything that the hosts of the NATS servers need. With several --nats-host, the servers form one NATS cluster, and all get the same folder. With --mode operator, each gets its own folder hosts/HOST, which stays the same when keys change. Nothing is overwritten.',
   settings: {
     directory: folderSetting,
     cluster: connectionSettings.cluster,
@@ -121,11 +121,11 @@ export const authInitCommand = defineFolderCommand({
       line: 'quorate auth init --cluster demo',
     },
     {
-      comment: 'Three, in operator mode',
+      comment: 'Three NATS servers, in operator mode',
       line: 'quorate auth init --mode operator --cluster prod --nats-host nats1,nats2,nats3 --nats-folder /var/lib/nats',
     },
     {
-      comment: 'Three with static keys, which your own script updates after each change',
+      comment: 'Three NATS servers with static keys, which your own script updates after each change',
       line: 'quorate auth init --cluster prod --nats-host nats1,nats2,nats3 --nats-folder /etc/nats --reload-command /usr/local/bin/push-nats-accounts',
     },
   ],
@@ -181,7 +181,7 @@ export const authInitCommand = defineFolderCommand({
         `  a controller      quorate node ${shellOption('id', controller)} --data-dir DIR ${flagsOf('controller', controller)}`,
         `  an operator       quorate console ${flagsOf('operator', operator)}`,
         `  a router          quorate auth enrol router NAME --dir ${shellWord(store.directory)}`,
-        out.style('dim', `  Keep ${store.directory} where nobody else can read it: it gives full access.`),
+        out.style('dim', `  Keep ${store.directory} private: it gives full access.`),
       ].join('\n'),
     );
   },
@@ -219,13 +219,13 @@ async function create(
 }
 
 const noReloadInOperatorMode = () =>
-  usageError('in operator mode, no change of keys reloads a server', 'Leave out --reload-command.');
+  usageError('in operator mode, servers are not reloaded when keys change', 'Leave out --reload-command.');
 
 export const authSetCommand = defineFolderCommand({
   path: ['auth', 'set'],
   summary: 'Set the command that reloads the NATS servers, with static keys',
   description:
-    'The command runs in the folder nats/, whose path is also in QUORATE_NATS_FOLDER. It is used from the next change on, also by a running `quorate auth serve`; `quorate auth push` tries it.',
+    'The command runs in the folder nats/, whose path is also in QUORATE_NATS_FOLDER. It is used from the next change on, also by a running `quorate auth serve`; test it with `quorate auth push`.',
   settings: {
     directory: folderSetting,
     reloadCommand: setting({
@@ -265,8 +265,8 @@ export const authSetCommand = defineFolderCommand({
 
 export const authCertificateCommand = defineFolderCommand({
   path: ['auth', 'certificate'],
-  summary: 'Make a new certificate for the NATS servers',
-  description: `Each is valid for ${serverDays} days. The authority stays, so no client notices; with --nats-host the names and addresses of the hosts change too.`,
+  summary: 'Create a new certificate for the NATS servers',
+  description: `A certificate is valid for ${serverDays} days. The certificate authority stays the same, so clients need no change. With --nats-host, the names and addresses of the hosts change too.`,
   settings: {
     directory: folderSetting,
     hosts: setting({
@@ -306,7 +306,9 @@ export const authCertificateCommand = defineFolderCommand({
         `  ${told.sentence}`,
         ...(reloadCommand === null
           ? []
-          : [`  unless it copies them, copy ${certificateFileNames.join(' and ')} too, and reload`]),
+          : [
+              `  if the reload command does not copy ${certificateFileNames.join(' and ')}, copy them yourself, and reload`,
+            ]),
       ].join('\n'),
     );
   },

@@ -28,7 +28,10 @@ import type { Repetition } from './common.js';
 export const keyWorkflowSettings = {
   dryRun: dryRunSetting('Run the checks, and change nothing'),
   yes: yesSetting,
-  understood: understoodSetting('ID', 'With --yes: cut this controller off although a check fails, as after a theft'),
+  understood: understoodSetting(
+    'ID',
+    'With --yes: cut this controller off even if a check fails, for example if its key was stolen',
+  ),
   verbose: verboseSetting(),
 } as const satisfies SettingTable;
 
@@ -122,7 +125,7 @@ export function refuseFailed(
   if (failed === undefined || understood !== undefined) return;
   const override = overriddenBy?.(` ${namedInScript(parameters.node)}`) ?? namedInScript(parameters.node);
   throw new QuorateError('check-failed', `${failed.sentence.replace(/\.$/, '')}; its key is still valid`, {
-    remedy: `${failed.remedy} If the key was stolen and must end at once: \`${override}\`.`,
+    remedy: `${failed.remedy} If the key was stolen and must be revoked immediately: \`${override}\`.`,
     details: { findings },
   });
 }

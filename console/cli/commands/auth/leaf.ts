@@ -32,7 +32,7 @@ export const authLeafCommand = defineFolderCommand({
   path: ['auth', 'leaf'],
   summary: 'Create the configuration of a NATS leaf node for some routers',
   description:
-    "Writes the folder leaves/NAME, with everything that nats-server needs on that host. Its link carries only the subjects of the named routers, so nobody behind it can use the API or act as a controller. The tokens of these routers then name the leaf node. To change the list, run the command again, copy the folder, restart the leaf's server, and end the earlier link with --drop-old. Needs operator mode.",
+    "Writes the folder leaves/NAME, with everything that nats-server needs on that host. Its link carries only the subjects of the named routers, so clients behind it cannot use the API or act as a controller. The tokens of these routers then name the leaf node. To change the list, run the command again, copy the folder, restart the leaf's server, and revoke the earlier link with --drop-old. Needs operator mode.",
   args: {
     name: argument({
       placeholder: 'NAME',
@@ -65,7 +65,7 @@ export const authLeafCommand = defineFolderCommand({
       flag: 'routers',
       placeholder: 'ID,...',
       group: 'Options',
-      describe: 'Ids of all routers behind it, also of those that enrol later',
+      describe: 'Ids of all routers behind it, including those that will enrol later',
       defaultText: 'as before',
       schema: z.union([z.undefined(), list(text(identifierSchema))]),
     }),

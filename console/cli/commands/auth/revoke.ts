@@ -48,7 +48,7 @@ export const authRevokeCommand = defineFolderCommand({
   path: ['auth', 'revoke'],
   summary: 'Stop a controller, router, operator or leaf node from connecting',
   description:
-    'The NATS servers close its connections at once, and each is tested; those that are away are named. In operator mode the exit code is then 1, and the command can be repeated. A router is also disabled in the model, so that all controllers refuse it, count what it still sends, and show it. For a controller, this is an operation whose checks fail if the cluster would lose its quorum: remove it with `quorate members remove ID` before.',
+    'The NATS servers close its connections at once, and each server is tested. Unreachable servers are listed; in operator mode the exit code is then 1, and the command can be repeated. A router is also disabled in the model, so that all controllers refuse it, count the messages that it still sends, and report them. For a controller, this is an operation whose checks fail if the cluster would lose its quorum: first remove it with `quorate members remove ID`.',
   args: {
     role: argument({
       placeholder: 'ROLE',
@@ -132,7 +132,7 @@ function report(
     again,
   });
   const repair = isIncomplete
-    ? `When they answer: ${again()}`
+    ? `When the controllers are reachable: ${again()}`
     : `quorate model update router ${shellOperands(name, ' --set disabled=true')}`;
   const lines = [
     isIncomplete ? pending(out, `router ${name} may still have a valid key, which only the controllers know`) : first,
@@ -150,16 +150,18 @@ function report(
 
 export const authPushCommand = defineFolderCommand({
   path: ['auth', 'push'],
-  summary: 'Bring the NATS servers up to date with the folder, and test each',
+  summary: 'Bring the NATS servers up to date with the folder, and test each server',
   description:
-    'In operator mode, it sends all revocations to the servers and leaf nodes, and adds the keys that routers have replaced with `quorate router rotate`. The exit code is 1 if a server was away, or if the controllers could not list those keys. After an upgrade it also renews the permissions; the clients of a role whose permissions have changed then reconnect once. With static keys, it writes nats/accounts.conf again and reloads the servers.',
+    'In operator mode, it sends all revocations to the servers and leaf nodes, including those of the keys that routers have replaced with `quorate router rotate`. The exit code is 1 if a server was unreachable, or if the controllers could not list those keys. After an upgrade it also renews the permissions; the clients of a role whose permissions have changed then reconnect once. With static keys, it writes nats/accounts.conf again and reloads the servers.',
   settings: {
     directory: folderSetting,
     ...reachSettings,
     acceptsUntested: acceptUntestedSetting,
     yes: yesSetting,
   },
-  examples: [{ comment: 'After routers have rotated their keys, or a leaf node was away', line: 'quorate auth push' }],
+  examples: [
+    { comment: 'After routers have rotated their keys, or a leaf node was disconnected', line: 'quorate auth push' },
+  ],
   async run({ out }, given) {
     const access = accessOf(given);
     const now = Date.now();

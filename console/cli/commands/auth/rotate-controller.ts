@@ -66,7 +66,11 @@ function lossFindings(access: Access, id: string, facts: ControllerFacts): reado
   return findings.map((each) =>
     each.outcome === 'ok'
       ? each
-      : { ...each, outcome: 'warn', remedy: `Copy the new file to ${id}, and restart it, before its old key ends.` },
+      : {
+          ...each,
+          outcome: 'warn',
+          remedy: `Copy the new file to ${id}, and restart it, before its old key is revoked.`,
+        },
   );
 }
 

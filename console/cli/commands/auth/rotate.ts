@@ -31,7 +31,7 @@ export const authRotateCommand = defineFolderCommand({
   path: ['auth', 'rotate'],
   summary: 'Give a controller, router or operator a new key',
   description:
-    'In operator mode, a controller creates and stores its new key itself, so nothing is copied. Otherwise the new key replaces the file in the folder, and a process that reads this file continues by itself. If you have to copy the file to another host first, --keep-old keeps the old key valid, and --drop-old ends it afterwards. A controller loses its old key in an operation with checks, as for `quorate auth revoke`. An enrolled router replaces its own key: `quorate router rotate`.',
+    'In operator mode, a controller creates and stores its new key itself, so nothing is copied. Otherwise the new key replaces the file in the folder, and a process that reads this file switches to the new key automatically. If you have to copy the file to another host first, --keep-old keeps the old key valid, and --drop-old revokes it afterwards. The old key of a controller is revoked by an operation with checks, as for `quorate auth revoke`. An enrolled router replaces its own key: `quorate router rotate`.',
   args: { role: roleArgument, name: nameArgument },
   settings: {
     directory: folderSetting,
@@ -45,14 +45,14 @@ export const authRotateCommand = defineFolderCommand({
     dropOld: setting({
       flag: 'drop-old',
       group: 'Options',
-      describe: 'Create no new key, but end the old one that was kept',
+      describe: 'Create no new key, but revoke the old one that --keep-old kept',
       schema: onOff,
     }),
     acceptsUntested: acceptUntestedSetting,
     ...keyWorkflowSettings,
   },
   examples: [
-    { comment: 'At once', line: 'quorate auth rotate operator alice' },
+    { comment: 'Replace the key immediately', line: 'quorate auth rotate operator alice' },
     {
       comment: 'If the file has to be copied: do so between the two commands',
       line: 'quorate auth rotate controller ctrl1 --keep-old && quorate auth rotate controller ctrl1 --drop-old',
@@ -79,7 +79,7 @@ export const authRotateCommand = defineFolderCommand({
 function refuseForeignKey(access: Access, { role, name, dropOld }: RotateSettings): void {
   const isOperator = isOperatorMode(access.deployment);
   if (isOperator && role === 'router' && identityOf(access.deployment, role, name) === undefined)
-    throw new QuorateError('not-found', `the key of router ${name} was not made here`, {
+    throw new QuorateError('not-found', `the key of router ${name} was not created here`, {
       remedy: 'An enrolled router replaces its own key: run `quorate router rotate --config FILE` on it.',
     });
   const identity = known(access.deployment, role, name);
@@ -90,9 +90,13 @@ function refuseForeignKey(access: Access, { role, name, dropOld }: RotateSetting
     role === 'router'
       ? `quorate auth enrol router ${shellOperands(name, dirAndNats)}`
       : `quorate auth add ${role} ${shellOperands(name, `${level}${dirAndNats}`)}`;
-  throw new QuorateError('not-found', `the seed of ${role} ${name} is not here: its key was made elsewhere`, {
-    remedy: `Revoke it, and let it in again: \`quorate auth revoke ${role} ${shellOperands(name, dirAndNats)}\`, \`${again}\`.`,
-  });
+  throw new QuorateError(
+    'not-found',
+    `the seed of ${role} ${name} is not in this folder: its key was created elsewhere`,
+    {
+      remedy: `Revoke it, and add it again: \`quorate auth revoke ${role} ${shellOperands(name, dirAndNats)}\`, \`${again}\`.`,
+    },
+  );
 }
 
 function report(out: Output, access: Access, given: RotateSettings, applied: Recorded<Applied>): ExitCode {
@@ -116,7 +120,7 @@ function report(out: Output, access: Access, given: RotateSettings, applied: Rec
   const hasNew = `${who} has a new key, ${seedFile === '' ? 'which it created and stored itself' : `in ${seedFile}`}`;
   const outcome = dropOld
     ? {
-        done: `the old key of ${who} is ended`,
+        done: `the old key of ${who} is revoked`,
         pending: `the old key of ${who} may still work on servers that lack the change`,
       }
     : { done: hasNew, pending: `${hasNew}, but not every server is known to have the change` };

@@ -13,7 +13,7 @@ import { connectionOptions } from '../session.js';
 
 export const checkGroup = defineGroup({
   path: ['check'],
-  summary: 'Test what Quorate depends on',
+  summary: 'Test the services that Quorate depends on',
   examples: [
     {
       comment: 'Do the NATS servers provide what is needed?',
@@ -64,7 +64,7 @@ export const checkNatsCommand = defineCommand({
   path: ['check', 'nats'],
   summary: 'Test whether the NATS servers provide what a deployment needs',
   description:
-    'Connects to each given server with the given credentials, and tests versions, routes between the servers (a message sent to one must arrive at the others), the limits of payload, subscriptions and connections that apply after login, every kind of subject that the role needs, round trips, and TLS, with the days until certificates and credentials expire. Nothing it sends reaches a controller or router; subjects on which somebody would hear it are named, and not tested. On the host of a controller or router it needs no options: it reads the config file in /etc/quorate, and tests as that service. Exit code 1 if something fails.',
+    'Connects to each given server with the given credentials, and tests versions, routes between the servers (a message sent to one must arrive at the others), the limits of payload, subscriptions and connections that apply after login, every kind of subject that the role needs, round trips, and TLS, with the days until certificates and credentials expire. Nothing it sends reaches a controller or router; subjects on which a message would reach one are listed, and not tested. On the host of a controller or router it needs no options: it reads the config file in /etc/quorate, and tests as that service. Exit code 1 if something fails.',
   readsHostConfig: true,
   settings: {
     role: setting({
@@ -73,7 +73,7 @@ export const checkNatsCommand = defineCommand({
       group: 'Options',
       choices: ['controller', 'router', 'operator', 'read-only'],
       describe:
-        'Whose permissions to test: controller, router, operator, or read-only (an operator who may change nothing). A config file with `node.id` or `router.id` implies the role of that service, and a creds file from `quorate auth` that of its owner',
+        'Whose permissions to test: controller, router, operator, or read-only (an operator who may change nothing). A config file with `node.id` or `router.id` implies the role of that service, and a creds file from `quorate auth` implies the role of its owner',
       defaultText: 'operator',
       schema: choice(['controller', 'router', 'operator', 'read-only']).optional(),
     }),
@@ -83,7 +83,7 @@ export const checkNatsCommand = defineCommand({
       group: 'Options',
       describe:
         'Id of the controller or router, or name of the operator, whose credentials these are; `node.id` or `router.id` of the config file also gives it',
-      defaultText: 'for an operator --as, else "check"',
+      defaultText: 'the value of --as for an operator, else "check"',
       schema: text(identifierSchema).optional(),
     }),
     controllerId: configuredId(controllerIdFlag.env, controllerIdFlag.key),
@@ -102,11 +102,11 @@ export const checkNatsCommand = defineCommand({
   examples: [
     { comment: 'On the host of a controller or router, as root', line: 'quorate check nats' },
     {
-      comment: 'What controller ctrl1 needs, of all three servers',
+      comment: 'Test all three servers as controller ctrl1',
       line: 'quorate check nats --nats tls://10.0.0.1:4222,tls://10.0.0.2:4222,tls://10.0.0.3:4222 --role controller --id ctrl1 --tls-ca ca.pem --nkey-seed-file ctrl1.seed',
     },
     {
-      comment: 'In a nightly script: what is wrong, or will be',
+      comment: 'In a nightly script: list the problems and warnings',
       line: 'quorate check nats --json | jq \'.findings[] | select(.outcome != "ok")\'',
     },
   ],

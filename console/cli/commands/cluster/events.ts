@@ -28,9 +28,9 @@ const namespaces = ['cluster', 'router', 'entityChange', 'alert'] as const;
 
 export const eventsCommand = defineCommand({
   path: ['events'],
-  summary: 'Show what happens, and what happened: cluster, routers, model, alerts',
+  summary: 'Show live and past events: cluster, routers, model, alerts',
   description:
-    'Runs until Ctrl-C. An event that was published twice is shown once. With --since 2h it begins with what happened in the last two hours, as the controllers remember it, and continues live without a gap. With --since INDEX it begins with the changes of the model after that index. `quorate incidents` shows a summary.',
+    'Runs until Ctrl-C. An event that was published twice is shown once. With --since 2h it begins with the events that the controllers have recorded in the last two hours, and continues live without a gap. With --since INDEX it begins with the changes of the model after that index. `quorate incidents` shows a summary.',
   settings: {
     namespaces: setting({
       flag: 'namespace',
@@ -39,7 +39,7 @@ export const eventsCommand = defineCommand({
       repeatable: true,
       group: 'Options',
       choices: namespaces,
-      describe: 'Only these: cluster, router, entityChange, alert',
+      describe: 'Only these namespaces: cluster, router, entityChange, alert',
       schema: list(choice(namespaces)).optional(),
     }),
     types: setting({
@@ -56,7 +56,7 @@ export const eventsCommand = defineCommand({
       placeholder: 'KIND,...',
       group: 'Options',
       choices: historyKinds,
-      describe: 'Only these: alert, election, member, operation, router, model',
+      describe: 'Only these kinds: alert, election, member, operation, router, model',
       schema: list(choice(historyKinds)).optional(),
     }),
     routers: setting({
@@ -73,7 +73,7 @@ export const eventsCommand = defineCommand({
       placeholder: 'INDEX',
       group: 'Options',
       describe:
-        'Start in the past: 2h, 3d or a time such as 2026-12-20T09:30; a plain number is an index: start with the changes of the model after it, 0 means the oldest one kept',
+        'Start in the past: 2h, 3d or a time such as 2026-12-20T09:30. A plain number is an index, and starts with the changes of the model after it; 0 starts with the oldest change that is kept',
       schema: sinceSchema.optional(),
     }),
     until: setting({
@@ -90,7 +90,7 @@ export const eventsCommand = defineCommand({
       describe: 'Stop after this many events',
       schema: integer(1, Number.MAX_SAFE_INTEGER).optional(),
     }),
-    watch: setting({ ...watchSetting, describe: 'Accepted as on other lists; this command follows events by default' }),
+    watch: setting({ ...watchSetting, describe: 'Has no effect, because this command follows events by default' }),
     once: setting({
       flag: 'no-follow',
       group: 'Options',

@@ -20,13 +20,13 @@ export const incidentsCommand = defineCommand({
   path: ['incidents'],
   summary: 'Show what went wrong, for how long, and why',
   description:
-    'An incident groups the events that belong together: a leader that was lost, the election, members that were away and came back, alarms, failed operations. The newest comes first. It works without a leader too.',
+    'An incident groups the events that belong together: a leader that was lost, the election, members that were unreachable for a time, alarms, failed operations. The newest comes first. It works without a leader too.',
   settings: {
     since: setting({
       flag: 'since',
       placeholder: 'TIME',
       group: 'Options',
-      describe: 'Only since then: 2h, 3d, or a time such as 2026-12-20T09:30',
+      describe: 'Only incidents since this time: 2h, 3d, or a time such as 2026-12-20T09:30',
       defaultText: '7d',
       schema: pastTime().optional(),
     }),
@@ -34,7 +34,7 @@ export const incidentsCommand = defineCommand({
       flag: 'until',
       placeholder: 'TIME',
       group: 'Options',
-      describe: 'Only until then',
+      describe: 'Only incidents until this time',
       schema: pastTime().optional(),
     }),
     watch: watchSetting,

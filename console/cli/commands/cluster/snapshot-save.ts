@@ -101,7 +101,7 @@ function fetchInto(
     const node = await chooseController(client, given.cluster, given.node);
     const options = { node, timeoutMs: wholeFileMaxMs, attemptMs: wholeFileMaxMs, signal: context.signal };
     const opening = client.request('snapshot.open', { stale: given.node !== undefined }, options);
-    const download = { ...(await context.out.during(`${node} writes a snapshot`, opening).catch(notSaved)), node };
+    const download = { ...(await context.out.during(`Writing a snapshot on ${node}`, opening).catch(notSaved)), node };
     try {
       await receive(file, context, client, download);
       return download;
@@ -120,10 +120,10 @@ async function chooseController(client: ApiClient, cluster: string, wanted: stri
   const row = heard.find(({ id, leads, record }) =>
     wanted === undefined ? leads || record?.status.state === 'standalone' : id === wanted,
   );
-  const remedy = `Name a controller that answers with --node: ${heard.map(({ id }) => id).join(', ')}.`;
+  const remedy = `Give --node with a reachable controller: ${heard.map(({ id }) => id).join(', ')}.`;
   if (row === undefined)
     throw wanted === undefined
-      ? new QuorateError('no-leader', 'no controller leads now', { remedy })
+      ? new QuorateError('no-leader', 'the cluster has no leader', { remedy })
       : new QuorateError('no-responders', `${wanted} does not answer`, { remedy });
   if ((row.record?.status.protocol.max ?? 0) < sinceOf('snapshot.open'))
     throw new QuorateError('unsupported-version', `${row.id} runs an older version, which cannot send snapshots`, {

@@ -53,7 +53,7 @@ export const snapshotCreateCommand = defineCommand({
       placeholder: 'FILE',
       group: 'Options',
       describe: 'Name of the file, in the backup directory of the controller',
-      defaultText: 'made from the time',
+      defaultText: 'based on the current time',
       schema: anyText.optional(),
     }),
     requestId: requestIdSetting,
@@ -72,11 +72,11 @@ export const snapshotCreateCommand = defineCommand({
       const { out } = context;
       const node = given.node ?? (await readCluster(client, given.cluster)).rows.find((row) => row.leads)?.id;
       if (node === undefined)
-        throw new QuorateError('no-leader', 'no controller leads now', {
+        throw new QuorateError('no-leader', 'the cluster has no leader', {
           remedy: 'Name the controller that should write it: --node ID.',
         });
       const made = await out.during(
-        `${node} writes a snapshot`,
+        `Writing a snapshot on ${node}`,
         client.request('snapshot.create', { name: given.name }, { node, timeoutMs: wholeFileMaxMs }),
       );
       if (out.json) out.printJson({ node, ...made });
@@ -96,7 +96,7 @@ export const snapshotListCommand = defineCommand({
   description:
     'Lists the files in each backup directory of each controller that answers, newest first. A directory shared by several controllers is listed once. For files elsewhere, use `quorate snapshot inspect FILE`. Exit code 1 if a file cannot be read, or if a controller that was asked did not answer. Without --node, only reachable controllers are asked.',
   settings: {
-    node: nodeSetting('Only those on this controller', 'all that are heard'),
+    node: nodeSetting('Only those on this controller', 'all reachable controllers'),
     watch: watchSetting,
     ...clientSettings,
   },
@@ -181,7 +181,7 @@ export const snapshotVerifyCommand = defineCommand({
       return withSession(context, given, async ({ client }) => {
         const work = client.request('snapshot.verify', { name: given.file }, { node, timeoutMs: wholeFileMaxMs });
         const { path, sizeBytes, sha256, position, createdAt, createdBy, origin } = await out.during(
-          `${node} reads it`,
+          `Verifying the file on ${node}`,
           work,
         );
         tell({ node, path, sizeBytes, sha256, position, createdAt, createdBy, origin });
@@ -254,8 +254,8 @@ export const snapshotInspectCommand = defineCommand({
 });
 
 const originWords = {
-  manual: 'it was asked for',
-  scheduled: 'by the schedule',
-  automatic: 'before something that replaced the model',
-  transfer: 'for another member',
+  manual: 'requested by an operator',
+  scheduled: 'scheduled backup',
+  automatic: 'automatic backup before the model was replaced',
+  transfer: 'written for transfer to another member',
 } as const;

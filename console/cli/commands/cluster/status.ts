@@ -21,7 +21,7 @@ import { memberLines } from './member-table.js';
 
 export const statusCommand = defineCommand({
   path: ['status'],
-  summary: 'Show whether the cluster is healthy, why, and its members',
+  summary: 'Show the health of the cluster, the reasons for it, and the members',
   description: 'Exit code 0: healthy, possibly with warnings. 1: something needs attention now, such as a lost quorum.',
   settings: {
     ...clientSettings,
@@ -30,10 +30,10 @@ export const statusCommand = defineCommand({
   },
   examples: [
     {
-      comment: 'A look at the cluster "demo"',
+      comment: 'The status of the cluster "demo"',
       line: 'quorate status --nats tls://10.0.0.1:4222 --tls-ca ca.pem --nkey-seed-file alice.seed --as alice --cluster demo',
     },
-    { comment: 'Keep looking', line: 'quorate status --watch' },
+    { comment: 'Refresh every second', line: 'quorate status --watch' },
     { comment: 'In a script: is it healthy?', line: 'quorate status --json | jq -e \'.health.level == "ok"\'' },
   ],
   async run(context, given) {

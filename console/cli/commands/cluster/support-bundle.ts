@@ -34,7 +34,7 @@ export const supportBundleCommand = defineCommand({
   path: ['support-bundle'],
   summary: 'Collect diagnostic data into one archive, without secrets',
   description:
-    'Contains status, health, members, operations, routers, the history of events with its incidents, the events and metrics heard while it listens, the last changes of the model, the configuration without secrets, and the logs you name. Of entities, it contains only kind, id, name and version. It also works if the cluster is down, and says what could not be collected, and why.',
+    'Contains status, health, members, operations, routers, the history of events with its incidents, the events and metrics received while it listens, the last changes of the model, the configuration without secrets, and the logs you name. For entities, it contains only kind, id, name and version. It also works if the cluster is down, and says what could not be collected, and why.',
   settings: {
     output: setting({
       flag: 'output',
@@ -62,7 +62,7 @@ export const supportBundleCommand = defineCommand({
       repeatable: true,
       group: 'Options',
       completes: 'file',
-      describe: 'Include this log of a controller, router or nats-server (of a large one, the last 8 MiB)',
+      describe: 'Include this log of a controller, router or nats-server (at most the last 8 MiB)',
       schema: repeated(path),
     }),
     yes: yesSetting,
@@ -72,7 +72,7 @@ export const supportBundleCommand = defineCommand({
     { comment: 'Everything available over NATS', line: 'quorate support-bundle' },
     {
       comment: 'With the log of the controller on this machine',
-      line: 'journalctl -u quorate > ctrl1.log; quorate support-bundle --log ctrl1.log --listen 60s',
+      line: 'journalctl -u quorate-controller > ctrl1.log; quorate support-bundle --log ctrl1.log --listen 60s',
     },
   ],
   async run(context, given) {

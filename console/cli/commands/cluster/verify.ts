@@ -17,27 +17,27 @@ export const verifyCommand = defineCommand({
   path: ['verify'],
   summary: 'Compare the models of all members',
   description:
-    'Each member hashes its whole model at the same position, while writes go on; members that do not reach it in time are named. The leader does the same on a schedule, and at once if this command finds a difference, and raises an alarm that names the minority. Exit code 1 if models differ, or if fewer than two of several members could be compared.',
+    'Each member hashes its whole model at the same position, while writes continue. Members that do not reach that position in time are listed. The leader runs the same comparison on a schedule, and immediately if this command finds a difference, and then raises an alarm that names the minority. Exit code 1 if models differ, or if fewer than two of several members could be compared.',
   changes: (_words, flags) => flags['acknowledge'] !== undefined,
   settings: {
     acknowledge: setting({
       flag: 'acknowledge',
       group: 'Options',
-      describe: 'If all members hold the same model, end the alarm voted-after-loss',
+      describe: 'If all members hold the same model, clear the alarm voted-after-loss',
       schema: onOff,
     }),
     yes: yesSetting,
     ...clientSettings,
     timeoutMs: setting({
       ...clientSettings.timeoutMs,
-      describe: 'How long it may take in total; a member needs some twenty seconds for a million entities',
+      describe: 'How long it may take in total; a member needs about twenty seconds for a million entities',
       defaultText: '2m',
       schema: durationMs(1, 3_600_000).default(120_000),
     }),
   },
   examples: [
     { comment: 'Do they agree?', line: 'quorate verify' },
-    { comment: 'In a script: who is in the minority', line: "quorate verify --json | jq -r '.differing[]'" },
+    { comment: 'In a script: list the members in the minority', line: "quorate verify --json | jq -r '.differing[]'" },
   ],
   async run(context, given) {
     return withSession(context, given, async ({ client }) => {
@@ -46,7 +46,7 @@ export const verifyCommand = defineCommand({
       const members = view.rows.filter((row) => row.membership !== 'none');
       if (members.length === 0) throw new QuorateError('no-responders');
       const compared = await out.during(
-        'The members hash their models',
+        'Hashing the models of the members',
         compareModels(
           client,
           members.map((row) => row.id),
@@ -82,7 +82,7 @@ export const verifyCommand = defineCommand({
       }
       if (compared.groups.length < 2) {
         throw new QuorateError('operation-failed', 'fewer than two members were at the same position', {
-          remedy: 'See which members are away or behind with `quorate members`, then try again.',
+          remedy: 'See which members are unreachable or behind with `quorate members`, then try again.',
         });
       }
       out.print(`${out.style('bad', '✖')} the models differ at ${at}`);
@@ -92,7 +92,7 @@ export const verifyCommand = defineCommand({
         remedy:
           agreeing.length === 0
             ? undefined
-            : `Save that model, which may hold writes that the others lost: \`quorate snapshot create ${shellOption('node', differing[0] ?? 'ID')}\`. Then start a blank controller under a new id, NEW, and let it take that place: ${listed(differing.map((id) => `\`quorate members replace ${shellOperands([id, 'NEW'])}\``))}.`,
+            : `Save that model, which may hold writes that the others lost: \`quorate snapshot create ${shellOption('node', differing[0] ?? 'ID')}\`. Then start a blank controller under a new id, NEW, and replace the member with it: ${listed(differing.map((id) => `\`quorate members replace ${shellOperands([id, 'NEW'])}\``))}.`,
       });
     });
   },
@@ -113,7 +113,7 @@ async function acknowledge(
   out.note(
     alarmed.length === 0
       ? 'No member has the alarm voted-after-loss.'
-      : `The alarm voted-after-loss has ended on ${listed(alarmed.map(({ id }) => id))}.`,
+      : `The alarm voted-after-loss is cleared on ${listed(alarmed.map(({ id }) => id))}.`,
   );
 }
 

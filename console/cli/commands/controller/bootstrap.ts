@@ -16,9 +16,9 @@ const collectMs = 500;
 
 export const bootstrapCommand = defineCommand({
   path: ['bootstrap'],
-  summary: 'Begin an empty cluster under a name that was used before',
+  summary: 'Start an empty cluster under a name that was used before',
   description:
-    'Controllers that were started with --bootstrap-expect do not form a cluster after a sign of an earlier one of this name: a member was heard, a router holds its model, or its backups are in the backup directory. Its volumes may only be missing. This command tells them to begin an empty cluster nevertheless. Backups of the earlier cluster are kept, and its routers keep their model until you run `quorate routers adopt`.',
+    'Controllers that were started with --bootstrap-expect do not form a cluster if they find a sign of an earlier cluster with this name: one of its members was seen, a router has its model, or its backups are in the backup directory. The volumes of that cluster may only be missing temporarily. This command makes the controllers start an empty cluster anyway. Backups of the earlier cluster are kept, and its routers keep their model until you run `quorate routers adopt`.',
   changes: always,
   settings: {
     dryRun: dryRunSetting('Only show the signs of the earlier cluster'),
@@ -28,7 +28,7 @@ export const bootstrapCommand = defineCommand({
   },
   examples: [
     { comment: 'Why do the controllers wait?', line: 'quorate bootstrap --dry-run' },
-    { comment: 'Begin the cluster, after a typed confirmation', line: 'quorate bootstrap' },
+    { comment: 'Start the cluster, after a typed confirmation', line: 'quorate bootstrap' },
   ],
   async run(context, given) {
     const { out, signal } = context;
@@ -68,14 +68,14 @@ function waitingAmong(heard: readonly NodeStatus[]): readonly NodeStatus[] {
   const member = heard.find(({ clusterId }) => clusterId !== null);
   if (member !== undefined)
     throw new QuorateError('cluster-exists', `${member.node} belongs to the cluster ${member.clusterId} of this name`, {
-      remedy: `Use that cluster: \`quorate status\`. To give it up, stop ${member.node} and make it blank with \`quorate reset --data-dir DIR\`.`,
+      remedy: `Use that cluster: \`quorate status\`. To discard it, stop ${member.node} and make it blank with \`quorate reset --data-dir DIR\`.`,
     });
   const waiting = heard.filter(({ state, bootstrapExpect }) => state === 'blank' && bootstrapExpect !== null);
   const groups = Map.groupBy(waiting, ({ bootstrapExpect }) => bootstrapExpect ?? 0);
   if ([...groups].some(([expected, { length }]) => length >= expected))
     return waiting.toSorted((a, b) => (a.node < b.node ? -1 : 1));
-  throw new QuorateError('check-failed', 'too few blank controllers with --bootstrap-expect are heard', {
-    remedy: 'Start N controllers with --bootstrap-expect N; `quorate status` lists those that are heard.',
+  throw new QuorateError('check-failed', 'too few blank controllers with --bootstrap-expect are reachable', {
+    remedy: 'Start N controllers with --bootstrap-expect N; `quorate status` lists the reachable ones.',
   });
 }
 

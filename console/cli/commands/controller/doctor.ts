@@ -18,20 +18,20 @@ export const doctorCommand = defineCommand({
   path: ['doctor'],
   summary: 'Examine the data directory of a stopped controller',
   description:
-    'Reads both databases page by page, every log entry with its checksum, every entity, and every snapshot in the directory. Reports whether log and model fit together, how much space is left, and how the controller would start. Changes nothing. Also works on what `quorate reset` has put aside. Exit code 1 if something is wrong. It cannot detect data that was changed but is still well-formed: for that, `quorate verify` compares the members.',
+    'Reads both databases page by page, every log entry with its checksum, every entity, and every snapshot in the directory. Reports whether the log and the model are consistent, how much space is left, and how the controller would start. Changes nothing. Also works on a backup that `quorate reset` has made. Exit code 1 if something is wrong. It cannot detect data that was changed but is still well-formed: for that, `quorate verify` compares the members.',
   settings: {
     dataDirectory: dataDirectorySetting,
     id: setting({
       ...controllerIdFlag,
       describe: 'Id that the controller would be started with',
-      defaultText: 'as the directory says',
+      defaultText: 'the one stored in the directory',
       schema: text(nodeIdSchema).optional(),
     }),
     cluster: setting({
       ...connectionSettings.cluster,
       group: 'Options',
       describe: 'Name of the cluster that the controller would be started with',
-      defaultText: 'as the directory says',
+      defaultText: 'the one stored in the directory',
       schema: text(identifierSchema).optional(),
     }),
   },
@@ -89,6 +89,6 @@ function startFinding(start: StartOutcome): Finding {
     case 'bootstrap':
     case 'restore':
     case 'recover':
-      return ok(check, `It would begin a history: ${start.outcome} ${why}.`);
+      return ok(check, `It would begin a new timeline: ${start.outcome} ${why}.`);
   }
 }

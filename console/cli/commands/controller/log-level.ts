@@ -8,9 +8,9 @@ import { withSession } from '../session.js';
 
 export const logLevelCommand = defineCommand({
   path: ['log-level'],
-  summary: 'Show or set which lines a running controller logs',
+  summary: 'Show or set the log level of a running controller',
   description:
-    'Applies until you change it or the controller restarts; with --for, it returns by itself to the level that the controller was started with. If the controller cannot be reached, `kill -USR2 PID` on its machine switches between debug and that level. What each warning means: docs/logs.md.',
+    'The level applies until you change it or the controller restarts. With --for, the controller returns to its initial level after that time. If the controller cannot be reached, `kill -USR2 PID` on its machine switches between debug and that level. docs/logs.md explains each warning.',
   changes: (words) => words.length > 1,
   args: {
     node: argument({
@@ -46,7 +46,7 @@ export const logLevelCommand = defineCommand({
   async run(context, given) {
     const { node, level, forMs } = given;
     if (level === undefined && forMs !== undefined)
-      throw usageError(`--for ${formatDuration(forMs)} is given without a level`, 'Name the level, as `debug`.');
+      throw usageError(`--for ${formatDuration(forMs)} is given without a level`, 'Give a level, such as `debug`.');
     return withSession(context, given, async ({ client }) => {
       const { out } = context;
       const view = await out.during(`Asking ${node}`, client.request('log.level', { level, forMs }, { node }));

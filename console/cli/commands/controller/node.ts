@@ -23,7 +23,7 @@ export const nodeCommand = defineCommand({
   path: ['node'],
   summary: 'Run a controller',
   description:
-    'Runs until SIGTERM or Ctrl-C, and logs to stderr. Start all controllers of a new cluster with the same --bootstrap-expect N, in any order: once N are running they form the cluster, and one that starts later, or replaces another, joins automatically. Without it, a controller starts blank and is joined with `quorate members join ID`; exactly one then begins the cluster with --bootstrap. To restart a controller, use the same command: the bootstrap options have no effect on an existing cluster. With --standalone it serves routers alone, until `quorate migrate` makes it the first member of a cluster.',
+    'Runs until SIGTERM or Ctrl-C, and logs to stderr. Start all controllers of a new cluster with the same --bootstrap-expect N, in any order: once N are running they form the cluster, and one that starts later, or replaces another, joins automatically. Without it, a controller starts blank and is joined with `quorate members join ID`; exactly one controller must then create the cluster with --bootstrap. To restart a controller, use the same command: the bootstrap options have no effect on an existing cluster. With --standalone it serves routers alone, until `quorate migrate` makes it the first member of a cluster.',
   runsUntilStopped: true,
   settings: {
     id: setting({
@@ -53,7 +53,7 @@ export const nodeCommand = defineCommand({
       placeholder: 'N',
       group: 'Options',
       describe:
-        'The same on all controllers: form a cluster once N blank ones are running, or join an existing one that has fewer than N voters',
+        'Form a cluster once N blank controllers are running, or join an existing one that has fewer than N voters; the same on all controllers',
       schema: integer(1, 9).optional(),
     }),
     restoreFrom: setting({
@@ -73,7 +73,7 @@ export const nodeCommand = defineCommand({
       key: 'node.standalone',
       group: 'Options',
       describe:
-        'Serve routers alone, without a cluster, if the data directory is empty and nothing of this name exists',
+        'Serve routers alone, without a cluster, if the data directory is empty and no cluster or standalone controller uses this cluster name',
       schema: onOff,
     }),
     name: setting({
@@ -82,7 +82,7 @@ export const nodeCommand = defineCommand({
       key: 'node.name',
       placeholder: 'NAME',
       group: 'Options',
-      describe: 'Name for people',
+      describe: 'Display name',
       defaultText: 'the id',
       schema: anyText.optional(),
     }),
@@ -134,7 +134,7 @@ export const nodeCommand = defineCommand({
       key: 'node.priority',
       placeholder: 'N',
       group: 'Options',
-      describe: 'The healthy member with the highest priority takes over the lead by itself',
+      describe: 'The healthy member with the highest priority automatically becomes the leader',
       defaultText: '0',
       schema: integer(0, 1_000).default(0),
     }),
@@ -194,7 +194,7 @@ export const nodeCommand = defineCommand({
       key: 'node.history.max',
       placeholder: 'N',
       group: 'Options',
-      describe: 'Keep at most this many events, about 0.5 KB each; the oldest go first',
+      describe: 'Keep at most this many events, about 0.5 KB each; the oldest are deleted first',
       defaultText: '100000',
       schema: integer(100, 10_000_000).default(100_000),
     }),
@@ -251,11 +251,11 @@ export const nodeCommand = defineCommand({
       line: 'quorate node --id ctrl1 --data-dir /var/lib/quorate --cluster demo --bootstrap-expect 3',
     },
     {
-      comment: 'One that serves alone',
+      comment: 'A standalone controller',
       line: 'quorate node --id ctrl1 --data-dir /var/lib/quorate --cluster demo --standalone',
     },
     {
-      comment: 'Another one, to be joined',
+      comment: 'A blank controller, to be joined',
       line: 'quorate node --id ctrl2 --data-dir /var/lib/quorate --cluster demo --nats tls://10.0.0.1:4222 --tls-ca ca.pem --nkey-seed-file ctrl2.seed',
     },
     {
@@ -268,7 +268,7 @@ export const nodeCommand = defineCommand({
     if (given.heartbeatInterval * 3 > given.electionTimeout) {
       throw new QuorateError(
         'usage',
-        `a heartbeat every ${given.heartbeatInterval} ms is too rare for an election timeout of ${given.electionTimeout} ms`,
+        `a heartbeat every ${given.heartbeatInterval} ms is too infrequent for an election timeout of ${given.electionTimeout} ms`,
         { remedy: 'Set --election-timeout to at least three times --heartbeat-interval.' },
       );
     }

@@ -32,7 +32,7 @@ function survivorLines(out: Output, view: RecoveryView, chosen: Survivor): reado
   return [
     ...table,
     dim('LACKS: committed entries that are missing from its log'),
-    ...(view.missing.length === 0 ? [] : [`Voters that are not heard: ${listed(view.missing)}`]),
+    ...(view.missing.length === 0 ? [] : [`Unreachable voters: ${listed(view.missing)}`]),
   ];
 }
 
@@ -63,11 +63,13 @@ export function mayBeLost(view: RecoveryView, chosen: Survivor, now = Date.now()
   const beyond = chosen.lastIndex - chosen.commit;
   if (beyond > 0)
     sentences.push(
-      `${chosen.node} does not know whether its last ${plural(beyond, 'entry')} were committed. All of them are kept, even if they were never acknowledged.`,
+      beyond === 1
+        ? `${chosen.node} does not know whether its last entry was committed. It is kept, even if it was never acknowledged.`
+        : `${chosen.node} does not know whether its last ${plural(beyond, 'entry')} were committed. All of them are kept, even if they were never acknowledged.`,
     );
   if (chosen.removed)
     sentences.push(
-      `${chosen.node} was removed from the cluster. It becomes a member again, as the only voter; the current members are removed, and are told so if they come back.`,
+      `${chosen.node} was removed from the cluster. It becomes a member again, as the only voter; the current members are removed, and are notified if they come back.`,
     );
   return sentences;
 }
@@ -88,14 +90,14 @@ function knownLosses(view: RecoveryView, chosen: Survivor, now: number): string 
     .filter((each) => isMoreUpToDate(each, chosen))
     .map(
       (each) =>
-        `${each.node}, last heard ${formatDuration(now - each.heardAt)} ago, held ${more(each.commit)} more, and ${entities(each.entities)} in all`,
+        `${each.node}, last seen ${formatDuration(now - each.heardAt)} ago, held ${more(each.commit)} more, and ${entities(each.entities)} in all`,
     );
   const known = [...heard, ...silent];
   const unknown = view.missing.filter((id) => !view.silent.some(({ node }) => node === id));
   return [
     ...(known.length === 0 ? [] : [`${known.join('; ')}.`]),
-    ...(unknown.length === 0 ? [] : [`How many ${listed(unknown)} had is unknown.`]),
-    ...(known.length + unknown.length > 0 ? [] : [`${listed(view.missing)} held no more when last heard.`]),
+    ...(unknown.length === 0 ? [] : [`The number of such writes on ${listed(unknown)} is unknown.`]),
+    ...(known.length + unknown.length > 0 ? [] : [`${listed(view.missing)} had no additional entries when last seen.`]),
     ...(silent.length + unknown.length === 0
       ? []
       : ['If one of their disks is still readable, start that controller instead.']),

@@ -44,13 +44,13 @@ const optionSettings = {
     group: 'Options',
     completes: 'controller',
     repeatable: true,
-    describe: 'Give up what these reachable members hold beyond the chosen one',
+    describe: 'Discard the entries that these reachable members have and the chosen survivor lacks',
     schema: list(text(nodeIdSchema)).optional(),
   }),
   fromRemoved: setting({
     flag: 'from-removed',
     group: 'Options',
-    describe: 'Confirm that the controller to continue with was removed from the cluster',
+    describe: 'Allow continuing with a controller that was removed from the cluster',
     schema: onOff,
   }),
   dryRun: dryRunSetting('Show what the survivors hold, and change nothing'),
@@ -61,9 +61,9 @@ const optionSettings = {
 
 export const recoverCommand = defineCommand({
   path: ['recover'],
-  summary: 'Continue with one survivor when the quorum is lost for good',
+  summary: 'Continue with one survivor when the quorum is permanently lost',
   description:
-    'Only for when the missing voters will never come back: if they can be started again, start them instead. Shows what every reachable controller holds (voters, learners, and members that were removed), recommends the one with the newest log, says in numbers what would be lost, and asks you to type its id. That controller then begins a new timeline as the only voter, with everything in its log, even entries not known to be committed; a snapshot of the previous state stays in its backups. All others are removed, and are told so if they come back; reset them, and join them again. A controller that was removed is used only with --from-removed. Refused if a leader or a quorum is heard. With --data-dir, it works on the directory of a stopped controller. Exit code 1 if nothing was recovered, except for a --dry-run that found it possible.',
+    'Use this only if the missing voters will never come back: if they can be started again, start them instead. Shows what every reachable controller holds (voters, learners, and members that were removed), recommends the one with the newest log, shows how much would be lost, and asks you to type its id. That controller then begins a new timeline as the only voter, with everything in its log, even entries not known to be committed; a snapshot of the previous state stays in its backups. All others are removed, and are notified if they come back; reset them, and join them again. A controller that was removed is used only with --from-removed. Refused if a leader or a quorum is reachable. With --data-dir, it works on the directory of a stopped controller. Exit code 1 if nothing was recovered, except for a --dry-run that found it possible.',
   args: {
     node: argument({
       placeholder: 'NODE',
@@ -86,16 +86,16 @@ export const recoverCommand = defineCommand({
       flag: 'id',
       placeholder: 'ID',
       group: 'Options',
-      describe: 'With --data-dir: id of the controller, if the directory has lost it',
-      defaultText: 'as the directory says',
+      describe: 'With --data-dir: id of the controller, if the directory no longer records it',
+      defaultText: 'the one stored in the directory',
       schema: text(nodeIdSchema).optional(),
     }),
     owner: setting({
       flag: 'owner-cluster',
       placeholder: 'NAME',
       group: 'Options',
-      describe: 'With --data-dir: name of its cluster, if the directory has lost it',
-      defaultText: 'as the directory says',
+      describe: 'With --data-dir: name of its cluster, if the directory no longer records it',
+      defaultText: 'the one stored in the directory',
       schema: text(identifierSchema).optional(),
     }),
     ...clientSettings,
@@ -135,9 +135,9 @@ async function online(context: CommandContext, given: Given, client: ApiClient):
     const names = unnamed.map(({ node }) => node);
     throw new QuorateError(
       'better-survivor',
-      `${listed(names)} ${names.length === 1 ? 'holds' : 'hold'} more than ${chosen.node}`,
+      `${listed(names)} ${names.length === 1 ? 'has' : 'have'} a newer log than ${chosen.node}`,
       {
-        remedy: `Continue with the one that holds most: \`${commandFor(view.survivors[0] ?? chosen)}\`. To give up what they hold: ${shellOption('leave-behind', names.join(','))}.`,
+        remedy: `Continue with the survivor that has the newest log: \`${commandFor(view.survivors[0] ?? chosen)}\`. To discard the newer entries: ${shellOption('leave-behind', names.join(','))}.`,
       },
     );
   }
@@ -155,11 +155,11 @@ async function online(context: CommandContext, given: Given, client: ApiClient):
   }
   if (chosen.removed && !given.fromRemoved)
     throw new QuorateError('removed', `${chosen.node} was removed from the cluster; nothing was changed`, {
-      remedy: `If all current members are lost for good, or hold less: \`${commandFor(chosen)}\`.`,
+      remedy: `If all current members are permanently lost, or have older logs: \`${commandFor(chosen)}\`.`,
     });
   if (earlier === null) await confirmNode(context, given, chosen.node);
   const result = await out.during(
-    `${chosen.node} continues alone`,
+    `Recovering ${chosen.node} as the only voter`,
     client.request(
       'recovery.begin',
       { leaveBehind: [...leaveBehind], fromRemoved: given.fromRemoved },
@@ -191,7 +191,7 @@ function commandFor({ node, removed }: Survivor): string {
 
 function choose(view: RecoveryView, wanted: string | undefined): Survivor {
   if (view.survivors.length === 0) {
-    throw new QuorateError('no-responders', 'no member of the cluster is heard', {
+    throw new QuorateError('no-responders', 'no member of the cluster is reachable', {
       remedy:
         'Start a controller that survived and try again, or recover its data directory on its machine: `quorate recover --data-dir DIR`.',
     });

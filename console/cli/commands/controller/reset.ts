@@ -75,7 +75,7 @@ export function noSuchDirectory(directory: string): QuorateError {
 }
 
 export function inUse(directory: string): QuorateError {
-  return new QuorateError('data-dir-locked', `a process uses the data directory ${directory}`, {
+  return new QuorateError('data-dir-locked', `another process is using the data directory ${directory}`, {
     remedy: 'Stop that controller first.',
   });
 }
@@ -118,7 +118,7 @@ function tell(
   }
   if (reset) {
     out.print(`${out.style('good', '✔')} ${directory} is blank`);
-    if (backup !== null) out.print(`  ${out.style('dim', `what was there is in ${backup}`)}`);
+    if (backup !== null) out.print(`  ${out.style('dim', `the previous contents are in ${backup}`)}`);
     return;
   }
   out.print(contentLines(out, directory, found).join('\n'));
@@ -141,7 +141,7 @@ function contentLines(out: Output, directory: string, found: Contents): readonly
 const sentences: Readonly<Record<Contents['membership'], string>> = {
   blank: 'nothing: it is blank',
   contacted: 'no history; a leader has begun to join it',
-  joining: 'the identity of a member that has not got its model yet',
+  joining: 'the identity of a member that has not received its model yet',
   voter: 'a voter, as far as this directory knows',
   learner: 'a learner, as far as this directory knows',
   removed: 'a member that was removed',

@@ -50,7 +50,7 @@ export const restoreFromSettings = {
   }),
   cluster: setting({
     ...connectionSettings.cluster,
-    defaultText: 'default; with --from that of the file',
+    defaultText: 'default; with --from, the name stored in the file',
     schema: text(identifierSchema).optional(),
   }),
   // These settings name other sources of the initial model. They are read only to detect a conflict with --from,
@@ -60,7 +60,7 @@ export const restoreFromSettings = {
     key: 'node.bootstrap',
     group: 'Options',
     hidden: true,
-    describe: 'Another beginning',
+    describe: 'Read only to detect a conflict with --from',
     schema: onOff,
   }),
   standalone: setting({
@@ -68,7 +68,7 @@ export const restoreFromSettings = {
     key: 'node.standalone',
     group: 'Options',
     hidden: true,
-    describe: 'Another beginning',
+    describe: 'Read only to detect a conflict with --from',
     schema: onOff,
   }),
   restoreFrom: setting({
@@ -76,7 +76,7 @@ export const restoreFromSettings = {
     key: 'node.restoreFrom',
     group: 'Options',
     hidden: true,
-    describe: 'Another source',
+    describe: 'Read only to detect a conflict with --from',
     schema: path.optional(),
   }),
 } as const;

@@ -2,6 +2,7 @@
 
 import { findNatsServer } from '../../../../messaging/testing/programs.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { plural } from '../../../../messaging/text/words.js';
 import { packageRoot } from '../../../place.js';
 import { setting, yesSetting } from '../../config/common.js';
 import { integer, onOff, path, type SettingValues } from '../../config/setting.js';
@@ -31,13 +32,13 @@ const settings = {
     flag: 'standalone',
     group: 'Options',
     describe:
-      'The first controller serves alone, and the others wait to be joined, so that you can try quorate migrate',
+      'The first controller is standalone, and the others wait to be joined, so that you can try quorate migrate',
     schema: onOff,
   }),
   headless: setting({
     flag: 'headless',
     group: 'Options',
-    describe: 'No screens: print status and events until Ctrl-C',
+    describe: 'Do not open the console; print status and events until Ctrl-C',
     schema: onOff,
   }),
   keep: setting({
@@ -46,14 +47,19 @@ const settings = {
     describe: 'Leave the cluster running, and say how to attach to it and how to stop it',
     schema: onOff,
   }),
-  stop: setting({ flag: 'stop', group: 'Options', describe: 'Stop a demo that was kept', schema: onOff }),
+  stop: setting({
+    flag: 'stop',
+    group: 'Options',
+    describe: 'Stop a demo that was started with --keep',
+    schema: onOff,
+  }),
   dataDirectory: setting({
     flag: 'data-dir',
     placeholder: 'DIR',
     group: 'Options',
     completes: 'directory',
     describe: 'Keep data and logs here, and continue with them next time',
-    defaultText: 'a temporary one; with --keep ~/.local/state/quorate/demo',
+    defaultText: 'a temporary directory; with --keep, ~/.local/state/quorate/demo',
     schema: path.optional(),
   }),
   // These settings are not read from a config file, because QUORATE_CONFIG may still point to the file of an earlier
@@ -70,13 +76,13 @@ export const demoCommand = defineCommand({
   path: ['demo'],
   summary: 'Run a whole cluster on this machine, with the console',
   description:
-    'Starts a nats-server on a free loopback port, controllers and routers, each as a process with its own directory, and a small model that changes now and then. The routers are the example router, and each forwards a port on a loopback address. Everything it starts ends with it, however it ends. Kill what you like, and watch what happens in the console.',
+    'Starts a nats-server on a free loopback port, controllers and routers, each as a process with its own directory, and a small model that changes now and then. The routers are the example router, and each forwards a port on a loopback address. All of these processes stop when the demo exits, even if it is killed. Kill any of them, and watch what happens in the console.',
   runsUntilStopped: true,
   settings,
   examples: [
     { comment: 'Three controllers, five routers, and the console', line: 'quorate demo' },
     {
-      comment: 'One controller that serves alone, to be migrated to a cluster (:migrate ctrl1)',
+      comment: 'A standalone controller, to be migrated to a cluster (:migrate ctrl1)',
       line: 'quorate demo --standalone',
     },
     { comment: 'Without a terminal', line: 'quorate demo --headless' },
@@ -89,12 +95,12 @@ export const demoCommand = defineCommand({
     if (given.stop) return stopKept(context, given);
     if (given.keep && given.headless)
       throw usageError(
-        '--keep and --headless are given',
-        '--keep returns when the cluster runs; leave --headless out.',
+        '--keep and --headless cannot be used together',
+        'Leave out --headless: --keep returns as soon as the cluster is running.',
       );
     const screens = !given.headless && !given.keep;
     if (screens && (!context.out.isTerminal || !context.out.io.stdin.isTTY)) {
-      throw usageError('the screens need a terminal', 'Without one, use --headless.');
+      throw usageError('the console needs a terminal', 'Without one, use --headless.');
     }
     const natsProgram = findNatsServer(context.env, packageRoot);
     const directory = DemoDirectory.open(given.dataDirectory, given.keep, context.env);
@@ -120,6 +126,6 @@ async function stopKept({ out, env }: CommandContext, given: Given): Promise<Exi
   const directory = DemoDirectory.find(given.dataDirectory, env);
   const stopped = await stopDemo(out, directory);
   if (out.json) out.printJson({ stopped, dataDirectory: directory.path });
-  else out.print(`The demo in ${directory.path} is stopped (${stopped} processes).`);
+  else out.print(`The demo in ${directory.path} is stopped (${plural(stopped, 'process', 'processes')}).`);
   return 0;
 }

@@ -40,7 +40,7 @@ export class DemoDirectory {
     for (const name of ['logs', 'pids']) mkdirSync(join(path, name), { recursive: true });
     const before = readRecord(path);
     if (before !== undefined && runningIn(path, before).length > 0) {
-      throw new QuorateError('data-dir-locked', `a demo runs in ${path} already`, {
+      throw new QuorateError('data-dir-locked', `a demo is already running in ${path}`, {
         remedy: `Attach to it: quorate console --config ${shellWord(join(path, 'quorate.yaml'))}; or stop it: quorate demo --stop${given === undefined ? '' : ` --data-dir ${shellWord(given)}`}.`,
       });
     }
@@ -59,7 +59,7 @@ export class DemoDirectory {
     const path = given === undefined ? keptDirectory(env) : resolve(given);
     const data = readRecord(path);
     if (data === undefined || runningIn(path, data).length === 0) {
-      throw new QuorateError('not-found', `no demo runs in ${path}`, {
+      throw new QuorateError('not-found', `no demo is running in ${path}`, {
         remedy: 'Name its directory with --data-dir, if it was started with one.',
       });
     }

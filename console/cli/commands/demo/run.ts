@@ -103,7 +103,7 @@ async function bringUp(plan: DemoPlan, withScreens: boolean): Promise<RunningDem
     await Promise.all([startControllers(plan, processes), withScreens && import('../../../screens/app.js')]);
     const [firstId = ''] = plan.controllers;
     const status = processes.statuses().get(firstId);
-    plan.say(isAlone(status) ? `${firstId} serves alone, until it is migrated` : `${status?.raft?.leader} leads`);
+    plan.say(isAlone(status) ? `${firstId} is standalone until it is migrated` : `${status?.raft?.leader} leads`);
     const fleet = await planFleet(plan.routers, demoCluster, nats.url);
     return { nats, connection, client: processes.api, processes, controllers, fleet, routers: new Map() };
   } catch (error) {
@@ -123,7 +123,7 @@ export async function stopDemo(out: Output, directory: DemoDirectory): Promise<n
     running.filter((pid) => pid !== directory.natsPid),
     isOurs,
   ).then(() => stopPids(directory.running(), isOurs));
-  await out.during('Ending the processes', stopping);
+  await out.during('Stopping the processes', stopping);
   directory.cleanUp();
   return running.length;
 }
@@ -147,7 +147,7 @@ function reportReady(
     return;
   }
   if (mode === 'headless') {
-    out.note(`${' '.repeat(9)}everything runs, in ${directory.path}; Ctrl-C ends it`);
+    out.note(`${' '.repeat(9)}everything is running in ${directory.path}; Ctrl-C stops it`);
     return;
   }
   // Under npm, the program runs from a checkout, and `quorate` is not on the PATH.
@@ -171,7 +171,7 @@ function reportReady(
     ['stop', `${quorate} ${stopArguments}`],
   ];
   const lines = commands.map(([title = '', command = '']) => `  ${title.padEnd(8)} ${out.style('bold', command)}`);
-  out.print([`The demo runs, in ${directory.path}.`, ...lines].join('\n'));
+  out.print([`The demo is running in ${directory.path}.`, ...lines].join('\n'));
 }
 
 function numbered(prefix: string, count: number): readonly string[] {

@@ -59,7 +59,7 @@ async function startServerOn(plan: DemoPlan, port: number | undefined): Promise<
     if (child === undefined) throw error;
     throw new QuorateError('process-ended', 'nats-server did not start', { remedy: seeLog(child), cause: error });
   });
-  if (child === undefined) throw new Error('a server that listens was started');
+  if (child === undefined) throw new Error('nats-server is listening, but its process was not recorded');
   return { url, child };
 }
 
@@ -156,7 +156,7 @@ async function routersOnline(processes: ClusterProcesses, wanted: number, signal
   const isOver = async (): Promise<boolean> =>
     signal.aborted || (await processes.onlineRouters()).filter(({ position }) => position !== null).length >= wanted;
   await eventually(isOver, { what: 'the routers', timeoutMs: routersMaxMs }).catch(() => {
-    throw new QuorateError('timeout', `not all of ${wanted} routers came online within ${routersMaxMs / 1000} s`, {
+    throw new QuorateError('timeout', `not all routers came online within ${routersMaxMs / 1000} s`, {
       remedy: 'Start it again with --data-dir DIR, and see the logs in DIR/logs.',
     });
   });

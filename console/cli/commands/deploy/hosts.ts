@@ -70,7 +70,7 @@ export const deployAddCommand = defineFolderCommand({
       placeholder: 'ID',
       group: 'Options',
       completes: 'member',
-      describe: 'The controller whose place the new one takes; the new host may have its address',
+      describe: 'Id of the controller to replace; the new host may have the same address',
       schema: text(nodeIdSchema).optional(),
     }),
     sshUser: setting({
@@ -186,7 +186,7 @@ async function join(
     return 0;
   }
   if ((await memberIds(context, given)).includes(host.replaces))
-    throw new QuorateError('check-failed', `${host.id} is a member, but ${host.replaces} still is one too`, {
+    throw new QuorateError('check-failed', `${host.id} is a member, but ${host.replaces} has not been removed yet`, {
       remedy: `Run \`quorate deploy remove ${shellOperands(host.replaces, folderFlags(store).dir)}\`.`,
     });
   return retire(context, given, store, host.replaces);

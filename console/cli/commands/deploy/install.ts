@@ -23,7 +23,7 @@ const shared = {
     flag: 'timeout',
     placeholder: 'TIME',
     group: 'Options',
-    describe: 'How long to wait for each service to work',
+    describe: 'How long to wait for each service to become ready',
     defaultText: '60s',
     schema: durationMs(1_000, 3_600_000).default(60_000),
   }),
@@ -47,7 +47,7 @@ export const deployInstallCommand = defineCommand({
   path: ['deploy', 'install'],
   summary: 'Install a bundle on this host: its NATS server and its controller, as services',
   description:
-    'Run it as root. It checks the host, creates the users quorate and quorate-nats, writes the keys and the configuration below /etc/quorate and two systemd units, starts them, and waits until the controller is heard through the NATS server. Run it again with the same or a later bundle: it changes only what differs, restarts only the service concerned, and keeps the data and your own settings.',
+    'Run it as root. It checks the host, creates the users quorate and quorate-nats, writes the keys and the configuration below /etc/quorate and two systemd units, starts them, and waits until the controller is reachable through the NATS server. Run it again with the same or a later bundle: it changes only what differs, restarts only the service concerned, and keeps the data and your own settings.',
   args: {
     bundle: argument({
       placeholder: 'BUNDLE',
@@ -68,7 +68,7 @@ export const deployInstallCommand = defineCommand({
     behindNat: setting({
       flag: 'behind-nat',
       group: 'Options',
-      describe: 'Install although the address in the bundle is on no network interface of this host',
+      describe: 'Install even if the address in the bundle is not on a network interface of this host',
       schema: onOff,
     }),
     ...shared,

@@ -34,7 +34,7 @@ import { admin, installLines, keepContext, refuseForeignContext, refuseUnreachab
 export const deployGroup = defineGroup({
   path: ['deploy'],
   summary: 'Set up a secure cluster: one command to plan it, and one on each host',
-  description: 'docs/deployment.md goes through all of them.',
+  description: 'docs/deployment.md describes each step.',
   examples: [
     { comment: 'On your machine', line: 'quorate deploy plan --cluster production --hosts 10.0.0.1,10.0.0.2,10.0.0.3' },
     { comment: 'On each host, as root', line: 'quorate deploy install ctrl1.bundle' },
@@ -44,7 +44,12 @@ export const deployGroup = defineGroup({
 const defaultNatsImage = 'docker.io/library/nats:2.10.27';
 const imageSchema = text(z.string().regex(/^[A-Za-z0-9][\w.:/@-]*$/, 'is not the name of a container image'));
 const namespaceSchema = text(
-  z.string().regex(/^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/, 'must be 1 to 63 of a-z 0-9 -, without - at either end'),
+  z
+    .string()
+    .regex(
+      /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/,
+      'must be 1 to 63 of the characters a-z 0-9 -, without - at either end',
+    ),
 );
 const hostsSchema = z.union([z.undefined(), list(text(hostSchema))]);
 
@@ -67,7 +72,7 @@ const settings = {
   kubernetes: setting({
     flag: 'kubernetes',
     group: 'Options',
-    describe: 'Make manifests for Kubernetes in place of bundles for hosts',
+    describe: 'Create manifests for Kubernetes instead of bundles for hosts',
     schema: onOff,
   }),
   image: setting({
@@ -315,7 +320,7 @@ function report(
   out.print(
     [
       dryRun ? `Nothing was written (--dry-run). ${folder} would hold ${held}.` : done(out, `${folder} holds ${held}`),
-      out.style('dim', '  Back it up, and let nobody else read it: it gives full access.'),
+      out.style('dim', '  Back it up, and keep it private: it gives full access.'),
       '',
       ...lines,
       '',

@@ -8,7 +8,7 @@ import { allSettings, describeSetting, flagText, usageLines, visibleSettings } f
 export function manCommand(all: () => { readonly root: Command; readonly commands: readonly Command[] }): Command {
   return defineCommand({
     path: ['man'],
-    summary: 'Print the manual page, in the form that `man` reads',
+    summary: 'Print the manual page, in the format that `man` reads',
     settings: {},
     examples: [
       { comment: 'Read it', line: 'quorate man | man -l -' },
@@ -46,12 +46,12 @@ export function renderMan(root: Command, commands: readonly Command[]): string {
     '.SH COMMANDS',
     ...shown.flatMap((command) => commandLines(command, commands)),
     '.SH COMMON OPTIONS',
-    'All commands that connect to NATS take these options.',
+    'All commands that connect to NATS accept these options.',
     ...common.flatMap(settingLines),
     '.SH EXIT STATUS',
     ...exitCodes.flatMap(([code, meaning]) => ['.TP', `.B ${code}`, escaped(meaning)]),
     '.SH ENVIRONMENT',
-    'Each option above names the environment variable that holds it too.',
+    'If an option can be set through an environment variable, its description above names that variable.',
     '.SH FILES',
     ...files.flatMap(([name, what]) => ['.TP', `.I ${escaped(name)}`, escaped(what)]),
     '',
@@ -62,13 +62,13 @@ const exitCodes = [
   ['0', 'Done.'],
   ['1', 'Refused, or failed; for quorate status: the cluster needs attention now.'],
   ['2', 'The command line or the configuration is not valid.'],
-  ['129, 130, 143', 'Ended by SIGHUP, SIGINT or SIGTERM.'],
+  ['129, 130, 143', 'Terminated by SIGHUP, SIGINT or SIGTERM.'],
 ] as const;
 
 const files = [
   ['./quorate.yaml, ~/.config/quorate/config.yaml', 'Settings; only the first file that exists is read.'],
   ['~/.config/quorate/contexts.yaml', 'Clusters by name; see quorate context.'],
-  ['~/.config/quorate/keys.yaml', 'Keys of the console.'],
+  ['~/.config/quorate/keys.yaml', 'Key bindings of the console.'],
 ] as const;
 
 function commandLines(command: Command, commands: readonly Command[]): readonly string[] {

@@ -55,7 +55,7 @@ const inputSettings = {
   prune: setting({
     flag: 'prune',
     group: 'Options',
-    describe: 'Delete the entities of that set which the files no longer hold',
+    describe: 'Delete the entities of that set that are no longer in the files',
     schema: onOff,
   }),
 } as const satisfies SettingTable;
@@ -68,9 +68,9 @@ const shownMax = 50;
 
 export const applyCommand = defineCommand({
   path: ['apply'],
-  summary: 'Make the model what files say: create, update and prune entities',
+  summary: 'Make the model match files: create, update and prune entities',
   description:
-    'Checks all files, shows the plan field by field, and writes it in the order of references. A file describes the whole entity: a field that it lacks gets its default, and a tag that it lacks is removed. A second run changes nothing. The writes are not atomic: if they are interrupted, run the command again. One `quorate model undo` takes the whole apply back. It asks for confirmation only before it deletes.',
+    'Checks all files, shows the plan field by field, and writes referenced entities first. A file describes the whole entity: a field that it lacks gets its default, and a tag that it lacks is removed. A second run changes nothing. The writes are not atomic: if they are interrupted, run the command again. One `quorate model undo` reverts the whole apply. It asks for confirmation only before it deletes.',
   changes: always,
   settings: {
     ...inputSettings,
@@ -86,12 +86,12 @@ export const applyCommand = defineCommand({
     ...clientSettings,
   },
   examples: [
-    { comment: 'A folder, until every router has applied it', line: 'quorate apply -f fleet/ --wait' },
+    { comment: 'Apply a folder, and wait until every router has applied it', line: 'quorate apply -f fleet/ --wait' },
     {
       comment: 'Also delete what was removed from the folder',
       line: 'quorate apply -f fleet/ --applyset fleet --prune',
     },
-    { comment: 'Take it back if a router rejects it', line: 'quorate apply -f web-proxy.yaml --undo-on-reject' },
+    { comment: 'Undo the change if a router rejects it', line: 'quorate apply -f web-proxy.yaml --undo-on-reject' },
   ],
   async run(context, given) {
     const manifests = await readAll(given);
@@ -111,7 +111,7 @@ export const applyCommand = defineCommand({
       const command = await commandOfApply(client, leader, input);
       if (command.written > 0)
         out.note(
-          `Continuing an interrupted apply after ${plural(command.written, 'change')}; one undo takes all back.`,
+          `Continuing an interrupted apply after ${plural(command.written, 'change')}; one undo reverts the whole apply.`,
         );
       const position = await carryOut(context, client, steps, command);
       if (!out.json) out.print(outcomeLine(context, view, position, isWaiting(given)));
@@ -130,7 +130,7 @@ export const diffCommand = defineCommand({
   settings: { ...inputSettings, ...clientSettings },
   examples: [
     { comment: 'What would change?', line: 'quorate diff -f fleet/' },
-    { comment: 'With what would be deleted', line: 'quorate diff -f fleet/ --applyset fleet --prune' },
+    { comment: 'Include the entities that would be deleted', line: 'quorate diff -f fleet/ --applyset fleet --prune' },
   ],
   async run(context, given) {
     try {
@@ -249,7 +249,7 @@ function stopped(
   const first =
     isOpen || isRetryable(cause)
       ? ''
-      : `${isRace ? 'Somebody changed the model meanwhile: see `quorate diff`.' : remedy} `;
+      : `${isRace ? 'The model was changed in the meantime: see `quorate diff`.' : remedy} `;
   return QuorateError.fromWire({
     code,
     message: `the apply stopped after ${isOpen ? 'at least ' : ''}${formatCount(count)} of ${plural(total, 'change')}: ${message}`,

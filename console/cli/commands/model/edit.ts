@@ -16,14 +16,14 @@ export async function editText(text: string, fileName: string, env: NodeJS.Proce
     // A shell starts the editor, because $EDITOR may contain arguments. The file name is a quoted parameter, so the shell does
     // not interpret it.
     const child = spawn('/bin/sh', ['-c', `${editor} "$0"`, file], { stdio: 'inherit' });
-    const [code] = await once(child, 'exit');
+    const [code, signal] = await once(child, 'exit');
     if (code !== 0)
       throw new QuorateError(
         'not-confirmed',
-        `the editor (${editor}) ended with ${String(code)}; nothing was changed`,
-        { remedy: 'Name another one: EDITOR=nano quorate model edit ...' },
+        `the editor (${editor}) failed with ${signal ?? `exit code ${code}`}; nothing was changed`,
+        { remedy: 'To use another editor: EDITOR=nano quorate model edit ...' },
       );
-    return readTextFile(file, { what: 'what you wrote,' });
+    return readTextFile(file, { what: 'the edited file' });
   } finally {
     await rm(folder, { recursive: true, force: true });
   }

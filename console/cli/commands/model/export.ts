@@ -21,7 +21,7 @@ export const exportCommand = defineCommand({
   path: ['export'],
   summary: 'Write the whole model as JSON, YAML or CSV',
   description:
-    'Writes all entities as of one position, with their ids, versions and times, while the cluster accepts writes. `quorate import` reads the file into this or another cluster; a checksum reveals a truncated or changed file. As CSV it is for spreadsheets: without checksum, versions and times. Members, operations and the history are not included: use `quorate snapshot create` for those.',
+    'Writes all entities as of one position, with their ids, versions and times, while the cluster accepts writes. `quorate import` reads the file into this or another cluster; a checksum reveals a truncated or changed file. CSV is meant for spreadsheets, and has no checksum, versions or times. Members, operations and the history are not included: use `quorate snapshot create` for those.',
   settings: {
     file: setting({
       flag: 'file',

@@ -36,7 +36,7 @@ export const importCommand = defineCommand({
   path: ['import'],
   summary: 'Import entities from an export of Quorate or OpenZiti, a spreadsheet (CSV), or the saved model of a router',
   description:
-    'First shows what will be imported, what exists already, and what is left out and why. Nothing that exists is overwritten. Entities from `quorate export` keep their ids, versions and times, and the result is verified. From `ziti ops export`, it takes identities, edge routers, services, policies, configs and config types. From a table (CSV), it takes the columns that its header names; --dry-run shows how each was understood. If an import is interrupted, run it again to continue. Nothing is written unless the whole file is valid. Exit code 1 if the model refused something.',
+    'First shows what will be imported, what exists already, and what is left out and why. Nothing that exists is overwritten. Entities from `quorate export` keep their ids, versions and times, and the result is verified. From `ziti ops export`, it imports identities, edge routers, services, policies, configs and config types. From a table (CSV), it imports the columns that the header names; --dry-run shows how each column was interpreted. If an import is interrupted, run it again to continue. Nothing is written unless the whole file is valid. Exit code 1 if the model refused something.',
   changes: always,
   args: {
     file: argument({
@@ -60,13 +60,13 @@ export const importCommand = defineCommand({
     yes: yesSetting,
     understood: understoodSetting(
       'NAME',
-      'Needed with --yes for an export of OpenZiti that has posture checks, which the policies lose: without-posture-checks',
+      'Give without-posture-checks to accept that policies from OpenZiti lose their posture checks; needed with --yes',
     ),
     ...waitSettings,
     ...clientSettings,
   },
   examples: [
-    { comment: 'What would be taken from an OpenZiti controller', line: 'quorate import ziti.json --dry-run' },
+    { comment: 'What would be imported from an OpenZiti controller', line: 'quorate import ziti.json --dry-run' },
     {
       comment: 'From one cluster to another',
       line: 'quorate export -f model.json && quorate import model.json --cluster two',
@@ -140,7 +140,7 @@ function sumOf(counts: Readonly<Record<string, number>>): number {
 
 function wouldBeRefused(refused: readonly Remark[]): QuorateError {
   return new QuorateError('import-incomplete', `${plural(refused.length, 'entity')} of the file would be refused`, {
-    remedy: 'Rename or delete the entities of the model that are in the way of those that are left out.',
+    remedy: 'Rename or delete the entities in the model that conflict with those that are left out.',
     details: { refused: refused.slice(0, 100) },
   });
 }

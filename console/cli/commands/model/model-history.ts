@@ -21,6 +21,7 @@ import { withSession } from '../session.js';
 import { kindArgument, refArgument } from './model.js';
 
 const limitDefault = 20;
+const limitMax = 100_000;
 /** Maximum number of changes to fetch in one request. */
 const pageMax = 200;
 
@@ -28,7 +29,7 @@ export const modelHistoryCommand = defineCommand({
   path: ['model', 'history'],
   summary: 'Show who changed the model, what, and when',
   description:
-    'Newest first. Without KIND and NAME: all changes; what one command changed is one line. A deleted entity has a history too. The cluster keeps the last 100,000 changes; a restore, a recovery and a migration begin a new history.',
+    'Newest first. Without KIND and NAME, it lists all changes, with one line for each command. A deleted entity has a history too. The cluster keeps the last 100,000 changes; a restore clears the history.',
   args: {
     kind: argument({ ...kindArgument, required: false, schema: kindArgument.schema.optional() }),
     ref: argument({ ...refArgument, required: false, schema: entityNameSchema.optional() }),
@@ -40,7 +41,7 @@ export const modelHistoryCommand = defineCommand({
       group: 'Options',
       describe: 'Show at most this many',
       defaultText: String(limitDefault),
-      schema: integer(1, 100_000).default(limitDefault),
+      schema: integer(1, limitMax).default(limitDefault),
     }),
     watch: watchSetting,
     ...clientSettings,
@@ -62,7 +63,11 @@ export const modelHistoryCommand = defineCommand({
         const { changes, forgotten } = json;
         const all = `${changes.length === 0 ? 'No changes' : 'These are all changes'} after ${formatPosition(forgotten)}, where the history begins.`;
         const lines = changes.length === 0 ? [] : tableLines(context.out, changes, columns(context));
-        return { json, lines, notes: [next === null ? all : `There are older ones: --limit ${limit * 5}.`] };
+        return {
+          json,
+          lines,
+          notes: [next === null ? all : `To see older changes, give --limit ${Math.min(limit * 5, limitMax)}.`],
+        };
       });
     });
   },
@@ -91,7 +96,7 @@ function columns({ out }: CommandContext): readonly Column<PastChange>[] {
 export const modelDiffCommand = defineCommand({
   path: ['model', 'diff'],
   summary: 'Show what a change did to an entity, field by field',
-  description: 'Without CHANGE: the last change of the entity.',
+  description: 'Without CHANGE, it shows the last change of the entity.',
   args: {
     kind: kindArgument,
     ref: refArgument,
@@ -116,7 +121,7 @@ export const modelDiffCommand = defineCommand({
           'not-found',
           `the version of the ${kind} ${ref} before ${formatPosition(found.position)} is not kept`,
           {
-            remedy: `See what it was after: \`quorate model history ${kind} ${shellOperands(ref, ' --json')}\`.`,
+            remedy: `See the entity after the change: \`quorate model history ${kind} ${shellOperands(ref, ' --json')}\`.`,
           },
         );
       if (out.json) return out.printJson({ change: found, fields });

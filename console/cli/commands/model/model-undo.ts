@@ -18,7 +18,7 @@ export const modelUndoCommand = defineCommand({
   path: ['model', 'undo'],
   summary: 'Undo a change of the model',
   description:
-    'Deletes what was created, creates again what was deleted, and puts back the fields that were updated. What one command changed is undone together. This is a change like any other: it can be undone, and it is refused if something depends on what it would delete. It is also refused if an entity was changed again since.',
+    'Deletes the entities that were created, re-creates those that were deleted, and restores the fields that were updated. All changes of one command are undone together. This is a change like any other: it can be undone, and it is refused if something depends on what it would delete. It is also refused if an entity was changed again since.',
   changes: always,
   args: {
     change: argument({
@@ -32,7 +32,7 @@ export const modelUndoCommand = defineCommand({
     only: setting({
       flag: 'only',
       group: 'Options',
-      describe: 'Undo only the change at this position, not what else the same command changed',
+      describe: 'Undo only the change at this position, not the other changes of the same command',
       schema: onOff,
     }),
     overwrite: setting({
@@ -90,7 +90,7 @@ function outcomeLine(context: CommandContext, { counts, position }: ApiResult<'m
   if (counts.length === 0) return 'Nothing was changed: the entities already have their earlier values.';
   const { out } = context;
   const at = formatPosition(position);
-  return `${out.style('good', '✔')} ${countsText(counts)}${inTarget(context)}  ${out.style('dim', `position ${at}; to take it back: ${followUp(context, 'model undo', at)}`)}`;
+  return `${out.style('good', '✔')} ${countsText(counts)}${inTarget(context)}  ${out.style('dim', `position ${at}; to undo it: ${followUp(context, 'model undo', at)}`)}`;
 }
 
 const verbs = { created: 'create', updated: 'update', deleted: 'delete' } as const;

@@ -82,7 +82,7 @@ export const modelCreateCommand = defineCommand({
       placeholder: 'ID',
       group: 'Options',
       describe: 'Id of the entity',
-      defaultText: 'one is made',
+      defaultText: 'generated',
       schema: text(entityIdSchema).optional(),
     }),
     requestId: requestIdSetting,
@@ -155,7 +155,10 @@ export const modelUpdateCommand = defineCommand({
       const kind = kindOf(each, given.kind);
       const ref = given.ref ?? each.id ?? each.name;
       if (ref === undefined)
-        throw usageError(`which ${kind} is to be changed?`, 'Name it after the kind, or give its id in the file.');
+        throw usageError(
+          `the name or id of the ${kind} to change is missing`,
+          'Name it after the kind, or give its id in the file.',
+        );
       const tags = given.file === undefined ? each.tags : each.tags && withoutKeyTags(kind, each.tags);
       const patch = { name: each.name, tags, spec: each.spec };
       return { kind, ref, version: given.version ?? each.version, patch };
@@ -203,7 +206,7 @@ export const modelEditCommand = defineCommand({
         context.out.note('Nothing was changed.');
         return;
       }
-      const [document] = parseDocuments(after, 'what you wrote');
+      const [document] = parseDocuments(after, 'the edited file');
       if (document === undefined) return;
       const patch = patchOf(entity, document);
       const { kind, id, version } = entity;
@@ -283,7 +286,7 @@ async function documentsOf(
   if (given.file !== undefined) {
     if (hasFlags)
       throw usageError(
-        '--file and flags for the same values are given',
+        '--file cannot be combined with flags that set values',
         'Give either --file or --name, --id, --tag and --set.',
       );
     return readDocuments(given.file);

@@ -56,7 +56,7 @@ export const refArgument = argument({
 const staleSetting = setting({
   flag: 'stale',
   group: 'Options',
-  describe: 'Allow an answer that is not the newest, which comes sooner',
+  describe: 'Allow a faster answer that may be out of date',
   schema: onOff,
 });
 
@@ -115,7 +115,7 @@ export const modelListCommand = defineCommand({
     { comment: 'The services', line: 'quorate model list service' },
     { comment: 'The routers of one site, with their racks', line: 'quorate model list router -l site=berlin -L rack' },
     {
-      comment: 'How each chooses its terminators',
+      comment: 'The terminator strategy of each service',
       line: "quorate model list service --json | jq '.entities[] | {name, strategy: .spec.terminatorStrategy}'",
     },
   ],
@@ -134,7 +134,7 @@ export const modelListCommand = defineCommand({
         if (entities.length === 0 && !isKnownKind(kind))
           throw new QuorateError('unknown-kind', `there is no kind "${kind}"`, { remedy: didYouMean(kind, kinds) });
         const json = { entities, position };
-        const none = `There is no ${kind}${given.filter === undefined ? '' : ` that holds "${given.filter}"`}${given.selector.length === 0 ? '' : ` with ${given.selector.join(',')}`}.`;
+        const none = `There is no ${kind}${given.filter === undefined ? '' : ` whose name or id contains "${given.filter}"`}${given.selector.length === 0 ? '' : ` with ${given.selector.join(',')}`}.`;
         if (entities.length === 0) return { json, lines: [], notes: [none] };
         // A table of a million rows takes long to format, so it is made only if it is shown.
         const sorted = out.json ? [] : entities.toSorted((a, b) => byText(a.name, b.name));

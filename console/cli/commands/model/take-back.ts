@@ -6,5 +6,5 @@ import { type CommandContext, followUp } from '../command.js';
  * clusters have a change at the same position too.
  */
 export function takeBack(context: Pick<CommandContext, 'target'>, position: Position): string {
-  return `Take it back with: ${followUp(context, 'model undo', formatPosition(position))}`;
+  return `Undo it with: ${followUp(context, 'model undo', formatPosition(position))}`;
 }

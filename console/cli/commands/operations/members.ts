@@ -26,8 +26,8 @@ export const membersCommand = defineCommand({
   settings: { ...clientSettings, watch: watchSetting },
   examples: [
     { comment: 'Who is in the cluster, and who leads', line: 'quorate members' },
-    { comment: 'Make a controller that has announced itself a voter', line: 'quorate members join ctrl4' },
-    { comment: 'See what removing one would mean', line: 'quorate members remove ctrl2 --dry-run' },
+    { comment: 'Join a blank controller as a voter', line: 'quorate members join ctrl4' },
+    { comment: 'Preview the removal of a member', line: 'quorate members remove ctrl2 --dry-run' },
     {
       comment: 'The ids of the voters',
       line: 'quorate members --json | jq -r \'.members[] | select(.role == "voter").id\'',
@@ -148,7 +148,7 @@ export const removeCommand = defineCommand({
   path: ['members', 'remove'],
   summary: 'Remove a member',
   description:
-    'If the member is the leader, it hands leadership over first. Its data directory never serves again: to reuse the machine, reset the directory and join it, under the same id or a new one.',
+    'If the member is the leader, it hands leadership over first. Its data directory cannot be used again as it is: to reuse the machine, reset the directory and join it, under the same id or a new one.',
   changes: always,
   args: { node: idOf('member') },
   settings: { ...operationSettings, ...understoodSettings, ...clientSettings },
@@ -164,7 +164,7 @@ export const replaceCommand = defineCommand({
   path: ['members', 'replace'],
   summary: 'Replace a member with a blank controller',
   description:
-    'Works even if the member is dead or damaged. The new controller must be running and blank. It becomes a learner and catches up; then the two are swapped in one step, so that there are never fewer voters than before. The old data directory never serves again.',
+    'Works even if the member is dead or damaged. The new controller must be running and blank. It becomes a learner and catches up; then the two are swapped in one step, so that there are never fewer voters than before. The old data directory must be reset before it can be used again.',
   changes: always,
   args: {
     node: argument({

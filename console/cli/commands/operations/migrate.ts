@@ -10,13 +10,13 @@ export const migrateCommand = defineCommand({
   path: ['migrate'],
   summary: 'Make a standalone controller the first member of a cluster, or go back',
   description:
-    'The routers stay connected. The controller backs up its model, pauses writes (clients retry by themselves), turns the model into the first snapshot of a new timeline in one transaction, and accepts writes again once the routers have followed. Then it verifies that each connected router has the same model on the new timeline. If the controller is killed at any moment, it starts again in its old or its new form, and continues. Join the other controllers afterwards, with `quorate members join ID`. With --rollback, one member becomes standalone again and the others are removed; its legacy indexes continue above any that was ever used.',
+    'The routers stay connected. The controller backs up its model, pauses writes (clients retry automatically), turns the model into the first snapshot of a new timeline in one transaction, and accepts writes again once the routers have followed. Then it verifies that each connected router has the same model on the new timeline. If the controller is killed at any moment, it starts again in its old or its new form, and continues. Join the other controllers afterwards, with `quorate members join ID`. With --rollback, one member becomes standalone again and the others are removed; its legacy indexes continue above any that was ever used.',
   changes: always,
   settings: {
     rollback: setting({
       flag: 'rollback',
       group: 'Options',
-      describe: 'From a cluster to a standalone controller; the other members are removed for good',
+      describe: 'From a cluster to a standalone controller; the other members are removed permanently',
       schema: onOff,
     }),
     node: setting({

@@ -30,7 +30,7 @@ export const operationCancelCommand = defineCommand({
   examples: [
     { comment: 'Stop one', line: 'quorate operations cancel op-1f3a' },
     {
-      comment: 'Whatever runs now',
+      comment: 'Cancel the running operation',
       line: 'quorate operations cancel $(quorate operations --json | jq -r \'.operations[] | select(.state == "running").id\')',
     },
   ],
@@ -73,7 +73,7 @@ export const operationResumeCommand = defineCommand({
   path: ['operations', 'resume'],
   summary: 'Resume an operation that has failed',
   description:
-    'If everything was undone, it starts again, with all its checks. If it failed after a step that cannot be undone, it continues from there, and verifies the effect again. If undoing failed, it continues with that. Not needed after the loss of a leader: the next leader continues by itself. Refused, with the reason, if the operation was cancelled or is done.',
+    'If everything was undone, it starts again, with all its checks. If it failed after a step that cannot be undone, it continues from there, and verifies the effect again. If the rollback failed, it retries the rollback. Not needed after the loss of a leader: the next leader continues automatically. Refused, with the reason, if the operation was cancelled or is done.',
   changes: always,
   args: { id: operationArgument('failed-operation') },
   settings: { ...operationSettings, ...understoodSettings, ...clientSettings },

@@ -126,7 +126,7 @@ export function detached(context: CommandContext, operation: OperationView): Exi
   const { out } = context;
   if (out.json) out.printJson(operation);
   else out.print(operation.id);
-  out.note(`It runs on the controllers: ${followUp(context, 'operations watch', operation.id)}`);
+  out.note(`The operation is running. To follow it: ${followUp(context, 'operations watch', operation.id)}`);
   return 0;
 }
 

@@ -35,9 +35,9 @@ export const operationsCommand = defineCommand({
   },
   examples: [
     { comment: 'What was done lately, and by whom', line: 'quorate operations' },
-    { comment: 'Keep looking', line: 'quorate operations --watch' },
+    { comment: 'Refresh every second', line: 'quorate operations --watch' },
     {
-      comment: 'Whatever runs now',
+      comment: 'The running operation',
       line: 'quorate operations --json | jq \'.operations[] | select(.state == "running")\'',
     },
   ],

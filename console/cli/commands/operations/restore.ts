@@ -29,7 +29,7 @@ export const restoreCommand = defineCommand({
   path: ['restore'],
   summary: 'Replace the model with a snapshot, or start a new cluster from one',
   description:
-    'Sends the file to the leader, which verifies it; shows the checks and what would be lost; and asks you to type the name of the cluster. Then the leader sends the file to every member, pauses writes, backs up the current model, and switches all members with a single log entry. Clients that write in the meantime are told to retry. Members, configuration and operations stay; a new timeline begins, and routers fetch the whole model. With --node, the file is one in the backup directory of that controller. With --from, for when the cluster is gone: verifies the file, prepares a blank data directory as the only voter of a new cluster, and says how to start it; the others join. Refused if a cluster of that name is heard, or if the directory is not blank.',
+    'Sends the file to the leader, which verifies it; shows the checks and what would be lost; and asks you to type the name of the cluster. Then the leader sends the file to every member, pauses writes, backs up the current model, and switches all members with a single log entry. Clients that write in the meantime are told to retry. Members, configuration and operations stay; a new timeline begins, and routers fetch the whole model. With --node, the file is one in the backup directory of that controller. Use --from if the cluster no longer exists: the command then verifies the file, prepares a blank data directory as the only voter of a new cluster, and says how to start it; the others join. Refused if a cluster of that name is reachable, or if the directory is not blank.',
   changes: (words, flags) => flags['from'] === undefined && always(words, flags),
   args: {
     file: argument({
@@ -85,7 +85,7 @@ export const restoreCommand = defineCommand({
     if (file === undefined)
       throw usageError(
         'FILE is missing: the snapshot to restore',
-        'Give FILE to restore it into the running cluster; to begin a new cluster on it, --from FILE.',
+        'Give FILE to restore it into the running cluster; to start a new cluster from it, give --from FILE.',
       );
     const running = { ...given, cluster: given.cluster ?? defaultCluster };
     refuseUnconfirmed(running);
@@ -133,7 +133,7 @@ async function readLocal(file: string): Promise<RestoreParameters> {
   const found = await stat(path).catch(() => null);
   if (found?.isFile() !== true)
     throw new QuorateError('snapshot-invalid', `there is no file ${path}`, {
-      remedy: 'Name a snapshot on this machine, or one of a controller with --node ID.',
+      remedy: 'Name a snapshot on this machine, or give --node ID for a snapshot on a controller.',
     });
   if (found.size === 0) throw new QuorateError('snapshot-invalid', `${path} is empty`);
   const hash = createHash('sha256');
@@ -185,7 +185,7 @@ async function takeFrom(
 ): Promise<RestoreParameters> {
   const { out } = context;
   const taken = await out.during(
-    `${node} reads ${name}`,
+    `Reading ${name} on ${node}`,
     client.request('restore.take', { name }, { node, timeoutMs: takeMaxMs }),
   );
   const parameters: RestoreParameters = { workflow: 'restore', sha256: taken.sha256, sizeBytes: taken.sizeBytes, name };
@@ -209,9 +209,9 @@ async function untilReady(
       const seen = `${answer.node} ${answer.receivedBytes}`;
       if (seen !== last || staging.isWorking) [movedAt, last] = [performance.now(), seen];
       if (performance.now() - movedAt > timeoutMs)
-        throw new QuorateError('timeout', `the leader does not get ${name}: ${staging.progress}`);
+        throw new QuorateError('timeout', `the transfer of ${name} to the leader has stalled: ${staging.progress}`);
       await sleep(askAgainMs);
     }
   };
-  await out.during('The leader verifies the file', wait());
+  await out.during('Verifying the file on the leader', wait());
 }

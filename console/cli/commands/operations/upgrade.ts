@@ -15,7 +15,7 @@ import { operationSettings, runOperation } from './operation-flow.js';
 
 export const upgradeCommand = defineCommand({
   path: ['upgrade'],
-  summary: 'Guide you through a rolling upgrade, one member at a time',
+  summary: 'Run a guided rolling upgrade, one member at a time',
   description:
     'For each member: leadership is handed over if necessary; then you stop the member, install the new version and start it with the same command; the operation waits until it has caught up and is healthy. This command never stops a process itself. Without an ID, it covers all members that do not run the version of this program, the leader last, and warns if that means a downgrade. You can interrupt it and run it again.',
   changes: always,

@@ -6,9 +6,9 @@ import { operationSettings, runOperation } from '../operations/operation-flow.js
 
 export const routersAdoptCommand = defineCommand({
   path: ['routers', 'adopt'],
-  summary: 'Make routers give up their model and follow this cluster',
+  summary: 'Make routers discard their model and follow this cluster',
   description:
-    'Routers keep their model when they meet another cluster of the same name, or one that lacks changes which they hold. The alarm routers-not-following names them. Use this command if the earlier data is lost for good: the checks say how many entities the routers give up. To keep those entities, restore a backup instead.',
+    'Routers keep their model when they connect to another cluster of the same name, or to one that lacks changes which they have. The alarm routers-not-following names them. Use this command if the earlier data is permanently lost: the checks show how many entities the routers would discard. To keep those entities, restore a backup instead.',
   changes: always,
   settings: { ...operationSettings, ...understoodSettings, ...clientSettings },
   examples: [

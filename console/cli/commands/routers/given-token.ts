@@ -28,7 +28,10 @@ export const tokenSettings = {
 /** @throws QuorateError `usage`, `invalid-request` */
 export async function givenToken({ token, tokenFrom }: SettingValues<typeof tokenSettings>): Promise<EnrolmentToken> {
   if ((token === undefined) === (tokenFrom === undefined))
-    throw usageError('exactly one of --token and --token-from is needed', 'Give what `quorate auth enrol` printed.');
+    throw usageError(
+      'exactly one of --token and --token-from is needed',
+      'Give the token that `quorate auth enrol` printed.',
+    );
   const { decodeToken } = await import('../../../auth/token.js');
   return decodeToken(token ?? (await readGiven(tokenFrom ?? '')));
 }

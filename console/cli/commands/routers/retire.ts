@@ -30,9 +30,9 @@ import { withSession } from '../session.js';
 
 export const routersRetireCommand = defineFolderCommand({
   path: ['routers', 'retire'],
-  summary: 'Remove a router for good: its key, its entity, and its presence',
+  summary: 'Remove a router permanently: its key, its entity, and its presence',
   description:
-    'Revokes its keys and its token as `quorate auth revoke` does, and deletes its entity. The controllers then forget it: it is no longer listed or counted as away, and alarms about it end. Until every NATS server has the revocation, the entity stays, disabled; run the command again then.',
+    'Revokes its keys and its token as `quorate auth revoke` does, and deletes its entity. The controllers then forget it: it is no longer listed or counted as offline, and alarms about it are cleared. If a NATS server has not received the revocation, the entity is only disabled; run the command again when that server is back.',
   changes: always,
   args: {
     id: argument({ placeholder: 'ID', required: true, describe: 'Id of the router', schema: text(identifierSchema) }),
@@ -43,7 +43,7 @@ export const routersRetireCommand = defineFolderCommand({
       flag: 'keep-key',
       group: 'Options',
       describe:
-        'Revoke nothing, because `quorate auth` does not manage the keys; a router that still runs then returns',
+        'Revoke nothing, because `quorate auth` does not manage the keys; a router that is still running will then reappear',
       schema: onOff,
     }),
     acceptsUntested: acceptUntestedSetting,
@@ -140,13 +140,17 @@ async function findingsOf(client: ApiClient, access: Access | null, id: string):
           `Remove @${id} from them first. To cut the router off now: \`quorate auth revoke router ${shellOperands(id, access === null ? '' : flagsOf(access).dirAndNats)}\`.`,
         ),
     presence?.online === true
-      ? warn('not-online', 'It is online.', access === null ? 'Stop it first, or it returns.' : 'It will be cut off.')
+      ? warn(
+          'not-online',
+          'It is online.',
+          access === null ? 'Stop it first, or it will reappear.' : 'It will be cut off.',
+        )
       : ok('not-online', 'It is not online.'),
     ...(losesKeys
       ? [
           fail(
             'key-revoked',
-            'Only its entity names its key, which could never be revoked afterwards.',
+            'Its key is recorded only in its entity, so the key could never be revoked afterwards.',
             'Leave out --keep-key.',
           ),
         ]

@@ -11,7 +11,7 @@ export const routerEnrolCommand = defineCommand({
   path: ['router', 'enrol'],
   summary: 'Enrol this router, with a token that works once',
   description:
-    'Creates a key in the data directory, submits its public half, waits until NATS accepts it, and writes a quorate.yaml with which `quorate router` starts. The seed never leaves this machine. If interrupted, run it again with the same token.',
+    'Creates a key in the data directory, submits the public key, waits until NATS accepts it, and writes a quorate.yaml with which `quorate router` starts. The seed never leaves this machine. If interrupted, run it again with the same token.',
   settings: {
     ...tokenSettings,
     dataDirectory: routerDirectorySetting,

@@ -14,7 +14,7 @@ export const routerRotateCommand = defineCommand({
   path: ['router', 'rotate'],
   summary: 'Replace the key of this router',
   description:
-    'Creates a key, has the leader sign it, tests it, and replaces the creds file. A running router uses it from its next connection on, without a restart. The old key can no longer obtain keys, but NATS accepts it until `quorate auth push` revokes it, because controllers cannot revoke. If interrupted, run it again before that. Needs operator mode.',
+    'Creates a key, has the leader sign it, tests it, and replaces the creds file. A running router uses it from its next connection on, without a restart. The old key can no longer be used to obtain a new one, but NATS accepts it until `quorate auth push` revokes it, because controllers cannot revoke keys. If the command is interrupted, run it again before `quorate auth push`. Needs operator mode.',
   settings: { ...connectionSettings, yes: yesSetting },
   examples: [{ comment: 'On the router', line: 'quorate router rotate --config /var/lib/quorate-edge-7/quorate.yaml' }],
   async run({ out }, given) {

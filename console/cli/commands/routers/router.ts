@@ -43,7 +43,7 @@ export const routerCommand = defineCommand({
       key: 'router.scope',
       placeholder: 'whole|own',
       group: 'Options',
-      describe: 'What to hold: the whole model, or only what concerns this router',
+      describe: 'Entities to keep: the whole model, or only those that concern this router',
       schema: choice(['whole', 'own']).default('whole'),
     }),
     modelAgeMaxMs: setting({
