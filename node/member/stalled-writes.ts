@@ -55,16 +55,15 @@ export class StalledWrites {
 
   setLeading(isLeading: boolean): void {
     if (isLeading) this.#stopLooking ??= this.#hooks.clock.every(lookEveryMs, () => this.#look());
-    else {
-      this.stop();
-      this.#isRenewed = false;
-      this.#tell(false);
-    }
+    else this.stop();
   }
 
+  /** Also reports the end of a stall, because a controller can keep running after its member has stopped. */
   stop(): void {
     this.#stopLooking?.();
     this.#stopLooking = undefined;
+    this.#isRenewed = false;
+    this.#tell(false);
   }
 
   #look(): void {

@@ -10,10 +10,12 @@ interface Stall {
   /** Followers that answer heartbeats. */
   readonly heard?: readonly string[];
   readonly syncTicks?: number;
+  readonly stopsAtEnd?: boolean;
 }
 
 /** Stalls the writes of the leader n1 for three seconds, and returns the time at which it first took each step. */
-function stepsDuring({ quorumHasRoom = true, heard = ['n2', 'n3'], syncTicks = 0 }: Stall): Record<string, number> {
+function stepsDuring(stall: Stall): Record<string, number> {
+  const { quorumHasRoom = true, heard = ['n2', 'n3'], syncTicks = 0, stopsAtEnd = false } = stall;
   const steps: Record<string, number> = {};
   let nowMs = 0;
   let look = (): void => undefined;
@@ -43,13 +45,13 @@ function stepsDuring({ quorumHasRoom = true, heard = ['n2', 'n3'], syncTicks = 0
     clock,
     status: () => ({ ...leader, stalledTicks: nowMs / defaultTiming.tickMs }) as unknown as RaftStatus,
     renew: () => take('renew'),
-    changed: () => take('report'),
+    changed: (stalled) => take(stalled ? 'report' : 'report the end'),
     yieldTo: (id) => take(`yield to ${id}`),
     refuseWaiting: () => take('refuse'),
   });
   watch.setLeading(true);
   for (; nowMs <= 3_000; nowMs += 100) look();
-  watch.stop();
+  if (stopsAtEnd) watch.stop();
   return steps;
 }
 
@@ -63,6 +65,10 @@ test('on slow disks, each step waits for two more syncs', (t) => {
 
 test('a stalled leader stays if the others are no quorum without it', (t) => {
   t.deepEqual(stepsDuring({ heard: ['n2'] }), { renew: 700, report: 1_000 });
+});
+
+test('a stall ends when the member stops, for example because its data is damaged', (t) => {
+  t.like(stepsDuring({ stopsAtEnd: true }), { report: 1_000, 'report the end': 3_100 });
 });
 
 test('while the disks of a majority are full, the leader refuses the writes that wait', (t) => {
