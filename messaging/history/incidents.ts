@@ -380,6 +380,10 @@ const threatsToWrites: ReadonlySet<string> = new Set([
  */
 export function writesDuring({ writesWaitedMs, events }: Incident): string {
   if (writesWaitedMs !== null) return `waited ${inSeconds(writesWaitedMs)}`;
+  return mayHaveStoppedWrites(events) ? 'may have stopped' : 'went on';
+}
+
+function mayHaveStoppedWrites(events: readonly QuorateEvent[]): boolean {
   const cutOff = events.flatMap((event) =>
     event.namespace === 'cluster' && event.eventType === 'peer.disconnected' ? (event.peers ?? []) : [],
   );
@@ -390,7 +394,7 @@ export function writesDuring({ writesWaitedMs, events }: Incident): string {
     return isCutOff ? '' : event.eventType;
   });
   const starts = kinds.filter((kind) => kind === 'controller.started').length;
-  return starts > 1 || kinds.some((kind) => threatsToWrites.has(kind)) ? 'may have stopped' : 'continued';
+  return starts > 1 || kinds.some((kind) => threatsToWrites.has(kind));
 }
 
 /**
@@ -399,9 +403,8 @@ export function writesDuring({ writesWaitedMs, events }: Incident): string {
 const outageMs = 2_000;
 
 /** Whether the whole cluster accepted no writes for longer than an election takes. Such an incident is an error, not a warning. */
-export function isOutage(incident: Incident): boolean {
-  const { writesWaitedMs } = incident;
-  return writesWaitedMs === null ? writesDuring(incident) !== 'continued' : writesWaitedMs >= outageMs;
+export function isOutage({ writesWaitedMs, events }: Incident): boolean {
+  return writesWaitedMs === null ? mayHaveStoppedWrites(events) : writesWaitedMs >= outageMs;
 }
 
 /** `0.4 s`, `12 s`, `3 min` */

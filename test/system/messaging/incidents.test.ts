@@ -118,7 +118,7 @@ test('a member that was cut off from a working leader was away, whichever of the
     ]);
     t.is(another, undefined);
     t.like(incident, { title: 'c3 away', cause: 'c3 did not answer; c3 had no leader; c3 came back' });
-    t.is(incident && writesDuring(incident), 'continued');
+    t.is(incident && writesDuring(incident), 'went on');
     t.false(incident && isOutage(incident));
   }
 });
@@ -233,5 +233,5 @@ test('a wait that nobody has measured is not told as writes that went on', (t) =
   t.is(writes(said(0, 'c3', 'state.is_leaderless')), 'may have stopped');
   t.is(writes(alarm(0, 'c1', 'writes-stalled', 'raised')), 'may have stopped');
   t.is(writes(started('c1'), started('c2')), 'may have stopped');
-  t.is(writes(started('c1')), 'continued');
+  t.is(writes(started('c1')), 'went on');
 });
