@@ -8,5 +8,8 @@ test('a file in the place of the data directory, or above it, is a wrong setting
   const file = join(temporaryDirectory('lock'), 'file');
   writeFileSync(file, '');
   for (const directory of [file, join(file, 'data')])
-    t.throws(() => lockDirectory(directory), { code: 'invalid-config', message: /is a file, or lies below one/ });
+    t.throws(() => lockDirectory(directory), {
+      code: 'invalid-config',
+      message: /is a file, or one of its parents is/,
+    });
 });

@@ -71,7 +71,7 @@ test.serial('a plan that cannot work is refused, and writes nothing', async (t) 
   for (const [flags, expected] of [
     ['--hosts a', /--cluster is missing/],
     ['--cluster c', /--hosts is missing/],
-    [`--cluster c --hosts a --dry-run --dir ${process.execPath}/keys`, /is a file, or lies below one/],
+    [`--cluster c --hosts a --dry-run --dir ${process.execPath}/keys`, /is a file, or one of its parents is/],
     ['--cluster c --hosts a,b,A', /names a twice/],
     ['--cluster c --hosts a,b,127.0.0.1', /cannot reach a host at 127/],
     ['--cluster c --hosts fe80::1', /cannot reach a host at fe80/],

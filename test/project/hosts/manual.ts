@@ -56,7 +56,7 @@ function lineOf(text: string): Line {
 }
 
 function readyLineOf(command: string): RegExp {
-  if (!command.startsWith('nats-server ')) return /Waiting for \S+ to start|the model has|takes enrolments/;
+  if (!command.startsWith('nats-server ')) return /Waiting for \S+ to start|the model has|accepting enrolments/;
   return command.includes('/leaf/') ? /Leafnode connection created/ : /Server is ready/;
 }
 

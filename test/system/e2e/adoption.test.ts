@@ -83,7 +83,7 @@ test('routers wait for their own cluster, and follow another only after an adopt
   await swapDirectory(cluster, 'first', 'second');
   await cluster.waitUntil(isNotFollowed, 'the alarm', slowMs);
   const plan = await quorate(cluster, 'routers', 'adopt', '--dry-run');
-  t.regex(plan.stdout, /running will give up 3 entities for the 2 of this cluster/);
+  t.regex(plan.stdout, /running will replace 3 entities with the 2 of this cluster/);
   t.not((await quorate(cluster, 'routers', 'adopt', '--yes')).code, 0, 'a script must name the cluster');
   t.is(namesIn(running), 'a b c');
   const adopted = await quorate(cluster, 'routers', 'adopt', '--yes', '--i-understand', cluster.name);

@@ -184,6 +184,6 @@ test.serial(
     await t.throwsAsync(
       cluster.restart(damaged).then(() => cluster.node(damaged).process?.waitForLog('"started"', 30_000)),
     );
-    t.regex(cluster.node(damaged).logs(), /out of service when this was found/);
+    t.regex(cluster.node(damaged).logs(), /out of service because of this damage/);
   },
 );

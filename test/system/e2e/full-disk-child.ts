@@ -342,7 +342,7 @@ async function restoreWithoutRoom(
   }
   for (const id of whom.filter((each) => !leftAlone.includes(each))) {
     const logs = cluster.node(id).logs();
-    assert.match(logs, /The restore cannot go on here: .*\(storage-full\)/);
+    assert.match(logs, /The restore cannot continue on this controller: .*\(storage-full\)/);
     assert.match(logs, /Free space, and start the controller again\. It then continues the restore/);
   }
   return whom;

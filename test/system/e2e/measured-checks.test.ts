@@ -178,14 +178,14 @@ test.serial(
         intervalMs: 200,
       });
     await cluster.waitUntil((all) => all.get('n1')?.routers.online === 1, 'the router to be online', patienceMs);
-    t.regex((await says('ok')).sentence, /1 router online knows all controllers/);
+    t.regex((await says('ok')).sentence, /1 online router knows all controllers/);
     const more = await startCandidate(cluster, 'more', {});
     cluster.pause('r1');
     // The paused router counts only until it is marked offline, so the check runs concurrently with the join.
     const [warned] = await Promise.all([says('warn'), cluster.join('more', 'learner')]);
     t.regex(warned.sentence, /1 router has not received the current list of controllers yet: r1/);
     cluster.resume('r1');
-    t.regex((await says('ok')).sentence, /1 router online knows all controllers/);
+    t.regex((await says('ok')).sentence, /1 online router knows all controllers/);
     await cluster.run({ workflow: 'remove', node: 'more' }, patienceMs);
     await more.kill();
   },

@@ -144,7 +144,7 @@ step('a cluster of three rolls back: the others are removed and know it, also th
   await cluster.kill('n3', 'SIGKILL');
   const rolledBack = await cluster.run({ workflow: 'rollback', node: 'n1' }, 90_000);
   t.log(...stepsOf(rolledBack));
-  t.regex(stepsOf(rolledBack).join(), /n2: it knows; n3: it is unreachable/);
+  t.regex(stepsOf(rolledBack).join(), /n2: it has confirmed its removal; n3: it is unreachable/);
   await cluster.restart('n3');
   await cluster.waitUntil(
     (all) => all.get('n2')?.state === 'removed' && all.get('n3')?.state === 'removed',

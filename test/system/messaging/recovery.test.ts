@@ -104,7 +104,7 @@ test('a removed member that holds more is recommended, and the figures say what 
   const [removed, voter] = view.survivors;
   const [first = ''] = voter === undefined ? [] : mayBeLost(view, voter, 69_000);
   t.regex(first, /only on n1 and n2 are lost. n2 holds 93 committed entries more, and 200 entities in all/);
-  t.regex(first, /n1, last heard 60 s ago, held 93 committed entries more/);
+  t.regex(first, /n1, last seen 60 s ago, held 93 committed entries more/);
   t.regex(removed === undefined ? '' : (mayBeLost(view, removed).at(-1) ?? ''), /^n2 was removed from the cluster/);
   // A controller that a recovery left behind reports no log, because its log was abandoned.
   t.is(viewOfRecovery([{ ...n2, held: null }, n3]).recommended, 'n3');

@@ -52,7 +52,7 @@ test('one command prepares a blank directory, its last line starts it, and the o
   await refused(begin(wrong('empty', '')), 1, /\(snapshot-invalid\)/);
   await refused(begin(wrong('stray', 'something else')), 1, /\(snapshot-invalid\)/);
   const belowFile = ['--id', 'ctrl1', '--data-dir', path.join(file, 'data'), '--dry-run'];
-  await refused(restore('--from', file, ...belowFile), 2, /is a file, or lies below one/);
+  await refused(restore('--from', file, ...belowFile), 2, /is a file, or one of its parents is/);
   await refused(begin(file, '--node', 'n1'), 2, /more than one source/);
   await refused(restore(file, '--from', file), 2, /more than one source/);
   const configured = { env: { QUORATE_BOOTSTRAP: 'true' }, timeoutMs: slowMs };

@@ -129,7 +129,7 @@ test('mission failure 1: a restore that meets Raft state, a model or a second so
   // A log without its model, or a model without its log, is refused with a description of what was found.
   await again.kill('SIGKILL');
   for (const [lost, found] of [
-    ['model.db', /holds a log, but the model before it is gone/],
+    ['model.db', /contains a log, but its model is missing/],
     ['raft.db', /its log and its votes are missing/],
   ] as const) {
     const half = temporaryDirectory('half');

@@ -92,7 +92,7 @@ test.serial('routers are counted as applied, received, rejected or offline; an u
   t.regex(printed, /^ {2}1 applied, 1 received, 1 rejected \(b: port 8443.* is in use\), 2 offline/);
   t.false(printed.includes('\u001b'));
   t.is(error?.code, 'change-rejected');
-  t.is(error?.remedy, `Take it back with: quorate model undo ${formatPosition(bad)}`);
+  t.is(error?.remedy, `Undo it with: quorate model undo ${formatPosition(bad)}`);
   t.is((await wait(await create('other'), { undoOnReject: true })).error, undefined, 'not the fault of a later change');
   t.is((await wait(null)).error?.message, '1 router rejected an earlier change of the service web');
 

@@ -449,7 +449,7 @@ test.serial('status says what is lost when there is no quorum, with exit code 1'
   t.regex(stdout, /NO QUORUM/);
   const { incidents } = json(await run('incidents', '--json')) as { incidents: { endedAt: unknown; cause: string }[] };
   t.is(incidents[0]?.endedAt, null, 'it lasts, and is told without a leader');
-  t.regex(incidents[0]?.cause ?? '', /lost its quorum|heard no leader/);
+  t.regex(incidents[0]?.cause ?? '', /lost its quorum|had no leader/);
   const listed = await run('members', '--timeout', '2s');
   t.is(listed.code, 1);
   t.regex(listed.stdout, /No leader answers/);

@@ -184,7 +184,7 @@ test.serial('a router, the command line and the console work through wss://', as
 
   const refusal = async (...args: readonly string[]) => (await callQuorate([...args, '--timeout', '2s'])).stderr;
   t.regex(await refusal('status', '--nats', nats.wss), /not signed by a trusted authority/);
-  t.regex(await refusal('status', '--nats', `${nats.wss},${nats.url}`), /is a WebSocket and .* is not/);
+  t.regex(await refusal('status', '--nats', `${nats.wss},${nats.url}`), /is a WebSocket address and .* is not/);
   t.regex(await refusal('status', '--nats', nats.wss.replace('wss', 'ws'), ...trusting), /ws:\/\/.* has no TLS/);
   const controller = await callQuorate(['node', '--id', 'c', '--data-dir', temporaryDirectory('data'), ...through]);
   t.regex(controller.stderr, /a controller cannot use the WebSocket/);

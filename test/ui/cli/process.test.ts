@@ -138,10 +138,10 @@ test.serial('1 where no controller answers, with what to do', async (t) => {
   const nats = await startNatsServer();
   const { code, stdout } = await runHere('status', '--nats', nats.url);
   t.is(code, 1);
-  t.regex(stdout, /NO CONTROLLER of cluster default heard {2}/, 'and since when is not made up');
+  t.regex(stdout, /NO CONTROLLER of cluster default seen {2}/, 'and since when is not made up');
   const listed = await runHere('model', 'list', 'service', '--nats', nats.url, '--timeout', '2s');
   t.is(listed.code, 1);
-  t.regex(listed.stderr, /\(no-responders\)\n {2}Check that controllers run/);
+  t.regex(listed.stderr, /\(no-responders\)\n {2}Check that the controllers are running/);
 });
 
 test.serial('a NATS server that wants credentials: refused without them, served with them', async (t) => {

@@ -53,7 +53,7 @@ test('the words of a replacement, or the id alone, do not confirm a removal', (t
 
 test('a lost member is to be replaced if a blank controller waits, in the words of the palette or of the shell', (t) => {
   const remedy = ({ reasons }: ReturnType<typeof healthOf>) =>
-    reasons.find(({ code }) => code === 'member-silent')?.remedy.split('for good: ')[1];
+    reasons.find(({ code }) => code === 'member-silent')?.remedy.split('will not return: ')[1];
   t.is(remedy(healthOf(withBlank(), ':')), ':remove n3');
   t.is(remedy(healthOf(withBlank('n4'), ':')), ':replace n3 n4');
   t.is(remedy(judgeHealth(withBlank())), 'quorate members remove n3');

@@ -186,7 +186,7 @@ test('a file of keys that would leave a key dead or with two meanings is refused
   t.regex(refused({ list: { down: 'ctrl-shift-x' } }), /"ctrl-shift-x" is not a key/);
   t.regex(refused({ list: { down: 'k' } }), /"k" means both/);
   t.regex(refused({ list: { down: [] } }), /no key/);
-  t.regex(refused('list'), /must hold contexts/);
+  t.regex(refused('list'), /must map each context/);
 });
 
 test('every workflow of the contract has a name that people read, whatever its parameters', (t) => {

@@ -109,14 +109,14 @@ test('right after the start nobody is missed yet; later somebody is', (t) => {
   const begun = stateAfter(freshState(), tick(startAt - 59_000));
   t.is(judgeHealth(begun).level, 'info');
   const waited = judgeHealth(stateAfter(begun, tick(startAt)));
-  t.is(waited.sentence, 'NO CONTROLLER of cluster demo heard for 60 s');
+  t.is(waited.sentence, 'NO CONTROLLER of cluster demo seen for 60 s');
   t.is(waited.level, 'bad');
   t.true((waited.reasons[0]?.remedy ?? '') !== '');
 });
 
 test('blank controllers alone are no cluster', (t) => {
   const health = judgeHealth(hearing(blankStatus('n1'), blankStatus('n2')));
-  t.is(health.sentence, 'NO CLUSTER yet: 2 blank controllers heard, none is a member');
+  t.is(health.sentence, 'NO CLUSTER yet: 2 blank controllers found, none is a member');
   t.deepEqual(
     health.reasons.map((reason) => reason.code),
     ['no-cluster'],
@@ -127,7 +127,7 @@ test('without a leader, but with a majority heard, an election is due', (t) => {
   const electing = (id: string) =>
     statusOf(id, { raft: { role: 'candidate', leader: null, term: 6, hasQuorum: false } });
   const state = stateAfter(hearing(electing('n1'), electing('n2'), electing('n3')), tick(startAt + 1_500));
-  t.is(judgeHealth(state).sentence, 'NO LEADER for 1 s: 3 of 3 voters heard, an election is due');
+  t.is(judgeHealth(state).sentence, 'NO LEADER for 1 s: 3 of 3 voters reachable, an election is due');
   t.is(judgeHealth(state).level, 'bad');
 });
 
@@ -138,8 +138,8 @@ test('one voter of three that is heard is no quorum', (t) => {
     status: { ...lonely, sequence: 2 },
   });
   const health = judgeHealth(silent);
-  t.is(health.sentence, 'NO QUORUM: 1 of 3 voters heard, 2 needed; no writes');
-  t.is(health.reasons[0]?.remedy, 'Start n1 and n3. If they are lost for good, run `quorate recover` in a shell.');
+  t.is(health.sentence, 'NO QUORUM: 1 of 3 voters reachable, 2 needed; no writes');
+  t.is(health.reasons[0]?.remedy, 'Start n1 and n3. If they are permanently lost, run `quorate recover` in a shell.');
   t.is(health.failuresSurvived, null);
 });
 
@@ -158,7 +158,7 @@ test('a leader that fell silent is uncertain, not healthy', (t) => {
     status: statusOf('n2', { sequence: 2 }),
   });
   const health = judgeHealth(later);
-  t.is(health.sentence, 'UNCERTAIN: leader n1 not heard for 2 s; its last status is from 10:32:11');
+  t.is(health.sentence, 'UNCERTAIN: leader n1 silent for 2 s; its last status is from 10:32:11');
   t.is(health.failuresSurvived, null);
 });
 
@@ -169,7 +169,10 @@ test('a leader that members follow, but whose status is missing, is said to be f
     { type: 'status', status: statusOf('n2', { sequence: 2 }) },
     { type: 'status', status: statusOf('n3', { sequence: 2 }) },
   );
-  t.is(judgeHealth(later).sentence, 'DEGRADED: no status from leader n1, but others follow it; 2 of 3 voters heard');
+  t.is(
+    judgeHealth(later).sentence,
+    'DEGRADED: no status from leader n1, but others follow it; 2 of 3 voters reachable',
+  );
 });
 
 test('the word of an old leader from before the election is no second leader', (t) => {
@@ -343,7 +346,7 @@ test('a console that is cut off says so, and says of when the rest is', (t) => {
 
 test('all silent while the connection is up is not the same as being cut off', (t) => {
   const health = judgeHealth(stateAfter(hearing(...all), tick(startAt + 12_000)));
-  t.is(health.sentence, 'NO CONTROLLER heard for 12 s; the data shown is from 10:32:11');
+  t.is(health.sentence, 'NO CONTROLLER seen for 12 s; the data shown is from 10:32:11');
 });
 
 test('alarms of controllers are reasons, with their remedy', (t) => {
@@ -381,7 +384,7 @@ test('in a rolling upgrade it says who is behind, and what waits for them; after
   t.is(mixed?.code, 'mixed-versions');
   t.is(
     mixed?.sentence,
-    `Members run different versions: 0.1.0 and 0.2.0. ${featureGateNames.length} features (${featureGateNames.join(', ')}) wait for n1 and n3.`,
+    `Members run different versions: 0.1.0 and 0.2.0. ${featureGateNames.length} features (${featureGateNames.join(', ')}) are waiting for n1 and n3.`,
   );
   t.is(mixed?.remedy, 'Finish the upgrade: n1 and n3 next.');
   t.deepEqual(codes(hearing(upgraded('n1'), upgraded('n2'), upgraded('n3'))), []);
@@ -434,7 +437,7 @@ test('a voter whose disk is full is heard, and carries nothing: with two of them
   t.like(two.reasons[0], {
     code: 'no-writes',
     sentence: 'Nothing can be written: the disks of n2 and n3 are full.',
-    remedy: 'Free space on the data disk of n2 and n3; writes then resume by themselves.',
+    remedy: 'Free space on the data disk of n2 and n3; writes then resume automatically.',
   });
   t.false(two.takesWrites);
   const away = { active: false, lastContactMs: 9_000 };
@@ -457,7 +460,7 @@ test('heartbeats alone make nobody healthy: a voter has to acknowledge, and a le
   );
   const stalled = judgeHealth(hearing(led({}, 1_200), statusOf('n2'), statusOf('n3')));
   t.is(stalled.level, 'bad');
-  t.is(stalled.sentence, 'NO WRITES: leader n1 is heard, but has committed nothing for 1 s while writes wait');
+  t.is(stalled.sentence, 'NO WRITES: leader n1 is running, but has committed nothing for 1 s while writes wait');
 });
 
 test('a clock that is hours away from the others is told of, and so is a NATS server without a second one', (t) => {

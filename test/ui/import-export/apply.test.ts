@@ -95,7 +95,7 @@ test.serial(
       (await run(`model diff config web-proxy-${(await json('model list config')).entities[0].id.slice(-8)}`)).stdout,
       /spec\.data\.listen\t8080\t8443/,
     );
-    const [, undo] = /Take it back with: quorate (.*)/.exec(stdout) ?? [];
+    const [, undo] = /Undo it with: quorate (.*)/.exec(stdout) ?? [];
     t.is((await json(`${undo} --yes --wait`)).counts.length, 3);
     t.like(router.config('proxy.v1'), { listen: 8080 });
     t.deepEqual((await json('model get router edge-2')).entity.tags, before);
@@ -227,7 +227,7 @@ async function interruptedAt(t: ExecutionContext, text: string, file: string): P
   return running.logs();
 }
 
-const undoIn = (text: string): string => `${/Take it back with: quorate (.*)/.exec(text)?.[1]} --yes`;
+const undoIn = (text: string): string => `${/Undo it with: quorate (.*)/.exec(text)?.[1]} --yes`;
 
 test.serial(
   'an interrupted apply says so, running it again finishes it, and one undo takes all runs back',

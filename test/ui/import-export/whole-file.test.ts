@@ -158,7 +158,7 @@ test.serial('the printed undo names the cluster as the command did, and works as
   const flags = ['--config', config, '--cluster', cluster.name];
   const apply = ['apply', '-f', file, '--yes', '--timeout', '30s', '--config', config];
   const { stdout } = await callQuorate(apply, { env: { QUORATE_CLUSTER: cluster.name } });
-  const [, position = '', printed] = /Take it back with: quorate model undo (\S+)(.*)/.exec(stdout) ?? [];
+  const [, position = '', printed] = /Undo it with: quorate model undo (\S+)(.*)/.exec(stdout) ?? [];
   t.is(printed, ` --config '${config}' --cluster ${cluster.name}`);
   const undone = await callQuorate(['model', 'undo', position, '--yes', ...flags]);
   t.true(undone.stdout.endsWith(`${printed}\n`), undone.stdout + undone.stderr);

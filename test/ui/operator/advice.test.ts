@@ -38,7 +38,7 @@ test('a lost directory, an id that was removed, and a copied directory: the advi
   const start = (id: string) => run('node', '--id', id, '--data-dir', copy);
   const twin = await start('n2');
   t.is(twin.code, 1);
-  t.regex(`${twin.stdout}${twin.stderr}`, /copy of the other one's, make it blank/);
+  t.regex(`${twin.stdout}${twin.stderr}`, /copy of that controller's directory, make it blank/);
   const other = await start('n5');
   t.regex(`${other.stdout}${other.stderr}`, /If it is a copy of that directory, make it blank/);
   const reset = await callQuorate(['reset', '--data-dir', copy, '--yes', '--i-understand', 'n2']);

@@ -77,7 +77,7 @@ test('a member that was killed is well, and would start as one', async (t) => {
   t.regex(told.sentenceOf('raft.db'), /entries \d+ to \d+, without a gap/);
   t.regex(told.sentenceOf('model.db'), /30 identities/);
   t.regex(told.sentenceOf('positions'), /^The model is at r\d+@1/);
-  t.regex(told.sentenceOf('snapshots'), /snapshots? in it, whole/);
+  t.regex(told.sentenceOf('snapshots'), /contains \d+ undamaged snapshots?/);
 });
 
 test('so is one that was stopped, for people too', async (t) => {
