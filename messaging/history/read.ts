@@ -69,8 +69,8 @@ export function isWithoutHistory({ code }: { readonly code: string }): boolean {
 }
 
 export const withoutHistory = {
-  message: 'the controllers run an older release, which keeps no event history',
-  remedy: 'Upgrade one controller, then try again. It records events from then on.',
+  message: 'the controllers are of an older release, which keeps no history of events',
+  remedy: 'Upgrade one controller, then ask again: it keeps events from then on.',
 } as const;
 
 /** Finds a controller that supports `history.list`. During an upgrade, only some of them may. */

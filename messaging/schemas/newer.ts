@@ -9,7 +9,7 @@ export const newerNameSchema = z
   .string()
   .min(1)
   .max(64)
-  .meta({ title: 'a value from a newer version' })
+  .meta({ title: 'what a newer version calls it' })
   .brand<'newer'>();
 
 /** A name that this version does not know. The brand ensures that such values come only from parsed messages. */

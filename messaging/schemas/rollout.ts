@@ -67,7 +67,7 @@ export type Rollout = z.infer<typeof rolloutSchema>;
 export const rolloutParamsSchema = z.object({
   /** Position of a change, by default the newest one. The other changes of the same command are included. */
   position: positionSchema.optional(),
-  /** If true, also counts rejections of changes other than the one at `position`. */
+  /** If true, also counts rejections that the command at `position` did not cause. */
   allRejections: z.boolean().default(false),
   /** Asks pending routers to report now, instead of with their next heartbeat. */
   prompt: z.boolean().default(false),

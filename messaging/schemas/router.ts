@@ -271,12 +271,12 @@ export const routerViewSchema = z.object({
   endpointsIndex: z.int(),
   /**
    * Whether the router is up to date. True if it has the leader's newest change, or if it was up to date at its last
-   * heartbeat and the next heartbeat is not overdue.
+   * heartbeat and the next heartbeat is not overdue. Always false while `contents` is set.
    */
   inSync: z.boolean(),
   /**
-   * `checking` while the hash of the router's model has not been compared with that of the cluster, and `differs` if
-   * the hashes differ.
+   * `checking` while a model that the router had before this controller started has not been compared with that of the
+   * cluster. `differs` if the hashes differ, or if the router is ahead of the cluster.
    */
   contents: z.enum(['checking', 'differs']).optional(),
   ...appliedByProgram,

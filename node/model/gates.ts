@@ -34,7 +34,7 @@ export function isGateRaised(store: Pick<ModelStore, 'record'>, gate: FeatureGat
 
 /**
  * Caches which gates are raised, to avoid reading the store each time. A cached result is valid for one timeline,
- * because only a restore can lower a gate, and a restore begins a new timeline.
+ * because a model with fewer gates can replace this one only together with a new timeline.
  */
 export class GateCache {
   readonly #store: Pick<ModelStore, 'meta' | 'record'>;

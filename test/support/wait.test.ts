@@ -21,7 +21,7 @@ test('eventually says what it waited for and what it saw last', async (t) => {
     eventually(() => state.leader, { what: 'a leader', timeoutMs: 20, intervalMs: 1, show: () => state }),
     { instanceOf: WaitedInVain },
   );
-  t.is(error?.message, 'waited in vain for a leader (20 ms); seen last: { leader: null, term: 4 }');
+  t.is(error?.message, 'timed out waiting for a leader (20 ms); last seen: { leader: null, term: 4 }');
 });
 
 test('eventually shows the last error when the condition only threw', async (t) => {

@@ -26,7 +26,7 @@ export const consoleSettings = {
     group: 'Options',
     choices: themes,
     describe: 'dark, light, colour-blind or none',
-    defaultText: 'dark, or light if COLORFGBG indicates a light background',
+    defaultText: 'dark; light where the terminal says so (COLORFGBG)',
     schema: choice(themes).optional(),
   }),
   noMouse: setting({

@@ -28,7 +28,7 @@ export const outputSettings = {
     group: 'Output',
     choices: ['json', 'yaml', 'wide', 'name'],
     describe: 'json, yaml, wide (a table with every column, nothing cut) or name (only the names)',
-    defaultText: 'a table, which is tab-separated in a pipe',
+    defaultText: 'a table; into a pipe, with tabs between its values',
     schema: choice(['json', 'yaml', 'wide', 'name']).optional(),
   }),
   quiet: setting({
@@ -250,7 +250,7 @@ export const requestIdSetting = setting({
   group: 'Options',
   describe:
     'Your own id for this change: if you repeat the command with it, the change is made only once, and the result is the same',
-  defaultText: 'generated',
+  defaultText: 'one is made',
   // The limit leaves room for the suffix that a command appends to the id for its second and later changes.
   schema: text(requestIdSchema.max(56, 'must be at most 56 characters')).optional(),
 });

@@ -21,14 +21,14 @@ export type Probe = 'livez' | 'readyz';
  * conditions.
  */
 export const conditionMeanings: Readonly<Record<Probe, Readonly<Record<string, string>>>> = {
-  livez: { 'event-loop': 'the process responds, so its event loop is running' },
+  livez: { 'event-loop': 'the process answers, so its event loop turns' },
   readyz: {
     nats: 'all three connections to NATS are up',
     state: 'the controller is a member of a cluster, or standalone',
     leader: 'a leader is known, so there is a quorum',
     model: 'the controller has applied every entry that was committed when it started, and serves routers',
     writes: 'the controller knows of no reason why the cluster would not accept writes',
-    storage: 'the disk of the data directory is not full',
+    storage: 'it can store: its disk is not full',
   },
 };
 

@@ -35,7 +35,7 @@ export function lockDirectory(directory: string): DirectoryLock {
     if (isBusy(error))
       throw new QuorateError('data-dir-locked', `Another process uses the data directory ${directory}.`);
     if (isFileInTheWay(error))
-      throw new QuorateError('invalid-config', `The data directory ${directory} is a file, or lies below one.`, {
+      throw new QuorateError('invalid-config', `The data directory ${directory} is a file, or one of its parents is.`, {
         remedy: 'Name a directory with --data-dir; a missing one is created.',
       });
     throw toStorageError(error, path);

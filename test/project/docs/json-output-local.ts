@@ -252,7 +252,7 @@ export const recoverSchema = z.object({
       entities: z.int().nullable(),
       /** Time of the last change to the model, in milliseconds since 1970. Null if it is unknown. */
       lastChangeAt: z.number().nullable(),
-      /** Number of committed entries that are missing at the end of this controller's log. */
+      /** Minimum number of committed entries that this controller's log lacks. */
       lacks: z.int(),
     }),
   ),

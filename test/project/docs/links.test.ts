@@ -14,17 +14,6 @@ test('no document names a path of somebody’s machine', (t) => {
   t.deepEqual(documents().flatMap(tracesOfTheWorkplace), []);
 });
 
-test('no row of a table has more cells than its header, because the extra cells would not be shown', (t) => {
-  const cellsOf = (row: string): number => row.split(/(?<!\\)\|/).length;
-  const tooWide = documents().flatMap(({ name, text }) =>
-    (text.match(/(?:^\|.*\n)+/gm) ?? []).flatMap((table) => {
-      const [header = '', ...rows] = table.trimEnd().split('\n');
-      return rows.filter((row) => cellsOf(row) > cellsOf(header)).map((row) => `${name}: ${row}`);
-    }),
-  );
-  t.deepEqual(tooWide, []);
-});
-
 test('a link that leads nowhere is found', (t) => {
   const text =
     '# A heading\n[one](#a-heading) [two](nowhere.md) [three](README.md#nothing) `[code](gone.md)` ![four](gone.svg) [five](../up.md)';

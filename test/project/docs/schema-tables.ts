@@ -84,7 +84,7 @@ export class SchemaTables {
     if (fields.length === 0) return 'No fields.';
     // The check of released promises (test/project/released/surface.mjs) reads only tables, so even one field gets a table.
     const rows = fields.map(
-      ({ name, type, said }) => `| \`${name}\` | ${inCell(type)} |${said === '' ? '' : ` ${inCell(said)} |`}`,
+      ({ name, type, said }) => `| \`${name}\` | ${type} |${said === '' ? '' : ` ${said.replaceAll('|', '\\|')} |`}`,
     );
     return ['| field | type | description |', '| --- | --- | --- |', ...rows].join('\n');
   }
@@ -165,9 +165,4 @@ function code(value: string): string {
 
 export function link(title: string): string {
   return `[${title}](#${title.toLowerCase().replaceAll(' ', '-')})`;
-}
-
-/** Escapes the character that would end a cell of a Markdown table. */
-function inCell(text: string): string {
-  return text.replaceAll('|', '\\|');
 }

@@ -30,7 +30,7 @@ interface Expectation {
 }
 
 const expectations: readonly Expectation[] = [
-  { line: /demo -- --keep/, see: /The demo runs, in .*quorate\/demo/ },
+  { line: /demo -- --keep/, see: /The demo is running in .*quorate\/demo/ },
   { line: /^quorate status$/, see: /3 of 3 voters|2 of 3 voters/, mayBeEarly: true },
   { line: /^quorate members$/, see: /ctrl\d .*leader/, mayBeEarly: true },
   { line: /^sleep 3; quorate members$/, see: /Blank, may join: ctrl4/, mayBeEarly: true },

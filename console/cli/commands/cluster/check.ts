@@ -83,7 +83,7 @@ export const checkNatsCommand = defineCommand({
       group: 'Options',
       describe:
         'Id of the controller or router, or name of the operator, whose credentials these are; `node.id` or `router.id` of the config file also gives it',
-      defaultText: 'the value of --as for an operator, else "check"',
+      defaultText: 'for an operator --as, else "check"',
       schema: text(identifierSchema).optional(),
     }),
     controllerId: configuredId(controllerIdFlag.env, controllerIdFlag.key),

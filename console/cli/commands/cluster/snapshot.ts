@@ -53,7 +53,7 @@ export const snapshotCreateCommand = defineCommand({
       placeholder: 'FILE',
       group: 'Options',
       describe: 'Name of the file, in the backup directory of the controller',
-      defaultText: 'based on the current time',
+      defaultText: 'made from the time',
       schema: anyText.optional(),
     }),
     requestId: requestIdSetting,
@@ -96,7 +96,7 @@ export const snapshotListCommand = defineCommand({
   description:
     'Lists the files in each backup directory of each controller that answers, newest first. A directory shared by several controllers is listed once. For files elsewhere, use `quorate snapshot inspect FILE`. Exit code 1 if a file cannot be read, or if a controller that was asked did not answer. Without --node, only reachable controllers are asked.',
   settings: {
-    node: nodeSetting('Only those on this controller', 'all reachable controllers'),
+    node: nodeSetting('Only those on this controller', 'all that are heard'),
     watch: watchSetting,
     ...clientSettings,
   },

@@ -24,14 +24,14 @@ export const doctorCommand = defineCommand({
     id: setting({
       ...controllerIdFlag,
       describe: 'Id that the controller would be started with',
-      defaultText: 'the one stored in the directory',
+      defaultText: 'as the directory says',
       schema: text(nodeIdSchema).optional(),
     }),
     cluster: setting({
       ...connectionSettings.cluster,
       group: 'Options',
       describe: 'Name of the cluster that the controller would be started with',
-      defaultText: 'the one stored in the directory',
+      defaultText: 'as the directory says',
       schema: text(identifierSchema).optional(),
     }),
   },

@@ -87,7 +87,7 @@ export const recoverCommand = defineCommand({
       placeholder: 'ID',
       group: 'Options',
       describe: 'With --data-dir: id of the controller, if the directory no longer records it',
-      defaultText: 'the one stored in the directory',
+      defaultText: 'as the directory says',
       schema: text(nodeIdSchema).optional(),
     }),
     owner: setting({
@@ -95,7 +95,7 @@ export const recoverCommand = defineCommand({
       placeholder: 'NAME',
       group: 'Options',
       describe: 'With --data-dir: name of its cluster, if the directory no longer records it',
-      defaultText: 'the one stored in the directory',
+      defaultText: 'as the directory says',
       schema: text(identifierSchema).optional(),
     }),
     ...clientSettings,

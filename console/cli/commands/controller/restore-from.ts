@@ -50,7 +50,7 @@ export const restoreFromSettings = {
   }),
   cluster: setting({
     ...connectionSettings.cluster,
-    defaultText: 'default; with --from, the name stored in the file',
+    defaultText: 'default; with --from that of the file',
     schema: text(identifierSchema).optional(),
   }),
   // These settings name other sources of the initial model. They are read only to detect a conflict with --from,

@@ -59,7 +59,7 @@ const settings = {
     group: 'Options',
     completes: 'directory',
     describe: 'Keep data and logs here, and continue with them next time',
-    defaultText: 'a temporary directory; with --keep, ~/.local/state/quorate/demo',
+    defaultText: 'a temporary one; with --keep ~/.local/state/quorate/demo',
     schema: path.optional(),
   }),
   // These settings are not read from a config file, because QUORATE_CONFIG may still point to the file of an earlier

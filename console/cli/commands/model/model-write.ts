@@ -82,7 +82,7 @@ export const modelCreateCommand = defineCommand({
       placeholder: 'ID',
       group: 'Options',
       describe: 'Id of the entity',
-      defaultText: 'generated',
+      defaultText: 'one is made',
       schema: text(entityIdSchema).optional(),
     }),
     requestId: requestIdSetting,
