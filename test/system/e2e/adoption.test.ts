@@ -121,7 +121,7 @@ test("the restore of a lost cluster's backup takes over its routers, and no othe
   await cluster.end();
 });
 
-test('entities are frozen, and a router that reports other contents is reloaded alone', async (t) => {
+test("a router's entities are frozen, and only a router that reports a different hash is told to reload", async (t) => {
   t.timeout(3 * slowMs);
   const cluster = await startCluster({ controllers: 1 });
   await create(cluster, 'a');

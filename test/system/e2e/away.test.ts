@@ -11,7 +11,7 @@ import { eventually } from '../../support/wait.js';
 const patienceMs = 60_000;
 const older = { env: { QUORATE_PROTOCOL_MAX: '1' } };
 
-test('it serves routers, and gives none a list of controllers from before', async (t) => {
+test('a controller that returns alone serves a router, and does not replace its newer list of controllers', async (t) => {
   t.timeout(5 * patienceMs);
   const cluster = await startCluster({ controllers: 3, routers: 1, launch: older });
   const keptBy = (): string => {

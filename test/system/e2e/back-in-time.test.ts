@@ -42,7 +42,7 @@ function rollBack(directory: string, older: string): void {
   raft.close();
 }
 
-test.serial('a member whose clock was once years ahead comes back on an empty directory', async (t) => {
+test.serial('a member whose clock was once years ahead rejoins from an empty directory with a higher incarnation', async (t) => {
   t.timeout(3 * patienceMs);
   const ahead = join(temporaryDirectory('clock'), 'ahead.cjs');
   writeFileSync(ahead, 'const { now } = Date; Date.now = () => now() + 1e11;');

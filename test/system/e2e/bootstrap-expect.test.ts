@@ -11,7 +11,7 @@ import { startNatsServer } from '../../support/nats.js';
 import { seededRandom } from '../../support/random.js';
 import { eventually } from '../../support/wait.js';
 
-test.serial('three controllers that start at once begin one cluster, also where one is killed meanwhile', async (t) => {
+test.serial('three controllers that start at once form one cluster, even if one is killed meanwhile', async (t) => {
   t.timeout(180_000);
   const seed = Date.now() % 1_000_000;
   t.log(`seed ${seed}`);
@@ -23,7 +23,7 @@ test.serial('three controllers that start at once begin one cluster, also where 
 });
 
 test.serial(
-  'of three started with --bootstrap at once, one begins, and the others join as they are told',
+  'of three controllers started with --bootstrap at once, one founds the cluster and the others can join it',
   async (t) => {
     t.timeout(180_000);
     const [nats, random] = [await startNatsServer(), seededRandom(1)];
@@ -34,7 +34,7 @@ test.serial(
 );
 
 test.serial(
-  'late controllers are joined by themselves; a member whose volume was lost comes back with its first command',
+  'late controllers are joined automatically, and a member that lost its volume rejoins with the same flags',
   async (t) => {
     t.timeout(180_000);
     const cluster = await startCluster({ controllers: 1, nodeArguments: ['--bootstrap-expect', '3'] });

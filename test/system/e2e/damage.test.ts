@@ -65,7 +65,7 @@ const cluster = await startCluster({ controllers: 3 });
 test.after.always(() => cluster.end());
 
 test.serial(
-  'entries above what is committed are damaged: they are dropped, asked for again, and nothing is lost',
+  'a follower with damaged entries above its commit index fetches them again, and no write is lost',
   async (t) => {
     const [one = '', other = ''] = await cluster.followers();
     const leader = await cluster.leader();
@@ -108,7 +108,7 @@ test.serial(
 );
 
 test.serial(
-  'pages of the model are damaged under a running member: it is out of service and says so, and is replaced',
+  'a running member whose model file is damaged goes out of service with an alarm, and can be replaced',
   async (t) => {
     const events: string[] = [];
     cluster.api.watchEvents((event) => {
@@ -150,7 +150,7 @@ test.serial(
 );
 
 test.serial(
-  'a committed entry is damaged: the member is out of service, says so, and does not start again',
+  'a member with a damaged committed entry goes out of service with an alarm, and does not start again',
   async (t) => {
     const load = startLoad(cluster.api, 4, { label: 'committed' });
     const [damaged = ''] = await cluster.followers();

@@ -20,7 +20,7 @@ async function signOf(cluster: TestCluster): Promise<string> {
   return eventually(sign, { what: 'the alarm earlier-cluster', timeoutMs: patienceMs });
 }
 
-test('a router is a sign, which outlasts a restart; the volume brings the cluster back', async (t) => {
+test('a router of an earlier cluster blocks founding, even after a restart, until the old volume is back', async (t) => {
   t.timeout(3 * patienceMs);
   const cluster = await startCluster({ controllers: 1, founding: true, routers: 1 });
   const { dataDirectory } = cluster.node('n1');
@@ -45,7 +45,7 @@ test('a router is a sign, which outlasts a restart; the volume brings the cluste
   await cluster.end();
 });
 
-test('a backup is a sign; quorate bootstrap begins a cluster only when its name is given', async (t) => {
+test('a backup of an earlier cluster blocks founding, until quorate bootstrap is confirmed with the cluster name', async (t) => {
   t.timeout(3 * patienceMs);
   const backups = temporaryDirectory('backups');
   const scheduled = ['--backup-every', '1h', '--backup-dir', backups];

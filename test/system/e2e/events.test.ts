@@ -102,7 +102,7 @@ test.serial('a leader that steps down names the last change that it published', 
   stop();
 });
 
-test.serial('leadership, peers, quorum and snapshots are told under their names', async (t) => {
+test.serial('changes of leadership, peers and quorum, and new snapshots, are published as cluster events', async (t) => {
   const types: string[] = [];
   cluster.api.watchEvents((event) => types.push('eventType' in event ? event.eventType : ''), 'cluster.>');
   await cluster.connection.flush();

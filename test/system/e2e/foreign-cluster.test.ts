@@ -12,7 +12,7 @@ import { eventually } from '../../support/wait.js';
 /** Drops the alarm `disk-slow`, which a busy test machine may raise. */
 const withoutLoad = (alarms: readonly Alarm[]) => alarms.filter(({ code }) => code !== 'disk-slow');
 
-test('a controller that began a cluster of its own elsewhere does not start beside this one; heard all the same, it stays apart', async (t) => {
+test('a second cluster with the same name refuses to start, and never merges with the first if already running', async (t) => {
   const here = await startNatsServer({ cluster: { name: 'one', routes: [] } });
   const pair = await startCluster({ controllers: 2, natsUrl: here.url, nodeArguments: steadyLeader });
   const leader = await pair.leader();

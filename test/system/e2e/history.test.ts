@@ -10,7 +10,7 @@ const typeOf = (event: QuorateEvent): string => ('eventType' in event ? event.ev
 const cluster = await startCluster({ nodeArguments: steadyLeader });
 test.after.always(() => cluster.end());
 
-test.serial('after the leader was killed and all were restarted, every member tells what happened', async (t) => {
+test.serial("every member's event history keeps the election after a leader crash, even after all members restart", async (t) => {
   const began = Date.now();
   const killed = await cluster.leader();
   await cluster.kill(killed);
@@ -54,7 +54,7 @@ test.serial('after the leader was killed and all were restarted, every member te
     t.true(events.map(typeOf).includes(type), type);
 });
 
-test.serial('every incident ends when the cluster is whole again, whoever leads by then', async (t) => {
+test.serial('every incident ends once all members are back, whichever member leads by then', async (t) => {
   const since = Date.now();
   const incidentsNow = async () =>
     (await readIncidents(cluster.api, { since: 0 })).incidents.filter(({ endedAt }) => (endedAt ?? since) >= since);

@@ -11,7 +11,7 @@ import { eventually } from '../../support/wait.js';
 
 const slowMs = 90_000;
 
-test('all disks of the controllers and all backups are lost; a killed router brings the model back', async (t) => {
+test("after all controller disks and backups are lost, the model is recovered from a killed router's file", async (t) => {
   t.timeout(3 * slowMs);
   const cluster = await startCluster({ controllers: 2, founding: true, routers: 1 });
   t.teardown(() => cluster.end());

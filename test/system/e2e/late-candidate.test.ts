@@ -6,7 +6,7 @@ import { eventually } from '../../support/wait.js';
 /** A plan that retries its probe of the candidate takes at least this long: almost three waits of 250 ms. */
 const askedForMs = 700;
 
-test('a candidate that was heard just now is asked again where nobody answers for it; one that was not heard is not', async (t) => {
+test('a join plan retries an unanswered probe only if the candidate has just published its status', async (t) => {
   const cluster = await startCluster({ controllers: 1 });
   const { connection, api } = cluster;
   const planJoin = async (node: string): Promise<number> => {

@@ -38,7 +38,7 @@ test('controllers that lose their files stop acknowledging, and their model can 
 
 const withPrlimit = spawnSync('prlimit', ['--version']).status === 0 ? test : test.skip;
 
-withPrlimit('without free file descriptors a controller says so, and goes on through compactions', async (t) => {
+withPrlimit('a controller without free file descriptors raises an alarm, and keeps accepting writes through compactions', async (t) => {
   const cluster = await startCluster({
     controllers: 1,
     nodeArguments: ['--compact-every', '10', '--compact-keep', '0'],

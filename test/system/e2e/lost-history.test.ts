@@ -42,7 +42,7 @@ function alarmsOf(cluster: TestCluster): readonly string[] {
   );
 }
 
-test.serial('all controllers came back from older copies: routers that were ahead take the model again', async (t) => {
+test.serial('when the cluster restarts from an older copy, routers that were ahead reload the model on a new timeline', async (t) => {
   t.timeout(4 * slowMs);
   const cluster = await startCluster({ controllers: 1, routers: 2 });
   const { dataDirectory } = cluster.node('n1');

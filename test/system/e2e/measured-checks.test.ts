@@ -100,7 +100,7 @@ test.before(async () => {
 });
 
 for (const [place, candidate] of candidates.entries()) {
-  test.serial(`${candidate.check} is measured or tried, and alone does not pass`, async (t) => {
+  test.serial(`${candidate.check} is the only join check that does not pass for a candidate with that fault`, async (t) => {
     t.timeout(4 * patienceMs);
     const id = `c${place}`;
     const running = await startCandidate(cluster, id, candidate);
@@ -110,7 +110,7 @@ for (const [place, candidate] of candidates.entries()) {
 }
 
 test.serial(
-  'candidate-id-unique: a second process under one id does not start; two that run all the same are told apart',
+  'candidate-id-unique: a second process with the same id is refused, and two that run anyway are detected',
   async (t) => {
     t.timeout(4 * patienceMs);
     const first = await startCandidate(cluster, 'twin', {});
@@ -134,7 +134,7 @@ test.serial(
 );
 
 test.serial(
-  'candidate-id-unused, target-reachable: a learner that is away is removed and learns of it, and a join under its id is warned of',
+  'candidate-id-unused, target-reachable: removing an unreachable learner warns, and so does reusing its id',
   async (t) => {
     t.timeout(4 * patienceMs);
     await cluster.startBlank('gone');
@@ -163,7 +163,7 @@ test.serial(
 );
 
 test.serial(
-  'routers-keep-a-controller: a router that has not taken the present list is named, until it has',
+  'routers-keep-a-controller: the check names a router until it has the current list of controllers',
   async (t) => {
     t.timeout(4 * patienceMs);
     await cluster.startRouter('r1');
@@ -191,7 +191,7 @@ test.serial(
   },
 );
 
-test.serial('candidate-max-payload: what NATS carries is what its server says', async (t) => {
+test.serial('candidate-max-payload: the check reports a NATS server whose max_payload is too low', async (t) => {
   t.timeout(4 * patienceMs);
   const narrow = await startCluster({ controllers: 1, natsConfig: 'max_payload: 393216' });
   await narrow.startBlank('n2');

@@ -25,7 +25,7 @@ const doneSteps = ({ steps, verifications }: OperationView): readonly string[] =
 const knowsItsRemoval = (id: string) =>
   cluster.waitUntil((all) => all.get(id)?.state === 'removed', `${id} to know that it was removed`);
 
-step('the leader hands over before it is made a learner, and is made a voter again', async (t) => {
+step('the leader transfers leadership before it is demoted to learner, and can be promoted again', async (t) => {
   const leader = await cluster.leader();
   t.deepEqual(doneSteps(await cluster.run({ workflow: 'demote', node: leader })), [
     'transfer-leadership',
@@ -39,7 +39,7 @@ step('the leader hands over before it is made a learner, and is made a voter aga
   t.deepEqual(await rolesOf(), ['n1 voter', 'n2 voter', 'n3 voter']);
 });
 
-step('a blank controller takes no request that is meant for any member', async (t) => {
+step('a blank controller does not answer requests that are addressed to any member', async (t) => {
   await cluster.startBlank('n4');
   for (let time = 0; time < 20; time += 1)
     await t.notThrowsAsync(cluster.api.request('model.changes', { after: null }));
@@ -55,7 +55,7 @@ step('the leader is killed in the middle of a join: the next one finishes it', a
   t.deepEqual(await rolesOf(), ['n1 voter', 'n2 voter', 'n3 voter', 'n4 voter']);
 });
 
-step('the dead member is replaced by a blank one; when it comes back it learns of it', async (t) => {
+step('a dead member is replaced by a blank controller, and learns of its removal when it restarts', async (t) => {
   const dead = ['n1', 'n2', 'n3'].find((id) => !cluster.node(id).isRunning()) ?? '';
   await cluster.startBlank('n5');
   const operation = await cluster.replace(dead, 'n5');
@@ -77,7 +77,7 @@ step('the dead member is replaced by a blank one; when it comes back it learns o
   await cluster.stop(dead);
 });
 
-step('a leader that is removed hands over first, knows it after a restart, and never joins again', async (t) => {
+step('a removed leader hands over first, stays removed after a restart, and cannot be joined again as it is', async (t) => {
   const [target = ''] = await cluster.followers();
   await cluster.transfer(target);
   await cluster.waitUntil((all) => all.get(target)?.raft?.role === 'leader', `${target} to lead`);
@@ -94,7 +94,7 @@ step('a leader that is removed hands over first, knows it after a restart, and n
   await cluster.stop(target);
 });
 
-step('no write failed meanwhile, and each change of membership was published', async (t) => {
+step('no write failed during the membership changes, and their events were published', async (t) => {
   await load.progress(5);
   await load.stop();
   t.deepEqual(load.failures, []);

@@ -81,7 +81,7 @@ async function operationEnds(api: ApiClient, workflow: string): Promise<void> {
   );
 }
 
-test('killed at any step, it starts in the old mode or in the new one, and nothing is lost or applied twice', async (t) => {
+test('a controller killed during a migration or rollback finishes it, and no write is lost or applied twice', async (t) => {
   t.timeout(600_000);
   const { url } = await startNatsServer();
   const connection = await openConnection({ servers: [url], name: 'test' });

@@ -85,7 +85,7 @@ const stepsOf = ({ steps, verifications }: OperationView) =>
   );
 
 step(
-  'routers that took high legacy indexes take the small raft indexes after them, and those of a rollback and of a second migration',
+  'a router follows a migration, a rollback and a second migration, although raft indexes restart lower',
   async (t) => {
     t.timeout(300_000);
     const load = startLoad(cluster.api, 4);
@@ -134,7 +134,7 @@ step(
   },
 );
 
-step('a cluster of three rolls back: the others are removed and know it, also the one that was away', async (t) => {
+step('a rollback of three members removes two, and both learn of it, including the one that was down', async (t) => {
   t.timeout(300_000);
   const load = startLoad(cluster.api, 1, { label: 'load-three' });
   await Promise.all(['n2', 'n3'].map((id) => cluster.startBlank(id)));
@@ -161,7 +161,7 @@ step('a cluster of three rolls back: the others are removed and know it, also th
   await nothingLost(t, load);
 });
 
-step('routers that do not understand raft indexes are named, and left behind only when they are', async (t) => {
+step('a router without support for raft indexes blocks a migration, unless --leave-behind names it', async (t) => {
   t.timeout(300_000);
 
   await cluster.run({ workflow: 'rollback', node: 'n1' });
@@ -203,7 +203,7 @@ step('routers that do not understand raft indexes are named, and left behind onl
   await old.close();
 });
 
-step('a console that has heard all these migrations agrees with a fresh status, whichever controllers end', (t) => {
+step('a console that received every status of these migrations agrees with a fresh status, whichever controllers stop', (t) => {
   t.true(recorded.some(({ writesRefused }) => writesRefused?.code === 'paused'));
   t.is(firstDisagreement(recorded), null);
 });

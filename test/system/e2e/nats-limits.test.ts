@@ -21,7 +21,7 @@ test('under a limit of 10 subscriptions the status says that writes fail, until 
   await cluster.api.request('model.create', { kind: 'service', name: 'after' });
 });
 
-test('the log of a controller that cannot connect has the reason of the server', async (t) => {
+test('a controller that cannot connect logs the reason that the NATS server gave', async (t) => {
   const nats = await startNatsServer({ config: 'max_connections: 2' });
   const controller = await startQuorate([
     'node',
@@ -37,7 +37,7 @@ test('the log of a controller that cannot connect has the reason of the server',
   await nats.stop();
 });
 
-test('a JWT is reported in the last fifth of its validity, until its file is renewed', async (t) => {
+test('a JWT causes a warning from the last fifth of its validity until its file is renewed', async (t) => {
   const account = createAccount();
   const credsFile = path.join(temporaryDirectory('creds'), 'n1.creds');
   const began = Date.now();

@@ -8,7 +8,7 @@ const takeOverMs = 60_000;
 const leads = (cluster: TestCluster, id: string): Promise<unknown> =>
   eventually(async () => (await cluster.leader(takeOverMs)) === id, { what: `${id} to lead`, timeoutMs: takeOverMs });
 
-test('it takes over by itself, again after it was away, and not from where an operation put leadership meanwhile', async (t) => {
+test('the member with the highest priority takes leadership, and regains it after a crash or a manual transfer', async (t) => {
   t.timeout(240_000);
   const cluster = await startCluster();
   t.teardown(() => cluster.end());

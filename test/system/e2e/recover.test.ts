@@ -52,7 +52,7 @@ async function becomesRemoved(t: ExecutionContext, cluster: TestCluster, id: str
   t.is(statusOf(cluster, id)?.raft, null, `${id} takes part in no log`);
 }
 
-test.serial('two of three are lost: the survivor goes on, and the old majority stops when it hears it', async (t) => {
+test.serial('the survivor of three members is recovered, and the old majority stops when it hears of the recovery', async (t) => {
   t.timeout(180_000);
   const cluster = await startCluster({ routers: 1 });
   const before = await write(cluster, 'before', 5);
@@ -99,7 +99,7 @@ test.serial('two of three are lost: the survivor goes on, and the old majority s
 });
 
 test.serial(
-  'of two survivors that recover at once, one goes on; the other and a removed member are told',
+  'of two survivors that recover at once only one succeeds, and the other controllers are left behind',
   async (t) => {
     t.timeout(180_000);
     const cluster = await startCluster({ controllers: 5 });
@@ -138,7 +138,7 @@ test.serial(
 );
 
 test.serial(
-  'the newest log lies on a member that was removed: it is recommended, and brings everything back',
+  'recover recommends a removed member that has the newest log, and recovering it keeps every write',
   async (t) => {
     t.timeout(180_000);
     const cluster = await startCluster();

@@ -85,7 +85,7 @@ test.serial('after a removal an operator joins the id again, and the old directo
   t.is((await cluster.modelOf('n3')).length, 3);
 });
 
-test.serial('after a recovery the lost ids are joined again, and their old directories stay behind', async (t) => {
+test.serial('after a recovery the lost ids can be joined again, and a process on an old directory exits', async (t) => {
   t.timeout(240_000);
   const cluster = await startCluster();
   t.teardown(() => cluster.end());

@@ -10,7 +10,7 @@ const onSlowDisks = disks === undefined ? test.skip : test;
 const write = (cluster: TestCluster, name: string) =>
   cluster.api.request('model.create', { kind: 'service', name }, { timeoutMs: 60_000 });
 
-onSlowDisks('with syncs of 1.2 s the cluster takes writes, names the disks, and survives its leader', async (t) => {
+onSlowDisks('with disk syncs of 1.2 s the cluster accepts writes, reports the slow disks, and survives a leader crash', async (t) => {
   const cluster = await startCluster({ env: disks?.env });
   t.teardown(() => cluster.end());
   const setAll = (syncMs: number): void => {

@@ -13,7 +13,7 @@ import { creationsIn, startLoad } from './load.js';
 const cluster = await startCluster({ standalone: true, routers: 1 });
 test.after.always(() => cluster.end());
 
-test.serial('it answers the API as a leader does, and says truthfully what it is', async (t) => {
+test.serial('a standalone controller answers the API like a leader, and reports that it is standalone', async (t) => {
   const { api } = cluster;
   await cluster.router('r1').process?.waitForLog('"message":"live"');
   const events: QuorateEvent[] = [];
@@ -67,7 +67,7 @@ test.serial('it answers the API as a leader does, and says truthfully what it is
 });
 
 test.serial(
-  'it is killed again and again while it is written to: all that was acknowledged is there, once',
+  'a standalone controller that is killed repeatedly under load keeps each acknowledged write exactly once',
   async (t) => {
     const load = startLoad(cluster.api, 8, { pauseMs: 30 });
     for (let round = 0; round < 2; round += 1) {
@@ -101,7 +101,7 @@ test.serial(
   },
 );
 
-test.serial('it begins beside no other, and starts as what it is whatever the command line says', async (t) => {
+test.serial('a standalone controller blocks a second one of its cluster name, and restarts as standalone despite --bootstrap', async (t) => {
   const nodeArguments = (id: string, directory: string, ...more: readonly string[]): string[] => [
     'node',
     ...['--cluster', cluster.name, '--id', id, '--nats', cluster.natsUrl, '--data-dir', directory],

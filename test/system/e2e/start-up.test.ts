@@ -91,7 +91,7 @@ for (const rule of startRules) {
   });
 }
 
-test.serial('the table says more than directories can show only where it must', (t) => {
+test.serial('every start-up rule but one can be reached with a real directory', (t) => {
   const unreachable = startRules.filter(({ name }) => !possible.has(name)).map(({ name }) => name);
   t.deepEqual(unreachable, ['an owner without raft state']);
 });

@@ -67,7 +67,7 @@ test.serial(
 );
 
 test.serial(
-  'a controller that is killed at any moment, its first start included, starts again with all that was acknowledged',
+  'a controller killed at random moments, even during its first start, keeps every acknowledged write',
   async (t) => {
     const { url, api } = await surroundings();
     const random = seededRandom(Number(process.env['QUORATE_TEST_SEED'] ?? Date.now()));

@@ -38,7 +38,7 @@ const survives = test.macro(async (t, label: string, fault: (t: ExecutionContext
   await everythingIsThere(t, load);
 });
 
-test.serial('the leader is stopped in an orderly way, and hands over', survives, 'stop', async (t, load) => {
+test.serial('a leader that is stopped gracefully hands over, and no write is lost', survives, 'stop', async (t, load) => {
   const leader = await cluster.leader();
   const before = cluster.statuses().get(leader)?.raft?.term ?? 0;
   await cluster.stop(leader);
@@ -49,7 +49,7 @@ test.serial('the leader is stopped in an orderly way, and hands over', survives,
   await cluster.restart(leader);
 });
 
-test.serial('the leader is killed, and comes back after the log was compacted', survives, 'kill', async (_t, load) => {
+test.serial('a killed leader catches up after the log was compacted, and no write is lost', survives, 'kill', async (_t, load) => {
   const leader = await cluster.leader();
   await cluster.kill(leader);
   await load.progress(40);

@@ -16,7 +16,7 @@ for (const [timeout, heartbeat] of [
   ['1s', '50ms'],
   ['5s', '1500ms'],
 ] as const) {
-  test(`election timeout ${timeout}: an idle cluster takes writes, and one without its leader does not`, async (t) => {
+  test(`election timeout ${timeout}: health reports an idle cluster as writable, and one without a quorum as not`, async (t) => {
     const cluster = await startCluster({
       nodeArguments: ['--election-timeout', timeout, '--heartbeat-interval', heartbeat],
     });

@@ -102,7 +102,7 @@ async function routersAreServed(cluster: TestCluster, routers: readonly string[]
  */
 const restarts = oldBuild === undefined ? ids : ['n1', 'n2', 'n3', 'n1', 'n2', 'n1', 'n3', 'n2', 'n1'];
 
-test('a rolling upgrade, routers first: no router is without controllers, none loses contact, nothing is lost', async (t) => {
+test('a rolling upgrade that starts with the routers leaves no router without controllers, and loses no write', async (t) => {
   t.timeout(10 * patienceMs);
   const cluster = await startCluster({
     controllers: 3,
