@@ -37,7 +37,7 @@ test('many alarms with one code do not hide an alarm with another code', (t) => 
   t.is(listed().length, 64);
 });
 
-test('beyond the number of alarms that are remembered, a condition is only logged', (t) => {
+test('an alarm beyond the limit of stored alarms is logged, but not listed', (t) => {
   const { raise, logged, listed } = withAlarms(1_000);
   raise('lost-log', 'lost');
   t.is(logged.at(-1), 'lost');

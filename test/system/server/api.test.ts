@@ -40,7 +40,7 @@ async function serverWith(handlers: Partial<ApiHandlers>) {
 
 const codeOf = (response: ApiResponse): string => (response.ok ? 'ok' : response.error.code);
 
-test('a client that asks for the leader and reaches a controller that is no member any more is told to ask again', async (t) => {
+test('a removed controller answers a request for the leader with not-leader, and a direct one with removed', async (t) => {
   const { server, ask, end } = await serverWith({
     'operation.get': () => {
       throw new QuorateError('removed');
@@ -52,7 +52,7 @@ test('a client that asks for the leader and reaches a controller that is no memb
   await end();
 });
 
-test('only a controller that serves answers what is for any of them', async (t) => {
+test('a controller answers requests addressed to any controller only while it is serving', async (t) => {
   const timeline = { id: 'a', epoch: 1 };
   const { server, ask, end } = await serverWith({
     'model.changes': () => ({ changes: [], position: { timeline, indexType: 'raft', index: 1 }, more: false }),
@@ -65,7 +65,7 @@ test('only a controller that serves answers what is for any of them', async (t) 
   await end();
 });
 
-test('a page of large items holds fewer of them, so that NATS carries it; who reads on gets all', async (t) => {
+test('pages of large entities are shortened to fit a NATS message, and paging still returns every entity', async (t) => {
   const timeline = { id: 'a', epoch: 1 };
   const position = { timeline, indexType: 'raft', index: 1 } as const;
   const large = (index: number) => ({

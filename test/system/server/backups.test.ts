@@ -111,7 +111,7 @@ async function setting(change: Given<Context> = {}, folder = temporaryDirectory(
 
 const codes = (alarms: Alarms): readonly string[] => alarms.list().map(({ code }) => code);
 
-test('one is written soon after the start and then in each interval; the newest are kept', async (t) => {
+test('a backup is written soon after the start and then once per interval, and only the newest are kept', async (t) => {
   const { backups, storage, files, after } = await setting();
   await backups.start();
   const made: string[] = [];
@@ -134,7 +134,7 @@ test('one is written soon after the start and then in each interval; the newest 
   storage.close();
 });
 
-test('files of others are never deleted, whatever they are called', async (t) => {
+test('pruning deletes no unrelated file in the backup folder, even one with a similar name', async (t) => {
   const { backups, storage, folder, files, after } = await setting();
   const others = [
     'c-n10-scheduled-20200101T000000000Z.snapshot',
@@ -158,7 +158,7 @@ test('files of others are never deleted, whatever they are called', async (t) =>
   storage.close();
 });
 
-test('nor is what another controller has written under the same name', async (t) => {
+test('pruning keeps a backup that another cluster wrote under a matching file name', async (t) => {
   // In a shared folder, `n1` of the cluster `a-c` and `c-n1` of the cluster `a` would use the same file names.
   const { backups, storage, folder, files, after } = await setting();
   const other = openStorage({
@@ -197,7 +197,7 @@ async function backUp({ backups, storage, after }: Setting, count: number): Prom
   return made;
 }
 
-test('a cluster that was created anew under the name keeps the backups of the earlier one', async (t) => {
+test('a new cluster with the same name keeps the backups of the earlier cluster', async (t) => {
   const first = await setting();
   const lost = await backUp(first, 3);
   const second = await setting({}, first.folder);
@@ -227,7 +227,7 @@ test('a controller that runs on an older copy keeps the backups that hold later 
   t.deepEqual([...precious, ...made].filter(existsSync), [...precious, ...made.slice(1)]);
 });
 
-test('nothing is deleted before the new one was read back; a failure is an alarm, and is tried again sooner', async (t) => {
+test('a backup that fails verification deletes no older backup, raises an alarm, and is retried early', async (t) => {
   let broken = false;
   let attempts = 0;
   const folder = new BackupFolder(temporaryDirectory('target'));
@@ -266,7 +266,7 @@ test('nothing is deleted before the new one was read back; a failure is an alarm
   storage.close();
 });
 
-test('a folder that is gone or cannot be written is a failure with its reason, and mends by itself', async (t) => {
+test('a backup folder that cannot be created raises an alarm with the reason, until a retry succeeds', async (t) => {
   const blocked = join(temporaryDirectory('blocked'), 'file');
   writeFileSync(blocked, '');
   const { backups, storage, after, alarms } = await setting({}, join(blocked, 'sub'));
@@ -281,7 +281,7 @@ test('a folder that is gone or cannot be written is a failure with its reason, a
   storage.close();
 });
 
-test('a folder that has vanished is a failure, and is not created again in the place of its mount', async (t) => {
+test('a backup fails if its folder has vanished, and the folder is not created again', async (t) => {
   const { backups, storage, after, alarms, folder } = await setting();
   await backups.start();
   await after(2_000, () => backups.status().last !== null, 'the first backup');
@@ -295,7 +295,7 @@ test('a folder that has vanished is a failure, and is not created again in the p
   storage.close();
 });
 
-(existsSync('/dev/shm') ? test : test.skip)('a folder on another file system than before is a failure', async (t) => {
+(existsSync('/dev/shm') ? test : test.skip)('a backup fails if its folder is now on another file system', async (t) => {
   const { backups, storage, after, alarms, folder } = await setting();
   await backups.start();
   await after(2_000, () => backups.status().last !== null, 'the first backup');
@@ -310,7 +310,7 @@ test('a folder that has vanished is a failure, and is not created again in the p
   storage.close();
 });
 
-test('a call in the folder that never returns is ended, and the folder works again afterwards', async (t) => {
+test('a file operation that hangs in the backup folder times out, and the folder works again afterwards', async (t) => {
   const folder = new BackupFolder(temporaryDirectory('target'), 300);
   // Opening a pipe without a writer blocks, like any call on a dead mount.
   const pipe = join(temporaryDirectory('pipe'), 'pipe');
@@ -320,7 +320,7 @@ test('a call in the folder that never returns is ended, and the folder works aga
   folder.close();
 });
 
-test('one that hangs is overdue after two intervals', async (t) => {
+test('a backup that hangs raises backup-overdue after two intervals', async (t) => {
   const { backups, storage, clock, alarms } = await setting();
   storage.createSnapshot = () => new Promise(() => undefined);
   await backups.start();
@@ -333,7 +333,7 @@ test('one that hangs is overdue after two intervals', async (t) => {
   storage.close();
 });
 
-test('after a restart it goes on where the last life stopped', async (t) => {
+test('after a restart the backup schedule continues from the last backup', async (t) => {
   const first = await setting();
   await first.backups.start();
   await first.after(2_000, () => first.backups.status().last !== null, 'the first backup');

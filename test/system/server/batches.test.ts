@@ -31,7 +31,7 @@ async function messagesOf(work: () => Promise<unknown>): Promise<readonly number
   return sizes;
 }
 
-test.serial('writes of one moment share messages, and each gets its own answer', async (t) => {
+test.serial('concurrent writes are sent in batches, and each gets its own answer', async (t) => {
   const wanted = ids('many', batchRequestsMax + 6);
   const sizes = await messagesOf(async () => {
     const answers = await Promise.all(wanted.map((id) => create(id)));
@@ -44,7 +44,7 @@ test.serial('writes of one moment share messages, and each gets its own answer',
   t.deepEqual(sizes, [batchRequestsMax, 6]);
 });
 
-test.serial('a refused write leaves the others of its batch alone', async (t) => {
+test.serial('a refused write does not affect the other writes of its batch', async (t) => {
   const writes = [
     create('first'),
     create('first'),
@@ -102,7 +102,7 @@ test.serial('a long text keeps the byte order mark that begins it', async (t) =>
   t.deepEqual((await create('marked', { tags })).entity.tags, tags);
 });
 
-test.serial('a batch that is empty, too long, or of a verb that reads is refused whole', async (t) => {
+test.serial('a batch is refused as a whole if it is empty, is too long, or contains reads', async (t) => {
   const request = { v: 1, requestId: 'request-1', params: { kind: 'service', name: 'never' } };
   for (const [verb, length] of [
     ['model.create', 0],
@@ -116,7 +116,7 @@ test.serial('a batch that is empty, too long, or of a verb that reads is refused
   await t.throwsAsync(cluster.api.request('model.get', { kind: 'service', name: 'never' }), { code: 'not-found' });
 });
 
-test('a leader that knows no batches gets the writes alone, and no further batch', async (t) => {
+test('the client falls back to single writes for a leader that does not support batches', async (t) => {
   const nats = await startNatsServer();
   const connection = await openConnection({ servers: [nats.url], name: 'both' });
   const sizes: number[] = [];

@@ -276,7 +276,7 @@ class World {
 }
 
 for (const count of [3, 4]) {
-  test(`${count} controllers that expect 3 voters begin one cluster, in ${worlds} worlds of lost messages, cuts and restarts`, async (t) => {
+  test(`${count} controllers that expect 3 voters form one cluster, in ${worlds} simulations of message loss, partitions and restarts`, async (t) => {
     t.timeout(120_000);
     let left = 0;
     for (let seed = 1; seed <= worlds; seed += 1) {
@@ -292,7 +292,7 @@ for (const count of [3, 4]) {
   });
 }
 
-test('a founder that was away since the founding does not hand the plan to an emptied directory', async (t) => {
+test('a founder that was down since the founding does not give the cluster plan to a member that lost its data', async (t) => {
   const world = new World(seededRandom(1), 3);
   const [first, emptied, late] = world.machines as [Machine, Machine, Machine];
   world.calm();
@@ -306,7 +306,7 @@ test('a founder that was away since the founding does not hand the plan to an em
   t.deepEqual([emptied.plan, late.leader], [undefined, null]);
 });
 
-test('spare machines that have heard a cluster begin no other while it is silent, not even after a restart', async (t) => {
+test('spare controllers that have seen a cluster found no other while it is unreachable, even after a restart', async (t) => {
   const world = new World(seededRandom(1), 6);
   world.calm();
   await world.run(calmMs, false);
@@ -321,7 +321,7 @@ test('spare machines that have heard a cluster begin no other while it is silent
   t.is(world.served.size, 2, 'an operator decided');
 });
 
-test('founders are the expected number of waiting controllers, by id; none while a cluster is heard', (t) => {
+test('the founders are the expected number of blank controllers with the lowest ids, unless a cluster exists', (t) => {
   const blank = (id: string, bootstrapExpect: number | null = 3): NodeStatus => ({
     ...nodeStatus(id, 'blank', null),
     bootstrapExpect,
@@ -334,7 +334,7 @@ test('founders are the expected number of waiting controllers, by id; none while
   t.deepEqual(ids([blank('n3'), blank('n1'), blank('n2'), nodeStatus('n9', 'removed', null)]), []);
 });
 
-test('a leader joins those that expect more voters than there are, and whose id is new', (t) => {
+test('a blank controller is joined automatically only if it expects more voters than exist and its id is new', (t) => {
   const configuration = {
     voters: ['n1', 'n2'],
     votersOutgoing: [],

@@ -17,7 +17,7 @@ function hurriedClock() {
   return { now: () => now, monotonicMs: () => now, after, every: () => () => undefined };
 }
 
-test('the bootstrap lock belongs to one controller', async (t) => {
+test('only one controller at a time can hold the bootstrap lock', async (t) => {
   const nats = await startNatsServer();
   const connect = async (name: string) => {
     const connection = await openConnection({ servers: [nats.url], name, noEcho: true });

@@ -38,12 +38,12 @@ async function alarmsAfter(failure: ErrorCode, isDeposed = false): Promise<reado
   return context.alarms.list().map(({ code }) => code);
 }
 
-test('only a member that does not know the request raises lost-log; a timeout does not', async (t) => {
+test('calling back a blank member raises lost-log if it does not support the request, but not on a timeout', async (t) => {
   t.deepEqual(await alarmsAfter('unknown-verb'), ['lost-log']);
   t.deepEqual(await alarmsAfter('timeout'), []);
   t.deepEqual(await alarmsAfter('no-responders'), []);
 });
 
-test('a leader that is deposed before the answer raises no alarm', async (t) => {
+test('a leader that is deposed while it calls back a blank member raises no alarm', async (t) => {
   t.deepEqual(await alarmsAfter('unknown-verb', true), []);
 });

@@ -47,7 +47,7 @@ function controller() {
   };
 }
 
-test('one that was started has caught up when a read that it asked of a leader is answered, and not before', (t) => {
+test('a member that has started counts as caught up only when the leader has answered its read', (t) => {
   const { catchUp, becomes, reads, answer, changes } = controller();
   catchUp.look();
   t.is(reads.length, 0, 'there is nobody to ask');
@@ -62,7 +62,7 @@ test('one that was started has caught up when a read that it asked of a leader i
   t.true(catchUp.once, 'that it was so once does not pass');
 });
 
-test('a read that is refused is asked again', (t) => {
+test('a refused catch-up read is retried', (t) => {
   const { catchUp, becomes, reads, answer } = controller();
   becomes('follower', 2, 'n1');
   answer(new Error('no leader') as never);
@@ -73,7 +73,7 @@ test('a read that is refused is asked again', (t) => {
   t.true(catchUp.once);
 });
 
-test('a leader speaks of the present when it has applied what was committed before it led, in each term anew', (t) => {
+test('a leader counts as up to date only after a read has completed in its current term', (t) => {
   const { catchUp, becomes, answer } = controller();
   becomes('follower', 2, 'n1');
   answer();
@@ -101,7 +101,7 @@ test('a read that began before this member led does not count for its leadership
   t.true(catchUp.leads);
 });
 
-test('a member that hears no leader is alone after a while, counted from the start or from the last that was heard', (t) => {
+test('a member counts as alone after a timeout, measured from its start or from its last contact with a leader', (t) => {
   const { catchUp, becomes, pass } = controller();
   pass(aloneAfterMs - 1);
   t.false(catchUp.isAlone);
@@ -119,7 +119,7 @@ test('a member that hears no leader is alone after a while, counted from the sta
   t.false(catchUp.leads);
 });
 
-test('a new leader that does not know yet what is committed tells routers of no members, then of those that there are', async (t) => {
+test('a new leader sends routers no list of controllers until it has applied all committed entries', async (t) => {
   const nats = await startNatsServer();
   const ids = ['a', 'b', 'c'];
   let heldAt = Number.POSITIVE_INFINITY;

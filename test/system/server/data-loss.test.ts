@@ -33,19 +33,19 @@ function remedyOf(voters: readonly string[], indexType: 'raft' | 'legacy', isRea
   return context.alarms.list()[0]?.remedy ?? '';
 }
 
-test('one of several voters is replaced', (t) => {
+test('the remedy for one damaged voter of several is to reset and replace it', (t) => {
   for (const remedy of [remedyOf(['n1', 'n2', 'n3'], 'raft'), remedyOf(['n1'], 'raft', false)])
     t.regex(remedy, /`quorate reset --data-dir '\/var\/my data'`.*`quorate members replace n1 NEW`/);
 });
 
-test('where nobody else holds the model there is nobody to replace it, and nothing is made blank before it was looked at', (t) => {
+test('the remedy for the only copy of a damaged model is quorate doctor, never a reset or a replacement', (t) => {
   for (const remedy of [remedyOf(['n1'], 'raft'), remedyOf(['n1', 'n2', 'n3'], 'legacy')]) {
     t.regex(remedy, /`quorate doctor --data-dir '\/var\/my data'`/);
     t.notRegex(remedy, /members replace|reset/);
   }
 });
 
-test('a mark that met a full disk is written when there is room', (t) => {
+test('writing a mark to a full disk is retried until there is room', (t) => {
   const due: (() => void)[] = [];
   const after = (_delayMs: number, call: () => void) => {
     due.push(call);

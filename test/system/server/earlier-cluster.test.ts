@@ -54,7 +54,7 @@ test('founding waits, with an alarm, until the backup directory can be read', as
   t.notThrows(promise);
 });
 
-test('a backup that cannot be read delays founding, and is a sign once it can be read', async (t) => {
+test('an unreadable backup delays founding, and counts as evidence of an earlier cluster once it can be read', async (t) => {
   const { earlier, folder, later } = blankController(async () => [{ ...backup, manifest: null, problem: 'EACCES' }]);
   t.regex(await later(), /test-n1-1\.snapshot.*EACCES/);
   t.false(earlier.hasSearched);
@@ -62,7 +62,7 @@ test('a backup that cannot be read delays founding, and is a sign once it can be
   t.regex(await later(), /is a backup of it/);
 });
 
-test('a controller gives no promise while it is still reading its backup directory', (t) => {
+test('a controller does not agree to found a cluster while it is still reading its backup directory', (t) => {
   t.throws(blankController(() => new Promise(() => undefined)).promise, { code: 'cluster-exists' });
 });
 

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { Idempotency } from '../../../node/server/api/idempotency.js';
 
-test('a request that is sent again while it is being done, or after, is done once', async (t) => {
+test('a request that is repeated while in flight or afterwards runs only once', async (t) => {
   const requests = new Idempotency(8);
   let done = 0;
   const send = (scope: string, id: string) => requests.once(scope, id, { name: 'x' }, async () => ++done);

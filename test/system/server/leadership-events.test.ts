@@ -36,7 +36,7 @@ function member() {
   };
 }
 
-test('a leader tells that it leads, and when it does no more', (t) => {
+test('a member publishes events when it gains and when it loses leadership', (t) => {
   const { becomes, told } = member();
   becomes('leader', 2, 'n1');
   t.deepEqual(told(), ['leadership.gained', 'state.has_leader']);
@@ -44,7 +44,7 @@ test('a leader tells that it leads, and when it does no more', (t) => {
   t.deepEqual(told(), ['leadership.lost']);
 });
 
-test('a leader that steps down in its own term hears no quorum, and tells so; the next one tells that there is one again', (t) => {
+test('a leader that steps down in its own term publishes quorum.lost, and quorum.regained when it is re-elected', (t) => {
   const { becomes, told } = member();
   becomes('leader', 2, 'n1');
   told();
@@ -55,7 +55,7 @@ test('a leader that steps down in its own term hears no quorum, and tells so; th
   t.deepEqual(told(), ['leadership.gained', 'state.has_leader', 'quorum.regained']);
 });
 
-test('a leader that meets a higher term has not lost the quorum', (t) => {
+test('a leader that steps down for a higher term does not publish quorum.lost', (t) => {
   const { becomes, told } = member();
   becomes('leader', 2, 'n1');
   told();
@@ -63,7 +63,7 @@ test('a leader that meets a higher term has not lost the quorum', (t) => {
   t.deepEqual(told(), ['leadership.lost']);
 });
 
-test('that there is no leader is told once, and only when it lasts', (t) => {
+test('state.is_leaderless is published once, and only if there is no leader for some time', (t) => {
   const { becomes, pass, told } = member();
   becomes('follower', 2, 'n2');
   becomes('preCandidate', 2);

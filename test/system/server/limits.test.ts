@@ -13,7 +13,7 @@ import { fakeContext } from '../../support/context.js';
 import { startNatsServer } from '../../support/nats.js';
 import { eventually, patiently } from '../../support/wait.js';
 
-test('a sender may send so much at once, then so much a second; others are not concerned', (t) => {
+test('the rate limit allows each sender a burst and then a steady rate, independently of other senders', (t) => {
   let now = 0;
   const limits = new SenderLimits({ perSecondMax: 10, sendersMax: 100, now: () => now });
   for (let time = 0; time < 10; time += 1) t.is(limits.take('a'), 0);
@@ -27,7 +27,7 @@ test('a sender may send so much at once, then so much a second; others are not c
   t.true(limits.take('a') > 0, 'what was not sent in a minute is not saved');
 });
 
-test('senders are remembered up to a bound', (t) => {
+test('the rate limiter tracks a bounded number of senders', (t) => {
   const limits = new SenderLimits({ perSecondMax: 1, sendersMax: 3, now: () => 0 });
   for (const sender of ['a', 'b', 'c', 'd', 'e']) limits.take(sender);
   t.is(limits.senders, 3);
@@ -77,7 +77,7 @@ async function turns(queue: TurnQueue<Work>, done: readonly number[]): Promise<n
   return lengths;
 }
 
-test('work of one turn is bounded, what is over it waits in order, and what is over that is refused', async (t) => {
+test('the queue handles a bounded number of items per turn, keeps the rest in order, and refuses items when full', async (t) => {
   const done: number[] = [];
   const queue = queueOf(done);
   const taken = Array.from({ length: 10 }, (_, number) => queue.push({ number }));
@@ -89,7 +89,7 @@ test('work of one turn is bounded, what is over it waits in order, and what is o
   t.true(queue.push({ number: 8 }));
 });
 
-test('so it is by bytes: large messages get fewer to a turn, and fewer of them wait', async (t) => {
+test('the queue also bounds the bytes that it handles per turn and the bytes that wait', async (t) => {
   const done: number[] = [];
   const queue = queueOf(done);
   const taken = Array.from({ length: 5 }, (_, number) => queue.push({ number, bytes: 400 }));
@@ -99,7 +99,7 @@ test('so it is by bytes: large messages get fewer to a turn, and fewer of them w
   t.true(queue.push({ number: 3, bytes: 400 }), 'there is room again');
 });
 
-test('and by time: what takes long is alone in its turn, and what has steps gives the turn away between them', async (t) => {
+test('the queue ends a turn after a slow item, and yields between the slow steps of one item', async (t) => {
   const done: number[] = [];
   const queue = queueOf(done);
   for (const [number, ms] of [7, 1, 1, 7].entries()) queue.push({ number, ms });
@@ -111,7 +111,7 @@ test('and by time: what takes long is alone in its turn, and what has steps give
   t.deepEqual(done, [0, 1, 2, 3, 4, 5]);
 });
 
-test('waiting senders are served in turns, so that a flood of one sender holds up nobody else', async (t) => {
+test('waiting senders are served round-robin, so that a flood from one sender does not block the others', async (t) => {
   const done: number[] = [];
   const queue = queueOf(done, { perTurnMax: 1, waitingMax: 10 });
   const floods = [0, 1, 2, 3, 4, 5, 6].map((number) => queue.push({ number, from: 'flood' }));
@@ -123,7 +123,7 @@ test('waiting senders are served in turns, so that a flood of one sender holds u
   t.deepEqual(done, [0, 1, 10, 2, 11, 20, 3, 4, 5]);
 });
 
-test('a queue that is cleared hands back what waits, and goes on', async (t) => {
+test('clearing the queue returns the waiting items, and the queue stays usable', async (t) => {
   const done: number[] = [];
   const queue = queueOf(done, { perTurnMax: 1 });
   for (const [number, from] of ['a', 'b', 'a'].entries()) queue.push({ number, from });
@@ -137,7 +137,7 @@ test('a queue that is cleared hands back what waits, and goes on', async (t) => 
   t.deepEqual(done, [0, 3]);
 });
 
-test('the work of an item may clear the queue that it came from', async (t) => {
+test('the handler of an item may clear its own queue', async (t) => {
   const queue: TurnQueue<Work> = queueOf([], {
     perTurnMax: 1,
     handle: ({ number }) => {
@@ -150,7 +150,7 @@ test('the work of an item may clear the queue that it came from', async (t) => {
   t.is(queue.depth, 0);
 });
 
-test('a sender that always waits for something is served in order for as long as that lasts', async (t) => {
+test('the items of a sender with a long, continuous backlog are all handled in order', async (t) => {
   const done: number[] = [];
   const unbounded = { waitingOfSenderMax: 10_000, waitingBytesMax: 10_000, perTurnBytesMax: 10_000 };
   const queue = queueOf(done, { perTurnMax: 1_000, waitingMax: 10_000, ...unbounded });
@@ -195,7 +195,7 @@ async function serverWith(requestsPerSecondMax: number) {
   return { server, client, connection, ask, end };
 }
 
-test('a sender that is over the limit is told when to come again, and the others are answered', async (t) => {
+test('requests over the rate limit are refused as overloaded, with a time to retry after', async (t) => {
   const { ask, end } = await serverWith(20);
   const answers = await Promise.all(Array.from({ length: 30 }, () => ask('flood')));
   const refused = answers.flatMap((answer) => (answer.ok ? [] : [answer.error]));
@@ -222,7 +222,7 @@ test('each request of a batch counts against the limit, and one batch may overdr
   await end();
 });
 
-test('a flood gets some refusals, not an answer to each message', async (t) => {
+test('a flood of requests gets a bounded number of refusals, not an answer to each message', async (t) => {
   const { server, client, connection, end } = await serverWith(1);
   let answers = 0;
   const inbox = `${subjects.inbox('operator', 'flood')}.answers`;
@@ -242,7 +242,7 @@ test('a flood gets some refusals, not an answer to each message', async (t) => {
   await end();
 });
 
-test('nothing is answered but into the own inbox of whoever asks', async (t) => {
+test("a request is answered only if its reply subject is the sender's own inbox or a default NATS inbox", async (t) => {
   const { server, client, connection, end } = await serverWith(1_000);
   const heard: string[] = [];
   const listener = client.subscribe('quorate.test.>', {

@@ -108,7 +108,7 @@ class Cluster {
   }
 }
 
-test('a position is beyond a history where that never was', (t) => {
+test("a position is beyond the cluster's history if it is past its end, or on a rival or later timeline", (t) => {
   t.false(isBeyond(at(10), at(10)));
   t.true(isBeyond(at(11), at(10)), 'further than its end');
   t.true(isBeyond(at(5, 1, 'other'), at(10)), 'another history of the same epoch');
@@ -117,7 +117,7 @@ test('a position is beyond a history where that never was', (t) => {
   t.false(isBeyond(at(5, 2 + epochStepMax), at(10)), 'a claim that would use up the numbers');
 });
 
-test('a router objects if it holds what the cluster does not have', (t) => {
+test('a router objects if it is ahead of the cluster, on another timeline, or from another cluster', (t) => {
   const reasonOf = (given: Holding) => objectionOf(given, own, at(10, 2))?.reason;
   t.is(reasonOf(holding('r', at(10, 2))), undefined);
   t.is(reasonOf(holding('r', null, null)), undefined, 'a new router');
@@ -156,7 +156,7 @@ for (const [what, holdings, copies, expected] of evidence) {
   });
 }
 
-test('other contents are evidence only from routers that held them before this leader heard them', (t) => {
+test('differing models are evidence of lost history only from two routers that held them before this leader saw them', (t) => {
   const witnesses = (...inherited: readonly boolean[]) => {
     const differing = inherited.map((isInherited, id) => ({ id: `r${id}`, position: at(5), isInherited }));
     return witnessesOfLoss({ clusterId: 'ours', isCopied: false, objections: [], differing }).length;
@@ -164,13 +164,13 @@ test('other contents are evidence only from routers that held them before this l
   t.deepEqual([witnesses(true), witnesses(true, false, false), witnesses(true, true)], [0, 0, 2]);
 });
 
-test('no timeline begins while the leader must wait, or a member would erase its journal for it', async (t) => {
+test('no new timeline begins while the leader must wait, or before the gate lasting-journal is raised', async (t) => {
   const holdings = [holding('a', at(20)), holding('b', at(20))];
   t.deepEqual(await Object.assign(new Cluster(), { holdings, mustWait: true }).look(), kept);
   t.deepEqual(await Object.assign(new Cluster({ isGated: false }), { holdings }).look(), kept);
 });
 
-test('routers begin a timeline once a day, whoever leads', async (t) => {
+test('routers that are ahead cause at most one new timeline a day, even across changes of leader', async (t) => {
   const cluster = new Cluster();
   const claimMore = () => {
     cluster.holdings = ['a', 'b'].map((id) => holding(id, { ...cluster.position, index: 1_000 }));
@@ -183,7 +183,7 @@ test('routers begin a timeline once a day, whoever leads', async (t) => {
   t.deepEqual(await claimMore(), [3, 'history-lost']);
 });
 
-test('a router that differs is told to reload once a minute, and is named if that does not help', (t) => {
+test('a router whose model differs is told to reload once a minute, and an alarm names it if that does not help', (t) => {
   const told: string[] = [];
   const alarms = new Alarms({ now: () => 0, monotonicMs: () => 0, after: never, every: never }, () => undefined);
   const routers = () => ({ reload: (id: string) => void told.push(id) });

@@ -109,7 +109,7 @@ test('a member that returns is compared at once, and again if the comparison mis
   t.true(isAlarmed());
 });
 
-test('a member with a lost past is compared when it has caught up; after a late vote, at once', async (t) => {
+test('a member with past-lost is compared once it has caught up, and voted-after-loss causes a comparison at once', async (t) => {
   const filled = await afterUnseenChange();
   await filled.hear(statusOf('n3', { alarm: 'past-lost' }));
   t.false(filled.isAlarmed());
@@ -120,7 +120,7 @@ test('a member with a lost past is compared when it has caught up; after a late 
   t.true(late.isAlarmed());
 });
 
-test('a difference outlasts an election and a restart, until the next leader has taken it over', async (t) => {
+test('the alarm model-differs survives an election and a restart, until the next leader has raised it too', async (t) => {
   const { watch, time, notes, isAlarmed } = await afterUnseenChange();
   watch.compareNow();
   await time.pass(1);
@@ -133,7 +133,7 @@ test('a difference outlasts an election and a restart, until the next leader has
   t.false(restarted.isAlarmed());
 });
 
-test('a new leader takes the alarm over, and ends it only when all members agree', async (t) => {
+test('a new leader takes over the alarm model-differs, and ends it only when all members agree', async (t) => {
   const hashes: Record<string, string> = { n1: 'a', n2: 'a' };
   const { watch, time, hear, isAlarmed } = watchOf(hashes);
   watch.start();

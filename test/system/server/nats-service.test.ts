@@ -6,7 +6,7 @@ import { answerAsNatsService } from '../../../node/server/api/nats-service.js';
 import { startNatsServer } from '../../support/nats.js';
 import { startSecuredServer } from '../../support/secured.js';
 
-test('a question is answered into the inbox that operators share, and on no other subject that it names', async (t) => {
+test("a $SRV request is answered only if its reply subject is in the operators' shared inbox", async (t) => {
   const nats = await startNatsServer();
   const [controller, operator] = await Promise.all([
     openConnection({ servers: [nats.url], name: 'controller' }),
@@ -40,7 +40,7 @@ test('a question is answered into the inbox that operators share, and on no othe
   await nats.stop();
 });
 
-test('with the permissions of `quorate auth`, an operator who only looks gets the answer there', async (t) => {
+test('with the permissions of `quorate auth`, a read-only operator receives the answer to a $SRV request', async (t) => {
   const asker = { role: 'operator', name: 'bob', access: 'read-only' } as const;
   const asked = { role: 'controller', name: 'n1' } as const;
   const { credentials } = await startSecuredServer({ cluster: 'test', identities: [asker, asked] });

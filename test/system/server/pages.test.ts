@@ -44,7 +44,7 @@ function read(store: MemoryModelStore, asked: Asked) {
   }
 }
 
-test('a filter that finds little is looked for in pieces, and the page stands where it began', (t) => {
+test('a filter with few matches is scanned in pieces, and the page has the position at which the scan began', (t) => {
   const store = storeWith(9_000);
   const none = read(store, { limit: 1_000, filter: 'nothing' });
   t.deepEqual([none.ids, none.more], [[], false]);
@@ -58,7 +58,7 @@ test('a filter that finds little is looked for in pieces, and the page stands wh
   t.false(few.more);
 });
 
-test('page after page, with and without a filter, is the whole list', (t) => {
+test('reading all pages returns the whole list, with and without a filter', (t) => {
   const store = storeWith(4_100);
   for (const filter of [undefined, '7', 'number 4'])
     for (const limit of [1, 97, 1_000]) {
@@ -76,7 +76,7 @@ test('page after page, with and without a filter, is the whole list', (t) => {
     }
 });
 
-test('entities that are large make a shorter page, of which more is said to follow', (t) => {
+test('large entities make a page shorter, and the page reports that more follow', (t) => {
   const store = storeWith(40, 100_000);
   const first = read(store, { limit: 1_000 });
   t.true(first.more);

@@ -4,7 +4,7 @@ import type { EntityChangeEvent } from '../../../messaging/schemas/events.js';
 import { startCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 
-test('where NATS carries too little an alarm says so, no controller ends, and a reload with a higher limit is enough', async (t) => {
+test('a max_payload that is too low raises an alarm but stops no controller, and a NATS reload with more ends it', async (t) => {
   t.timeout(180_000);
   const cluster = await startCluster({ controllers: 1, natsConfig: 'max_payload: 65536' });
   const alarm = await eventually(

@@ -19,7 +19,7 @@ test('each member has the priority that it states', (t) => {
   );
 });
 
-test('one that raises an error is no better than the others', (t) => {
+test('a member with an error alarm loses its priority', (t) => {
   t.is(prioritiesOf([plain, full], false).get('b'), 0);
 });
 
@@ -36,6 +36,6 @@ test('a member with a slow disk ranks last, and regains its priority later after
   t.deepEqual([priorityAt(40, slow), priorityAt(99, preferred), priorityAt(101, preferred)], [-1, 0, 10]);
 });
 
-test('while an operation runs, leadership stays where the operation puts it', (t) => {
+test('priorities are ignored while an operation runs', (t) => {
   t.is(prioritiesOf([plain, preferred], true).size, 0);
 });

@@ -5,7 +5,7 @@ import { returnHome } from '../../../node/server/start/preferred-nats-server.js'
 import { startNatsServer } from '../../support/nats.js';
 import { eventually } from '../../support/wait.js';
 
-test('connections return to their own server, one at a time, each after leadership was handed over', async (t) => {
+test('connections return to the preferred NATS server one at a time, each after a leadership handover', async (t) => {
   const [own, other] = [await startNatsServer(), await startNatsServer()];
   const servers = [own.url, other.url];
   const connect = () =>

@@ -5,7 +5,7 @@ import { Cluster } from '../../core/raft/harness/cluster.js';
 
 const tickMs = 100;
 
-test('a member that was not heard since the leader was elected has no last contact; one that fell silent has', (t) => {
+test('a follower has no last contact until it first answers the leader, and keeps one after it falls silent', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).cut('c').elect('a');
   const contact = (id: string) =>
     progressViews(cluster.status('a'), tickMs).find((each) => each.id === id)?.lastContactMs;

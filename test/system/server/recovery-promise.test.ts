@@ -4,7 +4,7 @@ import { Recovery } from '../../../node/server/start/recovery.js';
 import { nodeStatus } from '../../core/workflows/world.js';
 import { clockAt, fakeContext } from '../../support/context.js';
 
-test('a second survivor is refused, and is told when the promise to the first one ends', (t) => {
+test('a controller that agreed to one recovery refuses a second one, and says for how long', (t) => {
   let nowMs = 0;
   const recovery = new Recovery(fakeContext({ nodeId: 'n3', clock: clockAt(() => nowMs) }), {
     report: { status: () => nodeStatus('n3', 'member', null) },

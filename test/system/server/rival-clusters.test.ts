@@ -53,7 +53,7 @@ function watching() {
 
 const larger: Said = { clusterId: 'theirs', voters: ['m1', 'm2', 'm3'] };
 
-test('a cluster with fewer voters stands aside, and answers again when the other is gone', (t) => {
+test('of two clusters with one name, the one with fewer voters stops answering until the other is gone', (t) => {
   const { rivals, pass, alarms, changes } = watching();
   pass(1, says('n2'));
   t.false(rivals.standsAside, 'its own members are no rivals');
@@ -67,7 +67,7 @@ test('a cluster with fewer voters stands aside, and answers again when the other
   t.deepEqual([alarms(), changes()], [[], 2]);
 });
 
-test('a cluster that is not served stops nobody; one that was served does so until it is gone', (t) => {
+test('a rival cluster without a quorum is ignored, unless it was seen with a quorum before', (t) => {
   const { rivals, pass } = watching();
   pass(20, says('m1', { ...larger, hasQuorum: false }));
   t.false(rivals.standsAside, 'what is left of a dead one');
@@ -76,7 +76,7 @@ test('a cluster that is not served stops nobody; one that was served does so unt
   t.true(rivals.standsAside, 'it elects a leader, or waits for a member');
 });
 
-test('another process under our own id may be of another cluster too', (t) => {
+test("a process with this controller's id is recognised as a rival if it belongs to another cluster", (t) => {
   const { rivals, pass } = watching();
   pass(1);
   rivals.heard(says('n1', larger), false);
@@ -85,13 +85,13 @@ test('another process under our own id may be of another cluster too', (t) => {
   t.true(rivals.standsAside, 'and is not taken for ours');
 });
 
-test('a controller that speaks for no cluster has no say', (t) => {
+test('a blank or removed controller does not count as a rival cluster, but a standalone one does', (t) => {
   t.is(standingOf(nodeStatus('m1', 'blank', null)), null);
   t.is(standingOf(nodeStatus('m1', 'removed', null)), null);
   t.like(standingOf({ ...nodeStatus('m1', 'standalone', null), clusterId: 'alone' }), { voters: 1 });
 });
 
-test('of any two clusters exactly one goes first: more voters, then the older, then the id', (t) => {
+test('rival clusters are ranked by number of voters, then by age, then by id', (t) => {
   const standings = ['a', 'b'].flatMap((clusterId) =>
     [1, 3].flatMap((voters) =>
       [100, 200, Number.POSITIVE_INFINITY].map((begunAt): Standing => ({ clusterId, voters, begunAt })),

@@ -21,7 +21,7 @@ function says(life: { readonly incarnation: number; readonly startedAt: number }
 }
 const strays = (heard: StatusBoard) => heard.get('x')?.strays ?? 0;
 
-test('a restart is one process after the other, and a late word of the first is no second process', (t) => {
+test('a late status from before a restart is not mistaken for a second process', (t) => {
   const heard = board();
   heard.note(says({ incarnation: 1, startedAt: 100 }, 7));
   heard.note(says({ incarnation: 2, startedAt: 200 }, 1));
@@ -52,7 +52,7 @@ for (const [title, one, other] of [
     [other, one],
   ] as const) {
     const which = left === one ? 'first' : 'second';
-    test(`when one of two processes has ended, the ${which} is heard alone: ${title}`, (t) => {
+    test(`when one of two processes with one id has ended, the board keeps only the ${which}: ${title}`, (t) => {
       let now = 0;
       const heard = board(() => now);
       for (const sequence of [1, 2, 3, 4]) {
@@ -69,7 +69,7 @@ for (const [title, one, other] of [
   }
 }
 
-test('an old directory of an id that was joined again is heard, and does not stand in for the new member', (t) => {
+test("a status from an older generation of an id reaches listeners, but does not replace the new member's status", (t) => {
   const heard = board(undefined, [{ id: 'x', generation: 1 }]);
   const told: (number | undefined)[] = [];
   heard.onStatus(({ generation }) => told.push(generation));
@@ -79,7 +79,7 @@ test('an old directory of an id that was joined again is heard, and does not sta
   t.like(heard.get('x'), { status: { generation: 1 }, strays: 0 });
 });
 
-test('the directory that joined under a removed id replaces the old one at once, even if its clock is behind', (t) => {
+test('a status from a newer generation of an id replaces the old one at once, even if its clock is behind', (t) => {
   const heard = board();
   heard.note(says({ incarnation: 9, startedAt: 900 }, 1));
   heard.note({ ...says({ incarnation: 1, startedAt: 100 }, 1), generation: 1 });

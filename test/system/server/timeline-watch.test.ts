@@ -57,13 +57,13 @@ function says(logTimeline: Timeline | null, change: Partial<NodeStatus> = {}): N
   return { ...status, logTimeline, position, ...change };
 }
 
-test('on the same log there is nothing to do, also where one has not come to a restore yet', (t) => {
+test('a member with the same log timeline causes no reaction, even if it has not applied a restore yet', (t) => {
   const { watch, leftBehind, told, alarms } = watching({ timeline: { id: 'restored', epoch: 3 } });
   watch.heard(says(one));
   t.deepEqual([leftBehind, told, alarms()], [[], [], []]);
 });
 
-test('a log that began with a higher epoch leaves this one behind', (t) => {
+test('a member is left behind when it hears of a log timeline with a higher epoch', (t) => {
   const newer = { id: 'two', epoch: 3 };
   const { watch, leftBehind, alarms } = watching();
   watch.heard(says(newer));
@@ -71,14 +71,14 @@ test('a log that began with a higher epoch leaves this one behind', (t) => {
   t.deepEqual(alarms(), []);
 });
 
-test('a member that was left behind itself passes on what it knows', (t) => {
+test('a member also learns of a newer log timeline from a member that was itself left behind', (t) => {
   const newer = { id: 'two', epoch: 3 };
   const { watch, leftBehind } = watching();
   watch.heard(says(newer, { state: 'removed', position: { timeline: one, indexType: 'raft', index: 5 } }));
   t.deepEqual(leftBehind, [['n2', newer]]);
 });
 
-test('one of a lower epoch is told, at most every 100 ms, and not when it knows', (t) => {
+test('a member on a lower epoch is notified at most every 100 ms, until it reports that it is removed', (t) => {
   const older = { id: 'zero', epoch: 1 };
   const { watch, leftBehind, told, events, pass } = watching();
   watch.heard(says(older));
@@ -94,7 +94,7 @@ test('one of a lower epoch is told, at most every 100 ms, and not when it knows'
   t.deepEqual(leftBehind, []);
 });
 
-test('the same epoch with another id is an alarm and an event, until the other says something else or is gone', (t) => {
+test('a timeline with the same epoch but another id raises timeline-conflict, until its member is reset or gone', (t) => {
   const twin = { id: 'twin', epoch: 2 };
   const { watch, leftBehind, told, alarms, events, pass } = watching();
   watch.heard(says(twin));
@@ -111,20 +111,20 @@ test('the same epoch with another id is an alarm and an event, until the other s
   t.deepEqual(alarms(), []);
 });
 
-test('in one log two timelines of one epoch are an alarm as well', (t) => {
+test('two timelines with the same epoch within one log also raise timeline-conflict', (t) => {
   const { watch, alarms } = watching({ timeline: { id: 'a', epoch: 3 } });
   watch.heard(says(one, { position: { timeline: { id: 'b', epoch: 3 }, indexType: 'raft', index: 9 } }));
   t.deepEqual(alarms(), ['timeline-conflict']);
 });
 
-test('the alarm is raised by whoever hears it; the event is the leader’s', (t) => {
+test('a follower raises the alarm timeline-conflict, but does not publish the event', (t) => {
   const { watch, alarms, events } = watching({ leads: false });
   watch.heard(says({ id: 'twin', epoch: 2 }));
   t.deepEqual(alarms(), ['timeline-conflict']);
   t.deepEqual(events, []);
 });
 
-test('another cluster of the same name, and controllers without a history, say nothing about ours', (t) => {
+test('the timeline watch ignores other clusters with the same name, and controllers without a timeline', (t) => {
   const { watch, leftBehind, told, alarms } = watching();
   watch.heard(says({ id: 'x', epoch: 9 }, { clusterId: 'elsewhere' }));
   watch.heard(says(null, { clusterId: null, state: 'blank' }));
@@ -135,7 +135,7 @@ test('another cluster of the same name, and controllers without a history, say n
   t.deepEqual(blank.leftBehind, []);
 });
 
-test('a member of our log that was removed is told with each of its statuses, until it knows', (t) => {
+test('a removed member is notified in reply to its status, until it reports that it is removed', (t) => {
   const { watch, told } = watching();
   watch.heard({ ...says(one), node: 'gone' });
   watch.heard({ ...says(one), node: 'gone', state: 'removed' });

@@ -43,7 +43,7 @@ async function undo(model: Model, change: string, given: Given = {}, requestId?:
 
 const content = (entity: Entity | undefined) => entity && { name: entity.name, tags: entity.tags, spec: entity.spec };
 
-test('an update is undone by an update, a creation by a deletion, and a deletion by a creation; and an undo, too', async (t) => {
+test('an update, a creation and a deletion are each undone by their inverse, and an undo can be undone', async (t) => {
   const model = begun();
   model.create('service', 'web', { roleAttributes: ['eu'] });
   const created = at(model);
@@ -68,7 +68,7 @@ test('an update is undone by an update, a creation by a deletion, and a deletion
   t.is((await plan(model, created)).plan.steps.length, 0, 'what was created is gone already');
 });
 
-test('a later change of the entity stands in the way, and may be overwritten field by field', async (t) => {
+test('a later change of the entity blocks an undo, and overwriting it reverts only the fields of the undone change', async (t) => {
   const model = begun();
   model.create('router', 'r1', { cost: 5 });
   model.update('router', 'r1', { spec: { cost: 6 } }, { by: 'alice' });
@@ -121,7 +121,7 @@ test('the changes of one command are undone as one, in an order in which no refe
   t.deepEqual(model.store.countsByKind(), { service: 3, policy: 1 });
 });
 
-test('an undo that stopped in the middle goes on under its request id, and is answered the same in the end', async (t) => {
+test('an interrupted undo resumes under the same request id, and a repeat returns the same result', async (t) => {
   const model = begun();
   const id = 'three-at-once';
   for (const place of [1, 2, 3]) model.create('service', `s${place}`, {}, partOf(id, place));
@@ -134,7 +134,7 @@ test('an undo that stopped in the middle goes on under its request id, and is an
   t.deepEqual((await undo(model, id, {}, 'undo-of-three')).counts, expected as never);
 });
 
-test('an update from before the upgrade is undone from the change before it, and refused where that is gone', async (t) => {
+test('an update from before the upgrade is undone using the previous change, unless the journal has dropped that', async (t) => {
   const model = new Model();
   model.create('router', 'r1', { cost: 5 });
   model.update('router', 'r1', { spec: { cost: 6 } });
@@ -179,7 +179,7 @@ test('a request whose id only looks like the second change of another is undone 
   t.deepEqual([await stepsOf('create-web'), await stepsOf('create-web-2')], [['web'], ['web-2']]);
 });
 
-test('an undo under the id of another request is refused, and not taken for done', async (t) => {
+test('an undo that reuses the id of another request is refused, and not reported as done', async (t) => {
   const model = begun();
   model.create('service', 'web', {}, { requestId: 'create-web' });
   model.update('service', 'web', { tags: { site: 'oslo' } }, { requestId: 'update-web' });
@@ -187,7 +187,7 @@ test('an undo under the id of another request is refused, and not taken for done
   t.truthy(model.store.get('service', 'web'));
 });
 
-test('a change that is made while an undo is planned stands in its way', async (t) => {
+test('a change that is made while an undo is being planned blocks the undo', async (t) => {
   const model = begun();
   for (let place = 1; place <= 250; place++) model.create('service', `s${place}`, {}, partOf('many-at-once', place));
   const get = model.store.get.bind(model.store);
@@ -235,7 +235,7 @@ test('request ids, history and undo survive a new timeline that keeps the entiti
   await t.throwsAsync(plan(model, `r${model.index}@1`), { code: 'not-found', message: /ended at/ });
 });
 
-test('the journal that a timeline inherits has the usual bound', async (t) => {
+test('the journal that a new timeline inherits is pruned to the usual limit', async (t) => {
   const model = begun();
   model.create('service', 'old', {}, { requestId: 'the-oldest' });
   model.apply(continued(2));

@@ -21,7 +21,7 @@ function watching(protocol: { readonly min: number; readonly max: number }) {
   };
 }
 
-test('a member that this one does not understand is named in an alarm, with what to install and where', (t) => {
+test('a member without a common protocol version raises an alarm that says which version to install where', (t) => {
   const { watch, alarms } = watching({ min: 2, max: 3 });
   watch.refused('n2', { min: 1, max: 1 });
   watch.refused('n2', { min: 1, max: 1 });
@@ -33,7 +33,7 @@ test('a member that this one does not understand is named in an alarm, with what
   t.regex(alarms()[1]?.remedy ?? '', /on n1 .* version 7;/);
 });
 
-test('the alarm ends when the member comes back with another version, or is silent for good', (t) => {
+test('the version alarm ends when the member returns with a compatible version, or is silent for a minute', (t) => {
   const { watch, says, pass, alarms } = watching({ min: 1, max: 1 });
   says({ min: 2, max: 2 });
   t.is(alarms().length, 1);
@@ -45,7 +45,7 @@ test('the alarm ends when the member comes back with another version, or is sile
   t.deepEqual(alarms(), []);
 });
 
-test('the versions of other clusters are no concern of this one', (t) => {
+test('the protocol versions of other clusters raise no alarm', (t) => {
   const { says, alarms } = watching({ min: 1, max: 1 });
   says({ min: 2, max: 2 }, 'another-cluster');
   t.deepEqual(alarms(), []);
