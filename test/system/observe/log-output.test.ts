@@ -29,7 +29,7 @@ function drain(reader: number): string {
   }
 }
 
-test('lines wait for a stopped reader up to a bound; the others are counted, and reported when it reads again', async (t) => {
+test('log lines for a stalled reader are buffered up to a limit, and dropped lines are reported when it resumes', async (t) => {
   const { file, reader } = openPipe();
   const output = new LogOutput(openSync(file, 'w'));
   output.onResumed = (dropped) => output.write(`dropped ${dropped}\n`);
@@ -49,7 +49,7 @@ test('lines wait for a stopped reader up to a bound; the others are counted, and
   t.is(read, `${line.repeat(kept)}dropped 100\n`);
 });
 
-withFullDevice('every line that meets a full disk is counted', async (t) => {
+withFullDevice('every log line that cannot be written to a full disk is counted as dropped', async (t) => {
   const output = new LogOutput(openSync('/dev/full', 'w'));
   output.onResumed = () => t.fail('nothing can be written');
   for (let count = 0; count < 50; count += 1) output.write(line);
@@ -57,7 +57,7 @@ withFullDevice('every line that meets a full disk is counted', async (t) => {
   t.is(output.dropped, 50);
 });
 
-test('a controller goes on when the reader of its log ends, and daemons outlive routine signals', async (t) => {
+test('a controller survives a closed log pipe, and controllers and routers survive routine signals', async (t) => {
   const cluster = await startCluster({ controllers: 1, routers: 1 });
   t.teardown(() => cluster.end());
   const { file, reader } = openPipe();

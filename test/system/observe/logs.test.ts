@@ -56,7 +56,7 @@ function memoryLog(options: { readonly level?: Log['level']; readonly format?: L
   return { clock, log, written, lines };
 }
 
-test('a line says when, how grave, what, who, in which term, and with which code', (t) => {
+test('a log line has the time, level, message, cluster, node and term, and a warning has its code and remedy', (t) => {
   const { log, lines } = memoryLog();
   let term = 3;
   log.describe(() => ({ term }));
@@ -129,7 +129,7 @@ test('a line stays valid JSON with all its fields when a secret is removed', (t)
   });
 });
 
-test('a level that was set for a time goes back to that of the start; a signal switches', (t) => {
+test('a temporary log level reverts to the initial level, and a signal toggles debug logging', (t) => {
   const { log, lines, clock } = memoryLog({ level: 'warn' });
   const levels = new LogLevels(log, clock);
   t.deepEqual(levels.set('debug', 'asked for by alice', 60_000), { level: 'debug', until: clock.now() + 60_000 });
@@ -151,7 +151,7 @@ test('a level that was set for a time goes back to that of the start; a signal s
   );
 });
 
-test('progress within a step of an operation is no line of its own', (t) => {
+test('progress within a step of an operation is not logged', (t) => {
   const { log, lines } = memoryLog();
   const operations = new OperationLog(log);
   const step = {
@@ -184,7 +184,7 @@ test('progress within a step of an operation is no line of its own', (t) => {
   );
 });
 
-test('every code of the table is used somewhere, so that the docs explain nothing that is never said', (t) => {
+test("every documented log code is used in the controller's source", (t) => {
   const sources = filesBelow(path.join(checkoutRoot, 'node')).filter((file) => !file.endsWith('log-codes.ts'));
   const all = sources.map((file) => readFileSync(file, 'utf8')).join('\n');
   // An alarm with a summary is logged under its own code.
@@ -193,7 +193,7 @@ test('every code of the table is used somewhere, so that the docs explain nothin
   t.deepEqual(unused, []);
 });
 
-test('every warning of the router client has a code of its table, and every code of the table is used', (t) => {
+test('every warning of the router client has a documented code, and every documented code is used', (t) => {
   const sources = filesBelow(path.join(checkoutRoot, 'messaging', 'router')).filter(
     (file) => !file.endsWith('log-codes.ts'),
   );
@@ -213,7 +213,7 @@ function filesBelow(folder: string): readonly string[] {
 }
 
 test.serial(
-  'a running controller: ids of requests and operations, the term, and the level by command and by signal',
+  'a controller logs request ids, operation ids and the term, and a command or a signal changes its log level',
   async (t) => {
     t.timeout(240_000);
     const cluster = await startCluster({ controllers: 2, joined: true, nodeArguments: steadyLeader });

@@ -39,7 +39,7 @@ const noController: Facts = {
 
 // ------------------------------------------------------------------------------------------------- from given facts
 
-test('a histogram counts what is at most each bound, and what is over the last in the whole', (t) => {
+test('histogram buckets are cumulative, and a value above the last bound still counts in the total', (t) => {
   const histogram = new Histogram([0.001, 0.1]);
   for (const seconds of [0.0005, 0.001, 0.05, 0.2]) histogram.observe(seconds);
   t.deepEqual(histogram.cumulative(), [2, 3]);
@@ -47,7 +47,7 @@ test('a histogram counts what is at most each bound, and what is over the last i
   t.true(Math.abs(histogram.sum - 0.2515) < 1e-9);
 });
 
-test('the text names and types each metric once, labels every sample, and escapes what labels hold', (t) => {
+test('the metrics text has types and escaped labels, and omits metrics whose value is unknown', (t) => {
   const delay = new Histogram([0.001, 0.1]);
   delay.observe(0.05);
   const said = exposition(
@@ -75,7 +75,7 @@ test('the text names and types each metric once, labels every sample, and escape
   t.false(said.includes('quorate_raft_term'), 'a term is not made up where there is none');
 });
 
-test('each metric has a name of its own, by the conventions', (t) => {
+test('each metric has a unique name that follows the Prometheus conventions', (t) => {
   t.is(new Set(metrics.map(({ name }) => name)).size, metrics.length);
   for (const { name, type, help } of metrics) {
     t.regex(name, /^(quorate|process)_[a-z_]+[a-z]$/);
@@ -84,7 +84,7 @@ test('each metric has a name of its own, by the conventions', (t) => {
   }
 });
 
-test('a controller that has found no NATS server is not ready, and says so in words', (t) => {
+test('a controller without a NATS connection is not ready, and readyz gives the reason', (t) => {
   const conditions = readiness(noController);
   t.is(
     healthText('readyz', conditions, false),
@@ -134,7 +134,7 @@ async function anyPort(): Promise<HttpServer> {
   return server;
 }
 
-test('other paths, other methods and a look that fails are answered, and end nothing', async (t) => {
+test('the HTTP server answers unknown paths, wrong methods and failing handlers with errors, and keeps running', async (t) => {
   const server = await anyPort();
   t.deepEqual(await ask(server.address, '/fine'), { status: 200, body: 'fine\n' });
   t.deepEqual(await ask(server.address, '/fine', 'HEAD'), { status: 200, body: '' });
@@ -146,7 +146,7 @@ test('other paths, other methods and a look that fails are answered, and end not
   await server.close();
 });
 
-test('a default that is taken gives way to the next port; an address that was given and is taken is refused', async (t) => {
+test('the HTTP server tries another port if the default is in use, but fails if a configured address is in use', async (t) => {
   const first = await openHttp({ type: 'default' }, routes);
   const second = await openHttp({ type: 'default' }, routes);
   t.truthy(first);
@@ -165,7 +165,7 @@ test('a default that is taken gives way to the next port; an address that was gi
   await second?.close();
 });
 
-test('of more connections than are held, one waits in vain; whoever says nothing or too much is cut off', async (t) => {
+test('the HTTP server closes connections over its limit, and refuses oversized headers', async (t) => {
   t.timeout(60_000);
   const server = await anyPort();
   const [host, port] = server.address.split(':');
@@ -190,7 +190,7 @@ test('of more connections than are held, one waits in vain; whoever says nothing
   await server.close();
 });
 
-test('metrics are made ten times a second at most, however many ask', async (t) => {
+test('metrics are cached for 100 ms', async (t) => {
   let at = 1_000;
   const clock: Clock = { ...systemClock, monotonicMs: () => at, every: () => () => undefined };
   const log = createLog({ clock, write: () => undefined });
@@ -238,7 +238,7 @@ const metricsOf = async (cluster: TestCluster, id: string): Promise<ReadonlyMap<
   samplesOf((await ask(await addressOf(cluster, id), '/metrics')).body);
 
 test.serial(
-  'three controllers: what they serve while all is well, while one waits, and while the quorum is lost',
+  'livez, readyz and metrics reflect a healthy cluster, a blank controller, a lost quorum and a lost NATS server',
   async (t) => {
     t.timeout(300_000);
     const cluster = await startCluster({

@@ -37,7 +37,7 @@ function strangersIn(expression: string): readonly string[] {
   );
 }
 
-test('the look for names that do not exist finds them', (t) => {
+test('the check of rule expressions detects unknown metrics and labels', (t) => {
   t.deepEqual(strangersIn('rate(quorate_no_such_total[5m]) > quorate_raft_role{colour="red"}'), [
     'quorate_no_such_total',
     'quorate_raft_role{colour}',
@@ -66,7 +66,7 @@ test('every metric and label that the dashboard or the tests of the rules name e
     t.deepEqual(strangersIn(line[1] ?? ''), [], line[0]);
 });
 
-test('each alert is raised in a test', (t) => {
+test('each Prometheus alert fires in at least one rule test', (t) => {
   const schema = z.object({
     tests: z.array(
       z.object({ alert_rule_test: z.array(z.object({ alertname: z.string(), exp_alerts: z.array(z.unknown()) })) }),
