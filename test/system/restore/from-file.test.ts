@@ -15,7 +15,7 @@ import { createServices, sameHashes } from './support.js';
 const slowMs = 60_000;
 const cluster = 'burned';
 
-test('one command prepares a blank directory, its last line starts it, and the others join; whatever else is there is refused untouched', async (t) => {
+test('restore --from prepares only a blank directory, and prints a command that starts a cluster others can join', async (t) => {
   t.timeout(300_000);
   const running = await startCluster({ controllers: 1, name: cluster });
   const { api, natsUrl } = running;
@@ -124,7 +124,7 @@ test('one command prepares a blank directory, its last line starts it, and the o
   await Promise.all([second.stop(), running.end()]);
 });
 
-test('ended at any moment of it, the same command begins again or says that it is done', async (t) => {
+test('a killed restore --from can be repeated, and either restores again or finds the directory already restored', async (t) => {
   t.timeout(180_000);
   const { url } = await startNatsServer();
   const source = openStorage({

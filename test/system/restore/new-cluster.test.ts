@@ -54,7 +54,7 @@ async function filesOfOldCluster(): Promise<readonly string[]> {
 
 const [nothing = '', file = '', large = ''] = await filesOfOldCluster();
 
-test('a blank controller begins a new cluster on a file, and the others join', async (t) => {
+test('a blank controller starts a new cluster from a snapshot, and another controller joins it', async (t) => {
   t.timeout(180_000);
 
   const held = inspectSnapshot(file).manifest.meta;
@@ -93,7 +93,7 @@ test('a blank controller begins a new cluster on a file, and the others join', a
   await sameHashes(api, ['n1', 'n2']);
 });
 
-test('mission failure 1: a restore that meets Raft state, a model or a second source starts as what is there or refuses by name, and never panics', async (t) => {
+test('mission failure 1: --restore-from is ignored by a member, and refused with a reason on conflicting data or flags', async (t) => {
   t.timeout(180_000);
 
   const { api, start, startInVain, statusOf, leads, services } = await surroundings();
@@ -141,7 +141,7 @@ test('mission failure 1: a restore that meets Raft state, a model or a second so
   }
 });
 
-test('an empty, a stray and a damaged file are refused, and the controller stays blank', async (t) => {
+test('--restore-from refuses a missing, empty or unrelated file and an empty model, and a valid file works afterwards', async (t) => {
   t.timeout(180_000);
   const { start, startInVain, leads, services } = await surroundings();
   const folder = temporaryDirectory('files');
@@ -168,7 +168,7 @@ test('an empty, a stray and a damaged file are refused, and the controller stays
   t.deepEqual(await services(), ['kept0', 'kept1', 'kept2', 'kept3', 'kept4']);
 });
 
-test('killed at any moment of it, the next start begins again or is whole', async (t) => {
+test('a controller killed at random moments of --restore-from has the whole model after its next start', async (t) => {
   t.timeout(240_000);
   const random = seededRandom(Number(process.env['QUORATE_TEST_SEED'] ?? Date.now()));
   t.log(`seed ${random.seed}`);

@@ -9,7 +9,7 @@ import { startCluster, steadyLeader } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { createServices, sameHashes, servicesOf } from './support.js';
 
-test('quorate restore: from a file in hand and from a controller; what it asks, refuses and says', async (t) => {
+test("quorate restore restores a local file or a controller's backup, and refuses invalid files or no confirmation", async (t) => {
   t.timeout(240_000);
   const cluster = await startCluster({ nodeArguments: steadyLeader });
   const { api } = cluster;

@@ -71,7 +71,7 @@ async function agree(members: readonly TestMember[]): Promise<void> {
 const endAll = (members: readonly TestMember[]) => Promise.all(members.map((each) => each.stop()));
 
 test.serial(
-  'members with the file switch by the entry; writes before the pause are gone, in it refused, after it taken',
+  'the restore entry switches all models: earlier writes are gone, paused ones are refused, later ones succeed',
   async (t) => {
     const { members, leader } = await started();
     const file = await fileOf(50);
@@ -104,7 +104,7 @@ test.serial(
 );
 
 test.serial(
-  'who has the entry and not the file takes the model of one that has: a follower, and the leader itself',
+  'a follower or leader that lacks the restore file receives the restored model as a snapshot',
   async (t) => {
     for (const lacking of ['follower', 'leader'] as const) {
       const { members, leader } = await started();
@@ -134,7 +134,7 @@ test.serial(
 );
 
 test.serial(
-  'one that nobody can help waits just before the entry, stores what comes, and goes on when the file is there',
+  'if no member has the restore file, members keep replicating but stop applying until one of them gets it',
   async (t) => {
     const { members, leader } = await started();
     const file = await fileOf(20);
@@ -166,7 +166,7 @@ test.serial(
 );
 
 test.serial(
-  'a restore is committed again, comes too late, or stands in the log twice: it happens once, or never',
+  'a restore entry is applied only once, and only while its operation is running',
   async (t) => {
     const { members, leader } = await started();
     const file = await fileOf(20);
@@ -192,7 +192,7 @@ test.serial(
 );
 
 test.serial(
-  'a member whose file was spoilt halts with the remedy, just before the entry; started again, it takes the model of another',
+  'a member with a corrupt restore file halts before the entry, and gets the model from a peer after a restart',
   async (t) => {
     const { members, leader, url } = await started();
     const file = await fileOf(50);

@@ -13,7 +13,7 @@ import { createServices, ended, fileAt, sameHashes, servicesOf, stage } from './
 
 const slowMs = 120_000;
 
-test('writers are told to wait and lose nothing, routers take the new model, who was away takes it as a snapshot', async (t) => {
+test('a restore under load fails no write, and a router and a member that was down get the restored model', async (t) => {
   t.timeout(300_000);
   const cluster = await startCluster({ nodeArguments: steadyLeader });
   const { api } = cluster;
