@@ -40,7 +40,7 @@ async function refusalOf(secured: SecuredServer, seedFile: string): Promise<stri
   }
 }
 
-test('init makes seeds that nobody else can read, shows none of them, and writes nothing over', async (t) => {
+test('auth init creates seeds that only the owner can read, prints none of them, and overwrites nothing', async (t) => {
   const directory = path.join(temporaryDirectory('auth'), 'prod');
   const made = await run(
     'auth',
@@ -65,7 +65,7 @@ test('init makes seeds that nobody else can read, shows none of them, and writes
   t.is(readFileSync(path.join(directory, 'auth.json'), 'utf8'), before);
 });
 
-test('certificates are what TLS asks for: names, addresses, purpose, who signed, until when', (t) => {
+test('generated certificates have the right host names, addresses, key usage, issuer and expiry', (t) => {
   const now = Date.UTC(2026, 5, 1);
   const authority = makeAuthority('Quorate test', now);
   const own = new X509Certificate(authority.certificate);
@@ -88,7 +88,7 @@ test('certificates are what TLS asks for: names, addresses, purpose, who signed,
   t.is(late.validToDate.getUTCFullYear(), 2054, 'a year that two digits do not tell');
 });
 
-test('controllers and operators do not share names, routers have their own', async (t) => {
+test('an operator cannot have the name of a controller, but a router can', async (t) => {
   const { directory } = await makeStore('demo', [{ role: 'controller', name: 'ctrl1' }]);
   t.regex((await run('auth', 'add', 'operator', 'ctrl1', '--dir', directory)).stderr, /already-exists/);
   t.regex((await run('auth', 'add', 'operator', 'registrar', '--dir', directory)).stderr, /already-exists/);
@@ -97,7 +97,7 @@ test('controllers and operators do not share names, routers have their own', asy
   t.regex((await run('auth', 'revoke', 'operator', 'nobody', '--dir', directory)).stderr, /not-found/);
 });
 
-test('a key that was made elsewhere is not exchanged here, and the advice lets its owner in again', async (t) => {
+test('auth rotate refuses a key that was generated elsewhere, and the commands that it suggests succeed', async (t) => {
   const { directory } = await makeStore('demo', [{ role: 'controller', name: 'ctrl1' }]);
   const here = ['--dir', directory];
   for (const [who, access] of [
@@ -113,7 +113,7 @@ test('a key that was made elsewhere is not exchanged here, and the advice lets i
   }
 });
 
-test('two processes that change a deployment at once both do', async (t) => {
+test('concurrent auth commands on one deployment all take effect', async (t) => {
   const { directory } = await makeStore('demo', []);
   const names = Array.from({ length: 4 }, (_, index) => `edge-${index}`);
   const all = await Promise.all(names.map((name) => run('auth', 'add', 'router', name, '--dir', directory)));
@@ -158,7 +158,7 @@ const running = (async () => {
   return { secured, store, client, controller, auth: ['--dir', store.directory, '--nats', url], common, seed };
 })();
 
-test.serial('an operator who is added may look, and one who only looks may not change anything', async (t) => {
+test.serial('a new operator can read but not write, and is disconnected when the key is revoked', async (t) => {
   t.timeout(120_000);
   const { auth, common, seed, secured, store } = await running;
   const added = await run('auth', 'add', 'operator', 'carol', ...auth, '--json');
@@ -186,7 +186,7 @@ test.serial('an operator who is added may look, and one who only looks may not c
   await stays.close();
 });
 
-test.serial('the key names the author of a change, whatever the message claims', async (t) => {
+test.serial('the author of a change is the owner of the key, whatever the message claims', async (t) => {
   t.timeout(120_000);
   const { client, secured } = await running;
   const heard: EntityChangeEvent[] = [];
@@ -214,7 +214,7 @@ test.serial('the key names the author of a change, whatever the message claims',
   await alice.close();
 });
 
-test.serial('a controller whose key is exchanged goes on by itself', async (t) => {
+test.serial('a controller whose key is rotated reconnects without a restart', async (t) => {
   t.timeout(120_000);
   const { auth, client, controller, store, secured } = await running;
   const seedFile = store.seedFile({ role: 'controller', name: 'ctrl1' });
@@ -320,7 +320,7 @@ async function tokenForNobody(auth: readonly string[]): Promise<string> {
   return (JSON.parse(stdout) as { token: string }).token;
 }
 
-test.serial('a token that has expired is good for nothing', async (t) => {
+test.serial('an expired enrolment token is refused', async (t) => {
   t.timeout(120_000);
   const { auth } = await running;
   const { stdout } = await run('auth', 'enrol', 'router', 'edge-8', '--valid', '1s', ...auth, '--json');
@@ -343,7 +343,7 @@ test.serial('a token that has expired is good for nothing', async (t) => {
 });
 
 test.serial(
-  'a cluster needs nothing beyond its permissions: join, verify, snapshot, transfer, and nothing is refused',
+  'join, verify, snapshot and transfer work with the generated permissions, without a violation',
   async (t) => {
     t.timeout(240_000);
     const { auth, client, common, seed, secured, store } = await running;
@@ -379,7 +379,7 @@ test.serial(
 );
 
 test.serial(
-  'a cloned controller that brings the key of another is told to make its own, and then starts',
+  "a controller with another controller's key exits with advice, and starts once it has its own key",
   async (t) => {
     t.timeout(120_000);
     const { auth, store, secured } = await running;
@@ -405,7 +405,7 @@ test.serial(
  */
 const elsewhere = '255.255.255.255:4222';
 
-test('beyond this machine nothing starts without authentication or TLS, unless --insecure says so', async (t) => {
+test('a non-local NATS address requires authentication and TLS, unless --insecure is given', async (t) => {
   const seed = (await makeStore('demo', [{ role: 'operator', name: 'alice', access: 'admin' }])).seedFile({
     role: 'operator',
     name: 'alice',
@@ -432,7 +432,7 @@ test('beyond this machine nothing starts without authentication or TLS, unless -
   );
 });
 
-test('a controller that runs with --insecure says so in its status, in the first lines that an operator reads, and in its log', async (t) => {
+test('a controller that runs with --insecure is flagged at the top of quorate status and in its log', async (t) => {
   t.timeout(120_000);
   const nats = await startNatsServer();
   const where = ['--nats', nats.url, '--cluster', 'open'];
@@ -455,7 +455,7 @@ test('a controller that runs with --insecure says so in its status, in the first
   await nats.stop();
 });
 
-test('a client that holds a token and sends anything else is refused, fills no log, and can enrol after that', async (t) => {
+test('malformed enrolment requests are refused without flooding the log, and the token still works afterwards', async (t) => {
   t.timeout(180_000);
   const token = { role: 'enrolment', name: 'edge-3' } as const;
   const secured = await startSecuredServer({ cluster: 'demo', identities: [token] });

@@ -43,7 +43,7 @@ async function lockFolder(): Promise<() => void> {
 const isRevoking = async (): Promise<boolean> =>
   (await newest())?.steps.some(({ step, state }) => step === revokeStepName && state === 'running') === true;
 
-test('a rotation has a record, which names the machine and what was verified', async (t) => {
+test('a key rotation is recorded as an operation, with the requesting machine and its verifications', async (t) => {
   t.timeout(180_000);
   const { auth, client } = await ready();
   const before = await newest();
@@ -67,7 +67,7 @@ test('each controller knows that NATS has three servers', async (t) => {
   t.deepEqual(new Set(statuses.map(({ nats }) => nats?.servers)), new Set([3]));
 });
 
-test('no key is taken while another operation runs, unless the operator insists', async (t) => {
+test('no controller key is rotated or revoked while another operation runs, unless the operator overrides the check', async (t) => {
   t.timeout(180_000);
   const { auth, client, store } = await ready();
   await auth('add', 'controller', 'spare');
@@ -82,7 +82,7 @@ test('no key is taken while another operation runs, unless the operator insists'
   t.deepEqual([forced.code, await trials(key)], [0, refused]);
 });
 
-test('if a quorum answers but no leader runs its checks, no key is taken, unless the operator insists', async (t) => {
+test('if a quorum answers but no leader runs the checks, no key is revoked unless the operator overrides that', async (t) => {
   t.timeout(180_000);
   const statuses = await (await ready()).client.collectStatus(2_000);
   // On another server, a stand-in repeats the statuses of the healthy cluster, and answers nothing else.
@@ -111,7 +111,7 @@ test('if a quorum answers but no leader runs its checks, no key is taken, unless
   t.regex((await auth('revoke', 'controller', 'spare', '--yes', '--i-understand', 'spare')).stdout, /^✔/);
 });
 
-test('a revocation ends under the next leader if the first is killed in the middle', async (t) => {
+test('a revocation completes under the next leader if the first is killed in the middle', async (t) => {
   t.timeout(180_000);
   const { auth, controllers, startController, store } = await ready();
   await auth('add', 'controller', 'stolen');

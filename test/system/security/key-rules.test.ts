@@ -29,7 +29,7 @@ test('a token is spent by the key that it enrols, and enables only a router that
   t.throws(() => decideKey({ router: 'edge-1', by: 'TOKEN', publicKey: 'K1' }, null, 0), refusal(/no such token/));
 });
 
-test('only the present key of an enabled router obtains the next, and every earlier one is remembered', (t) => {
+test('only the current key of an enabled router can request a new key, and replaced keys are remembered', (t) => {
   const held = { [keyTag]: 'K2', [replacedKeysTag]: 'K1' };
   t.deepEqual(decide('K2', 'K3', held), { tags: { [keyTag]: 'K3', [replacedKeysTag]: 'K2 K1' } });
   t.throws(() => decide('K1', 'K3', held), refusal(/no such token or key/));
@@ -47,7 +47,7 @@ test('a push keeps every revocation of every copy, also one made with nsc, and d
   t.deepEqual([merged['A'], merged['NSC']], [merged['B'], 7]);
 });
 
-test('the template of a role is the table of permissions, whatever the cluster is called', (t) => {
+test("the router's permission template matches its publish permissions, whatever the cluster is called", (t) => {
   for (const cluster of ['demo', 'NAME', 'router']) {
     const filled = templateOf(cluster, 'router').publish.map((each) => each.replace('{{name()}}', 'edge-1'));
     const wanted = permissionsOf(cluster, { role: 'router', name: 'edge-1' }, 'operator').publish;
@@ -55,14 +55,14 @@ test('the template of a role is the table of permissions, whatever the cluster i
   }
 });
 
-test('no JWT is signed for a name that is more than one token', (t) => {
+test('no JWT is signed for a name that is not a single literal subject token', (t) => {
   const { publicKey: account, seed } = createKeyPair('account');
   const { publicKey } = createKeyPair();
   for (const name of ['*', '>', 'a.b', 'a b', ''])
     t.throws(() => signScopedUser({ name, publicKey }, { account, seed }), { instanceOf: RangeError });
 });
 
-test('keys and signatures are those of the NATS library', (t) => {
+test('keys and signatures match those of the NATS nkeys library', (t) => {
   for (const kind of ['user', 'user', 'user', 'account', 'operator'] as const) {
     const { publicKey, seed } = createKeyPair(kind);
     const theirs = nkeys.fromSeed(Buffer.from(seed));

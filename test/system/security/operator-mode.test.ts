@@ -55,7 +55,7 @@ test('an added key works at once, and a revoked one is cut off on every server',
   t.regex((await auth('revoke', 'operator', 'nobody')).stderr, /not-found/);
 });
 
-test('a server that is away is named, there is no tick, and it takes the revocation when it returns', async (t) => {
+test('a revocation names a server that is down and reports no success, and that server applies it when it returns', async (t) => {
   t.timeout(120_000);
   const { auth, store, running, start, urls } = await world();
   await auth('add', 'operator', 'carol');
@@ -80,7 +80,7 @@ test('a server that is away is named, there is no tick, and it takes the revocat
   );
 });
 
-test('a push from an older copy of the folder takes no revocation back', async (t) => {
+test('a push from an older copy of the auth folder undoes no revocation', async (t) => {
   t.timeout(120_000);
   const { auth, store } = await world();
   await auth('add', 'operator', 'dave');
@@ -92,7 +92,7 @@ test('a push from an older copy of the folder takes no revocation back', async (
   t.deepEqual(await trials(dave), refused);
 });
 
-test('a new host changes nothing on the others, and knows the revocations', async (t) => {
+test('a new NATS host works without a change to the others, and applies the pushed revocations', async (t) => {
   t.timeout(120_000);
   const { auth, store, start, running, urls } = await world();
   const { hosts } = store.read();
@@ -157,7 +157,7 @@ test('a router rotates its key while it runs, is revoked with all its keys, and 
   await router.stop();
 });
 
-test('a connected key that the model has lost is revoked too, and a tag cannot take the key of another', async (t) => {
+test("revoking a router also revokes a connected key that the model has lost, but not another's key in its tag", async (t) => {
   t.timeout(120_000);
   const { auth, client, connect, store } = await world();
   const { creds } = await enrol(await tokenFor('edge-3'));
@@ -198,7 +198,7 @@ test('the alarm about a router ends when it is retired', async (t) => {
   await router.stop();
 });
 
-test('a leaf node carries its routers and nothing else, hears revocations, and a retired router is forgotten', async (t) => {
+test("a leaf node forwards only its routers' traffic and applies revocations, and a retired router is forgotten", async (t) => {
   t.timeout(180_000);
   const { auth, alice, client, store, connect } = await world();
   const folder = path.join(store.directory, 'leaves', 'site1');
@@ -250,7 +250,7 @@ test('a leaf node carries its routers and nothing else, hears revocations, and a
   await leaf.stop();
 });
 
-test('a leaf node without keys of its own passes no request with a generated link, and no other key is a link', async (t) => {
+test("a leaf node without authentication cannot forward API requests, and an operator's key cannot open a link", async (t) => {
   t.timeout(120_000);
   const { auth, store, client, running } = await world();
   await auth('leaf', 'site2', '--host', '127.0.0.1', '--routers', 'edge-5');
@@ -351,7 +351,7 @@ test('the removal of a host can be repeated after its revocation has failed', as
   t.deepEqual(await trials(key), refused);
 });
 
-test('a key that a controller still needs is not taken, unless the operator insists', async (t) => {
+test('a key that a controller still needs is not revoked, unless the operator overrides the check', async (t) => {
   t.timeout(240_000);
   const { auth, alice, changeMembers, credsOf, store, controllers } = await world();
   t.regex((await auth('revoke', 'controller', 'ctrl3')).stderr, /ctrl3 is a voter[\s\S]*not-confirmed/);

@@ -308,7 +308,7 @@ for (const { who, mode } of cases) {
 
 const sorted = (texts: readonly string[]): readonly string[] => [...texts].sort((a, b) => (a < b ? -1 : 1));
 
-test('every subject has a rule, and stands in both tables; every role is tried', (t) => {
+test('every subject has a permission rule, and the test tables cover every subject and role', (t) => {
   const names = sorted(Object.keys(s).filter((name) => name !== 'cluster'));
   t.deepEqual(sorted(Object.keys(rules)), names);
   t.deepEqual(sorted(Object.keys(publishing)), names);
@@ -322,7 +322,7 @@ test('every subject has a rule, and stands in both tables; every role is tried',
   t.deepEqual(sorted([...new Set(Object.values(principals).map(({ role }) => role))]), sorted(roles));
 });
 
-test.serial('a message of one role arrives at the other, and a forged one does not', async (t) => {
+test.serial('a permitted message is delivered, and one forged by another role is not', async (t) => {
   const [first, second, router, admin] = await Promise.all(
     (['controller ctrl1', 'controller ctrl2', 'router edge-1', 'admin alice'] as const).map((who) => connected(who)),
   );
@@ -348,7 +348,7 @@ test.serial('a message of one role arrives at the other, and a forged one does n
   for (const each of [first, second, router, admin]) await each?.connection.close();
 });
 
-test('a stranger is not let in: without a key, with an unknown one, without TLS, with a server that is not ours', async (t) => {
+test('a connection fails without a key, with an unknown key, without TLS, or without the CA certificate', async (t) => {
   const { url, port, store } = await secured;
   const refusal = async (options: Parameters<typeof openConnection>[0]): Promise<string> => {
     try {

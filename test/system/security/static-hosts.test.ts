@@ -86,13 +86,13 @@ const world = once(startWorld);
 const enrol = (token: string, directory: string) =>
   callQuorate(['router', 'enrol', '--token', token, '--data-dir', directory]);
 
-step('the checks see the cluster although the servers have the accounts of an earlier release', async (t) => {
+step('the checks of a revocation work although the NATS servers have the accounts of an earlier release', async (t) => {
   t.timeout(180_000);
   const { auth } = await world();
   t.regex((await auth('revoke', 'controller', 'ctrl1', '--yes')).stderr, /no quorum[\s\S]*check-failed/);
 });
 
-step('without a reload command, each step of an enrolment says what to copy; with one, it just works', async (t) => {
+step('an enrolment says which files to copy if there is no reload command, and needs no copying with one', async (t) => {
   t.timeout(180_000);
   const { auth, store, reloadOf } = await world();
   const copy = async (): Promise<void> => {
@@ -121,7 +121,7 @@ step('without a reload command, each step of an enrolment says what to copy; wit
   await registrar.stop();
 });
 
-step('a router whose key still works on a server gets no tick, and is disabled in the model', async (t) => {
+step("a revocation reports no success while the router's key may still work, but disables the router in the model", async (t) => {
   t.timeout(120_000);
   const { auth, admin, reloadOf, store } = await world();
   const isDisabled = async (id: string): Promise<unknown> =>
@@ -147,7 +147,7 @@ step('a router whose key still works on a server gets no tick, and is disabled i
 });
 
 step(
-  'a controller keeps its key while the cluster needs it, and still hears the other server after a rotation',
+  "a controller's key is not revoked while the quorum needs it, and requests still cross servers after a rotation",
   async (t) => {
     t.timeout(120_000);
     const { auth, admin, seedHere, seedOnHost } = await world();

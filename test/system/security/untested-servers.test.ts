@@ -29,7 +29,7 @@ async function start(count: number) {
 
 const statesIn = (json: string) => (JSON.parse(json) as Applied).servers.map(({ state }) => state).join(' ');
 
-test('a server behind a tunnel needs a test, or the word of the operator', async (t) => {
+test('a revocation reports no success for a server that it cannot test directly, unless --accept-untested is given', async (t) => {
   t.timeout(120_000);
   const { auth, urls } = await start(2);
   await auth('add', 'operator', 'bob');
@@ -49,7 +49,7 @@ test('a server behind a tunnel needs a test, or the word of the operator', async
   t.regex(accepted.stdout, /^✔.*\n.*not tested there\n$/);
 });
 
-test('the server of a former host does not stand in for one that is away', async (t) => {
+test('a revocation does not count the server of a former host in place of a server that is down', async (t) => {
   t.timeout(120_000);
   const { auth, urls, store, running } = await start(3);
   await auth('add', 'operator', 'bob');
@@ -73,7 +73,7 @@ async function startBalancer(choose: () => string) {
   return `tls://127.0.0.1:${(balancer.address() as AddressInfo).port}`;
 }
 
-test('behind a load balancer, a test counts only for the server that has refused the key', async (t) => {
+test('behind a load balancer, a revocation counts as tested only on the server that refused the key', async (t) => {
   t.timeout(120_000);
   const { auth, urls } = await start(2);
   await auth('add', 'operator', 'bob');
@@ -97,7 +97,7 @@ test('behind a load balancer, a test counts only for the server that has refused
   );
 });
 
-test('a leaf node leaves a server that hangs', async (t) => {
+test('a leaf node reconnects to another server when its server hangs', async (t) => {
   t.timeout(120_000);
   const { addLeaf, auth, running } = await start(2);
   const folder = await addLeaf();
@@ -123,7 +123,7 @@ test('a leaf node leaves a server that hangs', async (t) => {
   );
 });
 
-test('a leaf node is tested at its own address, and no other server stands in for it', async (t) => {
+test("a revocation is tested at a leaf node's own address, and no other server counts in its place", async (t) => {
   t.timeout(120_000);
   const { addLeaf, auth, store } = await start(1);
   const folder = await addLeaf();

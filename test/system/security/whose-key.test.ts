@@ -36,7 +36,7 @@ async function start(...flags: readonly string[]) {
   return { ...servers, auth, as, node, untilServing };
 }
 
-test('check nats tests as the owner of the creds, and a controller with the wrong ones says so', async (t) => {
+test("check nats uses the role of the given creds, and a controller with an operator's creds logs a permission error", async (t) => {
   t.timeout(120_000);
   const { as, node } = await start();
   for (const [role, name, expected] of [
