@@ -23,7 +23,7 @@ import { metaAt } from '../storage/model-store-contract.js';
 import { begin, identity, timeline, transfer, write } from '../storage/storage-contract.js';
 import { everySituation } from './situations.js';
 
-test('every combination has exactly one outcome, and none breaks a promise', (t) => {
+test('every combination of directory state and start settings has one outcome, and that outcome is safe', (t) => {
   let count = 0;
   const reached = new Set<string>();
   for (const situation of everySituation()) {
@@ -144,7 +144,7 @@ function refused(
   t.regex(`${outcome.found} ${outcome.remedy}`, /^[^{}]*$/);
 }
 
-test('an empty directory, and one that was only opened, start blank, or begin what is asked for', (t) => {
+test('an empty or never initialised directory starts blank, or bootstraps or restores on request', (t) => {
   for (const directory of [temporaryDirectory('empty'), join(temporaryDirectory('none'), 'x'), openedOnce()]) {
     started(t, decide(directory), 'start-blank');
     started(t, decide(directory, { bootstrap: true }), 'bootstrap');
@@ -159,7 +159,7 @@ test('an empty directory, and one that was only opened, start blank, or begin wh
   }
 });
 
-test('a member starts as what it is, and what begins a cluster is ignored by name', async (t) => {
+test('a member restarts as a member, and lists the bootstrap and restore settings as ignored', async (t) => {
   const directory = await member();
   started(t, decide(directory), 'start-member');
   started(t, decide(directory, { bootstrap: true }), 'start-member', ['bootstrap']);
@@ -167,7 +167,7 @@ test('a member starts as what it is, and what begins a cluster is ignored by nam
   started(t, decide(directory, { recover: true }), 'recover');
 });
 
-test('a member of another cluster or another id is refused', async (t) => {
+test('a directory that belongs to another cluster or controller id is refused', async (t) => {
   const directory = await member();
   refused(t, decide(directory, { clusterName: 'other' }), 'wrong-cluster', /controller n1 of cluster c/);
   refused(t, decide(directory, { nodeId: 'n9' }), 'wrong-node', /controller n1/);
@@ -176,7 +176,7 @@ test('a member of another cluster or another id is refused', async (t) => {
   });
 });
 
-test('a recovery with a missing or wrong owner is told the options of `quorate recover`', async (t) => {
+test('a recovery with a missing or wrong owner is refused with the options that `quorate recover` needs', async (t) => {
   const directory = await member();
   const recover = (cluster?: string, node?: string) => () =>
     examineForRecovery(inspectDirectory(directory), { cluster, node, fromRemoved: false });
@@ -198,7 +198,7 @@ test('a directory in use is refused', async (t) => {
   storage.close();
 });
 
-test('a newer directory is refused, and an older one is to be migrated', async (t) => {
+test('a directory with a newer schema is refused, and one with an older schema is marked for migration', async (t) => {
   const directory = await member();
   sql(directory, 'model.db', 'PRAGMA user_version = 99');
   refused(t, decide(directory), 'newer-schema', /model\.db has schema version 99/);
@@ -207,7 +207,7 @@ test('a newer directory is refused, and an older one is to be migrated', async (
   t.true(older.outcome === 'start-member' && older.migrate);
 });
 
-test('a removed member serves as removed, and begins nothing', async (t) => {
+test('a removed member starts as removed, ignores bootstrap, and refuses a recovery or restore', async (t) => {
   const directory = await member();
   const storage = openStorage({ ...about, directory });
   storage.raft.markRemoved({ by: 'n2', index: 20 });
@@ -218,7 +218,7 @@ test('a removed member serves as removed, and begins nothing', async (t) => {
   refused(t, decide(directory, { restoreFrom: '/a/file' }), 'removed', /was removed/);
 });
 
-test('a log without its model, and a model without its log, never serve as a voter', async (t) => {
+test('a directory that lacks its model or its log is refused as damaged; a model alone can be recovered', async (t) => {
   const noModel = await member();
   rmSync(join(noModel, 'model.db'));
   refused(t, decide(noModel), 'damaged', /its model is missing/);
@@ -229,7 +229,7 @@ test('a log without its model, and a model without its log, never serve as a vot
   started(t, decide(noLog, { recover: true }), 'recover');
 });
 
-test('a blank that a leader has spoken to stays blank and keeps its word', (t) => {
+test('a blank controller that has stored a vote refuses to bootstrap, and is a member once it has an identity', (t) => {
   const directory = openedOnce();
   const storage = openStorage({ ...about, directory });
   storage.raft.persist({ hardState: { term: 4, vote: 'n2', commit: 0 } });
@@ -243,7 +243,7 @@ test('a blank that a leader has spoken to stays blank and keeps its word', (t) =
   started(t, decide(directory, { bootstrap: true }), 'start-member', ['bootstrap']);
 });
 
-test('a model copied from elsewhere over the one that belongs to the log is refused', async (t) => {
+test('a model that does not match the log in cluster, timeline or index is refused', async (t) => {
   const put = async (change: (meta: ReturnType<typeof metaAt>) => unknown) => {
     const directory = await member();
     const meta = { ...metaAt(21), position: { ...metaAt(21).position, timeline: { id: 'timeline-1', epoch: 1 } } };
@@ -270,7 +270,7 @@ test('a model copied from elsewhere over the one that belongs to the log is refu
   refused(t, await put(() => ({ nonsense: true })), 'damaged', /stored position of the model is not valid/);
 });
 
-test('the command in a remedy can be pasted, whatever the directory is called', async (t) => {
+test('the command in a remedy quotes the directory name for the shell', async (t) => {
   const directory = join(temporaryDirectory('named'), "ana's data");
   cpSync(await member(), directory, { recursive: true });
   rmSync(join(directory, 'model.db'));
@@ -282,7 +282,7 @@ test('the command in a remedy can be pasted, whatever the directory is called', 
   t.is(execFileSync('sh', ['-c', `printf %s ${word}`], { encoding: 'utf8' }), directory);
 });
 
-test('an only voter and a standalone controller are not told to ask another member', async (t) => {
+test('the remedy for a damaged directory covers a sole voter and a standalone controller', async (t) => {
   const damaged = (directory: string): StartOutcome => {
     sql(directory, 'raft.db', "UPDATE state SET crc = crc + 1 WHERE key = 'incarnation'");
     return decide(directory);
@@ -303,7 +303,7 @@ async function standalone(): Promise<string> {
   return directory;
 }
 
-test('a standalone controller starts alone, and joins nothing by itself', async (t) => {
+test('a standalone controller restarts as standalone, and no start setting changes the mode of a directory', async (t) => {
   const blank = openedOnce();
   started(t, decide(blank, { standalone: true }), 'begin-standalone');
   refused(t, decide(blank, { standalone: true, bootstrap: true }), 'invalid-config', /--standalone/);
@@ -318,7 +318,7 @@ test('a standalone controller starts alone, and joins nothing by itself', async 
   started(t, decide(await member(), { standalone: true }), 'start-member', ['standalone']);
 });
 
-test('a standalone controller without its model, or with another one, does not serve', async (t) => {
+test('a standalone controller with a missing database or a foreign model refuses to start', async (t) => {
   const noModel = await standalone();
   rmSync(join(noModel, 'model.db'));
   refused(t, decide(noModel), 'damaged', /the model is gone/);
@@ -342,7 +342,7 @@ test('a standalone controller without its model, or with another one, does not s
   );
 });
 
-test('an install that a crash interrupted after its commit is a member, with the model that is staged', async (t) => {
+test('after a crash that follows the commit of a snapshot install, the member starts with the staged model', async (t) => {
   const leader = openStorage({ ...about, directory: temporaryDirectory('leader') });
   await begin(leader);
   write(leader, 40);
@@ -368,7 +368,7 @@ test('an install that a crash interrupted after its commit is a member, with the
   started(t, decide(directory, { nodeId: 'n2' }), 'start-member');
 });
 
-test('an install whose file is gone is damage', async (t) => {
+test('a committed snapshot install whose staged file is missing is reported as damage', async (t) => {
   const directory = openedOnce();
   const { SqliteRaftStore } = await import('../../../node/storage/log/raft-store.js');
   const raft = new SqliteRaftStore(join(directory, 'raft.db'));

@@ -11,7 +11,7 @@ function partOf({ lock: _lock, asked: _asked, owner, ...rest }: Situation): stri
   return JSON.stringify({ ...rest, owner: owner === 'nobody' ? owner : 'somebody' });
 }
 
-test('every combination is found as what it is, and has the outcome of the table', async (t) => {
+test('every possible directory state is detected on real files, and gets the outcome of the start-up table', async (t) => {
   t.timeout(300_000);
   const found = new Map<
     string,

@@ -8,7 +8,7 @@ import { create, leaderOf, propose, startMember } from './members.js';
 
 type Batch = Parameters<RaftStore['persist']>[0];
 
-test('it hands over as soon as the others have committed without it, refuses writes meanwhile, and goes on with room', async (t) => {
+test('a leader with a full disk transfers leadership, refuses writes, and catches up once it has space', async (t) => {
   const nats = await startNatsServer();
   const voters = ['n1', 'n2', 'n3'];
   const members = await Promise.all(voters.map((id) => startMember({ id, url: nats.url, voters })));

@@ -44,7 +44,7 @@ test('entries that the next leader replaces before there is room are not acknowl
   t.deepEqual(messagesAfterPersist, [acknowledgement('n3', 3, 2)]);
 });
 
-test('entries that stay are acknowledged together with later ones', (t) => {
+test('held entries that are not replaced are acknowledged together with later ones', (t) => {
   const held = new HeldWrites(readyOf([entry(2, 2)], [acknowledgement('n2', 2, 2)]));
   held.add(readyOf([entry(3, 2)], [acknowledgement('n2', 2, 3)]));
   const { entries, messagesAfterPersist } = held.ready();

@@ -47,7 +47,7 @@ test.serial('a command proposed on a follower is forwarded, and its outcome come
   await Promise.all(members.map((each) => each.stop()));
 });
 
-test.serial('a member that starts again replays what its model has not applied, and follows on', async (t) => {
+test.serial('a restarted member catches up with the writes that it missed', async (t) => {
   const nats = await startNatsServer();
   const directory = temporaryDirectory('again');
   const members = await Promise.all(
@@ -68,7 +68,7 @@ test.serial('a member that starts again replays what its model has not applied, 
 });
 
 test.serial(
-  'a blank member gets a snapshot, catches up as learner, becomes voter; a removed one is told',
+  'a blank member joins from a snapshot as a learner, becomes a voter, and later learns of its removal',
   async (t) => {
     const nats = await startNatsServer();
     const compaction = { everyEntries: 50, keepEntries: 20 };
@@ -98,7 +98,7 @@ test.serial(
   },
 );
 
-test.serial('a nats-server that is killed and comes back: writes go on and nothing acknowledged is lost', async (t) => {
+test.serial('no acknowledged write is lost when nats-server is killed and restarted', async (t) => {
   const nats = await startNatsServer();
   const members = await Promise.all(ids.map((id) => startMember({ id, url: nats.url, voters: ids })));
   const acknowledged: string[] = [];

@@ -54,7 +54,7 @@ test.serial('members of two versions replicate with each other, whichever versio
   await Promise.all(members.map((each) => each.stop()));
 });
 
-test.serial('a member that has no version in common with the others is refused by all, and known to be', async (t) => {
+test.serial('members with no protocol version in common refuse each other and report it', async (t) => {
   const nats = await startNatsServer();
   const ids = ['a', 'b', 'far'];
   const start = (id: string): Promise<TestMember> =>

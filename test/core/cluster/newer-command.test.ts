@@ -25,7 +25,7 @@ const entity: Entity = {
 const newer = { type: 'import', requestId: 'request-newer', at: 5, by: 'test', entity } as const;
 
 test.serial(
-  'a member stops before a committed command that it does not understand, with a clear word; nothing is skipped',
+  'a member stops with a clear error at a committed command of a newer version, and resumes after an upgrade',
   async (t) => {
     const nats = await startNatsServer();
     const directory = temporaryDirectory('old');
@@ -74,7 +74,7 @@ test.serial(
 );
 
 test.serial(
-  'a member that is sent a model with a feature that it does not understand stops, and serves nothing of it',
+  'a member that receives a snapshot with an unsupported feature stops, and applies nothing until it is upgraded',
   async (t) => {
     const nats = await startNatsServer();
     const directory = temporaryDirectory('behind');

@@ -83,7 +83,7 @@ function play(seed: number): { readonly asked: readonly Asked[]; readonly applie
   return { asked, applied };
 }
 
-test('every proposal ends once: committed where it stands, or unknown', (t) => {
+test('every proposal gets exactly one outcome: committed at its own index and term, or unknown', (t) => {
   const ends = new Map<string, number>();
   for (let seed = 1; seed <= 300; seed += 1) {
     const { asked, applied } = play(seed);

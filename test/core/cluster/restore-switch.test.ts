@@ -7,7 +7,7 @@ import { openQuietDisk } from '../../faults/simulator/quiet-disk.js';
 
 const timeline = { id: 'first', epoch: 1 };
 
-test('a model is not exchanged while the log is full, for storage may not know yet that the restore is committed', async (t) => {
+test('a restore does not swap the model while the log is full, because its commit index may not be stored yet', async (t) => {
   const { storage } = openQuietDisk('a');
   await storage.initialise({
     identity: { clusterName: 'c', clusterId: 'c1', nodeId: 'a' },

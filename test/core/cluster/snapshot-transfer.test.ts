@@ -19,7 +19,7 @@ const asksOnly: Omit<Transport, 'request'> = {
   answer: () => undefined,
 };
 
-test('a fetch from any member comes to nothing at once while there is no room, and is tried again later', async (t) => {
+test('a snapshot fetch fails at once on a full disk, and sends no further request until a delay has passed', async (t) => {
   const { disk, storage } = openQuietDisk('a');
   disk.full = 'everything';
   let asked = 0;
@@ -96,7 +96,7 @@ function fetcherFrom(server: SnapshotServer, storage: Awaited<ReturnType<typeof 
   return { fetcher, abandoned };
 }
 
-test('an answer that was lost, or is not there yet, is asked for again', async (t) => {
+test('a request for the description of a snapshot is retried after a timeout', async (t) => {
   const server = new SnapshotServer(await memberOf('a', 1));
   const storage = await memberOf('b', 1);
   let descriptions = 0;
@@ -123,7 +123,7 @@ test('an answer that was lost, or is not there yet, is asked for again', async (
   t.deepEqual(abandoned, []);
 });
 
-test('a snapshot that rots on the disk of the leader is not sent again: another one is made', async (t) => {
+test('a leader whose snapshot file is corrupt creates a new one instead of sending it again', async (t) => {
   const leader = await memberOf('a', 1);
   const { fetcher, abandoned } = fetcherFrom(new SnapshotServer(leader), await memberOf('b', 1));
   await leader.snapshotForFollowers(1);
@@ -134,13 +134,13 @@ test('a snapshot that rots on the disk of the leader is not sent again: another 
   t.is(staged?.snapshot.index, 1);
 });
 
-test('a snapshot of a log that a recovery began is not taken by a member of the one before', async (t) => {
+test('a member of the old log timeline rejects a snapshot of a recovered cluster', async (t) => {
   const { fetcher, abandoned } = fetcherFrom(new SnapshotServer(await memberOf('a', 2)), await memberOf('b', 1));
   t.is(await fetcher.fetchFrom('a', 1), undefined);
   t.like(abandoned, [{ code: 'timeline-conflict' }]);
 });
 
-test('a snapshot comes in chunks, four under way at most, from where it stopped; a lost one is asked for again', async (t) => {
+test('a snapshot transfer resumes at its offset, keeps at most four chunks in flight, and retries a lost chunk', async (t) => {
   const pace = { ...defaultPace, chunkBytes: 100, retryWaitMs: 1 };
   const [sizeBytes, stoppedAt] = [1_950, 300];
   const bytes = Uint8Array.from({ length: sizeBytes }, (_, at) => at % 251);

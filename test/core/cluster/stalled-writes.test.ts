@@ -55,15 +55,15 @@ function stepsDuring(stall: Stall): Record<string, number> {
   return steps;
 }
 
-test('a stalled leader renews its connection, reports the stall, and lets the others lead in turn', (t) => {
+test('a stalled leader reconnects, reports the stall, and then yields to each follower in turn', (t) => {
   t.deepEqual(stepsDuring({}), { renew: 700, report: 1_000, 'yield to n2': 1_500, 'yield to n3': 2_500 });
 });
 
-test('on slow disks, each step waits for two more syncs', (t) => {
+test('on slow disks, a stalled leader delays each escalation step by two sync times', (t) => {
   t.deepEqual(stepsDuring({ syncTicks: 50 }), { renew: 1_700, report: 2_000, 'yield to n2': 2_500 });
 });
 
-test('a stalled leader stays if the others are no quorum without it', (t) => {
+test('a stalled leader does not yield if the reachable followers are not a quorum without it', (t) => {
   t.deepEqual(stepsDuring({ heard: ['n2'] }), { renew: 700, report: 1_000 });
 });
 
@@ -71,6 +71,6 @@ test('a stall ends when the member stops, for example because its data is damage
   t.like(stepsDuring({ stopsAtEnd: true }), { report: 1_000, 'report the end': 3_100 });
 });
 
-test('while the disks of a majority are full, the leader refuses the writes that wait', (t) => {
+test('a leader refuses pending writes while the disks of a majority are full', (t) => {
   t.deepEqual(stepsDuring({ quorumHasRoom: false }), { refuse: 300, report: 1_000 });
 });

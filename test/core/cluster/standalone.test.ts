@@ -70,7 +70,7 @@ function propose(replica: Standalone, data: Uint8Array): Promise<AppliedEntry> {
 /** The sync setting that SQLite reports for the model's connection. */
 const syncOf = ({ storage }: Alone): string => (storage.model as SqliteModelStore).settings().synchronous;
 
-test('commands that come together share one synced commit, and get indexes one after the other', async (t) => {
+test('concurrent commands on a standalone controller share one sync, and get consecutive indexes', async (t) => {
   const it = await alone();
   t.is(syncOf(it), 'FULL', 'each commit is synced: there is no log');
   const answers = await Promise.all(Array.from({ length: 20 }, (_, each) => propose(it.replica, create(`s${each}`))));
@@ -90,7 +90,7 @@ test('commands that come together share one synced commit, and get indexes one a
   it.storage.close();
 });
 
-test('a request that comes again gets the first outcome, and changes nothing', async (t) => {
+test('a standalone controller answers a repeated request with its first outcome', async (t) => {
   const it = await alone();
   const first = await propose(it.replica, create('web'));
   const again = await propose(it.replica, create('web'));
@@ -99,7 +99,7 @@ test('a request that comes again gets the first outcome, and changes nothing', a
   it.storage.close();
 });
 
-test('a watcher of an index is called when the model stands exactly there, in the middle of a batch', async (t) => {
+test('a whenApplied callback sees the model at exactly its index, even in the middle of a batch', async (t) => {
   const it = await alone();
   const seen: number[] = [];
   it.replica.whenApplied(7, () => seen.push(it.storage.model.meta()?.position.index ?? 0));
@@ -109,7 +109,7 @@ test('a watcher of an index is called when the model stands exactly there, in th
   it.storage.close();
 });
 
-test('too much at once is refused, and what is too large', async (t) => {
+test('a standalone controller refuses proposals that overflow its queue or are too large', async (t) => {
   const it = await alone();
   const answers = await Promise.allSettled(
     Array.from({ length: 16_400 }, (_, each) => propose(it.replica, create(`s${each}`))),
@@ -121,7 +121,7 @@ test('too much at once is refused, and what is too large', async (t) => {
   it.storage.close();
 });
 
-test('a full disk refuses writes, says so, serves reads, and takes writes again when there is room', async (t) => {
+test('a standalone controller with a full disk refuses writes, serves reads, and recovers when there is space', async (t) => {
   const it = await alone();
   await propose(it.replica, create('before'));
   const { model } = it.storage;
@@ -148,7 +148,7 @@ test('a full disk refuses writes, says so, serves reads, and takes writes again 
   it.storage.close();
 });
 
-test('any other failure of the disk ends it: what the disk holds is not known', async (t) => {
+test('a standalone controller fails on a disk error other than a full disk, and does not publish the write', async (t) => {
   const it = await alone();
   it.storage.model.commit = () => {
     throw new QuorateError('internal', 'the disk failed');

@@ -10,7 +10,7 @@ function prefersBackgroundAfter(...durationsMs: readonly number[]): boolean {
   return watch.prefersBackground;
 }
 
-test('syncs leave the main thread on a slow disk, but not for the checkpoints of a fast one', (t) => {
+test('syncs move off the main thread on a slow disk, but not for occasional slow syncs on a fast one', (t) => {
   t.false(prefersBackgroundAfter(1, 40, 1, 60, 30, 1));
   t.true(prefersBackgroundAfter(1, 30, 30, 30));
   t.true(prefersBackgroundAfter(100));

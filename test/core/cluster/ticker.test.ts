@@ -34,13 +34,13 @@ function setting(quietTicks: number) {
   return { seen, ticker, pass };
 }
 
-test('an idle leader wakes up once for each heartbeat, and makes every tick', (t) => {
+test('an idle leader wakes up once per heartbeat, and misses no tick', (t) => {
   const { seen, pass } = setting(5);
   pass(1_000);
   t.like(seen, { ticks: 100, wakeUps: 20 });
 });
 
-test('a follower that hears its leader makes every tick without a timer', (t) => {
+test('a follower that receives heartbeats misses no tick, although its timer never fires', (t) => {
   const { seen, ticker, pass } = setting(15);
   for (let heartbeat = 0; heartbeat < 20; heartbeat += 1) {
     pass(heartbeat % 2 === 0 ? 47 : 53);
@@ -57,7 +57,7 @@ test('a stall of the process counts for less than half an election timeout, whet
   t.deepEqual([timed.seen.ticks, told.seen.ticks], [7, 7]);
 });
 
-test('input that brings a deadline forward shortens the sleep, and a stopped ticker makes no tick', (t) => {
+test('input that brings a deadline forward shortens the sleep, and a stopped ticker does not tick', (t) => {
   const { seen, ticker, pass } = setting(5);
   pass(3);
   seen.quietTicks = 1;
@@ -70,7 +70,7 @@ test('input that brings a deadline forward shortens the sleep, and a stopped tic
   t.is(seen.ticks, 1);
 });
 
-test('timers that begin at different moments end on the same slots, also after a call that came early', (t) => {
+test('timers that start at different times are aligned to shared time slots, even after an early wake-up', (t) => {
   const endOf = (delayMs: number, nowMs: number): number => nowMs + slottedDelay(delayMs, nowMs);
   t.deepEqual(
     [endOf(250, 1_003), endOf(250, 999), endOf(1_000, 1_120), endOf(100, 1_049)],

@@ -8,7 +8,7 @@ test('the first timeline of a cluster has epoch 1', (t) => {
   t.is(createTimeline([]).epoch, 1);
 });
 
-test('a new timeline has a higher epoch than all that went into it', (t) => {
+test('a new timeline has a higher epoch than all of its predecessors', (t) => {
   const before = [
     { id: 'a', epoch: 3 },
     { id: 'b', epoch: 7 },
@@ -20,7 +20,7 @@ test('a new timeline has a higher epoch than all that went into it', (t) => {
   );
 });
 
-test('where nobody could be asked, it is above whatever may have been begun unheard', (t) => {
+test('a timeline created without asking other members skips epochs, to exceed those it may not know of', (t) => {
   const known = { id: 'a', epoch: 3 };
   let unheard = known;
   for (let restores = 0; restores < 500; restores += 1) unheard = createTimeline([unheard]);
@@ -28,14 +28,14 @@ test('where nobody could be asked, it is above whatever may have been begun unhe
   t.is(createTimelineUnasked([known], () => 'new').epoch, 1003);
 });
 
-test('two timelines that were begun from the same one have different ids', (t) => {
+test('two timelines with the same predecessor have different ids', (t) => {
   const before = [{ id: 'a', epoch: 1 }];
   const [one, other] = [createTimeline(before), createTimeline(before)];
   t.is(one.epoch, other.epoch);
   t.not(one.id, other.id);
 });
 
-test('nothing else in the controller makes an epoch', (t) => {
+test('no source file in node/ computes an epoch itself', (t) => {
   const sources = readdirSync(join(checkoutRoot, 'node'), { recursive: true, encoding: 'utf8' }).filter((name) =>
     name.endsWith('.ts'),
   );

@@ -177,7 +177,7 @@ class Cluster {
   }
 }
 
-test('10.2.2 all that one turn brings is one append for each follower and one write, and answers each once', async (t) => {
+test('10.2.2 the proposals of one turn share one append per follower and one disk write, and each is answered once', async (t) => {
   const cluster = await Cluster.start(['a', 'b', 'c']);
   const { member } = cluster.get('a');
   t.is(member.core.role, 'leader');
@@ -210,7 +210,7 @@ test('10.2.1 the leader writes while its followers write; a follower writes befo
   t.true(done.indexOf('b writes') >= 0 && done.indexOf('b writes') < done.indexOf('b sends appendReply to a'));
 });
 
-test('during a slow sync a follower answers heartbeats, acknowledges nothing, and collects the next write', async (t) => {
+test('during a slow sync, a follower answers heartbeats, acknowledges no entries, and batches the next write', async (t) => {
   const cluster = await Cluster.start(['a', 'b']);
   const leader = cluster.get('a').member;
   cluster.slow.add('b');
@@ -314,7 +314,7 @@ test('a transfer that outlasts many compactions needs one snapshot, and compacti
   t.true(leader.member.appliedIndex - leader.storage.raft.firstIndex() < 15);
 });
 
-test('the log is kept for a follower only up to a bound', (t) => {
+test('compaction waits for a lagging follower only until the retained log reaches a size limit', (t) => {
   const compactsWith = (entryBytes: number): boolean => {
     let isCompacted = false;
     const compactLog = () => {
@@ -335,7 +335,7 @@ test('the log is kept for a follower only up to a bound', (t) => {
   t.deepEqual([compactsWith(heldBytesMin >> 11), compactsWith(heldBytesMin >> 9)], [false, true]);
 });
 
-test('compaction keeps a tail: who is a little behind goes on from the log, who is far behind gets a snapshot', async (t) => {
+test('after compaction, a slightly lagging follower catches up from the log, and one far behind from a snapshot', async (t) => {
   const cluster = await Cluster.start(['a', 'b', 'c']);
   const [leader, slow] = [cluster.get('a'), cluster.get('c')];
   const compactedTo = () => leader.storage.raft.firstIndex() - 1;
