@@ -15,7 +15,7 @@ import type { Entry } from '../../../node/raft/index.js';
 import { MemoryModelStore } from '../../support/memory-model-store.js';
 import { begun, inShort, Model, normal, stamp } from './support.js';
 
-test('a created entity is there with version 1, its defaults, and the time that the leader stamped', (t) => {
+test("a created entity has version 1, its defaults, and the leader's timestamp", (t) => {
   const model = new Model();
   t.is(inShort(model.create('service', 'billing', { roleAttributes: ['eu'] }, { at: 5_000 })), 'created 1');
   t.deepEqual(model.store.get('service', 'billing'), {
@@ -48,7 +48,7 @@ test('a name is free again when its entity is renamed or deleted', (t) => {
   t.is(inShort(model.update('service', 'billing', { name: 'billing' })), 'updated 3');
 });
 
-test('an update merges by key, and null deletes or restores the default', (t) => {
+test('an update merges by key, and null deletes a key or restores its default', (t) => {
   const model = new Model();
   model.create('identity', 'ann', { externalId: 'ldap-7', disabled: true });
   model.update('identity', 'ann', { tags: { team: 'red', floor: '3' }, spec: { roleAttributes: ['ops'] } });
@@ -61,7 +61,7 @@ test('an update merges by key, and null deletes or restores the default', (t) =>
   t.deepEqual(ann?.spec, { type: 'device', roleAttributes: ['ops'], disabled: false });
 });
 
-test('patches cannot add up to more tags than an entity may have', (t) => {
+test('repeated patches cannot exceed the tag limit of an entity', (t) => {
   const model = new Model();
   model.create('service', 'billing');
   const tags = (from: number) => Object.fromEntries(Array.from({ length: 40 }, (_, at) => [`tag-${from + at}`, 'x']));
@@ -70,7 +70,7 @@ test('patches cannot add up to more tags than an entity may have', (t) => {
   t.is(Object.keys(model.store.get('service', 'billing')?.tags ?? {}).length, 40);
 });
 
-test('with a version, an update or a delete happens only to that version', (t) => {
+test('an update or delete that names a version is refused unless the entity has that version', (t) => {
   const model = new Model();
   model.create('service', 'billing');
   t.is(inShort(model.update('service', 'billing', { tags: { a: '1' } }, { version: 1 })), 'updated 2');
@@ -80,14 +80,14 @@ test('with a version, an update or a delete happens only to that version', (t) =
   t.is(inShort(model.delete('service', 'billing')), 'refused not-found');
 });
 
-test('the times of an entity never run backwards, whatever the clocks of the leaders', (t) => {
+test("the update time of an entity never decreases, even if a leader's clock is behind", (t) => {
   const model = new Model();
   model.create('service', 'billing', {}, { at: 9_000 });
   model.update('service', 'billing', { tags: { a: '1' } }, { at: 4_000 });
   t.is(model.store.get('service', 'billing')?.updatedAt, 9_000);
 });
 
-test('a policy can name only what exists, and what it names cannot be deleted', (t) => {
+test('a policy can refer only to existing entities, and a referenced entity cannot be deleted', (t) => {
   const model = new Model();
   t.is(inShort(model.create('policy', 'dial', { type: 'Dial', identityRoles: ['@ann'] })), 'refused reference-missing');
   model.create('identity', 'ann');
@@ -110,7 +110,7 @@ test('a policy can name only what exists, and what it names cannot be deleted', 
   t.is(inShort(model.delete('service', 'billing')), 'deleted 1');
 });
 
-test('a refused command changes nothing but the position and what is remembered of the request', (t) => {
+test('a refused command advances the position, but leaves the entity and the last change index unchanged', (t) => {
   const model = new Model();
   model.create('service', 'billing');
   const before = model.store.get('service', 'billing');
@@ -120,7 +120,7 @@ test('a refused command changes nothing but the position and what is remembered 
   t.is(model.index, 3);
 });
 
-test('6.3 sessions: a retried request gets the outcome of the first, and happens once', (t) => {
+test('6.3 sessions: a retried request gets its first outcome, and is applied once', (t) => {
   const model = new Model();
   model.create('service', 'billing');
   const change = () => model.update('service', 'billing', { tags: { a: '1' } }, { requestId: 'same-request' });
@@ -132,7 +132,7 @@ test('6.3 sessions: a retried request gets the outcome of the first, and happens
   t.is(model.store.changesAfter(0, 10).length, 2);
 });
 
-test('6.3 sessions: a refused request stays refused when a late copy of it comes after the reason is gone', (t) => {
+test('6.3 sessions: a retry of a refused request is refused again, even if it would now succeed', (t) => {
   const model = new Model();
   model.create('service', 'billing');
   const attempt = () => model.create('service', 'billing', {}, { id: 'second', requestId: 'refused-once' });
@@ -142,7 +142,7 @@ test('6.3 sessions: a refused request stays refused when a late copy of it comes
   t.is(model.store.get('service', 'second'), undefined);
 });
 
-test('6.3 sessions: one request id cannot stand for two changes', (t) => {
+test('6.3 sessions: a request id that is reused for a different change is refused', (t) => {
   const model = new Model();
   model.create('service', 'billing', {}, { requestId: 'used-twice' });
   t.is(inShort(model.create('service', 'other', {}, { requestId: 'used-twice' })), 'refused invalid-request');
@@ -152,7 +152,7 @@ test('6.3 sessions: one request id cannot stand for two changes', (t) => {
   t.not(model.store.get('service', 'billing'), undefined);
 });
 
-test('each change names the one before it, over entries that change no entity', (t) => {
+test('each change links to the previous change, skipping entries that change no entity', (t) => {
   const model = new Model();
   model.create('service', 'one');
   model.apply({ type: 'noop' });
@@ -167,7 +167,7 @@ test('each change names the one before it, over entries that change no entity', 
   );
 });
 
-test('entries that were applied already are skipped, in whatever batches they come again', (t) => {
+test('entries that were already applied are skipped when they are replayed', (t) => {
   const entries: Entry[] = [
     normal(2, { type: 'create', ...stamp(), kind: 'service', id: 'a', name: 'a', tags: {}, spec: {} }),
     { type: 'empty', term: 2, index: 3 },
@@ -239,7 +239,7 @@ const member = (id: string): Member => ({
   addedAt: 7,
 });
 
-test('a change of membership is kept with what is known of the members, until they are removed', (t) => {
+test('a membership change updates the configuration and the member records, and a removal deletes the record', (t) => {
   const model = new Model();
   const context = encodeMembershipContext({ members: [member('b')] });
   t.is(model.configure({ changes: [{ type: 'addLearner', id: 'b' }], transition: 'auto', context }).type, 'configured');
@@ -254,7 +254,7 @@ test('a change of membership is kept with what is known of the members, until th
   t.is(model.store.record('member', 'b'), undefined, 'a removed member is not described again');
 });
 
-test('a change of membership that is not possible leaves the configuration as it was', (t) => {
+test('an invalid membership change leaves the configuration unchanged', (t) => {
   const model = new Model();
   const before = model.store.meta()?.configuration;
   const outcome = model.configure({ changes: [{ type: 'remove', id: 'a' }], transition: 'auto' });
@@ -282,7 +282,7 @@ const operation = (id: string, state: Operation['state'], startedAt = 0): Operat
   };
 };
 
-test('one operation is under way at a time, and its record is written by compare-and-set', (t) => {
+test('only one operation runs at a time, and its record is written by compare-and-set', (t) => {
   const model = new Model();
   const put = (revision: number, given: Operation) =>
     inShort(model.apply({ type: 'operation.put', revision, operation: given }));
@@ -295,7 +295,7 @@ test('one operation is under way at a time, and its record is written by compare
   t.is(put(0, operation('two', 'running')), 'operation');
 });
 
-test('a bounded number of operations is remembered: the oldest finished ones are forgotten', (t) => {
+test('the model keeps a bounded number of operations, and drops the oldest finished ones', (t) => {
   const model = new Model();
   for (let at = 0; at < operationsKeptMax + 5; at += 1) {
     model.apply({ type: 'operation.put', revision: 0, operation: operation(`op-${at}`, 'done', at) });
@@ -305,7 +305,7 @@ test('a bounded number of operations is remembered: the oldest finished ones are
   t.not(model.store.record('operation', 'op-5'), undefined);
 });
 
-test('a new timeline begins after its entry, with an empty journal; one of no higher epoch is refused', (t) => {
+test('a new timeline keeps the entities, restarts the journal, and is refused unless its epoch is higher', (t) => {
   const model = new Model();
   model.create('service', 'billing');
   t.is(inShort(model.apply({ type: 'timeline.begin', timeline: { id: 'two', epoch: 1 } })), 'refused invalid-request');
@@ -321,7 +321,7 @@ test('a new timeline begins after its entry, with an empty journal; one of no hi
   t.not(model.store.get('service', 'billing'), undefined);
 });
 
-test('the journal is bounded, and cut at the same entries however these are batched', (t) => {
+test('the journal is bounded, and is pruned at the same index for every batch size', (t) => {
   const total = journalIndexesMax + 2 * journalSlice + 7;
   const entries = Array.from(
     { length: total },

@@ -40,7 +40,7 @@ test('data that does not fit its type is refused with the path and the rule', as
   await t.throwsAsync(write(draft('configType', 'bad', { schema: { type: 'banana' } })), { message: /schema\.type/ });
 });
 
-test('a schema, the name of a type and the type of a config never change', async (t) => {
+test('the schema and name of a config type, and the type of a config, cannot be changed', async (t) => {
   const { model } = await withConfigs();
   t.is(inShort(model.update('configType', 'proxy.v1', { spec: port(1) })), 'refused invalid-entity');
   t.is(inShort(model.update('configType', 'proxy.v1', { name: 'other' })), 'refused invalid-entity');
@@ -50,7 +50,7 @@ test('a schema, the name of a type and the type of a config never change', async
   t.regex(refusal(() => model.create('configType', 'x.v1', port(1), { id: 'other' })).message, /id: must be the same/);
 });
 
-test('routers and services have one config of each type, and what is referred to stays', async (t) => {
+test('a router or service has at most one config per type, and referenced configs and types cannot be deleted', async (t) => {
   const { model } = await withConfigs();
   for (const kind of ['router', 'service']) {
     t.is(inShort(model.create(kind, 'x', { configs: ['a', 'b'] })), 'refused invalid-entity');
@@ -65,7 +65,7 @@ test('routers and services have one config of each type, and what is referred to
   t.is(inShort(model.delete('configType', 'proxy.v2')), 'deleted 1');
 });
 
-test('data is never stored under a schema other than the one that the leader used', async (t) => {
+test('config data is refused unless it was validated against the current schema of its type', async (t) => {
   const { model, write } = await withConfigs();
   t.is(inShort(model.apply(config('unchecked', 1))), 'refused version-mismatch');
   const underWay = await checks.checked(model.store, config('late', 443, 'proxy.v2'));
@@ -102,13 +102,13 @@ test('the history of large configs comes in pages that fit into a message, and l
   );
 });
 
-test('a member that does not know configs stops at their entries, and reads all others', (t) => {
+test('a member without config support rejects commands that use configs, and decodes the others', (t) => {
   for (const command of [config('a', 1), draft('router', 'r', { configs: [] })])
     t.is(refusal(() => decodeCommand(encodeCommandAsJson(command), 5)).code, 'newer-command');
   t.is(decodeCommand(encodeCommandAsJson(draft('router', 'r', {})), 4).type, 'create');
 });
 
-test('data is bounded, and is the same value in every language', (t) => {
+test('config data is limited in size and depth, and values that are not portable JSON are refused', (t) => {
   const nested = (levels: number): object => (levels === 0 ? {} : { in: nested(levels - 1) });
   const refused = (data: unknown) => refusal(() => draft('config', 'a', { type: 't', data })).message;
   t.regex(refused({ text: 'é'.repeat(33_000) }), /66,011 bytes as JSON; the limit is 65,536/);

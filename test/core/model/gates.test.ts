@@ -61,7 +61,7 @@ test('a gate counts as raised until a restore begins a timeline without it', (t)
   t.false(gates.isRaised('model-import'));
 });
 
-test('a gate is raised when the model says of every member that it understands it, and once', (t) => {
+test("a gate is raised only when every member's record supports it, and only once", (t) => {
   const model = new Model(undefined, ['a', 'b']);
   t.is(refusal(model.apply(raise)), 'gate-closed', 'nothing is known of the members');
   model.apply(described('a', newer), described('b', old));
@@ -77,7 +77,7 @@ test('a gate is raised when the model says of every member that it understands i
   t.deepEqual(model.store.record('gate', 'model-import'), record);
 });
 
-test('no gate is raised while an operation is under way: a controller that joins could not understand it', (t) => {
+test('no gate is raised during an operation, because a joining controller might not support it', (t) => {
   const model = new Model(undefined, ['a']);
   model.apply(described('a', newer), { type: 'operation.put', revision: 0, operation: operation('running') });
   t.is(refusal(model.apply(raise)), 'operation-running');
@@ -85,7 +85,7 @@ test('no gate is raised while an operation is under way: a controller that joins
   t.is(model.apply(raise).type, 'gate');
 });
 
-test('a gate is part of what members must agree on', (t) => {
+test('the model hash covers raised gates', (t) => {
   const model = new Model(undefined, ['a']);
   model.apply(described('a', newer));
   const before = modelHash(model.store);
@@ -97,7 +97,7 @@ test('a gate is part of what members must agree on', (t) => {
   t.not(modelHash(other.store), after);
 });
 
-test('a controller that does not understand a gate, or what is behind it, stops before the entry', (t) => {
+test('a controller stops before an entry that raises a gate which it does not support', (t) => {
   const commands: Command[] = [
     raise,
     { type: 'gate.raise', gate: 'time-travel', version: 2, at: 5 },
@@ -118,7 +118,7 @@ test('a controller that does not understand a gate, or what is behind it, stops 
   }
 });
 
-test('the leader proposes a gate that all members describe and say that they understand, and no other', (t) => {
+test('the leader proposes a gate only if both the record and the status of every member support it', (t) => {
   const both = (range: VersionRange | null) => ({ described: range, said: range });
   const facts = (...ranges: { described: VersionRange | null; said: VersionRange | null }[]) => ({
     raised: [],

@@ -15,7 +15,7 @@ const raise: Command = { type: 'gate.raise', gate: 'model-undo', version: 3, at:
 const newest = (model: Model): ChangeRow | undefined =>
   model.store.changesBefore({ before: Number.MAX_SAFE_INTEGER, after: 0, limit: 1 })[0];
 
-test('an update keeps what it replaced, once all members understand that', (t) => {
+test('an update records the values that it replaced once the model-undo gate is raised', (t) => {
   const model = new Model();
   model.create('router', 'r1', { cost: 5 });
   model.update('router', 'r1', { spec: { cost: 6 } });
@@ -29,7 +29,7 @@ test('an update keeps what it replaced, once all members understand that', (t) =
   t.is(before?.spec['cost'], 6);
 });
 
-test('replaced values are the same on every member, however it cuts its batches', (t) => {
+test('two members that apply the same update record the same replaced values', (t) => {
   const commands = (model: Model): void => {
     model.create('router', 'r1', { cost: 5 }, { requestId: 'request-a', at: 1 });
     model.apply(upgraded, raise);
@@ -42,7 +42,7 @@ test('replaced values are the same on every member, however it cuts its batches'
   t.not(newest(one)?.replaced, undefined);
 });
 
-test('changes of one command are told by their request ids', (t) => {
+test('the changes of one command are grouped by their request ids', (t) => {
   const made = '0198c0de-0000-7000-8000-123456789012';
   const of = (requestId: string, partOf?: string): string => commandIdOf({ requestId, partOf });
   t.is(of(made), made, 'the last part of a made id is no number of a change');

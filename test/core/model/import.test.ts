@@ -28,7 +28,7 @@ const policy: Entity = {
 };
 const imported = (entity: Entity) => prepareImport(entity, stamp());
 
-test('an imported entity keeps id, name, version and times, and its change is like any other', (t) => {
+test('an imported entity keeps its id, name, version and times, and is journaled as a creation', (t) => {
   const model = new Model();
   const outcome = model.apply(imported(web));
   t.like(outcome, { type: 'changed', repeated: false });
@@ -40,7 +40,7 @@ test('an imported entity keeps id, name, version and times, and its change is li
   t.is(model.store.get('service', 'web')?.version, 8);
 });
 
-test('importing again what is there changes nothing, under whatever request id', (t) => {
+test('importing an identical entity again changes nothing, even with a new request id', (t) => {
   const model = new Model();
   const first = imported(web);
   model.apply(first);
@@ -49,7 +49,7 @@ test('importing again what is there changes nothing, under whatever request id',
   t.is(model.store.changesAfter(0, 10).length, 1);
 });
 
-test('an import never writes over another entity, and refers only to what is there', (t) => {
+test('an import is refused if it would overwrite an entity or refers to a missing one', (t) => {
   const model = new Model();
   t.like(model.apply(imported(policy)), { type: 'refused', code: 'reference-missing' });
   model.apply(imported(web));
@@ -59,7 +59,7 @@ test('an import never writes over another entity, and refers only to what is the
   t.deepEqual(model.store.get('service', 'web'), web);
 });
 
-test('the form of what is imported is judged before it is proposed', (t) => {
+test('an imported entity is validated before it is proposed', (t) => {
   const refused = (entity: Entity) => t.throws(() => imported(entity), { instanceOf: QuorateError })?.code;
   t.is(refused({ ...web, spec: { colour: 'red' } }), 'invalid-entity');
   t.is(refused({ ...web, name: ' web' }), 'invalid-entity');
@@ -67,7 +67,7 @@ test('the form of what is imported is judged before it is proposed', (t) => {
   t.is(refused({ ...web, kind: 'planet' }), 'unknown-kind');
 });
 
-test('the hash of the entities is the same wherever a model stands and however it came there', (t) => {
+test('the entity hash depends only on the entities, not on the position or history of the model', (t) => {
   const one = new Model();
   one.create('service', 'other');
   one.delete('service', 'other');

@@ -8,7 +8,7 @@ const inWords = (problem: SchemaProblem | null): string =>
   problem === null ? 'ok' : `${problem.field}: ${problem.message} [${problem.rule ?? ''}]`;
 const value = (schema: JsonMap, v: unknown): string => inWords(checker.checkData({ properties: { v: schema } }, { v }));
 
-test('a refusal of data names the path and the rule', (t) => {
+test('a validation error names the path and the violated rule', (t) => {
   t.is(value({ items: { required: ['to'] } }, [{ to: 1 }, {}]), 'data.v.1.to: is missing [required]');
   t.is(value({ required: ['constructor'] }, {}), 'data.v.constructor: is missing [required]');
   t.is(value({ additionalProperties: false }, { a: 1 }), 'data.v.a: is not a known field [additionalProperties]');
@@ -20,7 +20,7 @@ test('a refusal of data names the path and the rule', (t) => {
   t.regex(value({ allOf: [{ pattern: '^a' }, { pattern: 'b$' }] }, 'ac'), /"b\$" \[pattern\]/);
 });
 
-test('schemas of three drafts are taken, and a faulty one is refused with its cause', (t) => {
+test('schemas of three JSON Schema drafts are accepted, and an invalid schema is refused with the cause', (t) => {
   const check = (schema: JsonMap): string => inWords(checker.checkSchema(schema));
   const tree = { definitions: { node: { items: { $ref: '#/definitions/node' } } }, $ref: '#/definitions/node' };
   t.is(check(tree), 'ok');
@@ -37,7 +37,7 @@ test('schemas of three drafts are taken, and a faulty one is refused with its ca
   t.regex(check({ $async: true }), /not a keyword/);
 });
 
-test('keys that objects inherit in JavaScript are refused with a cause, like any others', (t) => {
+test('a key such as toString in a schema or in data causes an ordinary validation error', (t) => {
   t.like(checker.checkSchema({ $schema: { toString: 1 } }), { field: 'schema.$schema' });
   t.like(checker.checkSchema({ enum: [{ toString: 1 }, { toString: 2 }] }), { field: 'schema' });
   t.like(checker.checkData({ propertyNames: { maxLength: 4 } }, { port: 1, toString: 2 }), {
@@ -46,7 +46,7 @@ test('keys that objects inherit in JavaScript are refused with a cause, like any
   });
 });
 
-test('neither a pattern nor references can stall the check', (t) => {
+test('neither a backtracking pattern nor nested references can stall validation', (t) => {
   t.regex(value({ pattern: '^(a+)+$' }, `${'a'.repeat(20_000)}!`), /\[pattern\]$/);
   const twice = (level: number) => ({ allOf: [0, 1].map(() => ({ $ref: `#/definitions/d${level + 1}` })) });
   const levels = Array.from({ length: 61 }, (_, at) => [`d${at}`, at === 60 ? { type: 'object' } : twice(at)]);

@@ -16,7 +16,7 @@ const create = (draft: Record<string, unknown>) =>
 const patch = (kind: string, given: Parameters<typeof prepareUpdate>[0]['patch']) =>
   prepareUpdate({ kind, id: 'x', patch: given }, stamp());
 
-test('an entity without an id gets that of the request, so that no retry can ever make a second one', (t) => {
+test('an entity without an id gets the request id, so that a retry cannot create a duplicate', (t) => {
   const command = prepareCreate(
     entityDraftSchema.parse({ kind: 'service', name: 'x' }),
     stamp({ requestId: 'request-of-mine' }),
@@ -44,14 +44,14 @@ for (const [title, draft, field] of [
   ['a malformed key of a tag', { kind: 'service', tags: { 'two words': 'x' } }, 'tags.two words'],
   ['a long value of a tag', { kind: 'service', tags: { a: 'x'.repeat(1_025) } }, 'tags.a'],
 ] as const) {
-  test(`refused with the field named: ${title}`, (t) => {
+  test(`validation names the offending field: ${title}`, (t) => {
     const { code, message } = refusal(() => create(draft));
     t.is(code, 'invalid-entity');
     t.true(message.includes(`${field}`), message);
   });
 }
 
-test('a key that decoders trip over never reaches the log', (t) => {
+test('a tag named __proto__ is refused before it reaches the log', (t) => {
   const tags: Record<string, string> = JSON.parse('{"__proto__":"x"}');
   t.regex(
     refusal(() => prepareCreate({ kind: 'service', name: 'x', tags, spec: {} }, stamp())).message,
@@ -60,7 +60,7 @@ test('a key that decoders trip over never reaches the log', (t) => {
   t.is(refusal(() => patch('service', { tags })).code, 'invalid-entity');
 });
 
-test('a patch is judged field by field', (t) => {
+test('a patch is validated field by field', (t) => {
   t.deepEqual(patch('router', { spec: { cost: 7, disabled: null } }).patch.spec, { cost: 7, disabled: false });
   t.deepEqual(patch('identity', { spec: { externalId: null } }).patch.spec, { externalId: null });
   t.regex(refusal(() => patch('router', { spec: { cost: -1 } })).message, /router: cost/);
@@ -69,7 +69,7 @@ test('a patch is judged field by field', (t) => {
   t.regex(refusal(() => patch('policy', { spec: { type: null } })).message, /policy: type: is required/);
 });
 
-test('an unknown kind is refused with the kinds that there are', (t) => {
+test('create, update and delete refuse an unknown kind', (t) => {
   for (const work of [
     () => create({ kind: 'gateway' }),
     () => patch('gateway', {}),
@@ -79,7 +79,7 @@ test('an unknown kind is refused with the kinds that there are', (t) => {
   }
 });
 
-test('a prepared command comes out of the log as it went in', (t) => {
+test('a prepared command survives encoding and decoding unchanged', (t) => {
   for (const command of [
     create({ kind: 'identity', name: 'Zoë 🦊', tags: { 'a/b:c': 'ü', constructor: 'x', hasOwnProperty: 'y' } }),
     patch('identity', { name: 'n', tags: { a: null }, spec: { externalId: null, type: 'user' } }),
@@ -92,7 +92,7 @@ test('a prepared command comes out of the log as it went in', (t) => {
   }
 });
 
-test('every kind has defaults for all that a policy or a router reads, and a plural of its own', (t) => {
+test('every kind has a unique plural, and routers, services and identities default to no role attributes', (t) => {
   t.is(new Set(kinds.map(({ plural }) => plural)).size, kinds.length);
   for (const kind of kinds.filter(({ kind: name }) => ['router', 'service', 'identity'].includes(name)))
     t.deepEqual(kind.parseSpec({})['roleAttributes'], []);

@@ -140,7 +140,7 @@ function checkRequests(t: ExecutionContext, entries: readonly Entry[], outcomes:
   t.is(new Set(changes).size, changes.length, 'no request changed something twice');
 }
 
-test('random histories: one model and the same outcomes, whatever the batches and replays', (t) => {
+test('random histories produce the same model and outcomes on both stores, however they are batched and replayed', (t) => {
   for (let seed = 1; seed <= histories; seed += 1) {
     const entries = history(seed);
     const atOnce = begun(new MemoryModelStore());
@@ -160,7 +160,7 @@ test('random histories: one model and the same outcomes, whatever the batches an
   }
 });
 
-test('the histories reach what they are meant to try', (t) => {
+test('the random histories cover creations, updates, deletions, retries and the common refusals', (t) => {
   const seen = new Map<string, number>();
   for (let seed = 1; seed <= histories; seed += 1) {
     for (const outcome of applyBatch(begun(new MemoryModelStore()), history(seed))) {
@@ -191,7 +191,7 @@ test('the histories reach what they are meant to try', (t) => {
   }
 });
 
-test('the hash tells models apart that differ in one value', (t) => {
+test('the model hash changes with every applied entry', (t) => {
   const entries = history(7);
   const hashes = new Set<string>();
   for (let count = 1; count <= 60; count += 1) {
@@ -202,7 +202,7 @@ test('the hash tells models apart that differ in one value', (t) => {
   t.is(hashes.size, 60);
 });
 
-test('a batch that fails half-way leaves nothing behind', (t) => {
+test('a batch that fails half-way leaves the model unchanged', (t) => {
   for (let seed = 1; seed <= 20; seed += 1) {
     const entries = history(seed);
     const store = begun(new MemoryModelStore());

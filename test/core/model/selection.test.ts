@@ -31,7 +31,7 @@ test('roles select by any attribute, by all attributes, by id, or everybody; an 
   t.deepEqual(selected(fleet(), [], 'AllOf'), []);
 });
 
-test('more entities than one page holds are all looked at', (t) => {
+test('a role selects from all entities, even if they span several pages', (t) => {
   const model = new Model();
   for (let at = 0; at < 1_203; at += 1)
     model.create('identity', `i${at}`, { roleAttributes: at % 3 === 0 ? ['third'] : [] });

@@ -5,7 +5,7 @@ import { presentTransition, transitionBetween, transitionKey } from '../../../no
 import { initialConfiguration } from '../../../node/raft/index.js';
 import { MemoryModelStore } from '../../support/memory-model-store.js';
 
-test('a transition begins at the last change, and a recovery offers routers none', (t) => {
+test('a transition between timelines starts at the last change, and a recovery clears it', (t) => {
   const common = { clusterId: 'c', term: 1, configuration: initialConfiguration(['n1']) };
   const first = beginTimeline(undefined, { ...common, timeline: { id: 'a', epoch: 1 }, indexType: 'legacy', index: 0 });
   const before = { ...first, position: { ...first.position, index: 9 }, lastChangeIndex: 7 };

@@ -145,7 +145,7 @@ test('any change followed by its undo restores the entity, and undoing the undo 
   t.true(count > 300, `only ${count} writes were accepted`);
 });
 
-test('an accepted write stores every tag that it names, and a router accepts the entity as it is', (t) => {
+test('an accepted write stores all of its tags, and a router decodes the entity unchanged', (t) => {
   for (const { change, tags, where } of acceptedWrites()) {
     const stored = new Map(Object.entries(change.entity.tags));
     for (const [key, value] of Object.entries(tags)) t.is(stored.get(key) ?? null, value, `${where}: ${key}`);
