@@ -18,7 +18,7 @@ if (cases === undefined && isCi) {
 } else {
   for (const folder of ['quorum/testdata', 'confchange/testdata']) {
     const files = readCases(path.join(cases, folder));
-    test(`${folder} holds cases, and all of them run`, (t) => {
+    test(`${folder} contains etcd test cases`, (t) => {
       const count = [...files.values()].reduce((sum, inFile) => sum + inFile.length, 0);
       t.log(`${count} cases in ${files.size} files`);
       t.true(count > 0);
