@@ -14,7 +14,7 @@ function clusterWithNotices(commitNoticeTicks: number): Cluster {
 const appendsWithoutEntries = (cluster: Cluster): number =>
   cluster.sent.filter((message) => message.type === 'append' && message.entries.length === 0).length;
 
-test('without a delay, each commit is told at once', (t) => {
+test('without a notice delay, the leader announces each commit at once', (t) => {
   const cluster = clusterWithNotices(0);
   cluster.propose('a', 'x');
   cluster.settle();
@@ -22,7 +22,7 @@ test('without a delay, each commit is told at once', (t) => {
   for (const id of members) t.is(cluster.status(id).commit, cluster.status('a').lastIndex);
 });
 
-test('with a delay, the first append after a tick carries it, and otherwise a tick does', (t) => {
+test('with a notice delay, the commit index goes out with the first append after a tick, or else at a tick', (t) => {
   const cluster = clusterWithNotices(1);
   cluster.propose('a', 'x');
   cluster.settle();
@@ -45,7 +45,7 @@ test('with a delay, the first append after a tick carries it, and otherwise a ti
   for (const id of members) t.is(cluster.status(id).commit, first + 2);
 });
 
-test('with a delay, a single entry is followed by a notice at the next tick, and then by silence', (t) => {
+test('with a notice delay, a single entry causes one commit notice per follower at the next tick, and no more', (t) => {
   const cluster = clusterWithNotices(1);
   cluster.raft('a').tick();
   cluster.settle();
@@ -60,21 +60,21 @@ test('with a delay, a single entry is followed by a notice at the next tick, and
   t.false(cluster.raft('a').hasReady(), 'a tick without anything to say needs no turn');
 });
 
-test('a proposal that was forwarded is told at once: whoever forwarded it waits', (t) => {
+test('the commit of a forwarded proposal is announced at once, because the follower is waiting for it', (t) => {
   const cluster = clusterWithNotices(1);
   cluster.propose('b', 'x');
   cluster.settle();
   t.is(cluster.status('b').commit, cluster.status('a').lastIndex);
 });
 
-test('a change of membership is told at once', (t) => {
+test('the commit of a membership change is announced at once', (t) => {
   const cluster = clusterWithNotices(1);
   cluster.raft('a').proposeConfChange({ changes: [{ type: 'addLearner', id: 'd' }], transition: 'auto' });
   cluster.settle();
   t.deepEqual(cluster.status('b').configuration.learners, ['d']);
 });
 
-test('a change of membership travels with the present commit index, also within a tick', (t) => {
+test('the append of a membership change carries the current commit index, even within a tick', (t) => {
   const cluster = clusterWithNotices(1);
   cluster.propose('a', 'x');
   cluster.settle();

@@ -25,18 +25,18 @@ function after(configuration: Configuration, ...changes: ConfChange[]): Configur
 
 const auto = (...changes: ConfChange['changes']): ConfChange => ({ changes, transition: 'auto' });
 
-test('sets are sorted and without repetition, whatever the order of the changes', (t) => {
+test('voters and learners are sorted, regardless of the order in which they were added', (t) => {
   t.deepEqual(abc.voters, ['a', 'b', 'c']);
   t.deepEqual(after(abc, auto({ type: 'addLearner', id: 'z' }, { type: 'addLearner', id: 'd' })).learners, ['d', 'z']);
 });
 
-test('auto is simple for one voter and joint for more', (t) => {
+test('an auto transition uses joint consensus only if more than one voter changes', (t) => {
   t.deepEqual(after(abc, auto({ type: 'addVoter', id: 'd' })).votersOutgoing, []);
   const joint = after(abc, auto({ type: 'addVoter', id: 'd' }, { type: 'remove', id: 'a' }));
   t.deepEqual([joint.voters, joint.votersOutgoing, joint.autoLeave], [['b', 'c', 'd'], ['a', 'b', 'c'], true]);
 });
 
-test('a voter that becomes a learner waits until the joint configuration is left', (t) => {
+test('a demoted voter becomes a learner only when the joint configuration is left', (t) => {
   const joint = after(abc, { changes: [{ type: 'addLearner', id: 'c' }], transition: 'joint-explicit' });
   t.deepEqual([joint.learners, joint.learnersNext, joint.autoLeave], [[], ['c'], false]);
   const left = after(joint, { changes: [], transition: 'leave-joint' });
@@ -51,29 +51,29 @@ test('a voter that leaves is removed when the joint configuration is left, and n
   t.deepEqual(after(joint, { changes: [], transition: 'leave-joint' }).removed, ['c']);
 });
 
-test('a removed id is refused for ever, as voter and as learner', (t) => {
+test('a removed id cannot be added again as a voter or learner without readmission', (t) => {
   const without = after(abc, auto({ type: 'remove', id: 'c' }));
   for (const type of ['addVoter', 'addLearner'] as const) {
     t.deepEqual(applyConfChange(without, auto({ type, id: 'c' })), { ok: false, reason: 'id-was-removed', id: 'c' });
   }
 });
 
-test('an id that was never a member is not remembered when it is removed', (t) => {
+test('removing an id that was never a member leaves the configuration unchanged', (t) => {
   t.deepEqual(after(abc, auto({ type: 'remove', id: 'x' })), abc);
 });
 
-test('a refused change leaves everything as it was', (t) => {
+test('a refused change does not modify the given configuration', (t) => {
   const before = structuredClone(abc);
   t.false(applyConfChange(abc, auto({ type: 'addVoter', id: 'd' }, { type: 'addVoter', id: 'not an id' })).ok);
   t.deepEqual(abc, before);
 });
 
-test('node ids', (t) => {
+test('a node id has 1 to 64 ASCII letters, digits, hyphens or underscores', (t) => {
   for (const id of ['a', 'node-1', 'A_b', 'x'.repeat(64)]) t.true(isNodeId(id), id);
   for (const id of ['', 'a b', 'a.b', 'x'.repeat(65), 'ä', 'a\n']) t.false(isNodeId(id), id);
 });
 
-test('the log of the founders leads a blank state machine to the first configuration', (t) => {
+test('applying the bootstrap log to a blank state machine yields the initial configuration', (t) => {
   const context = new Uint8Array([1]);
   const { entries, hardState } = bootstrapLog(['b', 'a', 'c'], context);
   t.is(hardState.commit, entries.length);
@@ -81,7 +81,7 @@ test('the log of the founders leads a blank state machine to the first configura
   t.deepEqual(entries.reduce(apply, blankMachine).configuration, abc);
 });
 
-test('whatever is asked for: roles never overlap, and somebody always decides', (t) => {
+test('random membership changes always leave a voter, disjoint roles and overlapping quorums', (t) => {
   const random = new Random(1);
   const types = ['addVoter', 'addLearner', 'remove', 'update'] as const;
   const transitions = ['auto', 'joint-implicit', 'joint-explicit', 'leave-joint'] as const;
@@ -118,7 +118,7 @@ function overlap(before: readonly string[], now: readonly string[]): boolean {
   return Math.floor(before.length / 2) + 1 + Math.floor(now.length / 2) + 1 > all;
 }
 
-test('nothing is decided by nobody: the empty configuration takes only a first voter', (t) => {
+test('the empty configuration accepts a first voter, but not a learner', (t) => {
   t.deepEqual(applyConfChange(emptyConfiguration, auto({ type: 'addLearner', id: 'a' })), {
     ok: false,
     reason: 'no-voters-left',

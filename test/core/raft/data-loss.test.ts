@@ -25,7 +25,7 @@ function withOlderCopy(): Cluster {
   return cluster;
 }
 
-test('an older copy is noticed by what the others remember, filled up without its help, and then a full voter again', (t) => {
+test("a member on an older disk copy is detected by its peers' records, catches up, and counts as a voter again", (t) => {
   const cluster = withOlderCopy();
   const from = cluster.sent.length;
   cluster.restart('b').tick();
@@ -44,7 +44,7 @@ test('an older copy is noticed by what the others remember, filled up without it
   t.deepEqual(cluster.values('b'), ['before', 'after', 'more']);
 });
 
-test('while the only one that holds what it lost is away it elects nobody, names that one, and goes on when it is back', (t) => {
+test('a recovering member blocks elections until the only holder of its lost entries returns, and names that member', (t) => {
   const cluster = withOlderCopy();
   cluster.crash('a');
   cluster.member('b').disk.requiredLogEnd = unknownLogEnd; // its directory is a copy
@@ -57,7 +57,7 @@ test('while the only one that holds what it lost is away it elects nobody, names
   t.deepEqual(cluster.values('b'), ['before', 'after']);
 });
 
-test('copies of all members, started together, find out by themselves which is the best', (t) => {
+test('members that all start from disk copies elect a leader and keep the newest entries', (t) => {
   const cluster = withOlderCopy();
   for (const id of ['a', 'c']) cluster.crash(id);
   for (const id of ['a', 'b', 'c']) cluster.member(id).disk.requiredLogEnd = unknownLogEnd;
@@ -67,7 +67,7 @@ test('copies of all members, started together, find out by themselves which is t
   t.deepEqual(cluster.values('b'), ['before', 'after']);
 });
 
-test('a vote that it has forgotten starts a recovery, although no entry is missing', (t) => {
+test('a member that has forgotten a vote starts to recover, although no entry is missing', (t) => {
   const lone = new Lone({ log: [1], hasIncarnations: true });
   const answer = { type: 'preVoteReply', term: 1, granted: false, ...hint } as const;
   lone.hear({ ...answer, pasts: [{ id: 'a', life: 1, before: 0, term: 1, index: 1 }] });
@@ -76,7 +76,7 @@ test('a vote that it has forgotten starts a recovery, although no entry is missi
   t.true(lone.raft.isRecovering);
 });
 
-test('where the logs of the others end counts only if they say it after this incarnation has begun', (t) => {
+test("a recovering member trusts its peers' log ends only if they were reported after it restarted and asked again", (t) => {
   const lone = new Lone({ log: [1, 1], hasIncarnations: true, requiredLogEnd: unknownLogEnd });
   const end = { type: 'preVote', incarnation: 1, lastTerm: 1, ...hint } as const;
   for (const from of ['b', 'c']) lone.hear({ ...end, from, term: 2, lastIndex: 2, pasts: remembers(0) });
@@ -90,7 +90,7 @@ test('where the logs of the others end counts only if they say it after this inc
   t.deepEqual(lone.raft.requiredLogEnd, { term: 1, index: 4 });
 });
 
-test('an entry that was committed with a forgotten acknowledgement, after another had said where its log ends, is not lost', (t) => {
+test('an entry survives if it commits with a forgotten acknowledgement after a peer has reported its log end', (t) => {
   const cluster = new Cluster(['a', 'b', 'c'], {}, 1, true).elect('a');
   const { network } = cluster;
   const [a, b, c] = [cluster.member('a'), cluster.member('b'), cluster.member('c')];
@@ -126,7 +126,7 @@ test('an entry that was committed with a forgotten acknowledgement, after anothe
   t.deepEqual(cluster.values('b'), ['x']);
 });
 
-test('a member that has started and not applied its configuration yet says what it remembers all the same', (t) => {
+test("a restarted member reports its peers' promises even before it has applied its configuration", (t) => {
   const cluster = new Cluster(['a', 'b', 'c'], {}, 1, true).elect('a');
   const [a, c] = [cluster.member('a'), cluster.member('c')];
   const copy = a.disk.copy();
@@ -149,7 +149,7 @@ test('a member that has started and not applied its configuration yet says what 
   t.deepEqual(cluster.values('a'), ['x']);
 });
 
-test('a member that has started and not applied its configuration yet votes for nobody before the others have spoken', (t) => {
+test('a restarted member that has not applied its configuration does not vote before it hears from its peers', (t) => {
   const cluster = new Cluster(['a', 'b', 'c'], {}, 1, true).elect('a');
   const [b, c] = [cluster.member('b'), cluster.member('c')];
   const copy = b.disk.copy();
@@ -176,7 +176,7 @@ test('a member that has started and not applied its configuration yet votes for 
   t.deepEqual(cluster.values('c'), ['x']);
 });
 
-test('it learns what it owes in a term in which it cannot have voted before', (t) => {
+test('a recovering member adopts the highest term of its peers, and does not vote in an earlier one', (t) => {
   const lone = new Lone({ log: [1, 1], hasIncarnations: true, requiredLogEnd: unknownLogEnd });
   const end = { type: 'preVote', incarnation: 1, lastTerm: 1, lastIndex: 2, ...hint, pasts: remembers(1) } as const;
   lone.hear({ ...end, from: 'b', term: 5 });
@@ -190,7 +190,7 @@ test('it learns what it owes in a term in which it cannot have voted before', (t
   t.like(lone.hear({ ...vote, from: 'c', term }).at(-1), { type: 'voteReply', granted: true });
 });
 
-test('told to take over it does not vote for itself before the others have said what it has promised', (t) => {
+test('a restarted member ignores TimeoutNow until its peers have reported its earlier promises', (t) => {
   const lone = new Lone({ log: [1], hasIncarnations: true });
   lone.hear({ type: 'timeoutNow', term: 1 });
   t.is(lone.raft.term, 1);
@@ -199,7 +199,7 @@ test('told to take over it does not vote for itself before the others have said 
   t.is(lone.raft.term, 2);
 });
 
-test('of two processes that run from one disk, what the earlier acknowledges does not count', (t) => {
+test('the leader ignores acknowledgements from an older incarnation of a follower', (t) => {
   const lone = new Lone({ hasIncarnations: true }).lead();
   const index = lone.log.length;
   const term = lone.raft.term;
@@ -211,7 +211,7 @@ test('of two processes that run from one disk, what the earlier acknowledges doe
   t.is(lone.raft.commit, index);
 });
 
-test('a vote that was forgotten and arrives late elects nobody without what was acknowledged since', (t) => {
+test('a member that forgot its vote does not help the old leader commit while that vote may still elect another', (t) => {
   const cluster = new Cluster(['a', 'b', 'c'], {}, 1, true);
   cluster.elect('a');
   const b = cluster.member('b');
@@ -240,7 +240,7 @@ test('a vote that was forgotten and arrives late elects nobody without what was 
   t.is(cluster.raft('c').role, 'leader');
 });
 
-test('the record of a leader about itself starts no recovery when it comes back to that leader', (t) => {
+test('a leader does not start to recover when a peer echoes its own record of promises', (t) => {
   const lone = new Lone({ log: [1, 1], hasIncarnations: true });
   lone.loseLeader();
   lone.hear({ type: 'preVoteReply', term: 2, granted: true, ...hint });
@@ -254,7 +254,7 @@ test('the record of a leader about itself starts no recovery when it comes back 
   t.false(lone.raft.isRecovering);
 });
 
-test('a member that votes alone starts no recovery after a restart, whatever a learner remembers of it', (t) => {
+test('a sole voter leads again after a restart, regardless of what a learner has recorded about it', (t) => {
   const cluster = new Cluster(['a'], {}, 1, true);
   cluster.add('b');
   cluster.elect('a').change('a', [{ type: 'addLearner', id: 'b' }]);
@@ -290,7 +290,7 @@ function withReplacedMember(others: readonly string[], areCopies: boolean): Clus
   return cluster;
 }
 
-test('a copy from before others were replaced is filled up by members that it does not know', (t) => {
+test('a member on a disk copy from before a replacement catches up from members that it does not know', (t) => {
   for (const areCopies of [false, true]) {
     const cluster = withReplacedMember(['c', 'd'], areCopies);
     cluster.tickUntil(() => cluster.values('b').length === 1);
@@ -299,7 +299,7 @@ test('a copy from before others were replaced is filled up by members that it do
   }
 });
 
-test('where too few keep their past, one that was removed is waited for too: it may hold what was committed last', (t) => {
+test('a recovering member also waits for a removed member if too few others have kept their data', (t) => {
   const cluster = withReplacedMember(['c'], false);
   cluster.tick(200);
   t.is(cluster.leader, undefined);

@@ -8,7 +8,7 @@ import { Lone } from './harness/lone.js';
 
 const hint = { commit: 0, commitTerm: 0 };
 
-test('9.6 pre-vote: a member that was cut off does not raise the term, and disturbs nobody when it comes back', (t) => {
+test('9.6 pre-vote: a partitioned member does not raise its term, and does not disrupt the leader when it returns', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).elect('a').cut('c');
   cluster.tick(100);
   t.is(cluster.raft('c').term, 2);
@@ -28,13 +28,13 @@ test('9.6 pre-vote: granting one neither raises the term nor spends the vote', (
   t.like(second, { granted: true });
 });
 
-test('9.6 pre-vote: refused to a log that is behind', (t) => {
+test('9.6 pre-vote: a candidate whose log is behind is refused', (t) => {
   const lone = new Lone({ log: [1, 2] });
   const [reply] = lone.hear({ type: 'preVote', term: 5, lastIndex: 1, lastTerm: 1, ...hint });
   t.like(reply, { type: 'preVoteReply', granted: false, term: 2 });
 });
 
-test('9.6 pre-vote: one that is told of a later term takes that term and asks again later', (t) => {
+test('9.6 pre-vote: a pre-candidate that is rejected with a later term becomes a follower in that term', (t) => {
   const lone = new Lone({ log: [1] });
   lone.loseLeader();
   lone.hear({ type: 'preVoteReply', term: 7, granted: false, ...hint });
@@ -49,7 +49,7 @@ test('9.6 pre-vote: an answer to an earlier campaign does not count', (t) => {
   t.is(lone.raft.role, 'preCandidate');
 });
 
-test('4.2.3 lease: who hears from a leader neither grants a vote nor takes the later term', (t) => {
+test('4.2.3 lease: a follower with a live leader ignores vote requests and their later terms', (t) => {
   const lone = new Lone({ log: [1] });
   lone.hear({ type: 'heartbeat', term: 1, commit: 0 });
   t.deepEqual(lone.hear({ type: 'vote', from: 'c', term: 9, lastIndex: 9, lastTerm: 8, transfer: false, ...hint }), []);
@@ -61,7 +61,7 @@ test('4.2.3 lease: who hears from a leader neither grants a vote nor takes the l
   });
 });
 
-test('4.2.3 lease: a pre-vote that came before its end is answered at its end, unless the leader spoke', (t) => {
+test('4.2.3 lease: a pre-vote during the lease is answered when the lease expires, unless a heartbeat renews it', (t) => {
   const lone = new Lone({ log: [1] });
   lone.hear({ type: 'heartbeat', term: 1, commit: 0 });
   const ask = () => lone.hear({ type: 'preVote', from: 'c', term: 2, lastIndex: 1, lastTerm: 1, ...hint });
@@ -79,7 +79,7 @@ test('4.2.3 lease: a pre-vote that came before its end is answered at its end, u
   t.like(answers(1)[0], { to: 'c', granted: true, term: 2 });
 });
 
-test('9.6 pre-vote: of two that ask at the same time, one insists, and both logs being equal it is the lower id', (t) => {
+test('9.6 pre-vote: of two simultaneous pre-candidates, the longer log wins, and then the lower id', (t) => {
   // The tie between a and z goes to a.
   const lone = new Lone({ log: [1, 1], limits: { heartbeatTicks: 3 } });
   while (lone.raft.role !== 'preCandidate') lone.raft.tick();
@@ -92,21 +92,21 @@ test('9.6 pre-vote: of two that ask at the same time, one insists, and both logs
   t.like(ask('z', 2), { granted: true }, 'nobody answered meanwhile: who asks now may be better connected');
 });
 
-test('4.2.3 lease: an election that the leader asked for is not held off', (t) => {
+test('4.2.3 lease: a vote for a leadership transfer is granted during the lease', (t) => {
   const lone = new Lone({ log: [1] });
   lone.hear({ type: 'heartbeat', term: 1, commit: 0 });
   const [reply] = lone.hear({ type: 'vote', from: 'c', term: 2, lastIndex: 1, lastTerm: 1, transfer: true, ...hint });
   t.like(reply, { granted: true });
 });
 
-test('6.2 check of the quorum: a leader that hears from no majority steps down', (t) => {
+test('6.2 CheckQuorum: a leader that hears from no majority steps down', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).elect('a').cut('a');
   cluster.tick(21, ['a']);
   t.not(cluster.raft('a').role, 'leader');
   t.is(cluster.raft('a').leader, undefined);
 });
 
-test('6.2 check of the quorum: learners do not count', (t) => {
+test('6.2 CheckQuorum: learners do not count', (t) => {
   const cluster = new Cluster(['a', 'b']).elect('a');
   cluster.change('a', [
     { type: 'addLearner', id: 'd' },
@@ -118,7 +118,7 @@ test('6.2 check of the quorum: learners do not count', (t) => {
   t.is(cluster.leader, undefined);
 });
 
-test('a member of a later term that hears only from an old leader makes it step down, and follows again', (t) => {
+test('a member with a later term makes a stale leader step down, and then follows a leader again', (t) => {
   // `c` enters a later term through an election that fails. Unless it replies with that term, the old leader keeps
   // sending it messages forever.
   const cluster = new Cluster(['a', 'b', 'c']).elect('a');
@@ -129,7 +129,7 @@ test('a member of a later term that hears only from an old leader makes it step 
   t.true(cluster.raft('c').term >= 8);
 });
 
-test('a learner answers when it is asked for its vote, but never asks', (t) => {
+test('a learner answers vote requests, but never campaigns', (t) => {
   const cluster = new Cluster(['a', 'b']).elect('a');
   cluster.change('a', [{ type: 'addLearner', id: 'd' }]);
   cluster.add('d');
@@ -162,7 +162,7 @@ test('a blank member never campaigns', (t) => {
   t.is(cluster.raft('x').term, 0);
 });
 
-test('a single voter leads and commits, but only what is durable', (t) => {
+test('a single voter leads only once its vote is durable, and commits only durable entries', (t) => {
   const cluster = new Cluster(['a']);
   const { raft } = cluster.member('a');
   raft.campaign();
@@ -184,7 +184,7 @@ test('a single voter leads and commits, but only what is durable', (t) => {
   t.is(raft.commit, before + 1);
 });
 
-test('one’s own vote counts when it is durable, whatever others say before', (t) => {
+test('a candidate counts its own vote only once that vote is durable', (t) => {
   const lone = new Lone({ voters: ['a', 'b'], log: [1] });
   lone.loseLeader();
   const { raft } = lone;
@@ -199,7 +199,7 @@ test('one’s own vote counts when it is durable, whatever others say before', (
   t.is(raft.role, 'leader');
 });
 
-test('the commit index of another member is believed only if the own log holds that very entry', (t) => {
+test('a member adopts the commit index in a vote request only if its log has that entry with the same term', (t) => {
   const lone = new Lone({ log: [1, 1, 2] });
   const ask = { type: 'preVote', term: 9, lastIndex: 9, lastTerm: 8 } as const;
   lone.hear({ ...ask, commit: 3, commitTerm: 5 });
@@ -222,7 +222,7 @@ test('3.10 transfer: the target is brought up to date, campaigns at once and lea
   t.deepEqual(cluster.values('b'), ['x']);
 });
 
-test('3.10 transfer: while it runs, proposals are refused', (t) => {
+test('3.10 transfer: proposals are refused during a transfer', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).elect('a').cut('b');
   cluster.raft('a').transferLeadership('b');
   t.like(cluster.propose('a', 'x'), { ok: false, code: 'transferring' });
@@ -231,7 +231,7 @@ test('3.10 transfer: while it runs, proposals are refused', (t) => {
   t.like(cluster.member('c').proposals.at(-1), { proposalId: 'y', result: { ok: false, code: 'transferring' } });
 });
 
-test('3.10 transfer: one that does not happen is given up after an election timeout', (t) => {
+test('3.10 transfer: an unfinished transfer is aborted after an election timeout', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).elect('a').cut('b');
   cluster.raft('a').transferLeadership('b');
   cluster.tick(9);
@@ -250,7 +250,7 @@ test('3.10 transfer: a target that lags is not told to campaign', (t) => {
   t.false(cluster.sent.some(({ type }) => type === 'timeoutNow'));
 });
 
-test('3.10 transfer: to a learner, to nobody known, to oneself, and twice', (t) => {
+test('3.10 transfer: a learner, an unknown id or a second target is refused; the leader itself or a repeat is accepted', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).elect('a');
   cluster.change('a', [{ type: 'addLearner', id: 'd' }]);
   const a = cluster.raft('a');
@@ -262,7 +262,7 @@ test('3.10 transfer: to a learner, to nobody known, to oneself, and twice', (t) 
   t.like(a.transferLeadership('c'), { ok: false, code: 'transferring' });
 });
 
-test('3.10 transfer: asked of a follower, it is forwarded', (t) => {
+test('3.10 transfer: a follower forwards the request to the leader', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).elect('a');
   t.deepEqual(cluster.raft('b').transferLeadership('b'), { ok: true, forwarded: true });
   cluster.settle();
@@ -279,7 +279,7 @@ test('3.10 transfer: a lost request to campaign is repeated with the next heartb
   t.is(cluster.leader, 'b');
 });
 
-test('without a target, the voter that has most takes over', (t) => {
+test('a transfer without a target picks the most up-to-date voter', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).elect('a').cut('b');
   cluster.propose('a', 'x');
   t.like(cluster.raft('a').transferLeadership(), { ok: true });
@@ -294,7 +294,7 @@ function withPreferred(cluster: Cluster, preferred: string): Cluster {
   return cluster;
 }
 
-test('3.10 preferred leader: one that is well takes over by transfer, and keeps leading', (t) => {
+test('3.10 preferred leader: a healthy preferred voter takes over by transfer, and stays leader', (t) => {
   const cluster = withPreferred(new Cluster(['a', 'b', 'c']), 'c').elect('a');
   cluster.propose('a', 'x');
   cluster.tickUntil(() => cluster.leader === 'c', 60);
@@ -304,7 +304,7 @@ test('3.10 preferred leader: one that is well takes over by transfer, and keeps 
   t.is(cluster.raft('c').term, term);
 });
 
-test('3.10 preferred leader: one that is silent or behind is left alone', (t) => {
+test('3.10 preferred leader: leadership is not transferred to an unreachable preferred voter', (t) => {
   const cluster = withPreferred(new Cluster(['a', 'b', 'c']), 'c')
     .elect('a')
     .cut('c');
@@ -314,7 +314,7 @@ test('3.10 preferred leader: one that is silent or behind is left alone', (t) =>
   t.like(cluster.propose('a', 'y'), { ok: true }, 'no transfer stands in the way');
 });
 
-test('after a hand-over that came to nothing, the next is not tried at once', (t) => {
+test('a failed transfer to the preferred leader is not retried at once', (t) => {
   const cluster = withPreferred(new Cluster(['a', 'b', 'c']), 'c').elect('a');
   cluster.deliverOnly(({ type }) => type !== 'timeoutNow');
   let transferring = 0;

@@ -47,7 +47,7 @@ test('persistent state: a restarted server remembers its term and its vote', (t)
   t.like(reply, { type: 'voteReply', granted: false });
 });
 
-test('volatile state: the commit index may be lost, and never falls while it is known', (t) => {
+test('volatile state: the commit index of a running server never decreases', (t) => {
   const lone = new Lone({ log: [1, 1, 1] });
   lone.hear({ type: 'heartbeat', term: 1, commit: 3 });
   lone.hear({ type: 'heartbeat', term: 1, commit: 2 });
@@ -56,41 +56,41 @@ test('volatile state: the commit index may be lost, and never falls while it is 
 
 // ---------------------------------------------------------------------------------------------------------- AppendEntries
 
-test('AppendEntries 1: false when the term is earlier than ours, with our term', (t) => {
+test('AppendEntries 1: an append of an earlier term is rejected with the current term', (t) => {
   const lone = new Lone({ log: [1, 3] });
   const [reply] = lone.hear({ type: 'append', term: 2, prevIndex: 1, prevTerm: 1, entries: [entry(2, 2)], commit: 0 });
   t.like(reply, { type: 'appendReply', term: 3, rejected: true });
   t.deepEqual(lone.log, [1, 3]);
 });
 
-test('AppendEntries 2: false when the log has no entry at prevIndex', (t) => {
+test('AppendEntries 2: an append is rejected if the log has no entry at prevIndex', (t) => {
   const lone = new Lone({ log: [1] });
   const [reply] = lone.hear({ type: 'append', term: 1, prevIndex: 3, prevTerm: 1, entries: [entry(4, 1)], commit: 0 });
   t.like(reply, { rejected: true, index: 3, hintIndex: 1, hintTerm: 1 });
   t.deepEqual(lone.log, [1]);
 });
 
-test('AppendEntries 2: false when the entry at prevIndex is of another term', (t) => {
+test('AppendEntries 2: an append is rejected if the entry at prevIndex has another term', (t) => {
   const lone = new Lone({ log: [1, 1, 2] });
   const [reply] = lone.hear({ type: 'append', term: 3, prevIndex: 3, prevTerm: 1, entries: [entry(4, 3)], commit: 0 });
   t.like(reply, { rejected: true, index: 3, hintIndex: 2, hintTerm: 1 });
 });
 
-test('AppendEntries 3: a conflicting entry goes, and all that follow it', (t) => {
+test('AppendEntries 3: a conflicting entry is deleted, with all that follow it', (t) => {
   const lone = new Lone({ log: [1, 1, 2, 2, 2] });
   const [reply] = lone.hear({ type: 'append', term: 3, prevIndex: 2, prevTerm: 1, entries: [entry(3, 3)], commit: 0 });
   t.like(reply, { rejected: false, index: 3 });
   t.deepEqual(lone.log, [1, 1, 3]);
 });
 
-test('AppendEntries 3: an old append that agrees removes nothing of what came later', (t) => {
+test('AppendEntries 3: a stale append that matches the log does not truncate later entries', (t) => {
   const lone = new Lone({ log: [1, 1, 1, 1] });
   const [reply] = lone.hear({ type: 'append', term: 1, prevIndex: 1, prevTerm: 1, entries: [entry(2, 1)], commit: 0 });
   t.deepEqual(lone.log, [1, 1, 1, 1]);
   t.like(reply, { rejected: false, index: 2 }, 'what follows may be another leader’s, so nothing is said of it');
 });
 
-test('AppendEntries 4: entries that are not there are appended', (t) => {
+test('AppendEntries 4: new entries are appended', (t) => {
   const lone = new Lone({ log: [1] });
   lone.hear({ type: 'append', term: 2, prevIndex: 1, prevTerm: 1, entries: [entry(2, 2), entry(3, 2)], commit: 0 });
   t.deepEqual(lone.log, [1, 2, 2]);
@@ -104,7 +104,7 @@ test('AppendEntries 5: the commit index follows the leader, but not beyond the l
 
 // ------------------------------------------------------------------------------------------------------------ RequestVote
 
-test('RequestVote 1: false when the term is earlier than ours, with our term', (t) => {
+test('RequestVote 1: a request of an earlier term is rejected with the current term', (t) => {
   const lone = new Lone({ log: [3] });
   const [reply] = lone.hear({ type: 'vote', term: 2, lastIndex: 9, lastTerm: 1, transfer: false, ...hint });
   t.like(reply, { type: 'voteReply', granted: false, term: 3 });
@@ -136,21 +136,21 @@ for (const [lastTerm, lastIndex, granted] of [
 
 // ------------------------------------------------------------------------------------------------------ rules for servers
 
-test('all servers: what is committed is applied, in order', (t) => {
+test('all servers: committed entries are applied in order', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).elect('a');
   cluster.propose('a', 'x', 'y');
   cluster.propose('a', 'z');
   for (const id of ['a', 'b', 'c']) t.deepEqual(cluster.values(id), ['x', 'y', 'z']);
 });
 
-test('all servers: a later term makes a follower of a leader', (t) => {
+test('all servers: a leader that sees a later term becomes a follower', (t) => {
   const lone = new Lone({ log: [1] }).lead();
   lone.hear({ type: 'appendReply', term: 9, rejected: true, index: 0, hintIndex: 0, hintTerm: 0 });
   t.is(lone.raft.role, 'follower');
   t.is(lone.raft.term, 9);
 });
 
-test('followers: without a leader or a granted vote for an election timeout, one campaigns', (t) => {
+test('followers: a follower starts a pre-vote when its election timeout expires', (t) => {
   const lone = new Lone({ log: [1] });
   const messages = lone.loseLeader();
   t.deepEqual(
@@ -160,7 +160,7 @@ test('followers: without a leader or a granted vote for an election timeout, one
   t.is(lone.raft.role, 'preCandidate');
 });
 
-test('followers: a heartbeat renews their patience', (t) => {
+test('followers: a heartbeat resets the election timeout', (t) => {
   const lone = new Lone({ log: [1] });
   for (let i = 0; i < 50; i++) {
     for (let tick = 0; tick < 9; tick++) lone.raft.tick();
@@ -192,7 +192,7 @@ test('candidates: a majority of votes makes a leader', (t) => {
   t.is(lone.raft.role, 'leader');
 });
 
-test('candidates: votes of an earlier term count for nothing', (t) => {
+test('candidates: votes of an earlier term are ignored', (t) => {
   const lone = new Lone({ log: [1] });
   lone.loseLeader();
   lone.hear({ type: 'preVoteReply', term: 2, granted: true, ...hint });
@@ -203,7 +203,7 @@ test('candidates: votes of an earlier term count for nothing', (t) => {
   t.is(lone.raft.role, 'candidate');
 });
 
-test('candidates: an append from the new leader makes a follower', (t) => {
+test('candidates: a candidate becomes a follower on an append from the new leader', (t) => {
   const lone = new Lone({ log: [1] });
   lone.loseLeader();
   lone.hear({ type: 'preVoteReply', term: 2, granted: true, ...hint });
@@ -212,7 +212,7 @@ test('candidates: an append from the new leader makes a follower', (t) => {
   t.is(lone.raft.leader, 'c');
 });
 
-test('candidates: without a decision, a new election begins, at a time of its own', (t) => {
+test('candidates: an undecided election is followed by a pre-vote for the next term', (t) => {
   const lone = new Lone({ log: [1] });
   lone.loseLeader();
   lone.hear({ type: 'preVoteReply', term: 2, granted: true, ...hint });
@@ -236,7 +236,7 @@ test('election timeouts are spread over [T, 2T)', (t) => {
   t.true(waits.size > 2);
 });
 
-test('leaders: heartbeats go out at once and during silence', (t) => {
+test('leaders: an idle leader sends a heartbeat at each heartbeat interval', (t) => {
   const cluster = new Cluster(['a', 'b', 'c'], { heartbeatTicks: 2 }).elect('a');
   const from = cluster.sent.length;
   cluster.tick(4, ['a']);
@@ -244,7 +244,7 @@ test('leaders: heartbeats go out at once and during silence', (t) => {
   t.is(heartbeats.length, 2);
 });
 
-test('leaders: an answer is given when the entry is committed and applied, not before', (t) => {
+test('leaders: a proposal is applied only after a majority has stored it', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).elect('a').cut('b', 'c');
   t.like(cluster.propose('a', 'x'), { ok: true, index: 5, term: 2 });
   t.deepEqual(cluster.values('a'), []);
@@ -252,7 +252,7 @@ test('leaders: an answer is given when the entry is committed and applied, not b
   t.deepEqual(cluster.values('a'), ['x']);
 });
 
-test('leaders: a follower that is behind gets all from its next index on; on refusal the leader steps back and tries again', (t) => {
+test('leaders: a lagging follower receives all entries that it has missed', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).elect('a').cut('c');
   cluster.propose('a', 'x');
   cluster.propose('a', 'y');
@@ -260,7 +260,7 @@ test('leaders: a follower that is behind gets all from its next index on; on ref
   t.deepEqual(cluster.values('c'), ['x', 'y']);
 });
 
-test('leaders: only entries of the own term are committed by counting (figure 3.7)', (t) => {
+test('leaders: only entries of the current term are committed by counting replicas (figure 3.7)', (t) => {
   const lone = new Lone({ voters: ['a', 'b', 'c'], log: [1, 2] }).lead();
   t.is(lone.raft.term, 3);
   lone.hear({ type: 'appendReply', term: 3, rejected: false, index: 2, hintIndex: 0, hintTerm: 0 });
@@ -288,7 +288,7 @@ test('figure 3.2, election safety: two candidates of one term cannot both win', 
   t.truthy(cluster.leader);
 });
 
-test('figure 3.2, leader completeness: who lacks a committed entry cannot be elected', (t) => {
+test('figure 3.2, leader completeness: a member that lacks a committed entry cannot be elected', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).elect('a').cut('c');
   cluster.propose('a', 'x');
   cluster.heal().crash('a');
@@ -300,7 +300,7 @@ test('figure 3.2, leader completeness: who lacks a committed entry cannot be ele
   t.is(cluster.leader, 'b');
 });
 
-test('figure 3.2, leader append-only: what a leader has, it keeps, whoever says otherwise', (t) => {
+test('figure 3.2, leader append-only: conflicting appends do not change the log of a leader', (t) => {
   const lone = new Lone({ log: [1, 2] }).lead();
   const { term } = lone.raft;
   lone.hear({ type: 'append', term: term - 1, prevIndex: 0, prevTerm: 0, entries: [entry(1, term - 1)], commit: 0 });
@@ -320,7 +320,7 @@ test('figure 3.2, log matching: two logs that have an entry of one index and ter
   for (const id of ['a', 'b', 'c', 'd', 'e']) t.deepEqual(cluster.values(id), ['kept'], id);
 });
 
-test('figure 3.2, state machine safety: at each index all apply the same, whoever led', (t) => {
+test('figure 3.2, state machine safety: all members apply the same entries across a change of leader', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).elect('a');
   cluster.propose('a', 'x');
   cluster.crash('a');
@@ -330,7 +330,7 @@ test('figure 3.2, state machine safety: at each index all apply the same, whoeve
   for (const id of ['a', 'b', 'c']) t.deepEqual(cluster.values(id), ['x', 'y'], id);
 });
 
-test('3.7 crashes: a request that comes twice, because its answer was lost, changes nothing the second time', (t) => {
+test('3.7 crashes: an append or vote request that is repeated after a restart gets the same answer', (t) => {
   const lone = new Lone({ log: [1] });
   const append = { type: 'append', term: 2, prevIndex: 1, prevTerm: 1, entries: [entry(2, 2)], commit: 2 } as const;
   const [first] = lone.hear(append);
@@ -345,7 +345,7 @@ test('3.7 crashes: a request that comes twice, because its answer was lost, chan
   t.like(lone.hear(vote)[0], { type: 'voteReply', granted: true });
 });
 
-test('3.3 terms: whoever hears of a later term takes it, and answers an earlier one with its own', (t) => {
+test('3.3 terms: a member adopts a later term, and answers a message of an earlier term with its own', (t) => {
   const lone = new Lone({ log: [1] });
   lone.hear({ type: 'heartbeat', term: 5, commit: 0 });
   t.is(lone.raft.term, 5);
@@ -354,7 +354,7 @@ test('3.3 terms: whoever hears of a later term takes it, and answers an earlier 
   t.is(lone.raft.term, 5);
 });
 
-test('a message that makes no sense is dropped: gaps, terms that fall, and numbers that are none', (t) => {
+test('a malformed append is dropped: index gaps, inconsistent terms and invalid numbers', (t) => {
   const lone = new Lone({ log: [1] });
   const append = { type: 'append', term: 2, prevIndex: 1, prevTerm: 1, commit: 0 } as const;
   t.deepEqual(lone.hear({ ...append, entries: [entry(3, 2)] }), []);
@@ -366,7 +366,7 @@ test('a message that makes no sense is dropped: gaps, terms that fall, and numbe
   t.is(lone.raft.term, 1);
 });
 
-test('a proposal of data comes out as it went in', (t) => {
+test('proposed data is applied unchanged', (t) => {
   const cluster = new Cluster(['a']).elect('a');
   const result = cluster.raft('a').propose([bytes('one')], 'p');
   t.deepEqual(result, { ok: true, forwarded: false, term: 2, index: 3 });

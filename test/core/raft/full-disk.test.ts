@@ -10,7 +10,7 @@ const modelFull = { log: true, model: false };
 const hint = { commit: 0, commitTerm: 0 };
 
 for (const [what, writable] of Object.entries({ log: logFull, model: modelFull }))
-  test(`a leader whose ${what} cannot be written refuses proposals and changes of membership, answers reads, and hands over when told`, (t) => {
+  test(`a leader whose ${what} cannot be written refuses proposals and membership changes, but allows reads and transfers`, (t) => {
     const lone = new Lone({ log: [1, 1] }).lead();
     const { raft } = lone;
     lone.hear({ type: 'appendReply', term: raft.term, rejected: false, index: 3, hintIndex: 0, hintTerm: 0 });
@@ -29,7 +29,7 @@ for (const [what, writable] of Object.entries({ log: logFull, model: modelFull }
     t.true(raft.propose([bytes('x')], 'p2').ok, 'with room it takes proposals again');
   });
 
-test('a follower whose disk is full takes no entry that it does not hold, answers heartbeats, and neither campaigns nor encourages others to', (t) => {
+test('a follower with a full disk answers heartbeats, but does not store entries, campaign or grant pre-votes', (t) => {
   const lone = new Lone({ log: [1, 1], commit: 2 });
   const { raft } = lone;
   raft.setWritable(logFull);
@@ -56,7 +56,7 @@ test('a follower whose disk is full takes no entry that it does not hold, answer
   );
 });
 
-test('a follower that can write its log and not its model takes what begins a term, and no command: it votes and may be elected', (t) => {
+test('a follower that cannot write its model accepts entries only up to the start of a term, but votes and campaigns', (t) => {
   const lone = new Lone({ log: [1, 1], commit: 2 });
   const { raft } = lone;
   raft.setWritable(modelFull);
@@ -82,7 +82,7 @@ test('a follower that can write its log and not its model takes what begins a te
   t.true(vote?.type === 'voteReply' && vote.granted);
 });
 
-test('a leader refuses what full disks would keep it from committing, and takes it again with room', (t) => {
+test('a leader refuses proposals while a majority has full disks, and accepts them again when there is space', (t) => {
   const lone = new Lone({ log: [1, 1] }).lead();
   const { raft } = lone;
   const beat = (from: string, full?: true) =>
@@ -102,7 +102,7 @@ test('a leader refuses what full disks would keep it from committing, and takes 
   t.is(code(), 'taken');
 });
 
-test('one that answers heartbeats and no entries is known to, and another can be told to lead', (t) => {
+test('a leader whose followers answer heartbeats but not appends reports the stall, and can yield leadership', (t) => {
   const lone = new Lone({ log: [1, 1] }).lead();
   const { raft } = lone;
   const later = (): void => {

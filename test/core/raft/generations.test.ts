@@ -79,11 +79,11 @@ test('the old directory learns of its removal from a message for the new one, an
   t.like(ready, { removed: { by: 'a' }, messages: [] });
 });
 
-test('a blank member takes no message for a later generation as its removal', (t) => {
+test('a blank member does not treat a message for a later generation as its removal', (t) => {
   t.is(hear(start('c', emptyConfiguration), { ...heartbeat, from: 'a', to: 'c', toGeneration: 1 }), undefined);
 });
 
-test('the old directory is told of its removal in a message that the new one ignores', (t) => {
+test('the removal notice for the old directory of a readmitted id is ignored by the new directory', (t) => {
   const a = start('a', again);
   const [told, ...more] = hear(a, { ...heartbeat, term: 7, from: 'c', to: 'a' })?.messages ?? [];
   t.like(told, { type: 'removed', to: 'c' });
@@ -103,7 +103,7 @@ test('a member that missed the readmission follows the new directory, whatever i
   }
 });
 
-test('the vote of the new directory does not count where the configuration means the old one', (t) => {
+test('a vote from a new generation does not count while the configuration names the old generation', (t) => {
   const a = start('a', first);
   a.campaign();
   const granted = { type: 'preVoteReply', to: 'a', term: 1, granted: true, incarnation: 1, ...hint } as const;
@@ -113,7 +113,7 @@ test('the vote of the new directory does not count where the configuration means
   t.is(a.role, 'candidate');
 });
 
-test('the new directory neither answers for the promises of the old one, nor gives way to its incarnations', (t) => {
+test('a new generation ignores the recorded promises and incarnations of the old generation', (t) => {
   const c = start('c', again, 1);
   const past = { id: 'c', life: 99, before: 0, term: 1, index: 50 };
   const message = { ...heartbeat, from: 'a', to: 'c', toGeneration: 1 };
@@ -122,13 +122,13 @@ test('the new directory neither answers for the promises of the old one, nor giv
   t.is(hear(c, { ...message, pasts: [{ ...past, generation: 1 }] })?.supersededBy, 99);
 });
 
-test('the new directory does not campaign by a configuration that means the old one', (t) => {
+test('a new generation does not campaign while its configuration names the old generation', (t) => {
   const c = start('c', first, 1);
   c.campaign();
   t.is(c.role, 'follower');
 });
 
-test('generations survive the wire, and a version without them takes no message for a new directory', (t) => {
+test('generations survive encoding, and an older protocol version drops messages for a new generation', (t) => {
   const pasts = [{ id: 'b', generation: 2, life: 3, before: 0, term: 1, index: 4 }];
   const carry = (generations: Pick<RaftWireMessage, 'generation' | 'toGeneration'>, max: number) => {
     const message = {
@@ -149,7 +149,7 @@ test('generations survive the wire, and a version without them takes no message 
   t.like(carry({ generation: 1 }, 4), { message: { type: 'heartbeat' } });
 });
 
-test('a readmission is stored as such', (t) => {
+test('the readmit flag of a membership change survives encoding and decoding', (t) => {
   const change = { changes: [{ type: 'addLearner', id: 'c', readmit: true }], transition: 'auto' } as const;
   t.deepEqual(decodeConfChange(encodeConfChange(change)), change);
 });

@@ -17,7 +17,7 @@ test('4.2.1 a learner is sent the log and counts in no quorum', (t) => {
   t.deepEqual(cluster.values('a'), ['x'], 'a leader and a learner are no majority of three');
 });
 
-test('4.2.1 a learner that has caught up becomes a voter, and keeps what it has', (t) => {
+test('4.2.1 a promoted learner keeps its replication progress', (t) => {
   const cluster = three();
   cluster.change('a', [{ type: 'addLearner', id: 'd' }]);
   cluster.add('d');
@@ -66,11 +66,11 @@ test('4.1 a new leader assumes that a change of its predecessor is pending', (t)
   t.like(lone.raft.proposeConfChange(change), { ok: true });
 });
 
-test('only the leader changes the membership, and says who leads', (t) => {
+test('a follower refuses a membership change, and names the leader', (t) => {
   t.like(three().change('b', [{ type: 'addLearner', id: 'd' }]), { ok: false, code: 'not-leader', leader: 'a' });
 });
 
-test('4.3 several voters change through a joint configuration, which is left by itself', (t) => {
+test('4.3 a change of several voters uses a joint configuration, which is left automatically', (t) => {
   const cluster = three();
   cluster.add('d');
   cluster.add('e');
@@ -93,7 +93,7 @@ test('4.3 several voters change through a joint configuration, which is left by 
   }
 });
 
-test('4.3 replace: one in, one out, in one change', (t) => {
+test('4.3 one membership change can replace a voter', (t) => {
   const cluster = three();
   cluster.change('a', [{ type: 'addLearner', id: 'd' }]);
   cluster.add('d');
@@ -106,7 +106,7 @@ test('4.3 replace: one in, one out, in one change', (t) => {
   t.deepEqual(cluster.status('a').configuration.voters, ['a', 'c', 'd']);
 });
 
-test('4.3 in a joint configuration both majorities decide', (t) => {
+test('4.3 in a joint configuration a commit needs both majorities', (t) => {
   const cluster = three();
   for (const id of ['d', 'e', 'f']) cluster.add(id);
   cluster.change(
@@ -157,7 +157,7 @@ test('4.3 an explicit joint configuration stays until it is told to end, and adm
   t.like(cluster.change('a', [], 'leave-joint'), { ok: false, code: 'invalid-change' });
 });
 
-test('4.3 a joint configuration whose leader is lost is left by the next', (t) => {
+test('4.3 the next leader leaves a joint configuration after the old leader crashes', (t) => {
   const cluster = three();
   cluster.add('d');
   cluster.add('e');
@@ -203,7 +203,7 @@ test('4.2.2 a leader that removes itself leads until that is committed, then ste
   t.true(cluster.conversation(ticks).some((line) => line.endsWith('timeoutNow')));
 });
 
-test('4.2.2 a removed leader is not counted: what it alone would commit is not committed', (t) => {
+test('4.2.2 a removed voter no longer counts toward the quorum, so the last voter commits alone', (t) => {
   const cluster = new Cluster(['a', 'b']).elect('a');
   cluster.change('a', [{ type: 'remove', id: 'b' }]);
   cluster.crash('b');
@@ -211,7 +211,7 @@ test('4.2.2 a removed leader is not counted: what it alone would commit is not c
   t.deepEqual(cluster.values('a'), ['x'], 'one voter is left, and it is its own majority');
 });
 
-test('removing a slow voter lets what waited for it be committed', (t) => {
+test('removing an unreachable voter shrinks the quorum that later commits need', (t) => {
   const cluster = new Cluster(['a', 'b', 'c', 'd']).elect('a').cut('c', 'd');
   cluster.heal().cut('d');
   cluster.change('a', [{ type: 'remove', id: 'd' }]);
@@ -227,7 +227,7 @@ test('a removed id is not added again by an ordinary change', (t) => {
   t.like(cluster.change('a', [{ type: 'addVoter', id: 'c' }]), { ok: false, code: 'invalid-change' });
 });
 
-test('an impossible change is refused before it is in the log', (t) => {
+test('an invalid membership change is refused before it is appended', (t) => {
   const cluster = three();
   const { lastIndex } = cluster.status('a');
   const all = ['a', 'b', 'c'].map((id) => ({ type: 'remove', id }) as const);
@@ -236,7 +236,7 @@ test('an impossible change is refused before it is in the log', (t) => {
   t.is(cluster.status('a').lastIndex, lastIndex);
 });
 
-test('4.2.3 a member that was removed while it was away learns it when it comes back, and disturbs nobody', (t) => {
+test('4.2.3 a member removed during a partition learns of its removal on return, and does not disrupt the leader', (t) => {
   const cluster = three().cut('c');
   cluster.change('a', [{ type: 'remove', id: 'c' }]);
   cluster.tick(40);
@@ -255,7 +255,7 @@ test('4.2.3 a member that was removed while it was away learns it when it comes 
   );
 });
 
-test('a removed member is told so at most once in a heartbeat’s time', (t) => {
+test('a removed member gets at most one removal notice per heartbeat interval', (t) => {
   const cluster = three().cut('c');
   cluster.change('a', [{ type: 'remove', id: 'c' }]);
   cluster.heal();
@@ -275,7 +275,7 @@ test('a removed member is told so at most once in a heartbeat’s time', (t) => 
   t.deepEqual(cluster.conversation(from), ['b>c removed']);
 });
 
-test('a removed member refuses work', (t) => {
+test('a removed member refuses proposals, reads and leadership transfers', (t) => {
   const cluster = three();
   cluster.change('a', [{ type: 'remove', id: 'c' }]);
   cluster.tick();
@@ -304,7 +304,7 @@ test('a member that holds a committed change that it has not applied does not ca
   t.is(b.raft.role, 'preCandidate');
 });
 
-test('a cluster whose only witness of a change is no voter any more goes on', (t) => {
+test('a leader is elected even if only a demoted member knows that its demotion is committed', (t) => {
   // `a` demotes itself, and is the only member that knows that the change is committed. It rejects the vote request of
   // `b`, whose log is shorter, so `b` must learn of the commit from that rejection.
   const cluster = new Cluster(['a', 'b']).elect('a');
@@ -326,7 +326,7 @@ test('a cluster whose only witness of a change is no voter any more goes on', (t
   t.is(cluster.leader, 'b');
 });
 
-test('a candidate learns what is committed also from a member whose term is behind its own', (t) => {
+test('a candidate learns the commit index even from a member with an earlier term', (t) => {
   // Only the removed leader knows of the commit, and its term is behind that of the member that it told to campaign.
   const lone = new Lone({ log: [1, 2, 2], term: 4 });
   lone.loseLeader();
@@ -335,7 +335,7 @@ test('a candidate learns what is committed also from a member whose term is behi
   t.is(lone.raft.role, 'preCandidate', 'it is no vote in this campaign');
 });
 
-test('the context of a change comes out with it, and changes nothing here', (t) => {
+test('the context of a membership change is passed through to its log entry', (t) => {
   const cluster = three();
   const context = new Uint8Array([1, 2, 3]);
   const result = cluster

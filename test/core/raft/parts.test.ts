@@ -13,11 +13,11 @@ import { Random } from './harness/random.js';
 
 // ------------------------------------------------------------------------------------------------------------------ quorum
 
-test('quorum: majorities', (t) => {
+test('quorum: a majority is more than half of the voters', (t) => {
   t.deepEqual([1, 2, 3, 4, 5].map(majorityOf), [1, 2, 2, 3, 3]);
 });
 
-test('quorum: what a majority has reached is what sorting says, for any numbers', (t) => {
+test('quorum: the index that a majority has reached equals the median found by sorting, for random inputs', (t) => {
   const random = new Random(3);
   for (let i = 0; i < 2000; i++) {
     const numbers = Array.from({ length: 1 + random.below(9) }, () => random.below(20));
@@ -29,7 +29,7 @@ test('quorum: what a majority has reached is what sorting says, for any numbers'
   t.pass();
 });
 
-test('quorum: both halves of a joint configuration count, and an empty one never stands in the way', (t) => {
+test('quorum: a joint quorum needs both halves, and an empty half never blocks it', (t) => {
   const reached = (id: string) => ({ a: 9, b: 5, c: 1 })[id];
   t.is(jointReached(['a'], ['b'], reached), 5);
   t.is(jointReached(['a'], [], reached), 9);
@@ -49,7 +49,7 @@ test('quorum: both halves of a joint configuration count, and an empty one never
 
 // --------------------------------------------------------------------------------------------------------------- inflights
 
-test('inflights: bounded in messages, freed in order, round and round', (t) => {
+test('inflights: the window bounds the number of messages, and frees them in order as it wraps around', (t) => {
   const window = new Inflights(3, 1000);
   for (let last = 1; last <= 30; last++) {
     window.add(last, 1);
@@ -71,7 +71,7 @@ test('inflights: bounded in bytes, but one message always fits', (t) => {
 
 // ---------------------------------------------------------------------------------------------------------------- progress
 
-test('progress: what was acknowledged is never taken back', (t) => {
+test('progress: a stale acknowledgement or rejection does not lower the match index', (t) => {
   const progress = new Progress(10, false, defaultLimits);
   t.true(progress.acknowledge(7));
   t.false(progress.acknowledge(5));
@@ -81,7 +81,7 @@ test('progress: what was acknowledged is never taken back', (t) => {
   t.is(progress.next, 8);
 });
 
-test('progress: a refusal of anything but the last probe is old', (t) => {
+test('progress: while probing, only a rejection of the latest probe counts', (t) => {
   const progress = new Progress(10, false, defaultLimits);
   progress.sent(12, 1);
   t.true(progress.paused);
@@ -90,7 +90,7 @@ test('progress: a refusal of anything but the last probe is old', (t) => {
   t.deepEqual([progress.next, progress.paused], [5, false]);
 });
 
-test('progress: in replication, what is sent is assumed to arrive', (t) => {
+test('progress: while replicating, the next index advances without waiting for acknowledgements', (t) => {
   const progress = new Progress(1, false, defaultLimits);
   progress.becomeReplicate();
   progress.sent(5, 100);
@@ -109,7 +109,7 @@ const logOf = (terms: readonly number[], tailBytesMax = 1_000_000) => {
   return { disk, log: new RaftLog(disk, 0, 0, tailBytesMax) };
 };
 
-test('log: the last entry not later than a term is found by halving', (t) => {
+test('log: lastNotAfter finds the last entry whose term is at most the given term', (t) => {
   const { log } = logOf([1, 1, 3, 3, 3, 6, 6]);
   t.deepEqual(
     [7, 6, 5, 4, 2, 1, 0].map((term) => log.lastNotAfter(7, term)),
@@ -119,7 +119,7 @@ test('log: the last entry not later than a term is found by halving', (t) => {
   t.is(log.lastNotAfter(100, 9), 7);
 });
 
-test('log: it does not replace what is committed, nor leave a gap', (t) => {
+test('log: replacing a committed entry, leaving a gap or committing past the end throws', (t) => {
   const { log } = logOf([1, 1, 1]);
   log.commitTo(2);
   t.throws(() => log.append([normal(2, 2)]), { name: 'InvariantViolation' });
@@ -127,7 +127,7 @@ test('log: it does not replace what is committed, nor leave a gap', (t) => {
   t.throws(() => log.commitTo(9), { name: 'InvariantViolation' });
 });
 
-test('log: memory is bounded: what is durable and applied goes, and is read from the store after that', (t) => {
+test('log: durable, applied entries are evicted from memory, and then read from the store', (t) => {
   const { disk, log } = logOf([], 200);
   for (let index = 1; index <= 1000; index++) {
     log.append([normal(index, 1)]);
@@ -148,7 +148,7 @@ test('log: memory is bounded: what is durable and applied goes, and is read from
   );
 });
 
-test('log: bytes of a range, over store and memory', (t) => {
+test('log: the size of a range includes both stored and in-memory entries', (t) => {
   const { log } = logOf([1, 1, 1]);
   log.append([normal(4, 2), normal(5, 2)]);
   t.is(log.bytesBetween(0, 5), 5 * entryBytes(normal(1, 1)));
@@ -176,7 +176,7 @@ test('reads: a confirmed round answers all rounds before it, each at its own ind
   t.is(reads.current, 0);
 });
 
-test('reads: rounds under way are bounded; what comes meanwhile waits for the next', (t) => {
+test('reads: the rounds in flight are bounded, and further reads wait for the next round', (t) => {
   const reads = new ReadRounds(100);
   let begun = 0;
   for (let i = 0; i < 10; i++) {
@@ -190,7 +190,7 @@ test('reads: rounds under way are bounded; what comes meanwhile waits for the ne
   t.is(reads.confirm(5).length, 6);
 });
 
-test('reads: all that wait are given up together', (t) => {
+test('reads: abandoning drops all pending reads, and frees the queue', (t) => {
   const reads = new ReadRounds(2);
   t.true(reads.add({ from: 'x', requestId: 'a' }));
   reads.begin(1);
@@ -202,7 +202,7 @@ test('reads: all that wait are given up together', (t) => {
 
 // --------------------------------------------------------------------------------------------------------------- forwarded
 
-test('forwarded: names differ between two incarnations, and each ends once', (t) => {
+test('forwarded: proposal names differ between incarnations, and each is resolved once', (t) => {
   const random = new Random(5);
   const [one, two] = [new Forwarded('a', random.next, defaultLimits), new Forwarded('a', random.next, defaultLimits)];
   const name = one.addProposal('p') ?? '';
@@ -212,7 +212,7 @@ test('forwarded: names differ between two incarnations, and each ends once', (t)
   t.is(one.takeProposal(name), undefined);
 });
 
-test('forwarded: after two election timeouts without an answer, unknown', (t) => {
+test('forwarded: an unanswered request ends as unknown after two election timeouts', (t) => {
   const forwarded = new Forwarded('a', new Random(5).next, { ...defaultLimits, electionTimeoutTicks: 5 });
   forwarded.addProposal('p');
   forwarded.addRead('r');
@@ -226,7 +226,7 @@ test('forwarded: after two election timeouts without an answer, unknown', (t) =>
 
 // ----------------------------------------------------------------------------------------------------------------- options
 
-test('limits that make no sense are refused at the start', (t) => {
+test('the Raft constructor refuses invalid limits', (t) => {
   const start = (limits: object) => () =>
     new Raft({ id: 'a', log: new Disk(), applied: 0, configuration: emptyConfiguration, random: Math.random, limits });
   t.throws(start({ heartbeatTicks: 0 }), { name: 'InvariantViolation' });

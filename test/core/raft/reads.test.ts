@@ -28,7 +28,7 @@ test('6.4 step 1: no read is answered before the leader has committed an entry o
   t.deepEqual(lone.member.reads, [{ requestId: 'r', result: { ok: true, index: 3 } }]);
 });
 
-test('6.4 a deposed leader that does not know it answers no read', (t) => {
+test('6.4 a partitioned leader that is deposed fails its pending read instead of serving stale data', (t) => {
   const cluster = new Cluster(['a', 'b', 'c', 'd', 'e']).elect('a');
   cluster.propose('a', 'x');
   cluster.cut('a', 'b');
@@ -84,7 +84,7 @@ function afterFirstRead() {
   return { read, tick, confirm, answered: () => lone.member.reads.map(({ requestId }) => requestId) };
 }
 
-test('reads within one tick ask only the quickest quorum, which each tick finds anew', (t) => {
+test('reads within one tick contact only the fastest quorum, which is chosen again after each tick', (t) => {
   const { read, tick, confirm, answered } = afterFirstRead();
   t.deepEqual(read('two'), ['c']);
   t.deepEqual(answered(), ['one']);
@@ -96,7 +96,7 @@ test('reads within one tick ask only the quickest quorum, which each tick finds 
   t.deepEqual(read('four'), ['b']);
 });
 
-test('a read that the quickest follower leaves unanswered for a whole tick goes to all', (t) => {
+test('a read round goes to all followers if the fastest one does not answer within a tick', (t) => {
   const { read, tick, confirm, answered } = afterFirstRead();
   read('two');
   t.deepEqual([tick(), tick()], [[], ['b', 'c']]);
@@ -104,7 +104,7 @@ test('a read that the quickest follower leaves unanswered for a whole tick goes 
   t.deepEqual(answered(), ['one', 'two']);
 });
 
-test('6.4 a learner confirms nothing', (t) => {
+test('6.4 a learner does not count toward the confirmation of a read', (t) => {
   const cluster = three();
   cluster.change('a', [{ type: 'addLearner', id: 'd' }]);
   cluster.add('d');
@@ -123,7 +123,7 @@ test('6.4 reads of one turn share one round', (t) => {
   t.is(cluster.sent.slice(from).filter(({ type, to }) => type === 'heartbeat' && to === 'b').length, 1);
 });
 
-test('a lost round is repeated with the next heartbeat', (t) => {
+test('a lost read round is repeated with the next heartbeat', (t) => {
   const cluster = three();
   cluster.deliverOnly(({ type }) => type !== 'heartbeat');
   cluster.read('a', 'r');
@@ -132,7 +132,7 @@ test('a lost round is repeated with the next heartbeat', (t) => {
   t.is(cluster.member('a').reads.length, 1);
 });
 
-test('a voter that is left alone by a change answers the reads that waited for the others', (t) => {
+test('a leader that becomes the only voter answers its pending reads', (t) => {
   // After the removal, no member is left whose reply could confirm the read.
   const cluster = new Cluster(['a', 'b']).elect('a');
   cluster.deliverOnly((message) => message.type !== 'heartbeatReply');
@@ -142,7 +142,7 @@ test('a voter that is left alone by a change answers the reads that waited for t
   t.like(cluster.member('a').reads, [{ requestId: 'r', result: { ok: true } }]);
 });
 
-test('reads that wait are bounded', (t) => {
+test('the number of pending reads is bounded', (t) => {
   const cluster = new Cluster(['a', 'b', 'c'], { pendingReadsMax: 3 }).elect('a').cut('b', 'c');
   for (let i = 0; i < 3; i++) t.deepEqual(cluster.read('a', `r${i}`), { ok: true });
   t.like(cluster.read('a', 'r'), { ok: false, code: 'overloaded' });
@@ -151,7 +151,7 @@ test('reads that wait are bounded', (t) => {
   t.deepEqual(cluster.read('a', 'later'), { ok: true });
 });
 
-test('6.4 a follower asks the leader, once for all reads of a turn, and gets the index', (t) => {
+test('6.4 a follower sends one ReadIndex request for all reads of a turn, and gets the commit index', (t) => {
   const cluster = three();
   cluster.propose('a', 'x');
   const from = cluster.sent.length;
@@ -163,7 +163,7 @@ test('6.4 a follower asks the leader, once for all reads of a turn, and gets the
   for (const { result } of reads) t.deepEqual(result, { ok: true, index: cluster.raft('a').commit });
 });
 
-test('an answer to a read of an earlier incarnation answers nobody', (t) => {
+test('a restarted follower ignores a ReadIndex reply for its earlier incarnation', (t) => {
   const cluster = three();
   cluster.deliverOnly(({ type }) => type !== 'readIndexReply');
   cluster.read('b', 'old');
@@ -178,7 +178,7 @@ test('an answer to a read of an earlier incarnation answers nobody', (t) => {
   t.deepEqual(cluster.member('b').reads, []);
 });
 
-test('every read ends once: without a leader it is refused, with a lost one unknown', (t) => {
+test('a follower refuses a read if it knows no leader, and ends it as unknown if it loses the leader', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']);
   t.like(cluster.read('b', 'r'), { ok: false, code: 'not-leader' });
   cluster.elect('a').cut('a');
@@ -187,7 +187,7 @@ test('every read ends once: without a leader it is refused, with a lost one unkn
   t.like(cluster.member('b').reads, [{ requestId: 'r2', result: { ok: false, code: 'unknown' } }]);
 });
 
-test('a single voter answers by itself', (t) => {
+test('a single voter answers a read without contacting other members', (t) => {
   const cluster = new Cluster(['a']).elect('a');
   cluster.read('a', 'r');
   t.deepEqual(cluster.member('a').reads, [{ requestId: 'r', result: { ok: true, index: 2 } }]);

@@ -65,7 +65,7 @@ test('10.2.1 followers alone can commit; the leader counts itself only when its 
   t.deepEqual(toApply(raft), ['3/2']);
 });
 
-test('10.2.2 everything that one turn proposes goes out as one append and one write', (t) => {
+test('10.2.2 the proposals of one turn are batched into one append and one write', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).elect('a');
   for (let i = 0; i < 50; i++) cluster.raft('a').propose([bytes(`v${i}`)], '');
   const ready = cluster.raft('a').ready();
@@ -84,7 +84,7 @@ test('10.2.2 pipelining: the next append does not wait for the answer to the las
   t.is(cluster.network.filter(appendsTo('b')).length, 5);
 });
 
-test('an append holds no more than its bound, and always one entry', (t) => {
+test('an append respects its byte limit, but an oversized entry is still sent', (t) => {
   const cluster = new Cluster(['a', 'b', 'c'], { appendBytesMax: 100 }).elect('a');
   const from = cluster.sent.length;
   cluster.propose('a', ...Array.from({ length: 10 }, () => 'x'.repeat(30)));
@@ -99,7 +99,7 @@ test('an append holds no more than its bound, and always one entry', (t) => {
   t.is(cluster.values('b').length, 11);
 });
 
-test('the window in messages: no more appends than allowed without an answer', (t) => {
+test('the leader pauses appends to a follower at the limit of inflight messages', (t) => {
   const cluster = new Cluster(['a', 'b', 'c'], { inflightMessagesMax: 3 }).elect('a');
   cluster.deliverOnly(({ to }) => to !== 'b');
   const from = cluster.sent.length;
@@ -113,7 +113,7 @@ test('the window in messages: no more appends than allowed without an answer', (
   t.is(cluster.values('b').length, 10);
 });
 
-test('the window in bytes', (t) => {
+test('the leader pauses appends to a follower at the limit of inflight bytes', (t) => {
   const cluster = new Cluster(['a', 'b', 'c'], { inflightBytesMax: 300 }).elect('a');
   cluster.deliverOnly(({ to }) => to !== 'b');
   for (let i = 0; i < 10; i++) cluster.propose('a', 'x'.repeat(100));
@@ -134,7 +134,7 @@ test('a member that is being probed gets one append at a time', (t) => {
   t.like(progressOf(cluster, 'b'), { state: 'replicate' });
 });
 
-test('a lost append is noticed with the next heartbeat, also when nothing follows it', (t) => {
+test('a lost append is resent after the next heartbeat, even without further proposals', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).elect('a');
   cluster.deliverOnly((message) => !appendsTo('b')(message));
   cluster.propose('a', 'x');
@@ -142,7 +142,7 @@ test('a lost append is noticed with the next heartbeat, also when nothing follow
   t.deepEqual(cluster.values('b'), ['x']);
 });
 
-test('a lost answer is asked for again', (t) => {
+test('an entry commits after the next heartbeats if its acknowledgement was lost', (t) => {
   const cluster = new Cluster(['a', 'b']).elect('a');
   cluster.deliverOnly(({ type }) => type !== 'appendReply');
   cluster.propose('a', 'x');
@@ -151,7 +151,7 @@ test('a lost answer is asked for again', (t) => {
   t.deepEqual(cluster.values('a'), ['x']);
 });
 
-test('5.3 of the paper: a refusal skips whole terms, so few appends find where two logs part', (t) => {
+test('5.3 of the paper: a rejection skips whole terms, so few appends find where two logs diverge', (t) => {
   // The follower has 60 entries of terms that the leader never saw; the leader has 60 of its own.
   const common = [1, 1, 1];
   const leader = new Lone({ log: [...common, ...Array.from({ length: 60 }, () => 5)], term: 6 }).lead();
@@ -174,7 +174,7 @@ test('5.3 of the paper: a refusal skips whole terms, so few appends find where t
   t.true(refusals <= 4, `${refusals} refusals`);
 });
 
-test('an old refusal changes nothing', (t) => {
+test('a stale rejection does not change the progress of a follower', (t) => {
   const lone = new Lone({ log: [1, 1, 1] }).lead();
   lone.hear({ type: 'appendReply', term: 2, rejected: false, index: 4, hintIndex: 0, hintTerm: 0 });
   const before = lone.raft.status().progress;
@@ -207,14 +207,14 @@ test('only an acknowledgement of new entries ends a probe: late ones cause no ap
   t.is(acknowledge(11), 16);
 });
 
-test('a report of lost entries takes back no acknowledgement that has just overtaken it', (t) => {
+test('a report of lost entries does not lower the match index right after a newer acknowledgement', (t) => {
   const { acknowledge, reject, match } = leaderOfLaggingFollower();
   t.deepEqual([reject(0, 4), match()], [0, 10]);
   t.deepEqual([reject(0, 10), match()], [1, 10]);
   t.deepEqual([acknowledge(10), reject(0, 10)], [0, 0]);
 });
 
-test('a report of lost entries takes back acknowledgements that have not advanced for a heartbeat interval', (t) => {
+test('a report of lost entries resets a match index that has not advanced for a heartbeat interval', (t) => {
   const { raft, reject, match } = leaderOfLaggingFollower();
   raft.tick();
   t.deepEqual([reject(0, 4), match()], [1, 0]);
@@ -236,7 +236,7 @@ test('entries that the next leader replaces before they are written are not ackn
   );
 });
 
-test('an answer of an earlier term, or for entries that do not exist, counts for nothing', (t) => {
+test('an acknowledgement from an earlier term, or beyond the end of the log, commits nothing', (t) => {
   const lone = new Lone({ log: [1, 1, 1] }).lead();
   lone.hear({ type: 'appendReply', term: 1, rejected: false, index: 4, hintIndex: 0, hintTerm: 0 });
   t.is(lone.raft.commit, 0);
@@ -269,7 +269,7 @@ test('a follower whose committed entries the leader contradicts keeps them, ackn
   t.like(append(1, 1, [2, 2, 3]), [{ type: 'appendReply', rejected: false, index: 4 }]);
 });
 
-test('a log that ends before what was committed does not start', (t) => {
+test('a member refuses to start if its log ends before its commit index or exceeds its stored term', (t) => {
   t.throws(() => new Lone({ log: [1], commit: 5 }), { name: 'InvariantViolation' });
   t.throws(() => new Lone({ log: [7], term: 3 }), { name: 'InvariantViolation' });
 });
@@ -286,7 +286,7 @@ test('uncommitted bytes are bounded: beyond it a proposal is refused, and later 
   t.like(cluster.propose('a', 'x'), { ok: true });
 });
 
-test('a proposal is taken whole or not at all, and one that is too large is not', (t) => {
+test('a proposal with one oversized entry is refused entirely', (t) => {
   const cluster = new Cluster(['a'], { proposalBytesMax: 10 }).elect('a');
   t.like(cluster.propose('a', 'x', 'y'.repeat(11)), { ok: false, code: 'too-large' });
   t.deepEqual(cluster.values('a'), []);
@@ -294,7 +294,7 @@ test('a proposal is taken whole or not at all, and one that is too large is not'
 
 // -------------------------------------------------------------------------------------------------------------- forwarding
 
-test('6.2 a proposal through a follower ends with where it stands', (t) => {
+test('6.2 a proposal that a follower forwards is answered with its term and index', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).elect('a');
   t.deepEqual(cluster.propose('b', 'x'), { ok: true, forwarded: true, leader: 'a' });
   t.deepEqual(cluster.member('b').proposals, [{ proposalId: 'x', result: { ok: true, term: 2, index: 5 } }]);
@@ -320,7 +320,7 @@ test('forwarded proposals without an answer are bounded', (t) => {
   t.like(cluster.propose('b', 'v'), { ok: false, code: 'overloaded', leader: 'a' });
 });
 
-test('an answer to a proposal of an earlier incarnation is nobody’s', (t) => {
+test('a restarted follower ignores a proposal reply for its earlier incarnation', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).elect('a');
   cluster.deliverOnly(({ type }) => type !== 'proposeReply');
   cluster.propose('b', 'x');
@@ -353,7 +353,7 @@ test('5 snapshots: a member whose next entry is compacted away gets a snapshot, 
   t.like(progressOf(cluster, 'c'), { state: 'replicate', pendingSnapshot: 0 });
 });
 
-test('while a snapshot is being fetched, nothing else is sent, and the offer is repeated', (t) => {
+test('a follower that is fetching a snapshot gets no appends, and the offer is repeated', (t) => {
   const cluster = behindCompaction();
   cluster.deliversSnapshots = false;
   cluster.heal().tick(2);
@@ -374,7 +374,7 @@ test('a member that restarts while it fetches a snapshot is offered one again', 
   t.is(cluster.values('c').length, 10);
 });
 
-test('a snapshot that failed is tried again after a pause; one that finished is followed by the log', (t) => {
+test('a failed snapshot transfer is retried after a pause, and a finished one is followed by log entries', (t) => {
   const cluster = behindCompaction();
   cluster.deliversSnapshots = false;
   cluster.heal().tick(2);
@@ -392,7 +392,7 @@ test('a snapshot that failed is tried again after a pause; one that finished is 
   t.like(progressOf(cluster, 'c'), { state: 'probe', next: pending + 1 });
 });
 
-test('a snapshot is no use that is older than what is committed, or that the log already reaches', (t) => {
+test('a follower ignores a snapshot that its committed log already covers', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']).elect('a');
   const old = cluster.member('a').machine;
   fill(cluster, 3);
@@ -405,7 +405,7 @@ test('a snapshot is no use that is older than what is committed, or that the log
   t.is(b.machine, before);
 });
 
-test('a snapshot never takes back what is committed, whatever it says', (t) => {
+test('a snapshot below the commit index is refused, even if its term is later', (t) => {
   const lone = new Lone({ log: [1, 1, 1], commit: 3 });
   const { configuration } = lone.raft.status();
   t.false(lone.raft.installSnapshot({ index: 2, term: 9, configuration }));
@@ -428,7 +428,7 @@ test('a snapshot replaces a log that conflicts with it', (t) => {
   t.like(lone.raft.status(), { lastIndex: 4, commit: 4 });
 });
 
-test('a snapshot of a later term brings that term: a log never reaches beyond the stored one', (t) => {
+test('installing a snapshot of a later term raises the stored term of the member', (t) => {
   // The snapshot's source may be in a later term. The member must enter that term, or it could not start after a crash.
   const lone = new Lone({ log: [1, 1], vote: 'b' });
   const { configuration } = lone.raft.status();
@@ -436,7 +436,7 @@ test('a snapshot of a later term brings that term: a log never reaches beyond th
   t.like(lone.raft.ready(), { snapshot: { index: 7, term: 3 }, hardState: { term: 3, vote: '', commit: 7 } });
 });
 
-test('a silent member is offered no snapshot', (t) => {
+test('an unreachable member is not offered a snapshot', (t) => {
   const cluster = behindCompaction();
   cluster.tick(12);
   const from = cluster.sent.length;
@@ -449,7 +449,7 @@ test('a silent member is offered no snapshot', (t) => {
 
 // ------------------------------------------------------------------------------------------------------- overlapping writes
 
-test('Readies may overlap: what is written late and was replaced meanwhile is not acknowledged', (t) => {
+test('overlapping Readies: entries that were replaced during their write do not count as durable', (t) => {
   const lone = new Lone({ log: [1] });
   const { raft } = lone;
   const normal = (index: number, term: number) => ({ type: 'normal', term, index, data: bytes(`${term}`) }) as const;
@@ -487,7 +487,7 @@ test('Readies may overlap: what is written late and was replaced meanwhile is no
   t.deepEqual(lone.log, [1, 2]);
 });
 
-test('a commit index alone needs no sync; with entries it is always stored along', (t) => {
+test('a new commit index needs no sync by itself, and is always stored along with new entries', (t) => {
   const lone = new Lone({ log: [1, 1] });
   lone.raft.step({ type: 'heartbeat', from: 'b', to: 'a', term: 1, commit: 2 });
   const commitOnly = lone.raft.ready();
@@ -497,7 +497,7 @@ test('a commit index alone needs no sync; with entries it is always stored along
   t.like(lone.raft.ready(), { mustSync: true, hardState: { commit: 2 } });
 });
 
-test('the entries that are applied in one go are bounded', (t) => {
+test('committed entries are applied in batches of bounded size', (t) => {
   const cluster = new Cluster(['a'], { committedBytesMax: 200 }).elect('a');
   const { raft } = cluster.member('a');
   raft.propose(

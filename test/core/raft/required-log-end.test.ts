@@ -14,7 +14,7 @@ function withLostEntries(): Lone {
   return lone;
 }
 
-test('it gives no vote and no pre-vote to a log that it would have refused, nor to any other, and does not campaign', (t) => {
+test('a member that lost entries does not campaign, and refuses votes that its shortened log would allow', (t) => {
   const lone = withLostEntries();
   t.truthy(lone.raft.requiredLogEnd);
   t.deepEqual(lone.loseLeader(), [], 'no campaign');
@@ -24,7 +24,7 @@ test('it gives no vote and no pre-vote to a log that it would have refused, nor 
   t.true(vote?.type === 'voteReply' && !vote.granted, 'its own log, as it is now, would say yes');
 });
 
-test('told of a commit index beyond its log it says what it still holds, and settles when it has it all again', (t) => {
+test('a member that lost entries reports its log end to the leader, and votes again once it has them back', (t) => {
   const lone = withLostEntries();
   const answers = lone.hear({ type: 'heartbeat', term: 1, commit: 4 });
   t.deepEqual(
@@ -55,7 +55,7 @@ test('told of a commit index beyond its log it says what it still holds, and set
   t.true(vote?.type === 'voteReply' && vote.granted);
 });
 
-test('an entry of a later term settles as well: its leader held all that was committed before', (t) => {
+test('an entry of a later term clears the required log end, because its leader has all committed entries', (t) => {
   const lone = withLostEntries();
   lone.hear({
     type: 'append',
@@ -68,7 +68,7 @@ test('an entry of a later term settles as well: its leader held all that was com
   t.is(lone.raft.requiredLogEnd, undefined);
 });
 
-test('the required log end outlives a restart, and the leader, who counts on what was acknowledged, sends it again', (t) => {
+test('the required log end survives a restart, and the leader resends the lost entries', (t) => {
   const cluster = new Cluster(['a', 'b', 'c']);
   cluster.elect('a');
   cluster.propose('a', 'x');

@@ -51,7 +51,7 @@ function run(seeds: readonly number[], coverage: Coverage): void {
 }
 
 if (only !== undefined) {
-  test(`seed ${only} is safe and comes to rest`, (t) => {
+  test(`seed ${only} is safe and converges`, (t) => {
     t.notThrows(() => run([Number(only)], new Map()));
   });
 } else {
@@ -63,14 +63,14 @@ if (only !== undefined) {
       t.notThrows(() => run(seeds, coverage));
     });
   }
-  step('everything that a simulation is for has happened in it', (t) => {
+  step('the simulations cover every required kind of event', (t) => {
     const counts = [...coverage].sort(([a], [b]) => (a < b ? -1 : 1)).map(([what, times]) => `${what} ${times}`);
     t.log(`${count} seeds of ${stepsEach} steps: ${counts.join(', ')}`);
     for (const what of mustHappen) t.true((coverage.get(what) ?? 0) > 0, `never: ${what}`);
   });
 }
 
-test('where disks go back to what they were, or are emptied, nothing that was committed is lost', (t) => {
+test('simulation: no committed entry is lost when disks are rolled back or wiped', (t) => {
   const coverage: Coverage = new Map();
   for (let seed = 1; seed <= count; seed += 1) {
     const simulation = new Simulation({ seed, steps: 1000, losesPasts: true });
@@ -87,7 +87,7 @@ test('where disks go back to what they were, or are emptied, nothing that was co
     t.true((coverage.get(what) ?? 0) > 0, `never: ${what}`);
 });
 
-test('the same seed is the same world', (t) => {
+test('two simulations with the same seed produce the same event counts', (t) => {
   const world = () => [...new Simulation({ seed: 7, steps: 500 }).run().coverage];
   t.deepEqual(world(), world());
 });

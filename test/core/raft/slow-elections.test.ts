@@ -19,7 +19,7 @@ function winPreVote(lone: Lone): void {
   lone.hear({ type: 'preVoteReply', term: lone.raft.term + 1, granted: true, ...hint });
 }
 
-test('with slow disks a follower misses its leader as soon as ever, but a candidate waits for three syncs', (t) => {
+test('with slow disks, a follower detects a dead leader in the normal time, but a candidate waits for three syncs', (t) => {
   const lone = new Lone();
   lone.raft.setSyncTicks(100);
   lone.hear({ type: 'heartbeat', term: 1, commit: 0 });
@@ -38,7 +38,7 @@ test('a leader that has yielded lets the others campaign first, until a leader i
   t.is(timeoutsUntilPreVote(lone), 1);
 });
 
-test('a leader with a slow disk may pause for a checkpoint, up to ten election timeouts', (t) => {
+test('a follower gives a leader with a slow disk up to ten extra election timeouts for a checkpoint', (t) => {
   const waits = [10, 1_000].map((syncTicks) => {
     const lone = new Lone();
     lone.raft.setSyncTicks(syncTicks);
@@ -49,7 +49,7 @@ test('a leader with a slow disk may pause for a checkpoint, up to ten election t
   t.deepEqual(waits, [4, 11]);
 });
 
-test('a leader waits as long for followers with slow disks before it steps down', (t) => {
+test('a leader waits longer for followers with slow disks before it steps down', (t) => {
   const lone = new Lone().lead();
   lone.raft.setSyncTicks(15);
   let ticks = 0;
@@ -57,14 +57,14 @@ test('a leader waits as long for followers with slow disks before it steps down'
   t.is(ticks, 50);
 });
 
-test('with slow disks a voter waits for the outcome of the election too', (t) => {
+test('with slow disks, a member that has voted also waits longer for the result of the election', (t) => {
   const lone = new Lone();
   lone.raft.setSyncTicks(100);
   lone.hear({ type: 'vote', term: 1, lastIndex: 0, lastTerm: 0, transfer: false, ...hint });
   t.is(timeoutsUntilPreVote(lone), 31);
 });
 
-test('terms without a leader back off from the third one up to a bound, until there is a leader', (t) => {
+test('the election timeout backs off from the third failed election up to a limit, and resets with a leader', (t) => {
   const lone = new Lone({ limits: { electionBackoffTicksMax: 60 } });
   timeoutsUntilPreVote(lone);
   const waits = Array.from({ length: 6 }, () => {
