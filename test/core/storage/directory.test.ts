@@ -47,7 +47,7 @@ const tables = [
   ...modelSchema.tables.map((table) => ['model.db', table.name] as const),
 ];
 
-test('a first start on a directory that does not exist makes it', (t) => {
+test('the first start creates a missing data directory', (t) => {
   const directory = join(temporaryDirectory('first'), 'a', 'b');
   open(directory).close();
   t.true(existsSync(join(directory, 'raft.db')));
@@ -56,7 +56,7 @@ test('a first start on a directory that does not exist makes it', (t) => {
   again.close();
 });
 
-test('a copy of a member directory is noticed when it is opened, once, and nobody takes the original for one', async (t) => {
+test("a copy of a member's directory is detected at its first opening, and the original is not flagged", async (t) => {
   const directory = temporaryDirectory('original');
   const first = open(directory);
   await begin(first, ['n1', 'n2', 'n3']);
@@ -78,7 +78,7 @@ test('a copy of a member directory is noticed when it is opened, once, and nobod
 });
 
 for (const [file, table] of tables) {
-  test(`a blank directory without the table ${table} of ${file} gets it back`, async (t) => {
+  test(`opening a blank directory recreates the missing table ${table} of ${file}`, async (t) => {
     const directory = temporaryDirectory('missing');
     open(directory).close();
     change(directory, file, `DROP TABLE ${table}`);
@@ -106,7 +106,7 @@ for (const [file, table] of tables) {
   });
 }
 
-test('every table is in the lists above', (t) => {
+test('the schemas list every table in raft.db and model.db', (t) => {
   const directory = temporaryDirectory('all');
   open(directory).close();
   for (const file of ['raft.db', 'model.db']) {
@@ -117,7 +117,7 @@ test('every table is in the lists above', (t) => {
   }
 });
 
-test('one process has a directory: a second opening is refused, until the first is closed', async (t) => {
+test('an open directory is locked until it is closed', async (t) => {
   const directory = await memberDirectory();
   const storage = open(directory);
   t.throws(() => open(directory), { code: 'data-dir-locked' });
@@ -131,7 +131,7 @@ test('one process has a directory: a second opening is refused, until the first 
   again.close();
 });
 
-test('an opening that fails lets go of the lock', async (t) => {
+test('a failed opening releases the directory lock', async (t) => {
   const directory = await memberDirectory();
   change(directory, 'raft.db', 'DROP TABLE entries');
   t.throws(() => open(directory), { code: 'damaged' });
@@ -150,7 +150,7 @@ for (const file of ['raft.db', 'model.db']) {
     t.throws(() => open(directory), { code: 'newer-schema' });
   });
 
-  test(`a ${file} that is some other file is damage`, async (t) => {
+  test(`a ${file} that is not a database is reported as damaged`, async (t) => {
     const directory = await memberDirectory();
     writeFileSync(join(directory, file), 'this is no database, only some text that somebody put there\n'.repeat(100));
     const facts = inspectDirectory(directory);
@@ -158,7 +158,7 @@ for (const file of ['raft.db', 'model.db']) {
     t.throws(() => open(directory), { code: 'damaged' });
   });
 
-  test(`a ${file} that is some other database is damage`, async (t) => {
+  test(`a ${file} that is an unrelated database is reported as damaged`, async (t) => {
     const directory = await memberDirectory();
     const stray = new Database(join(temporaryDirectory('stray'), 'stray.db'));
     stray.exec('CREATE TABLE songs (title TEXT)');
@@ -169,7 +169,7 @@ for (const file of ['raft.db', 'model.db']) {
     t.throws(() => open(directory), { code: 'damaged' });
   });
 
-  test(`a ${file} that has lost its version is damage, for who looks as for who opens`, async (t) => {
+  test(`a ${file} without a schema version is reported as damaged, both by inspection and by opening`, async (t) => {
     const directory = await memberDirectory();
     change(directory, file, 'PRAGMA user_version = 0');
     const { raft, model } = inspectDirectory(directory);
@@ -177,7 +177,7 @@ for (const file of ['raft.db', 'model.db']) {
     t.throws(() => open(directory), { code: 'damaged' });
   });
 
-  test(`a page of ${file} that was overwritten is damage, found before anything is served`, async (t) => {
+  test(`inspection reports an overwritten page of ${file} as damage`, async (t) => {
     const directory = await memberDirectory(2_000);
     const path = join(directory, file);
     const bytes = readFileSync(path);
@@ -188,7 +188,7 @@ for (const file of ['raft.db', 'model.db']) {
   });
 }
 
-test('looking at a directory changes nothing in it, whatever its last process left behind', async (t) => {
+test('inspecting the directory of a killed process reads its write-ahead logs, and changes no file', async (t) => {
   const directory = await memberDirectory();
   const storage = open(directory);
   write(storage, 30);
@@ -211,7 +211,7 @@ test('looking at a directory changes nothing in it, whatever its last process le
   t.is(facts.raft.schema, 'current');
 });
 
-test('looking at what is not there makes nothing', (t) => {
+test('inspecting a missing or empty directory creates nothing', (t) => {
   const directory = join(temporaryDirectory('none'), 'nothing');
   const facts = inspectDirectory(directory);
   t.false(facts.exists);
@@ -221,7 +221,7 @@ test('looking at what is not there makes nothing', (t) => {
   t.deepEqual(readdirSync(empty), []);
 });
 
-test('damage that SQLite cannot see is found: a gap, a short log, a rotten entry, a lost owner', async (t) => {
+test('inspection finds damage that SQLite cannot: a gap, a truncated log, a bad checksum, a missing identity', async (t) => {
   const damageAfter = async (...statements: readonly string[]) => {
     const directory = await memberDirectory();
     change(directory, 'raft.db', ...statements);

@@ -36,14 +36,14 @@ const start = (directory: string) =>
     recover: false,
   });
 
-test('every schema version up to the present one has its directory here', (t) => {
+test('every schema version up to the current one has a fixture directory', (t) => {
   const stored = readdirSync(fixtures).filter((name) => name.startsWith('schema-'));
   const newest = Math.max(raftSchema.version, modelSchema.version);
   for (let version = 1; version <= newest; version++) t.true(stored.includes(`schema-${version}`), `schema-${version}`);
 });
 
 for (const name of readdirSync(fixtures).filter((each) => each.startsWith('schema-'))) {
-  test(`${name}: it starts as the member it was, with all that it held`, (t) => {
+  test(`${name}: the fixture starts as a member with all of its data`, (t) => {
     const directory = unpacked(name);
     t.is(start(directory).outcome, 'start-member');
     const storage = openStorage({ ...about, directory });
@@ -58,7 +58,7 @@ for (const name of readdirSync(fixtures).filter((each) => each.startsWith('schem
     t.is(start(directory).outcome, 'start-member');
   });
 
-  test(`${name}: it can be recovered`, async (t) => {
+  test(`${name}: the fixture can be recovered`, async (t) => {
     const directory = unpacked(name);
     const storage = openStorage({ ...about, directory });
     const { meta } = await storage.recover(request);
@@ -67,7 +67,7 @@ for (const name of readdirSync(fixtures).filter((each) => each.startsWith('schem
     storage.close();
   });
 
-  test(`${name}: its snapshot is whole, and says what there was to say`, (t) => {
+  test(`${name}: the snapshot of the fixture is valid, and has the expected manifest`, (t) => {
     const { manifest } = inspectSnapshot(join(unpacked(name), 'first.snapshot'));
     t.is(manifest.origin, 'manual');
     t.deepEqual(manifest.meta.logTimeline, timeline);
@@ -75,7 +75,7 @@ for (const name of readdirSync(fixtures).filter((each) => each.startsWith('schem
   });
 
   for (const file of ['raft.db', 'model.db']) {
-    test(`${name}: with a ${file} of a newer version it is refused untouched`, (t) => {
+    test(`${name}: the fixture is refused untouched if its ${file} has a newer schema`, (t) => {
       const directory = unpacked(name);
       const database = new Database(join(directory, file));
       database.pragma('user_version = 99');

@@ -49,7 +49,7 @@ withMounts(
   },
 );
 
-test('a quota that is used up is a full disk, and a disk that fails is not', (t) => {
+test('an exhausted quota is reported as a full disk, and an I/O error as a failed disk', (t) => {
   // Neither Node nor SQLite has an error code for an exhausted quota.
   const usedUp = Object.assign(new Error('UNKNOWN: unknown error, write'), {
     code: 'UNKNOWN',

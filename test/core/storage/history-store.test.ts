@@ -14,7 +14,7 @@ const all = { since: 0, until: 1e9, kinds: ['election', 'router'] as const, limi
 const file = (): string => path.join(temporaryDirectory('history'), 'history.db');
 const timesOf = (store: HistoryStore) => store.page(all).map(({ at }) => at);
 
-test('an event that was heard twice is there once; pages are in the order of time, newest first', (t) => {
+test('a duplicate event is stored once, and pages list events newest first', (t) => {
   const store = new HistoryStore(file(), 'test');
   store.add([row(3), row(1), row(2)]);
   store.add([row(2), row(4, 'router')]);
@@ -30,7 +30,7 @@ test('an event that was heard twice is there once; pages are in the order of tim
   store.close();
 });
 
-test('old events go first, and routers that come and go do not displace an election', (t) => {
+test('pruning drops the oldest events first, and router events do not displace an election', (t) => {
   const store = new HistoryStore(file(), 'test');
   store.add([row(1), row(5), ...Array.from({ length: 20 }, (_, at) => row(100 + at, 'router'))]);
   store.prune({ oldest: 2, eventsMax: 8 }, 1_000);
@@ -39,7 +39,7 @@ test('old events go first, and routers that come and go do not displace an elect
   store.close();
 });
 
-test('a damaged file is replaced by an empty one; what belongs to another cluster is forgotten', (t) => {
+test('the event history starts empty if its file is damaged or belongs to another cluster', (t) => {
   const name = file();
   const open = (cluster = 'test'): HistoryStore => new HistoryStore(name, cluster);
   const first = open();

@@ -40,7 +40,7 @@ function sql(path: string, statement: string): string {
   return path;
 }
 
-test('inspecting tells what the maker told, and leaves nothing beside the file', async (t) => {
+test('inspecting a snapshot returns the metadata from its creation, and leaves no extra files', async (t) => {
   const file = await snapshot();
   t.deepEqual(inspectSnapshot(file.path), file);
   t.deepEqual(readdirSync(join(file.path, '..')), ['a.snapshot']);
@@ -48,7 +48,7 @@ test('inspecting tells what the maker told, and leaves nothing beside the file',
   t.is(file.manifest.meta.position.index, 41);
 });
 
-test('contents, manifest and structure are each guarded', async (t) => {
+test('inspection detects damage to the contents, manifest or structure of a snapshot', async (t) => {
   const file = await snapshot();
   const harm: readonly (readonly [RegExp, (path: string) => void])[] = [
     [/contents/, (path) => sql(path, "UPDATE entities SET body = replace(body, 'zürich', 'bern') WHERE id = 's7'")],
@@ -73,14 +73,14 @@ test('contents, manifest and structure are each guarded', async (t) => {
   t.throws(() => inspectSnapshot(sql(copyOf(file), 'PRAGMA user_version = 0')), { code: 'snapshot-invalid' });
 });
 
-test('a copy that SQLite laid out anew holds the same contents', async (t) => {
+test('a vacuumed copy of a snapshot has another file hash, but is valid and has the same manifest', async (t) => {
   const file = await snapshot();
   const vacuumed = inspectSnapshot(sql(copyOf(file), 'PRAGMA page_size = 8192; VACUUM'));
   t.not(vacuumed.sha256, file.sha256);
   t.deepEqual(vacuumed.manifest, file.manifest);
 });
 
-test('a whole snapshot that is not the one that was announced is not taken', async (t) => {
+test('a valid snapshot is refused if its hash differs from the announced one', async (t) => {
   const [announced, sent] = [await snapshot(), await snapshot()];
   const other = sql(copyOf(sent), 'PRAGMA page_size = 8192; VACUUM');
   const bytes = readFileSync(other);
@@ -133,7 +133,7 @@ test('the marker of a reset is damaged if its contents are invalid, but not if i
   t.is(toQuorateError(t.throws(() => pendingReset(unreadable))).code, 'invalid-path');
 });
 
-test('a received file that is no snapshot is not called by its temporary name', async (t) => {
+test('the error for an invalid received snapshot says "the received file" instead of its temporary name', async (t) => {
   const bytes = Buffer.from('something else');
   const follower = openStorage({ ...about, nodeId: 'n2', directory: temporaryDirectory('follower') });
   const staging = follower.beginStaging({

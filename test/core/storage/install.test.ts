@@ -91,7 +91,7 @@ function check(
   t.is(storage.raft.lastIndex(), expected.last);
 }
 
-test('a crash before the commit leaves everything as it was, and the snapshot staged', async (t) => {
+test('a crash before an install commits leaves the old state and the staged snapshot', async (t) => {
   const prepared = await prepare();
   for (let time = 0; time < 2; time++) {
     const storage = openStorage({ ...about, directory: prepared.directory });
@@ -102,7 +102,7 @@ test('a crash before the commit leaves everything as it was, and the snapshot st
 });
 
 for (const [at, [name]] of steps.entries()) {
-  test(`a crash after ${name} is finished by the next opening`, async (t) => {
+  test(`after a crash that follows ${name}, the next opening finishes the install`, async (t) => {
     const prepared = await prepare();
     for (const [, step] of steps.slice(0, at + 1)) step(prepared);
     for (let time = 0; time < 2; time++) {
@@ -128,7 +128,7 @@ test('an opening that is interrupted while it finishes an install is finished by
   storage.close();
 });
 
-test('an install waits for a snapshot that is being written, which stands where the model stood', async (t) => {
+test('an install waits for a snapshot that is being written, which keeps the old position', async (t) => {
   const prepared = await prepare();
   const leader = openStorage({ ...about, directory: temporaryDirectory('leader2') });
   await begin(leader);
@@ -143,7 +143,7 @@ test('an install waits for a snapshot that is being written, which stands where 
   leader.close();
 });
 
-test('begin: a crash after its commit is finished by the next opening', async (t) => {
+test('after a crash that follows the commit of a bootstrap, the next opening finishes it', async (t) => {
   const directory = temporaryDirectory('begin');
   const { writeInitialModel } = await import('../../../node/storage/model-swap/install.js');
   const { initialConfiguration } = await import('../../../node/raft/index.js');

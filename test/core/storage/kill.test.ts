@@ -22,7 +22,7 @@ function acknowledged(stdout: string, word: string): number {
   return Math.max(0, ...numbers);
 }
 
-test(`killed ${rounds} times while it writes, compacts, takes and installs snapshots, nothing acknowledged is lost`, async (t) => {
+test(`no acknowledged write is lost over ${rounds} kills during writes, compactions and snapshots`, async (t) => {
   t.timeout(60_000 + rounds * 10_000);
   t.log(`seed ${seed}`);
   const random = seededRandom(seed);

@@ -21,7 +21,7 @@ function interrupted(directory: string, file: string): string {
 }
 
 for (const file of ['raft.db', 'model.db']) {
-  test(`a first start that left the journal of ${file} has left a blank directory`, (t) => {
+  test(`a first start that left a rollback journal of ${file} leaves a blank directory that opens`, (t) => {
     const directory = interrupted(temporaryDirectory('first'), file);
     t.true(existsSync(join(directory, `${file}-journal`)));
     const { raft, model } = inspectDirectory(directory);
@@ -30,7 +30,7 @@ for (const file of ['raft.db', 'model.db']) {
   });
 }
 
-test('an installed model with a journal beside it is whole', async (t) => {
+test('a model with a leftover rollback journal opens with all of its data', async (t) => {
   const source = temporaryDirectory('member');
   const storage = openStorage({ ...about, directory: source });
   await begin(storage);

@@ -4,7 +4,7 @@ import test from 'ava';
 import { lockDirectory } from '../../../node/storage/directory/lock.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
-test('a file in the place of the data directory, or above it, is a wrong setting', (t) => {
+test('a data directory that is a file, or is below a file, is refused as invalid configuration', (t) => {
   const file = join(temporaryDirectory('lock'), 'file');
   writeFileSync(file, '');
   for (const directory of [file, join(file, 'data')])

@@ -31,7 +31,7 @@ function withFirst(): string {
   return path;
 }
 
-test('an older database is brought up to date step by step, once', (t) => {
+test('an older database is migrated step by step, and only once', (t) => {
   const path = withFirst();
   for (let time = 0; time < 2; time++) {
     const database = openDatabase(path, third, options);
@@ -62,7 +62,7 @@ test('a migration that fails half-way leaves the database as it was', (t) => {
   database.close();
 });
 
-test('a version without a migration is an error, and a new database needs none', (t) => {
+test('opening fails if a migration is missing, but a new database needs no migrations', (t) => {
   t.throws(() => openDatabase(withFirst(), { ...third, migrations: [] }, options), { message: /no migration/ });
   const database = openDatabase(join(temporaryDirectory('new'), 'a.db'), third, options);
   t.is(schemaVersionOf(database), 3);

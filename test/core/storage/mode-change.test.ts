@@ -42,7 +42,7 @@ async function turn(storage: ControllerStorage, indexType: 'legacy' | 'raft', ep
   (await storage.prepareModeChange(to)).commit();
 }
 
-test('to a cluster, back, and to a cluster again: entities and request ids stay, indexes and terms never meet', async (t) => {
+test('switching between standalone and cluster keeps entities and request ids, and reuses no legacy index or term', async (t) => {
   const { directory, storage } = await standalone(40);
   const first = storage.model.outcomeOf('request-legacy-1-1');
   t.is(first?.index, 1);
@@ -85,7 +85,7 @@ test('to a cluster, back, and to a cluster again: entities and request ids stay,
   again.close();
 });
 
-test('nothing is changed where something was written meanwhile, where others are members, or where it is so already', async (t) => {
+test('a mode change is refused after a concurrent write, with other members, or if the mode is already set', async (t) => {
   const { storage } = await standalone(3);
   const meta = storage.model.meta();
   if (meta === undefined) throw new Error('blank');
@@ -107,7 +107,7 @@ test('nothing is changed where something was written meanwhile, where others are
   member.close();
 });
 
-test('a follower of the second cluster is not given a snapshot of the first', async (t) => {
+test('after a rollback and a second migration, followers get a snapshot of the new timeline', async (t) => {
   const { storage } = await standalone(20);
   await turn(storage, 'raft', 2);
   append(storage, 10);

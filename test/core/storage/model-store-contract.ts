@@ -80,7 +80,7 @@ export function modelStoreContract(test: TestFn, name: string, makeSetting: () =
     ...(setting.reopen === undefined ? [] : [setting.reopen()]),
   ];
 
-  test(title('a blank model has no meta, and nothing in it'), (t) => {
+  test(title('a blank model has no metadata and no contents'), (t) => {
     for (const store of everyView(makeSetting())) {
       t.is(store.meta(), undefined);
       t.deepEqual(store.countsByKind(), {});
@@ -91,7 +91,7 @@ export function modelStoreContract(test: TestFn, name: string, makeSetting: () =
     }
   });
 
-  test(title('entities come back as they went in, by id and by name'), (t) => {
+  test(title('stored entities are read back unchanged, by id and by name'), (t) => {
     const setting = makeSetting();
     const web = entity('service', 's1', 'Wéb "x"');
     setting.store().transaction(() => {
@@ -149,7 +149,7 @@ export function modelStoreContract(test: TestFn, name: string, makeSetting: () =
     }
   });
 
-  test(title('one read has a bound in rows looked at, and one in bytes'), (t) => {
+  test(title('a list can be bounded by last id, by count and by bytes'), (t) => {
     const setting = makeSetting();
     setting.store().transaction(() => {
       for (const id of ['a', 'b', 'c', 'd', 'e'])
@@ -171,7 +171,7 @@ export function modelStoreContract(test: TestFn, name: string, makeSetting: () =
     }
   });
 
-  test(title('references to an entity are known, and go with the entity that holds them'), (t) => {
+  test(title('references to an entity are indexed, and removed with the referring entity'), (t) => {
     const setting = makeSetting();
     const target = { kind: 'service', id: 's1' };
     setting.store().transaction(() => {
@@ -198,7 +198,7 @@ export function modelStoreContract(test: TestFn, name: string, makeSetting: () =
     }
   });
 
-  test(title('the journal answers by request and by index, changes apart from refusals'), (t) => {
+  test(title('the journal is queried by request id and by index, with or without refusals'), (t) => {
     const setting = makeSetting();
     const rows = [
       change(3, entity('service', 's1'), 0),
@@ -226,7 +226,7 @@ export function modelStoreContract(test: TestFn, name: string, makeSetting: () =
     }
   });
 
-  test(title('changes are found from the newest back, by a text of the entity or of the request'), (t) => {
+  test(title('changes are searched newest first, by entity text or request text'), (t) => {
     const setting = makeSetting();
     const replaced = { name: 'before', tags: { site: null }, spec: { port: 79 } };
     const rows: readonly ChangeRow[] = [
@@ -266,7 +266,7 @@ export function modelStoreContract(test: TestFn, name: string, makeSetting: () =
     }
   });
 
-  test(title('a transaction that throws leaves nothing of what it wrote'), (t) => {
+  test(title('a transaction that throws is rolled back completely'), (t) => {
     const setting = makeSetting();
     const store = setting.store();
     store.transaction(() => {
@@ -312,7 +312,7 @@ export function modelStoreContract(test: TestFn, name: string, makeSetting: () =
     t.is(store.outcomeOf('request-1'), undefined);
   });
 
-  test(title('transactions are not nested, and give back what the work returns'), (t) => {
+  test(title('a transaction returns the result of its callback, and cannot be nested'), (t) => {
     const store = makeSetting().store();
     t.is(
       store.transaction(() => 42),

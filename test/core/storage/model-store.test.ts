@@ -24,7 +24,7 @@ modelStoreContract(test, 'memory', () => {
   return { store: () => store, reopen: undefined };
 });
 
-test('both implementations hash alike', (t) => {
+test('the SQLite and memory stores give the same hash for the same model', (t) => {
   const stores = [onFiles().store(), new MemoryModelStore()];
   for (const store of stores) {
     store.transaction(() => {
@@ -37,7 +37,7 @@ test('both implementations hash alike', (t) => {
   t.is(hashes.size, 1);
 });
 
-test('one request id does not stand for two rows of the journal', (t) => {
+test('the journal refuses a duplicate request id', (t) => {
   const store = onFiles().store();
   store.transaction(() => store.appendJournal(change(2, entity('service', 's1'))));
   store.commit();
@@ -46,7 +46,7 @@ test('one request id does not stand for two rows of the journal', (t) => {
   t.is(store.journalAfter(0, 10).length, 1);
 });
 
-test('transactions are gathered: others see them after `commit`, and a crash before it takes them whole', (t) => {
+test('transactions are batched: other readers see them after `commit`, and a failure rolls back the batch', (t) => {
   const path = join(temporaryDirectory('gathered'), 'model.db');
   const store = new SqliteModelStore(path);
   const apply = (index: number) =>
@@ -84,7 +84,7 @@ test('transactions are gathered: others see them after `commit`, and a crash bef
   store.close();
 });
 
-test('request ids are found in a journal that outgrows a table of the index, until their rows are pruned', (t) => {
+test('request ids are found across several index tables, until their journal rows are pruned', (t) => {
   const store = onFiles().store();
   const rows = tableIdsMax + 10;
   store.transaction(() => {
@@ -100,7 +100,7 @@ test('request ids are found in a journal that outgrows a table of the index, unt
   t.deepEqual(found(), [undefined, undefined, undefined, tableIdsMax + 1, rows, undefined]);
 });
 
-test('makeDurable says where the model stood when it was called', async (t) => {
+test('makeDurable returns the position that the model had when it was called', async (t) => {
   const { store } = onFiles();
   t.is(await store().makeDurable(), undefined);
   store().transaction(() => store().putMeta(metaAt(5)));
@@ -109,7 +109,7 @@ test('makeDurable says where the model stood when it was called', async (t) => {
   t.is((await durable)?.position.index, 5);
 });
 
-test('an entity that cannot be read is damage, not an answer', (t) => {
+test('reading a corrupt entity throws a damage error', (t) => {
   const path = join(temporaryDirectory('torn'), 'model.db');
   const store = new SqliteModelStore(path);
   store.transaction(() => store.insert(entity('service', 's1'), []));

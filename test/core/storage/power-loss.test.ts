@@ -64,7 +64,7 @@ function* losses(before: Files, after: Files): Generator<Files> {
   for (const log of holes(after, before.log.length)) yield { database: before.database, log };
 }
 
-test('raft.db: what persist returned from is there, and nothing of what was being written in part', (t) => {
+test('raft.db: a power loss keeps every completed write, and the write in progress entirely or not at all', (t) => {
   const path = join(temporaryDirectory('raft'), 'raft.db');
   const store = new SqliteRaftStore(path);
   const hardState = { term: 1, vote: 'n1', commit: 0 };
@@ -97,7 +97,7 @@ test('raft.db: what persist returned from is there, and nothing of what was bein
   store.close();
 });
 
-test('raft.db: a power loss while the log is folded into the database loses nothing', (t) => {
+test('raft.db: a power loss during a WAL checkpoint loses nothing', (t) => {
   const path = join(temporaryDirectory('fold'), 'raft.db');
   const store = new SqliteRaftStore(path);
   store.persist({ entries: entriesFrom(1, 200, 1), hardState: { term: 1, vote: '', commit: 0 } });
@@ -125,7 +125,7 @@ test('raft.db: a power loss while the log is folded into the database loses noth
   store.close();
 });
 
-test('model.db: what makeDurable covered is there, and the position always fits the data', async (t) => {
+test('model.db: a power loss keeps everything up to makeDurable, and the position matches the data', async (t) => {
   const path = join(temporaryDirectory('model'), 'model.db');
   const store = new SqliteModelStore(path);
   const apply = (first: number, last: number) =>
@@ -163,7 +163,7 @@ test('model.db: what makeDurable covered is there, and the position always fits 
   store.close();
 });
 
-test('a log that was cut short is not mistaken for whole', (t) => {
+test('control case: truncating the synced part of the write-ahead log does lose entries', (t) => {
   // A control for the test above: if the *synced* part of the log is lost, entries are missing, and the check detects that.
   const path = join(temporaryDirectory('counter'), 'raft.db');
   const store = new SqliteRaftStore(path);
@@ -175,7 +175,7 @@ test('a log that was cut short is not mistaken for whole', (t) => {
   store.close();
 });
 
-test('SQLite itself says that each commit of raft.db is synced, and the write-ahead log is used in both', (t) => {
+test('both databases use WAL mode, and raft.db syncs each commit', (t) => {
   const folder = temporaryDirectory('settings');
   const raft = new SqliteRaftStore(join(folder, 'raft.db'));
   const model = new SqliteModelStore(join(folder, 'model.db'));

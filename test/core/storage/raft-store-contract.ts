@@ -32,7 +32,7 @@ const hardState = (term: number, vote = '', commit = 0): HardState => ({ term, v
 export function raftStoreContract(test: TestFn, name: string, makeSetting: () => RaftStoreSetting): void {
   const title = (text: string) => `${name}: ${text}`;
 
-  test(title('a blank log begins at 1 and has promised nothing'), (t) => {
+  test(title('a blank log begins at index 1, and has no term, vote or identity'), (t) => {
     const store = makeSetting().store();
     t.is(store.firstIndex(), 1);
     t.is(store.lastIndex(), 0);
@@ -45,7 +45,7 @@ export function raftStoreContract(test: TestFn, name: string, makeSetting: () =>
     t.is(store.removedMark(), null);
   });
 
-  test(title('persisted entries of all kinds are there after a crash, as they were'), (t) => {
+  test(title('persisted entries of every type survive a crash unchanged'), (t) => {
     const setting = makeSetting();
     const context = new Uint8Array([1, 2, 3]);
     const entries: Entry[] = [
@@ -74,7 +74,7 @@ export function raftStoreContract(test: TestFn, name: string, makeSetting: () =>
     t.is(store.term(5), 3);
   });
 
-  test(title('entries replace whatever is there at and after the first of them'), (t) => {
+  test(title('new entries replace the log from their first index on'), (t) => {
     const setting = makeSetting();
     setting.store().persist({ entries: entriesFrom(1, 10, 1), hardState: hardState(1) });
     setting.store().persist({ entries: entriesFrom(5, 6, 2), hardState: hardState(2) });
@@ -99,7 +99,7 @@ export function raftStoreContract(test: TestFn, name: string, makeSetting: () =>
     t.deepEqual(setting.reopen().hardState(), hardState(2, 'n2', 3), 'a term or a vote is always written');
   });
 
-  test(title('entries come in pieces of at most so many bytes, but at least one'), (t) => {
+  test(title('a read of entries respects its byte limit, but returns at least one entry'), (t) => {
     const setting = makeSetting();
     const entries = [entry(1, 1, 'x'.repeat(10)), entry(2, 1, 'x'.repeat(10)), entry(3, 1, 'x'.repeat(10))];
     setting.store().persist({ entries, hardState: hardState(1) });
@@ -113,7 +113,7 @@ export function raftStoreContract(test: TestFn, name: string, makeSetting: () =>
     }
   });
 
-  test(title('a write that would break a promise is refused, and changes nothing'), (t) => {
+  test(title('a write that violates a Raft invariant is refused, and changes nothing'), (t) => {
     const setting = makeSetting();
     const store = setting.store();
     store.persist({ entries: entriesFrom(1, 5, 2), hardState: hardState(2, 'n1', 3) });
@@ -158,7 +158,7 @@ export function raftStoreContract(test: TestFn, name: string, makeSetting: () =>
     t.deepEqual(setting.reopen().entries(10, 11, bytesMax), [entry(10, 2)]);
   });
 
-  test(title('an install lets the log begin at the snapshot, with nothing of the old one'), (t) => {
+  test(title('a snapshot install discards the old log, and starts the new one at the snapshot'), (t) => {
     const setting = makeSetting();
     setting.store().persist({ entries: entriesFrom(1, 9, 2), hardState: hardState(2, 'n1', 3) });
     const point = { index: 100, term: 7, timeline: { id: 't', epoch: 2 } };
@@ -173,14 +173,14 @@ export function raftStoreContract(test: TestFn, name: string, makeSetting: () =>
     }
   });
 
-  test(title('an install never undoes what is committed'), (t) => {
+  test(title('a snapshot install below the commit index is refused'), (t) => {
     const setting = makeSetting();
     setting.store().persist({ entries: entriesFrom(1, 9, 2), hardState: hardState(2, 'n1', 8) });
     t.throws(() => setting.install({ index: 7, term: 2, timeline: null }, {}), { instanceOf: InvariantViolation });
     t.is(setting.reopen().lastIndex(), 9);
   });
 
-  test(title('a damaged entry is never returned, and named by its index'), (t) => {
+  test(title('reading a damaged entry throws an error that names its index'), (t) => {
     const setting = makeSetting();
     setting.store().persist({ entries: entriesFrom(1, 9, 1), hardState: hardState(1) });
     setting.damage(4);
@@ -200,7 +200,7 @@ export function raftStoreContract(test: TestFn, name: string, makeSetting: () =>
 
   test(
     title(
-      'damaged entries that nobody has committed are dropped with all after them, and what that owes is remembered',
+      'a damaged entry that is not committed is dropped with all later entries, and the required log end is recorded',
     ),
     (t) => {
       const setting = makeSetting();
@@ -227,7 +227,7 @@ export function raftStoreContract(test: TestFn, name: string, makeSetting: () =>
     t.deepEqual(setting.reopen().requiredLogEnd(), unknownLogEnd);
   });
 
-  test(title('the directory belongs to one controller of one cluster, for ever'), (t) => {
+  test(title('the cluster id and controller id of a directory cannot be changed'), (t) => {
     const setting = makeSetting();
     setting.store().setIdentity(identity);
     setting.store().setIdentity(identity);

@@ -51,7 +51,7 @@ for (const column of ['term', 'type', 'crc', 'idx'] as const) {
   });
 }
 
-test('a hard state whose bytes were changed on disk is an error, never a vote', (t) => {
+test('a corrupt hard state is reported as damage instead of being read as a vote', (t) => {
   const path = join(temporaryDirectory('flip'), 'raft.db');
   new SqliteRaftStore(path).persist({ hardState: { term: 7, vote: 'n1', commit: 0 } });
   const database = new Database(path);
@@ -69,7 +69,7 @@ test('a log whose first entries are gone is damaged', (t) => {
   t.throws(() => new SqliteRaftStore(path), { code: 'damaged' });
 });
 
-test('a log that was laid out in advance holds what was written, and its zeros are none of it', (t) => {
+test('a preallocated write-ahead log does not grow on a write, and keeps its entries after a kill', (t) => {
   const path = join(temporaryDirectory('laid-out'), 'raft.db');
   const store = new SqliteRaftStore(path, { layOutLog: true });
   const { size } = statSync(`${path}-wal`);
@@ -87,7 +87,7 @@ test('a log that was laid out in advance holds what was written, and its zeros a
   }
 });
 
-test('the table that an older build left, when it was killed while laying out the write-ahead log, is dropped', (t) => {
+test('the table that an older build left when it was killed during WAL preallocation is dropped', (t) => {
   const path = join(temporaryDirectory('laid-out'), 'raft.db');
   const open = () => new SqliteRaftStore(path, { layOutLog: true });
   open().close();

@@ -24,7 +24,7 @@ const start = (directory: string) =>
     recover: false,
   });
 
-test('all entries of the log are kept, also above the commit index; a new timeline begins after it', async (t) => {
+test('a recovery keeps all log entries, even uncommitted ones, and begins a new timeline after them', async (t) => {
   const directory = temporaryDirectory('recover');
   const storage = await survivor(directory);
   const { meta, lastIndex, uncommittedKept } = await storage.recover(request);
@@ -47,7 +47,7 @@ test('all entries of the log are kept, also above the commit index; a new timeli
   again.close();
 });
 
-test('it is the only member left; all others, also those of an entry that nobody committed, are removed', async (t) => {
+test('a recovery removes all other members, including those added by an uncommitted entry', async (t) => {
   const storage = await survivor(temporaryDirectory('members'));
   const { meta } = await storage.recover({ ...request, leftBehind: ['n9', 'n1'] });
   t.deepEqual(meta.configuration, {
@@ -65,7 +65,7 @@ test('it is the only member left; all others, also those of an entry that nobody
   storage.close();
 });
 
-test('a request that is sent again after the recovery gets its first outcome; the history before is not read as the new one', async (t) => {
+test('after a recovery, a retried request gets its first outcome, and the change history starts again', async (t) => {
   const storage = await survivor(temporaryDirectory('requests'));
   const { meta } = await storage.recover(request);
   t.is(meta.journalStart, 43);
@@ -84,7 +84,7 @@ test('a request that is sent again after the recovery gets its first outcome; th
   storage.close();
 });
 
-test('a snapshot of the state before is kept: without what was not known to be committed', async (t) => {
+test('a recovery first saves a snapshot of the old model, without the uncommitted entries', async (t) => {
   const directory = temporaryDirectory('backup');
   const storage = await survivor(directory);
   const { backup } = await storage.recover(request);
@@ -97,7 +97,7 @@ test('a snapshot of the state before is kept: without what was not known to be c
   storage.close();
 });
 
-test('an operation that was running ends as failed', async (t) => {
+test('a recovery marks a running operation as failed', async (t) => {
   const storage = await survivor(temporaryDirectory('operation'));
   const impact = { voters: 3, healthyVoters: 3, quorum: 2, failuresSurvived: 1 };
   const step = { title: 'x', detail: '', startedAt: 1, finishedAt: null };
@@ -137,7 +137,7 @@ test('an operation that was running ends as failed', async (t) => {
   storage.close();
 });
 
-test('a removed member, one that the model does not name, and a blank one are refused, and nothing changes', async (t) => {
+test('a recovery refuses a removed, unknown or blank member, and leaves the model unchanged', async (t) => {
   const directory = temporaryDirectory('refused');
   const storage = await survivor(directory);
   const before = modelHash(storage.model);
@@ -154,7 +154,7 @@ test('a removed member, one that the model does not name, and a blank one are re
   blank.close();
 });
 
-test('a removed member that is to continue is a member again, also after a restart', async (t) => {
+test('a recovery with fromRemoved makes a removed member a voter again, even after a restart', async (t) => {
   const directory = temporaryDirectory('from-removed');
   const storage = await survivor(directory);
   storage.raft.markRemoved({ by: 'n2', index: 3 });
@@ -178,7 +178,7 @@ const steps: readonly (readonly [RecoverStep, 'old' | 'new'])[] = [
 const child = fileURLToPath(new URL('./recover-process.js', import.meta.url));
 
 for (const [step, expected] of steps) {
-  test(`a process that is killed after the step "${step}" leaves the ${expected} state, whole`, async (t) => {
+  test(`a recovery that is killed after the step "${step}" leaves the complete ${expected} state`, async (t) => {
     const directory = temporaryDirectory('killed');
     const storage = await survivor(directory);
     const before = modelHash(storage.model);

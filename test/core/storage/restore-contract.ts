@@ -53,7 +53,7 @@ export async function otherModel(storage: Storage, services: number): Promise<Sn
 export function restoreContract(test: SerialFn, name: string, makeSetting: (label: string) => StorageSetting): void {
   const title = (text: string) => `${name}: ${text}`;
 
-  test(title('a restore takes entities from the file, and keeps operations, members and the log'), async (t) => {
+  test(title('a restore takes entities from the file, and keeps members, gates and the log'), async (t) => {
     const source = makeSetting('source').storage();
     const file = await otherModel(source, 40);
     const setting = makeSetting('target');
@@ -127,7 +127,7 @@ export function restoreContract(test: SerialFn, name: string, makeSetting: (labe
     t.is(setting.crash().stagedRestore(), null);
   });
 
-  test(title('a file that is not staged, or is another one, is not restored, and nothing changes'), async (t) => {
+  test(title('a restore is refused if no file is staged or its hash differs'), async (t) => {
     const source = makeSetting('source').storage();
     const file = await otherModel(source, 40);
     const storage = makeSetting('target').storage();
@@ -143,7 +143,7 @@ export function restoreContract(test: SerialFn, name: string, makeSetting: (labe
     t.is(storage.model.meta()?.position.index, 6);
   });
 
-  test(title('a model is put only where the log holds its entry, committed'), async (t) => {
+  test(title('a restore is refused unless the log holds its committed entry'), async (t) => {
     const source = makeSetting('source').storage();
     const file = await otherModel(source, 40);
     const storage = makeSetting('target').storage();
@@ -157,7 +157,7 @@ export function restoreContract(test: SerialFn, name: string, makeSetting: (labe
     t.is(modelHash(storage.model), hash);
   });
 
-  test(title('a snapshot of another member is adopted, and the log goes on behind it'), async (t) => {
+  test(title('adopting the snapshot of another member replaces the model, and keeps the log'), async (t) => {
     const leader = makeSetting('leader').storage();
     await begin(leader);
     write(leader, 40);
@@ -179,7 +179,7 @@ export function restoreContract(test: SerialFn, name: string, makeSetting: (labe
 
   // Skip this test in memory, because one simulated disk cannot read the files of another.
   const onFiles = name === 'memory' ? test.skip : test;
-  onFiles(title('a history is begun on a file, with a model of its own timeline, cluster and members'), async (t) => {
+  onFiles(title('a cluster initialised from a snapshot file gets its own timeline and cluster id'), async (t) => {
     const source = makeSetting('source').storage();
     const file = await otherModel(source, 40);
     const setting = makeSetting('target');

@@ -93,7 +93,7 @@ async function restoredAgain(t: ExecutionContext, { directory, work, newHash }: 
 
 for (const [at, [name]] of steps.entries()) {
   const isCommitted = at > 0;
-  test(`a crash after ${name}: ${isCommitted ? 'the next opening finishes it' : 'nothing has changed, and it begins again'}`, async (t) => {
+  test(`a crash in a restore after ${name}: ${isCommitted ? 'the next opening finishes it' : 'nothing has changed, and it begins again'}`, async (t) => {
     const prepared = await prepare();
     for (const [, step] of steps.slice(0, at + 1)) step(prepared);
     t.is(decideStart(inspectDirectory(prepared.directory), wish).outcome, 'start-member');
@@ -124,7 +124,7 @@ test('a file whose bytes have changed since it was verified is not restored, and
   storage.close();
 });
 
-test('the model of a restore that was committed and is gone is damage, and not an empty model', async (t) => {
+test('a committed restore whose staged model is missing is reported as damage', async (t) => {
   const prepared = await prepare();
   for (const [, step] of steps.slice(0, 2)) step(prepared);
   rmSync(prepared.staged);
@@ -136,7 +136,7 @@ test('the model of a restore that was committed and is gone is damage, and not a
 
 for (const found of ['whole', 'not here', 'damaged'] as const) {
   const isHere = found === 'whole';
-  test(`a survivor that is recovered with a restore in its log ${isHere ? 'carries it out' : `stays before it, where the file is ${found}`}, whole`, async (t) => {
+  test(`a recovery with a pending restore in its log ${isHere ? 'carries it out' : `stays before it, where the file is ${found}`}, and leaves a complete model`, async (t) => {
     const source = openStorage({ ...about, directory: temporaryDirectory('source') });
     const file = await otherModel(source, 40);
     const storage = await survivor(temporaryDirectory('survivor'));

@@ -75,7 +75,7 @@ async function rejected(t: ExecutionContext, work: Promise<unknown>, code: strin
 export function storageContract(test: SerialFn, name: string, makeSetting: (label: string) => StorageSetting): void {
   const title = (text: string) => `${name}: ${text}`;
 
-  test(title('a blank directory is opened again and again, and stays blank'), async (t) => {
+  test(title('a blank directory stays blank when it is reopened'), async (t) => {
     const setting = makeSetting('blank');
     for (let time = 1; time <= 3; time++) {
       const storage = time === 1 ? setting.storage() : setting.crash();
@@ -87,7 +87,7 @@ export function storageContract(test: SerialFn, name: string, makeSetting: (labe
     await rejected(t, setting.storage().createSnapshot(), 'invalid-request');
   });
 
-  test(title('a history is begun once, with its identity, timeline and members'), async (t) => {
+  test(title('a directory is initialised only once, with its identity, timeline and members'), async (t) => {
     const setting = makeSetting('begin');
     await begin(setting.storage());
     for (const storage of views(setting)) {
@@ -100,7 +100,7 @@ export function storageContract(test: SerialFn, name: string, makeSetting: (labe
     await rejected(t, begin(setting.storage()), 'ambiguous-state');
   });
 
-  test(title('log and model are there after a crash'), async (t) => {
+  test(title('the log and the model survive a crash'), async (t) => {
     const setting = makeSetting('crash');
     await begin(setting.storage());
     write(setting.storage(), 50);
@@ -111,7 +111,7 @@ export function storageContract(test: SerialFn, name: string, makeSetting: (labe
     t.is(modelHash(storage.model), hash);
   });
 
-  test(title('compaction drops what the model holds durably, and never more'), async (t) => {
+  test(title('compaction drops only entries that the model has applied'), async (t) => {
     const setting = makeSetting('compact');
     await begin(setting.storage());
     write(setting.storage(), 50);
@@ -127,7 +127,7 @@ export function storageContract(test: SerialFn, name: string, makeSetting: (labe
     }
   });
 
-  test(title('a snapshot says where it stands and what is in it, whatever is written meanwhile'), async (t) => {
+  test(title("a snapshot's manifest is consistent, even with concurrent writes"), async (t) => {
     const setting = makeSetting('snapshot');
     await begin(setting.storage());
     write(setting.storage(), 20);
@@ -144,7 +144,7 @@ export function storageContract(test: SerialFn, name: string, makeSetting: (labe
   });
 
   test(
-    title('followers that ask at the same time get the same snapshot, and a newer one where it is too old'),
+    title('concurrent followers get the same snapshot, and a new one is created only if it is too old'),
     async (t) => {
       const setting = makeSetting('followers');
       const storage = setting.storage();
@@ -160,7 +160,7 @@ export function storageContract(test: SerialFn, name: string, makeSetting: (labe
     },
   );
 
-  test(title('a snapshot that came damaged to a follower is not offered again'), async (t) => {
+  test(title('a snapshot that a follower reports as damaged is not offered again'), async (t) => {
     const storage = makeSetting('spoilt').storage();
     await begin(storage);
     write(storage, 5);
@@ -171,7 +171,7 @@ export function storageContract(test: SerialFn, name: string, makeSetting: (labe
     t.is(await storage.snapshotForFollowers(6), second, 'nor to anybody else');
   });
 
-  test(title('a follower takes a snapshot over whole: log, model and identity'), async (t) => {
+  test(title("a snapshot install sets a follower's log, model and identity"), async (t) => {
     const leader = makeSetting('leader').storage();
     await begin(leader);
     write(leader, 40);
@@ -200,7 +200,7 @@ export function storageContract(test: SerialFn, name: string, makeSetting: (labe
     t.is(setting.crash().raft.lastIndex(), 45);
   });
 
-  test(title('an install replaces all that was there'), async (t) => {
+  test(title('a snapshot install replaces the existing log and model'), async (t) => {
     const leader = makeSetting('leader').storage();
     await begin(leader);
     write(leader, 40);
@@ -219,7 +219,7 @@ export function storageContract(test: SerialFn, name: string, makeSetting: (labe
     t.is(setting.crash().model.meta()?.position.index, 44);
   });
 
-  test(title('a transfer goes on where it stopped, also after a crash'), async (t) => {
+  test(title('a snapshot transfer resumes at its offset after a crash'), async (t) => {
     const leader = makeSetting('leader').storage();
     await begin(leader);
     write(leader, 40);
@@ -236,7 +236,7 @@ export function storageContract(test: SerialFn, name: string, makeSetting: (labe
     t.is(modelHash(setting.storage().model), modelHash(leader.model));
   });
 
-  test(title('another snapshot than the one that was begun begins anew'), async (t) => {
+  test(title('staging a different snapshot restarts the transfer from zero'), async (t) => {
     const leader = makeSetting('leader').storage();
     await begin(leader);
     const first = await leader.createSnapshot();
@@ -252,7 +252,7 @@ export function storageContract(test: SerialFn, name: string, makeSetting: (labe
     t.is((await transfer(leader, second, follower)).snapshot.index, 41);
   });
 
-  test(title('a snapshot that came damaged or short is refused and forgotten'), async (t) => {
+  test(title('a damaged or incomplete snapshot is refused and discarded'), async (t) => {
     const leader = makeSetting('leader').storage();
     await begin(leader);
     write(leader, 40);

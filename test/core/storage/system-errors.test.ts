@@ -9,7 +9,7 @@ import { Database } from '../../../node/storage/sqlite.js';
 import { ownMounts, startInOwnMounts } from '../../support/small-disk.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
-test('behind a general error of SQLite, a trial write finds the cause', (t) => {
+test('a trial write finds the system error behind a generic SQLite error', (t) => {
   const path = join(temporaryDirectory('causes'), 'raft.db');
   for (const [sqliteCode, systemCode, code, remedy] of [
     ['SQLITE_READONLY', 'EROFS', 'read-only-disk', /fsck/],
@@ -34,7 +34,7 @@ withMounts('an intact directory on a disk without inodes, or on a read-only one,
   t.is(child?.logs().trim(), JSON.stringify([thrice('storage-full'), thrice('read-only-disk')]));
 });
 
-test('databases ask macOS for syncs that reach the medium', (t) => {
+test('databases enable fullfsync, so that syncs reach the disk on macOS', (t) => {
   const database = openDatabase(join(temporaryDirectory('full'), 'raft.db'), raftSchema, { synchronous: 'FULL' });
   t.is(database.pragma('fullfsync', { simple: true }), 1);
   database.close();

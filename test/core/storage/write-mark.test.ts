@@ -60,7 +60,7 @@ const ways: Readonly<Record<string, (directory: string, older: Files) => void>> 
 };
 
 for (const [way, putBack] of Object.entries(ways))
-  test(`an older copy is noticed when ${way}`, async (t) => {
+  test(`an older copy of a data directory is detected when ${way}`, async (t) => {
     const { directory, storage } = await member();
     storage.close();
     const older = filesOf(directory);
@@ -74,7 +74,7 @@ for (const [way, putBack] of Object.entries(ways))
     t.is(writeMarkNames(directory).length, 1);
   });
 
-test('a copy that was made while the member ran is noticed, without a restart in between', async (t) => {
+test('a copy made while the member was running is detected, even without a restart in between', async (t) => {
   const { directory, storage } = await member();
   const older = filesOf(directory);
   write(storage, 5);
@@ -83,7 +83,7 @@ test('a copy that was made while the member ran is noticed, without a restart in
   t.deepEqual(requiredLogEndAtNextStart(directory), unknownLogEnd);
 });
 
-test('a restart raises no doubt, not even after a crash that lost the renaming of the mark', async (t) => {
+test('a restart is not mistaken for a copy, even if a crash lost the rename of the write mark', async (t) => {
   const { directory, storage } = await member();
   const [before = ''] = writeMarkNames(directory);
   write(storage, 5);
