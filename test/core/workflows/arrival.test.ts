@@ -67,7 +67,7 @@ async function arrivalOf(workflow: 'migrate' | 'rollback', seen: (elapsedMs: num
 const verification = ({ verifications }: Operation) => verifications[0];
 
 for (const workflow of ['migrate', 'rollback'] as const) {
-  test(`${workflow}: ten thousand routers that come slowly, and not all the time, are waited for`, async (t) => {
+  test(`${workflow}: the operation waits for 10,000 routers that reach the new timeline in slow bursts`, async (t) => {
     // The routers arrive in six groups, each after 40 % of the time that may pass without progress.
     const stepMs = arrivedStillMaxMs * 0.4;
     const come = (elapsedMs: number): number =>
@@ -86,7 +86,7 @@ for (const workflow of ['migrate', 'rollback'] as const) {
   });
 }
 
-test('routers of which none comes nearer are given up after a while, and the record says how far they were', async (t) => {
+test('a migration fails when routers make no progress for too long, and reports how many were verified', async (t) => {
   const { ended, tookMs } = await arrivalOf('migrate', (elapsedMs) => ({
     connected: 10_000,
     verified: Math.min(5_000, elapsedMs),
@@ -100,7 +100,7 @@ test('routers of which none comes nearer are given up after a while, and the rec
   t.true(tookMs >= arrivedStillMaxMs && tookMs < arrivedStillMaxMs + 30_000, `${tookMs} ms`);
 });
 
-test('routers that go away and come back, again and again, come no nearer', async (t) => {
+test('routers that repeatedly disconnect and reconnect do not count as progress in a migration', async (t) => {
   const { ended, tookMs } = await arrivalOf('migrate', (elapsedMs) => ({
     connected: elapsedMs % 20_000 < 10_000 ? 10 : 9,
     verified: 8,
@@ -109,7 +109,7 @@ test('routers that go away and come back, again and again, come no nearer', asyn
   t.true(tookMs < 2 * arrivedStillMaxMs, `${tookMs} ms`);
 });
 
-test('routers that come ever more slowly are given up in the end: the bound grows with their number', async (t) => {
+test('a migration with very slow routers fails at an overall time limit that grows with their number', async (t) => {
   const bound = arrivedMaxMs(10_000);
   t.true(bound > 2 * arrivedMaxMs(1_000));
   const { ended, tookMs } = await arrivalOf('migrate', (elapsedMs) => ({
@@ -124,7 +124,7 @@ test('routers that come ever more slowly are given up in the end: the bound grow
   t.true(tookMs >= bound && tookMs < bound + 30_000, `${tookMs} ms`);
 });
 
-test('time in which those are waited for that were connected before this controller started is not counted', async (t) => {
+test('time spent waiting for previously connected routers to report does not count toward the stall limit', async (t) => {
   const listensMs = 2 * arrivedStillMaxMs;
   const { ended } = await arrivalOf('migrate', (elapsedMs) => ({
     connected: 3,
@@ -134,7 +134,7 @@ test('time in which those are waited for that were connected before this control
   t.is(ended.state, 'done', JSON.stringify(ended.error));
 });
 
-test('many routers are looked at less often than few', async (t) => {
+test('a migration polls a large fleet of routers less often than a small one', async (t) => {
   t.true(arrivedPollMs(10_000) > 3 * arrivedPollMs(10));
   const looksAt = async (connected: number) =>
     (await arrivalOf('migrate', (elapsedMs) => ({ connected, verified: elapsedMs > 20_000 ? connected : 0 }))).looks;

@@ -107,7 +107,7 @@ test('a cancellation that is accepted is carried out by the next leader', async 
   t.deepEqual(world.configuration.voters, five);
 });
 
-test('cancelling an operation that does not exist, or that this leader does not know, is refused', async (t) => {
+test('cancelling is refused if the operation does not exist or the leader does not know its workflow', async (t) => {
   const world = worldFor({ workflow: 'transfer', to: 'c' });
   await t.throwsAsync(cancel(world), { message: /there is no operation operation-1/ });
   const ending = world.run({ workflow: 'upgrade', node: 'c', from: null });
@@ -134,7 +134,7 @@ test('cancelling an operation that does not exist, or that this leader does not 
   t.is((await ending).state, 'done');
 });
 
-test('resume: what was taken back whole begins anew, with all its checks', async (t) => {
+test('resume: a fully rolled-back operation starts again from the beginning, with its checks', async (t) => {
   const world = worldFor({ workflow: 'transfer', to: 'c' });
   world.installLater('c', '0.1.0');
   t.is((await world.run({ workflow: 'upgrade', node: 'c', from: null })).state, 'failed');
@@ -157,7 +157,7 @@ test('resume: what was taken back whole begins anew, with all its checks', async
   await t.throwsAsync(resume(world, 'resume-2'), { message: /it is done/ });
 });
 
-test('resume: a join whose candidate was removed again is refused by the check that says how to reset it', async (t) => {
+test('resume: a join whose candidate was rolled back is refused by the check candidate-id-unused', async (t) => {
   const world = worldFor({ workflow: 'transfer', to: 'c' });
   world.controller('x').rate = 0;
   t.is((await world.run({ workflow: 'join', node: 'x', role: 'voter' })).state, 'failed');
@@ -167,7 +167,7 @@ test('resume: a join whose candidate was removed again is refused by the check t
   t.is(world.operation('operation-1').state, 'failed');
 });
 
-test('resume: beyond the point of no return only what is left is done, and nothing is changed twice', async (t) => {
+test('resume: past the point of no return, only the remaining steps run, and no change is repeated', async (t) => {
   const world = worldFor({ workflow: 'transfer', to: 'c' });
   world.removedLearn = false;
   const failed = await world.run({ workflow: 'remove', node: 'c' });
@@ -188,7 +188,7 @@ test('resume: beyond the point of no return only what is left is done, and nothi
   t.is(world.changesCommitted, changes);
 });
 
-test('resume: where taking back failed, that goes on', async (t) => {
+test('resume: an operation whose rollback failed continues the rollback', async (t) => {
   const world = worldFor({ workflow: 'transfer', to: 'c' });
   world.controller('x').rate = 0;
   const ending = world.run({ workflow: 'join', node: 'x', role: 'voter' });
@@ -210,7 +210,7 @@ test('resume: where taking back failed, that goes on', async (t) => {
   t.deepEqual(membersOf(world.configuration), five);
 });
 
-test('resume: a replacement whose exchange is done keeps the new member', async (t) => {
+test('resume: a replacement that has already swapped the members keeps the new member and finishes', async (t) => {
   const world = worldFor({ workflow: 'transfer', to: 'c' });
   world.removedLearn = false;
   const failed = await world.run({ workflow: 'replace', node: 'c', with: 'x', role: 'voter' });
@@ -238,7 +238,7 @@ test('resume: refused while another operation runs, when it was cancelled, and b
   await t.throwsAsync(resume(world), { message: /operation-resume is not enabled yet/ });
 });
 
-test('of a resumption and a start in one moment, the log takes one', async (t) => {
+test('of a concurrent resume and start, exactly one is accepted', async (t) => {
   const world = worldFor({ workflow: 'transfer', to: 'c' });
   world.removedLearn = false;
   t.is((await world.run({ workflow: 'remove', node: 'c' })).state, 'failed');
@@ -252,7 +252,7 @@ test('of a resumption and a start in one moment, the log takes one', async (t) =
   t.deepEqual(codes.toSorted(byCodeUnit), ['accepted', 'operation-running']);
 });
 
-test('each attempt has a backup of its own: between two of them writes are taken, and the newest must hold them', (t) => {
+test('each attempt of a restore has its own backup name, because writes may occur between attempts', (t) => {
   const parameters: WorkflowParameters = { workflow: 'restore', sha256: '0'.repeat(64), sizeBytes: 1, name: 'a' };
   const nameAt = (attempt: number) => backupName({ operation: { id: 'o', startedAt: 0, attempt }, parameters });
   t.deepEqual([1, 2, 3].map(nameAt), [

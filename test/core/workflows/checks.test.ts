@@ -31,7 +31,7 @@ for (const [name, tried] of Object.entries(all)) {
   }
 }
 
-test('every check of every workflow is tried here, and made to pass and not to pass', (t) => {
+test('every workflow check has a passing case and a warning or failing case', (t) => {
   t.deepEqual(Object.keys(all).toSorted(byCodeUnit), [...checks.keys()].toSorted(byCodeUnit));
   for (const [name, tried] of Object.entries(all)) {
     const outcomes = new Set(tried.map(([outcome]) => outcome));
@@ -47,7 +47,7 @@ test('a removal that costs fault tolerance advises a replacement if a blank cont
   t.regex(remedyWith(facts.heard.filter(({ status }) => status.node !== 'x')) ?? '', /members join ID/);
 });
 
-test('on a healthy cluster each workflow may run', (t) => {
+test('no check of a join, removal or transfer fails on a healthy cluster', (t) => {
   for (const parameters of [join, joinLearner, remove, removeLeader, transfer, transferAny]) {
     const facts = healthy(parameters);
     const failures = workflows[parameters.workflow].checks
@@ -58,7 +58,7 @@ test('on a healthy cluster each workflow may run', (t) => {
 });
 
 for (const name of Object.keys(all)) {
-  test(`${name}: facts make exactly this one not pass, of all the checks of its workflow`, (t) => {
+  test(`${name}: some facts trigger this check and no other of its workflow, except its listed companions`, (t) => {
     const alone = aloneOf(name);
     t.deepEqual(alone?.others.toSorted(byCodeUnit), together[name] ?? []);
     const outcomes = new Set(all[name]?.map(([outcome]) => outcome));
@@ -66,7 +66,7 @@ for (const name of Object.keys(all)) {
   });
 }
 
-test('no name of a check, step or verification stands for two things', (t) => {
+test('each name of a check, step or verification has the same meaning in all workflows', (t) => {
   const parts = [...Object.values(workflows), ...Object.values(leaderlessWorkflows)].flatMap((workflow) => [
     ...workflow.checks.map(({ name, remedy }) => [name, remedy] as const),
     ...[...workflow.steps, ...workflow.verifications].map(

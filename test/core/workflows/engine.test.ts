@@ -17,7 +17,7 @@ const transferAny: WorkflowParameters = { workflow: 'transfer', to: null };
 const states = (operation: Operation) =>
   [...operation.steps, ...operation.verifications].map(({ step, state }) => `${step} ${state}`);
 
-test('join: a blank controller becomes a learner, catches up, becomes a voter, and each effect is seen', async (t) => {
+test('join: a blank controller becomes a learner, catches up, becomes a voter, and passes all verifications', async (t) => {
   const world = new World();
   const ended = await world.run(joinVoter);
   t.is(ended.state, 'done');
@@ -44,7 +44,7 @@ test('join as a learner ends without a promotion', async (t) => {
   t.deepEqual(world.configuration.learners, ['x']);
 });
 
-test('join: nothing is promoted before it has caught up and stays so', async (t) => {
+test('join: a learner is promoted only after it has caught up and at least a second has passed', async (t) => {
   const world = new World();
   const ended = await world.run(joinVoter);
   const times = (name: string) => ended.steps.find(({ step }) => step === name);
@@ -79,7 +79,7 @@ function forget(world: World): void {
   candidate.prepared = false;
 }
 
-test('join: a candidate that restarts before it has stored anything is told again what it joins', async (t) => {
+test('join: a candidate that restarts before it has stored anything is prepared again, and joins', async (t) => {
   const world = new World();
   world.controller('x').rate = 0;
   const ending = world.run(joinVoter);
@@ -90,7 +90,7 @@ test('join: a candidate that restarts before it has stored anything is told agai
   t.deepEqual(world.configuration.voters, ['a', 'b', 'c', 'x']);
 });
 
-test('join: a candidate that had acknowledged entries and is blank again is not taken for one that has them', async (t) => {
+test('join: the operation fails if the candidate acknowledged entries and then restarts blank', async (t) => {
   const world = new World();
   const ending = world.run(joinVoter);
   await world.clock.until(() => world.configuration.learners.includes('x'), 'x is a learner');
@@ -103,7 +103,7 @@ test('join: a candidate that had acknowledged entries and is blank again is not 
   t.is(world.actionsTaken.filter((action) => action.includes('prepare x')).length, 2, 'it was not told again');
 });
 
-test('join: a candidate that falls silent before it is added stays as it was, and its id is not used up', async (t) => {
+test('join: a candidate that becomes unreachable before it is added does not join, and its id stays usable', async (t) => {
   const world = new World();
   const ending = world.run(joinVoter);
   await world.clock.until(() => world.actionsTaken.length > 0, 'the operation has begun');
@@ -114,7 +114,7 @@ test('join: a candidate that falls silent before it is added stays as it was, an
   t.deepEqual(world.configuration.removed, []);
 });
 
-test("replace: a new member that falls silent after it had caught up takes nobody's place", async (t) => {
+test('replace: the old member stays if the new one becomes unreachable after catching up', async (t) => {
   const world = new World();
   const ending = world.run({ workflow: 'replace', node: 'a', with: 'x', role: 'voter' });
   const hasCaughtUp = () => world.store.records('operation')[0]?.value.operation.steps[2]?.state === 'done';
@@ -136,7 +136,7 @@ test('a failed check stops the operation before anything is touched', async (t) 
   t.is(world.store.records('operation').length, 0);
 });
 
-test('a plan says what would change and touches nothing', async (t) => {
+test('a plan lists the steps and their impact, and changes nothing', async (t) => {
   const world = new World();
   const plan = await world.controller('a').engine.plan(removeLeader);
   t.true(plan.mayRun);
@@ -149,7 +149,7 @@ test('a plan says what would change and touches nothing', async (t) => {
   t.deepEqual(world.actionsTaken, []);
 });
 
-test('remove: a follower is gone from the configuration and knows it', async (t) => {
+test('remove: a follower leaves the configuration, and learns of its removal', async (t) => {
   const world = new World();
   const ended = await world.run(removeFollower);
   t.is(ended.state, 'done');
@@ -169,7 +169,7 @@ test('remove: a leader hands leadership over first, and the next leader finishes
   t.deepEqual(world.configuration.voters, ['b', 'c']);
 });
 
-test('remove: a leader that nobody takes over from stays a member', async (t) => {
+test('remove: a leader stays a member if no other voter takes over', async (t) => {
   const world = new World();
   for (const id of ['b', 'c']) world.controller(id).takesOver = false;
   const ended = await world.run(removeLeader);
@@ -178,7 +178,7 @@ test('remove: a leader that nobody takes over from stays a member', async (t) =>
   t.deepEqual(world.configuration.voters, ['a', 'b', 'c']);
 });
 
-test('remove: success is not said while a member that is there does not know', async (t) => {
+test('remove: the operation fails if a reachable member does not learn of its removal', async (t) => {
   const world = new World();
   world.removedLearn = false;
   const ended = await world.run(removeFollower);
@@ -196,7 +196,7 @@ test('remove: a member that has long been silent counts as removed at once', asy
   t.true((verified?.finishedAt ?? 0) - (verified?.startedAt ?? 0) < 1_000);
 });
 
-test('transfer: the voter that was named leads in the end, or else the best one', async (t) => {
+test('transfer: the named voter becomes leader, or another voter if none is named', async (t) => {
   const named = new World();
   t.is((await named.run(transferTo)).state, 'done');
   t.is(named.leader, 'c');
@@ -207,7 +207,7 @@ test('transfer: the voter that was named leads in the end, or else the best one'
   t.deepEqual(ended.parameters, { workflow: 'transfer', to: any.leader });
 });
 
-test('transfer: one that is not taken over is given up after a bounded number of attempts', async (t) => {
+test('transfer: the operation fails after three attempts if the target does not take over', async (t) => {
   const world = new World();
   world.controller('c').takesOver = false;
   const ended = await world.run(transferTo);
@@ -238,7 +238,7 @@ test('transfer: the next attempt follows even if the clock ticks just as an atte
   );
 });
 
-test('a change whose outcome is not known is looked for, not proposed a second time', async (t) => {
+test('a membership change whose commit is delayed is committed only once', async (t) => {
   const world = new World();
   const ending = world.run(removeFollower);
   await world.clock.until(() => world.actionsTaken.includes('a change remove c'), 'the change is proposed');
@@ -267,7 +267,7 @@ test('a change that is not committed in time is given up, and the record says th
   );
 });
 
-test('a second operation is refused while one runs, and a retried start finds the first', async (t) => {
+test('a second operation is refused while one runs, and a retried start returns the existing operation', async (t) => {
   const world = new World();
   const ending = world.run(joinVoter);
   await world.clock.until(() => world.store.records('operation').length === 1, 'the first is recorded');
@@ -279,7 +279,7 @@ test('a second operation is refused while one runs, and a retried start finds th
   t.is((await engine.start(joinVoter, { ...by, id: 'operation-1' })).state, 'done');
 });
 
-test('a start that is retried while the first is not answered yet begins one operation', async (t) => {
+test('a start that is retried before it is answered creates only one operation', async (t) => {
   const world = new World();
   const { engine } = world.controller('a');
   const by = { id: 'operation-1', requestedBy: 'olga', origin: null };
@@ -328,7 +328,7 @@ test('of two operations that start at once, one is refused', async (t) => {
   await world.clock.until(() => world.operation('operation-1').state === 'done', 'the first ends');
 });
 
-test('a cancelled join is taken back whole', async (t) => {
+test('a cancelled join is rolled back completely', async (t) => {
   const world = new World();
   world.controller('x').rate = 0;
   const ending = world.run(joinVoter);
@@ -339,7 +339,7 @@ test('a cancelled join is taken back whole', async (t) => {
   t.deepEqual(membersOf(world.configuration), ['a', 'b', 'c']);
 });
 
-test('a record that somebody else wrote is not written over: the run goes on from it', async (t) => {
+test('the engine continues from an operation record that another writer changed, instead of overwriting it', async (t) => {
   const world = new World();
   world.controller('x').rate = 0;
   const ending = world.run(joinVoter);
@@ -356,7 +356,7 @@ test('a record that somebody else wrote is not written over: the run goes on fro
   t.deepEqual(membersOf(world.configuration), ['a', 'b', 'c']);
 });
 
-test('an operation that cannot be taken back cannot be cancelled', async (t) => {
+test('a removal cannot be cancelled once its irreversible step has begun', async (t) => {
   const world = new World();
   const ending = world.run(removeFollower);
   await world.clock.until(() => world.actionsTaken.includes('a change remove c'), 'the change is proposed');
@@ -366,7 +366,7 @@ test('an operation that cannot be taken back cannot be cancelled', async (t) => 
   t.is((await ending).state, 'done');
 });
 
-test('progress is replicated while a learner catches up, but not more often than it is worth', async (t) => {
+test('progress records are replicated at a limited rate while a learner catches up', async (t) => {
   const world = new World();
   world.controller('x').rate = 0;
   const ending = world.run(joinVoter);

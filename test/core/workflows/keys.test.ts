@@ -16,7 +16,7 @@ test('a leader transfers its leadership before its key is revoked', async (t) =>
   t.is(command.revokedUnder, 'b');
 });
 
-test('a second voter of three keeps its key, during the first revocation and after it', async (t) => {
+test('revoking the key of a second voter of three is refused, both during and after the first revocation', async (t) => {
   const world = new World();
   startKeyCommand(world, 'c');
   const first = world.run(revoke('c'));
@@ -36,7 +36,7 @@ test('a voter that fails after the checks stops the revocation before the comman
   t.true(world.hasQuorum());
 });
 
-test('an operation fails unless every server refuses the key, and says how to repeat it', async (t) => {
+test('a revocation fails with a remedy, and cannot be resumed, unless every NATS server confirms it', async (t) => {
   const world = new World();
   startKeyCommand(world, 'c', { state: 'unconfirmed', sentence: 'away: nats3' });
   const remedy = 'When all NATS servers are running, run `quorate auth push` on the machine with the keys.';
@@ -47,7 +47,7 @@ test('an operation fails unless every server refuses the key, and says how to re
   t.false(isResumable(world.operation('operation-1')), 'the console does not offer it');
 });
 
-test('the failure of the command is the failure of the operation', async (t) => {
+test("a key rotation fails with the error of the operator's command", async (t) => {
   const world = new World();
   startKeyCommand(world, null, { state: 'failed', sentence: 'the signing key is missing' });
   t.like(await world.run(rotate('c')), { state: 'failed', error: { message: 'the signing key is missing' } });
@@ -57,7 +57,7 @@ for (const [title, keyReport, limitMs] of [
   ['is silent', () => undefined, commandSilenceMaxMs],
   ['never finishes', () => ({ report: { state: 'working', sentence: '' }, ageMs: 0 }) as const, revocationMaxMs],
 ] as const)
-  test(`a command that ${title} blocks other operations only for a while`, async (t) => {
+  test(`a key command that ${title} blocks other operations only until a timeout`, async (t) => {
     const world = new World();
     startKeyCommand(world, null);
     world.keyReport = keyReport;
@@ -79,7 +79,7 @@ for (const [cutsOff, silent, result] of [
   [true, null, /^it is connected/],
   [true, 'c', /^it is cut off until it has the new file/],
 ] as const)
-  test(`a rotation ${cutsOff ? 'without' : 'with'} the new key on the host says: ${result.source}`, async (t) => {
+  test(`a rotation ${cutsOff ? 'without' : 'with'} the new key on the host reports the result: ${result.source}`, async (t) => {
     const world = new World();
     startKeyCommand(world, silent);
     const { state, verifications } = await world.run(rotate('c', cutsOff));

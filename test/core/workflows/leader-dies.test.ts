@@ -202,7 +202,7 @@ function worthKilling(total: number, onlyTheEnd = false): readonly number[] {
 }
 
 for (const { title, parameters, voters, mayEndEarly = false, backAfterMs, spoil, onlyTheEnd } of scenarios) {
-  test(`${title}: whole, at whichever action leadership is lost`, async (t) => {
+  test(`${title}: the operation takes effect completely or not at all, whenever leadership is lost`, async (t) => {
     t.timeout(180_000);
     const newWorld = () => {
       const world = new World(voters);
@@ -248,7 +248,7 @@ for (const { title, parameters, voters, mayEndEarly = false, backAfterMs, spoil,
   });
 }
 
-test('a removal that was safe when it began is not done when a leader died meanwhile', async (t) => {
+test('a removal fails if the death of the leader has made it unsafe since it began', async (t) => {
   const undisturbed = new World();
   await undisturbed.run({ workflow: 'remove', node: 'c' });
   const change = undisturbed.actionsTaken.indexOf('a change remove c');

@@ -50,7 +50,7 @@ async function changed(
 
 const tookMs = ({ startedAt, finishedAt }: Operation): number => (finishedAt ?? 0) - startedAt;
 
-test('the model is counted in the other way when all changes up to the last index are published, and not before', async (t) => {
+test('a rollback switches the index type only after all changes are published', async (t) => {
   const { world, ended } = await changed(
     'rollback',
     (begun) => {
@@ -66,7 +66,7 @@ test('the model is counted in the other way when all changes up to the last inde
   t.is(world.modeChanges, 1);
 });
 
-test('where changes cannot be published nothing is changed, and the record says what to look at', async (t) => {
+test('a rollback fails with a remedy, and keeps the mode, if changes cannot be published', async (t) => {
   const { world, ended } = await changed('rollback', (begun) => {
     begun.published = false;
   });
@@ -101,7 +101,7 @@ for (const [workflow, what, prepare, said] of [
   ['migrate', 'the room may be gone', facts({ ...room, diskFreeBytes: 0 }), /mode-disk-space/],
   ['migrate', 'somebody else may have come', null, /cluster-id-free/],
 ] as const) {
-  test(`${workflow}: what the checks found is asked again before the change: ${what}`, async (t) => {
+  test(`${workflow}: the checks run again before the mode changes: ${what}`, async (t) => {
     const { world, ended } = await changed(
       workflow,
       (begun) => {

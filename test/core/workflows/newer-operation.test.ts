@@ -51,7 +51,7 @@ function begun(workflow: Workflow, given: Partial<Operation> = {}): Operation {
   };
 }
 
-test('an older leader hands leadership to the member that ran the operation, which goes on with it', async (t) => {
+test('a leader that does not know a workflow transfers leadership to the member that ran it, which finishes it', async (t) => {
   const world = new World();
   const taken: string[] = [];
   const polish = polishOf(taken);
@@ -65,7 +65,7 @@ test('an older leader hands leadership to the member that ran the operation, whi
   t.is(world.unknownToldBy.size, 0);
 });
 
-test('a known workflow with a step that is not known is handed on as well: a step is never passed over', async (t) => {
+test('a known workflow with unknown steps is also handed to a newer member, so that no step is skipped', async (t) => {
   const world = new World();
   const taken: string[] = [];
   const polish = { ...polishOf(taken), name: 'transfer' as const };
@@ -75,7 +75,7 @@ test('a known workflow with a step that is not known is handed on as well: a ste
   t.deepEqual(taken, ['rub by b', 'wipe by b']);
 });
 
-test('where nobody who knows it can lead it waits, untouched, the operator is told, and it goes on when one comes', async (t) => {
+test('an operation of an unknown workflow waits with an alarm until a member that knows it can lead', async (t) => {
   const world = new World();
   const taken: string[] = [];
   const polish = polishOf(taken);
@@ -101,7 +101,7 @@ test('where nobody who knows it can lead it waits, untouched, the operator is to
   t.is(world.unknownToldBy.size, 0, 'the alarm ends with it');
 });
 
-test('a transfer that does not happen is tried again, and told of', async (t) => {
+test('a failed transfer to the member that knows the workflow is reported and retried', async (t) => {
   const world = new World();
   const taken: string[] = [];
   const polish = polishOf(taken);
@@ -115,7 +115,7 @@ test('a transfer that does not happen is tried again, and told of', async (t) =>
   t.deepEqual(taken, ['rub by b', 'wipe by b']);
 });
 
-test('leadership goes to who ran it, or to the newest, and never back to where it came from', (t) => {
+test('for an unknown workflow, leadership goes to its runner or the newest member, and never bounces back', (t) => {
   const voter = (id: string, max: number, min = 1) => ({ id, protocol: { min, max } });
   const who = (runner: string, self: ReturnType<typeof voter>, ...others: ReturnType<typeof voter>[]) =>
     likeliestToKnow({ runner }, self, others);
@@ -135,7 +135,7 @@ test('leadership goes to who ran it, or to the newest, and never back to where i
     }
 });
 
-test('an operation is published with words for what it does; one of a newer version goes out as it is', (t) => {
+test('an operation is published with a title and an outcome, or unchanged if its workflow is unknown', (t) => {
   for (const workflow of Object.values(workflows)) {
     const { title, outcome } = inWords(begun(polishOf([]), { parameters: workflow.example }));
     t.regex(title ?? '', /^[a-z]+ /, workflow.name);

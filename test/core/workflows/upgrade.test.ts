@@ -9,7 +9,7 @@ const run = (world: World, node: string) => world.run(of(node));
 
 const olga = { requestedBy: 'olga', origin: null };
 
-test('a follower is stopped, comes back with another version, catches up, and only then it is done', async (t) => {
+test('the upgrade of a follower succeeds when it restarts with a new version', async (t) => {
   const world = new World();
   world.installLater('c', '0.2.0');
   const operation = await run(world, 'c');
@@ -19,7 +19,7 @@ test('a follower is stopped, comes back with another version, catches up, and on
   t.is(world.leader, 'a');
 });
 
-test('a leader hands leadership over first', async (t) => {
+test('the upgrade of the leader moves leadership to another member', async (t) => {
   const world = new World();
   world.installLater('a', '0.2.0');
   const operation = await run(world, 'a');
@@ -27,7 +27,7 @@ test('a leader hands leadership over first', async (t) => {
   t.not(world.leader, 'a');
 });
 
-test('one that comes back as it was has not been upgraded', async (t) => {
+test('an upgrade fails if the member restarts with its old version', async (t) => {
   const world = new World();
   world.installLater('c', '0.1.0');
   const operation = await run(world, 'c');
@@ -35,7 +35,7 @@ test('one that comes back as it was has not been upgraded', async (t) => {
   t.regex(operation.error?.message ?? '', /c still has the old version: version 0.1.0/);
 });
 
-test('while nobody installs anything it says what to do, and can be cancelled', async (t) => {
+test('an upgrade that waits for the installation tells the operator what to do, and can be cancelled', async (t) => {
   const world = new World();
   const ending = run(world, 'c');
   const detail = () => world.store.record('operation', 'operation-1')?.operation.steps[1]?.detail ?? '';
