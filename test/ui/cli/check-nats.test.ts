@@ -98,11 +98,11 @@ const judged = (change: Partial<NatsFacts>): readonly string[] =>
         `${outcome} ${check}: ${sentence}${remedy === '' ? ' WITHOUT REMEDY' : ''}`,
     );
 
-test('servers that are in order give nothing to do', (t) => {
+test('correctly configured servers cause no warning or failure', (t) => {
   t.deepEqual(judged({}), []);
 });
 
-test('each thing that is wrong is named, with a remedy', (t) => {
+test('each problem with a NATS server is reported with a remedy', (t) => {
   const one = (change: Partial<ServerFacts>, info = {}): readonly string[] =>
     judged({ servers: [server(change, info), second] });
   t.deepEqual(one({}, { version: '2.8.4' }), [
@@ -151,7 +151,7 @@ test('each thing that is wrong is named, with a remedy', (t) => {
   ]);
 });
 
-test('an expiry is a warning a month before, and a failure three days before', (t) => {
+test('a certificate that expires within weeks is a warning, and one that expires within a day is a failure', (t) => {
   const own = (expiresAt: number) => judged({ ownCertificates: [{ subject: 'client (--tls-cert)', expiresAt }] });
   t.deepEqual(own(days(40)), []);
   t.deepEqual(own(days(20)), ['warn nats-certificates: client (--tls-cert) expires in 20 days, on 2026-12-11']);
@@ -163,7 +163,7 @@ test('an expiry is a warning a month before, and a failure three days before', (
 
 // One at a time, because the command measures round trips in this process.
 test.serial(
-  'three servers of one NATS cluster: all that is needed is there; one that is not in it is found by trying',
+  'check nats passes three servers of one NATS cluster, and fails a server that is outside it or down',
   async (t) => {
     t.timeout(120_000);
     const one = await startNatsServer({ cluster: { name: 'c', routes: [] } });
@@ -206,7 +206,7 @@ test.serial(
   },
 );
 
-test.serial('permissions are tried: what a role lacks is named, and a wrong password is one', async (t) => {
+test.serial('check nats names the permissions that a role lacks, and reports a wrong password without printing it', async (t) => {
   t.timeout(120_000);
   const nats = await startNatsServer({
     config: `max_payload: 65536
@@ -248,7 +248,7 @@ test.serial('permissions are tried: what a role lacks is named, and a wrong pass
 });
 
 test.serial(
-  'what `quorate auth` grants to each role is all that the role is checked for, and no more than that',
+  'keys from `quorate auth` pass the check for their own role, and fail it for a more privileged role',
   async (t) => {
     t.timeout(120_000);
     const identities = [
@@ -316,7 +316,7 @@ test.serial('the limits of an account, a user and a server are found after login
   t.deepEqual(await problemsOf('max_connections: 2', null), twoConnections);
 });
 
-test('a file that is given and is not there is named before anything is tried', async (t) => {
+test('a missing --tls-ca file is reported as a configuration error', async (t) => {
   const { code, stderr } = await runQuorate([
     'check',
     'nats',
@@ -331,7 +331,7 @@ test('a file that is given and is not there is named before anything is tried', 
 
 const withOpenssl = existsSync('/usr/bin/openssl') ? test : test.skip;
 
-withOpenssl('TLS: whether the certificate is trusted, and the days until it expires', async (t) => {
+withOpenssl('check nats reports whether the TLS certificate is trusted, and the days until it expires', async (t) => {
   t.timeout(120_000);
   const directory = temporaryDirectory('tls');
   const file = (name: string): string => path.join(directory, name);

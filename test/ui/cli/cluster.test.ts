@@ -57,7 +57,7 @@ const takeSnapshot = once(async () => {
   };
 });
 
-test.serial('status: a sentence, a table, exit code 0; JSON of the documented shape', async (t) => {
+test.serial('status of a healthy cluster prints a summary and a table, or the documented JSON, and exits with 0', async (t) => {
   const { code, stdout } = await run('status');
   t.is(code, 0, stdout);
   t.regex(stdout, /^● Healthy: 3 of 3 voters, leader n\d, survives 1 failure/);
@@ -67,7 +67,7 @@ test.serial('status: a sentence, a table, exit code 0; JSON of the documented sh
   t.is(shape.controllers.map((each) => nodeStatusSchema.parse(each)).length, 3);
 });
 
-test.serial('members: who is in it, who leads, who waits to join', async (t) => {
+test.serial('members lists the members, the leader, and the blank controllers that can join', async (t) => {
   await startBlank();
   const { stdout } = await run('members');
   t.regex(stdout, /Blank, may join: n4 {2}quorate members join n4/);
@@ -107,20 +107,20 @@ test.serial('a dry run shows checks and effect, and changes nothing', async (t) 
   t.is((json(await run('operations', '--json')) as { operations: unknown[] }).operations.length, 0);
 });
 
-test.serial('without a terminal and without --yes nothing is begun', async (t) => {
+test.serial('a join is refused as not confirmed without a terminal and without --yes', async (t) => {
   await startBlank();
   const { code, stderr } = await run('members', 'join', 'n4');
   t.is(code, 1);
   t.regex(stderr, /\(not-confirmed\)/);
 });
 
-test.serial('a check that fails is named, with exit code 1', async (t) => {
+test.serial('a failed check ends the command with check-failed and exit code 1', async (t) => {
   const { code, stderr } = await joinAbsent();
   t.is(code, 1);
   t.like(JSON.parse(stderr), { error: { code: 'check-failed' } });
 });
 
-test.serial('join, transfer, remove: progress on stderr, the result on stdout, the record afterwards', async (t) => {
+test.serial('join, transfer and remove complete, with progress on stderr, the result on stdout and an operation record', async (t) => {
   t.timeout(120_000);
   await startBlank();
   const joined = await run('members', 'join', 'n4', '--role', 'learner', '--yes');
@@ -180,7 +180,7 @@ test.serial('upgrade without an id warns before it downgrades a member, and only
   t.notRegex(await preview(`${softwareVersion}-rc.1`), /downgrade/);
 });
 
-test.serial('an operation is cancelled, says by whom and from where, and is not resumed', async (t) => {
+test.serial('a cancelled operation records who cancelled it and from where, and cannot be resumed', async (t) => {
   const follower = (await cluster.followers())[0] ?? '';
   const begun = await run('upgrade', follower, '--yes', '--detach');
   t.is(begun.code, 0, begun.stderr);
@@ -200,7 +200,7 @@ test.serial('an operation is cancelled, says by whom and from where, and is not 
   t.is((await run('operations', 'cancel', 'nothing')).code, 1);
 });
 
-test.serial('model: create, get, list, update, delete', async (t) => {
+test.serial('the model commands create, get, list, update and delete an entity', async (t) => {
   const created = json(
     await run(
       'model',
@@ -267,7 +267,7 @@ test.serial('model create reads several documents from standard input', async (t
   );
 });
 
-test.serial('refusals of the controllers are shown as they say them', async (t) => {
+test.serial('an invalid entity and an unknown kind are refused with the cause and the error code', async (t) => {
   const { code, stderr } = await run('model', 'create', 'service', '--name', 'x', '--set', 'port=1');
   t.is(code, 1);
   t.regex(stderr, /port: is not a known field \(invalid-entity\)/);
@@ -278,7 +278,7 @@ test.serial('refusals of the controllers are shown as they say them', async (t) 
 });
 
 test.serial(
-  'what answers in a table answers with --json too, in the documented shape and with nothing beside it',
+  'commands that print a table also print JSON of the documented shape with --json',
   async (t) => {
     // `run` validates each output against docs/json.md.
     for (const words of [
@@ -299,7 +299,7 @@ test.serial(
   },
 );
 
-test.serial('routers', async (t) => {
+test.serial('routers reports the known and online routers, as text and as JSON', async (t) => {
   await eventually(
     async () => (await cluster.api.request('routers.list', {})).routers.filter(({ online }) => online).length === 2,
     {
@@ -312,7 +312,7 @@ test.serial('routers', async (t) => {
   t.regex((await run('routers')).stdout, /^2 routers, 2 online, \d in sync\n/);
 });
 
-test.serial('events: from the past without a gap to the present, each once', async (t) => {
+test.serial('events --since 0 prints past events and then live events, in order and each once', async (t) => {
   await makeChanges();
   const past = await run('events', '--since', '0', '--no-follow', '--json');
   const events = past.stdout
@@ -341,7 +341,7 @@ test.serial('events: from the past without a gap to the present, each once', asy
   t.is(indexes.length, events.length + 2);
 });
 
-test.serial('events of the past, as the controllers remember them', async (t) => {
+test.serial('events filters the stored history by time range and kind', async (t) => {
   await Promise.all([makeChanges(), joinAbsent()]);
   const past = await run('events', '--since', '1h', '--until', '0s', '--kind', 'election,operation', '--json');
   const types = past.stdout
@@ -363,7 +363,7 @@ test.serial('events ends with 130 on SIGINT', async (t) => {
   t.is(following.stderr(), '');
 });
 
-test.serial('events ends quietly when its reader has gone', async (t) => {
+test.serial('events exits quietly with 0 when its pipe is closed', async (t) => {
   await makeChanges();
   const command = `"${process.execPath}" "${quorateMain}" events --since 0 --json | head -1; echo "code \${PIPESTATUS[0]}"`;
   const pipe = await startProcess('bash', ['-c', command], { env: environment() });
@@ -381,7 +381,7 @@ test.serial('events ends quietly when its reader has gone', async (t) => {
   t.is(pipe.stderr(), '');
 });
 
-test.serial('snapshot: written by a controller, verified here; damage is found', async (t) => {
+test.serial('snapshot inspect accepts a snapshot that a controller wrote, and detects a damaged copy', async (t) => {
   const made = await takeSnapshot();
   t.is(made.node, 'n2');
   const inspected = await run('snapshot', 'inspect', made.path);
@@ -400,7 +400,7 @@ test.serial('snapshot list names a controller that did not answer, and does not 
   t.regex(stderr, /^No snapshots were found\.\nwarning: the snapshots on n9 could not be listed: \S/);
 });
 
-test.serial('completion asks the running cluster, and says nothing where it is not there', async (t) => {
+test.serial('completion offers values from the running cluster, and prints nothing if the cluster is unreachable', async (t) => {
   await takeSnapshot();
   const { id } = await cluster.run({ workflow: 'transfer' });
   // Completion has a time limit, so a slow machine may need a second attempt.
@@ -437,7 +437,7 @@ test.serial('completion asks the running cluster, and says nothing where it is n
   }
 });
 
-test.serial('status says what is lost when there is no quorum, with exit code 1', async (t) => {
+test.serial('without a quorum, status and members exit with 1, and incidents shows the open incident', async (t) => {
   const [first = '', second = ''] = await cluster.followers();
   await Promise.all([cluster.kill(first), cluster.kill(second)]);
   await cluster.waitUntil(

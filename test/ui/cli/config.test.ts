@@ -79,7 +79,7 @@ function refusal(given: Given): QuorateError {
   throw new Error('it was accepted');
 }
 
-test('a flag comes before the environment, that before the file, that before the default', (t) => {
+test('a flag overrides the environment, which overrides the file, which overrides the default', (t) => {
   const file = 'cluster: file\n';
   const env = { QUORATE_CLUSTER: 'env' };
   t.is(resolve({ flags: { cluster: 'flag' }, env, file }).cluster, 'flag');
@@ -92,7 +92,7 @@ test('an empty variable counts as not set', (t) => {
   t.is(resolve({ env: { QUORATE_CLUSTER: '' }, file: 'cluster: file' }).cluster, 'file');
 });
 
-test('text is what was typed: without the end of its line, and with its zeros', (t) => {
+test('a text setting loses trailing whitespace and keeps leading zeros', (t) => {
   t.is(resolve({ env: { QUORATE_CLUSTER: 'demo\r' } }).cluster, 'demo');
   t.is(resolve({ flags: { cluster: 'demo\r\n' } }).cluster, 'demo');
   t.is(resolve({ file: 'cluster: 0815' }).cluster, '0815');
@@ -104,7 +104,7 @@ test('null, hexadecimal numbers and merge keys are read in a config file as YAML
   t.like(resolve({ file: '<<: { cluster: base, section: { limit: 2 } }\ncluster: own' }), { cluster: 'own', limit: 2 });
 });
 
-test('lists: commas, repeated flags, YAML lists', (t) => {
+test('a list can be given with commas, repeated flags or a YAML list', (t) => {
   t.deepEqual(resolve({ flags: { names: 'a, b' } }).names, ['a', 'b']);
   t.deepEqual(resolve({ flags: { names: ['a,b', 'c'] } }).names, ['a', 'b', 'c']);
   t.deepEqual(resolve({ file: 'names: [a, b]' }).names, ['a', 'b']);
@@ -120,7 +120,7 @@ test('times need a unit', (t) => {
   t.is(refusal({ flags: { timeout: '2m' } }).message, '--timeout: "2m" must be from 1ms to 1m');
 });
 
-test('switches in the environment and in the file', (t) => {
+test('boolean settings are read from the environment and the file, and an invalid value is refused', (t) => {
   t.true(resolve({ env: { QUORATE_YES: 'on' } }).yes);
   t.false(resolve({ env: { QUORATE_YES: '0' }, file: 'yes: true' }).yes);
   t.true(resolve({ file: 'yes: true' }).yes);
@@ -137,12 +137,12 @@ test('a refusal names the flag, the variable, or the line of the file', (t) => {
   t.is(refusal({ flags: { limit: '11' } }).remedy, '--limit N: how many.');
 });
 
-test('all that is wrong is said at once', (t) => {
+test('several invalid settings are reported in one error', (t) => {
   const { message } = refusal({ flags: { limit: '11' }, env: { QUORATE_CLUSTER: 'a b' } });
   t.regex(message, /QUORATE_CLUSTER: "a b" .*; --limit: "11"/);
 });
 
-test('a key that nothing knows is refused, with the one that was meant', (t) => {
+test('an unknown key in the config file is refused, and the nearest known key is suggested', (t) => {
   const error = refusal({ file: 'clustr: demo\n' });
   t.is(error.code, 'invalid-config');
   t.regex(error.message, /quorate\.yaml:1: there is no setting "clustr"$/);
@@ -150,7 +150,7 @@ test('a key that nothing knows is refused, with the one that was meant', (t) => 
   t.regex(refusal({ file: 'section:\n  limt: 1\n' }).message, /:2: there is no setting "section\.limt"$/);
 });
 
-test('a file that is no YAML, or no mapping, or not there', (t) => {
+test('a config file that is invalid YAML, not a mapping or missing is refused', (t) => {
   t.regex(refusal({ file: 'a: [1\nb: 2\n' }).message, /quorate\.yaml:\d+: not valid YAML/);
   t.regex(refusal({ file: '- a\n' }).message, /must be a YAML mapping of settings$/);
   t.is(resolve({ file: '# nothing yet\n' }).cluster, 'default');
@@ -175,7 +175,7 @@ test('an address with credentials in it is refused, and the error does not repea
   t.regex(error.message, /holds credentials/);
 });
 
-test('addresses of NATS servers', (t) => {
+test('--nats accepts host names and nats:// URLs, and refuses an http:// URL', (t) => {
   t.deepEqual(resolve({ flags: { nats: 'localhost,nats://[::1]:4222' } }).servers, ['localhost', 'nats://[::1]:4222']);
   t.regex(
     refusal({ flags: { nats: 'http://host' } }).message,

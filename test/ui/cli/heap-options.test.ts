@@ -5,7 +5,7 @@ import { startCluster } from '../../support/cluster.js';
 
 const gibibyte = 2 ** 30;
 
-test('the limit of the heap is only ever lowered, and what an operator has set stays', (t) => {
+test("the heap limit is only ever lowered, and an operator's own heap options are not overridden", (t) => {
   t.deepEqual(heapOptions('--cpu-prof', 4 * gibibyte), ['--max-semi-space-size=8', '--max-old-space-size=2000']);
   t.deepEqual(heapOptions('', gibibyte), ['--max-semi-space-size=8']);
   for (const given of ['--max-old-space-size=8000', '--max_semi_space_size 64', '--max-old-space-size-percentage=50'])
@@ -20,7 +20,7 @@ test('a controller that reads a setting from an inherited descriptor is not rest
 
 const onLinux = existsSync('/proc/self/cmdline') ? test : test.skip;
 
-onLinux('a controller runs with these options under the process id with which it was started', async (t) => {
+onLinux('a controller runs with the heap options and keeps its original process id', async (t) => {
   const cluster = await startCluster({ controllers: 1 });
   t.teardown(() => cluster.end());
   t.regex(readFileSync(`/proc/${cluster.node('n1').process?.pid}/cmdline`, 'utf8'), /--max-semi-space-size=8\0/);

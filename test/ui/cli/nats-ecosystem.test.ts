@@ -44,7 +44,7 @@ function resolved(env: NodeJS.ProcessEnv, flags: Sources['flags'] = {}, file: So
   return [nats.join(), credsFile, user, password, tlsFirst && 'first'].filter(Boolean).join(' ');
 }
 
-test('the settings of the NATS tools come last, and their credentials go only to their own servers', (t) => {
+test('settings of the NATS tools have the lowest precedence, and their credentials go only to their own servers', (t) => {
   const variables = { NATS_URL: 'tls://url:1', NATS_CREDS: '/env.creds' };
   const ownContext = withContext(null, 'prod', { nats: 'tls://prod:1' }, 'contexts.yaml');
   t.is(resolved({}), 'tls://a:1,tls://b:1 /edge.creds first');
@@ -65,7 +65,7 @@ test('the settings of the NATS tools come last, and their credentials go only to
   t.is(resolved(variables, {}, null, false), 'tls://url:1 /env.creds');
 });
 
-test('a wrong setting of the NATS tools is named by its source, without its secrets', (t) => {
+test('the error for an invalid setting of the NATS tools names its source and omits secrets', (t) => {
   t.throws(() => resolved({ NATS_URL: 'http://a' }), { message: /^NATS_URL: .* is not an address/ });
   t.throws(() => resolved({ NATS_URL: 'http://bob:secret@a' }), { message: /^NATS_URL: "http:\/\/a" is not/ });
   t.throws(() => resolved({ NATS_CONTEXT: 'gone' }), { message: /gone\.json .*does not exist/ });
@@ -93,7 +93,7 @@ async function check(args: readonly string[], env: NodeJS.ProcessEnv = {}) {
   return { who: `${role} ${name}`, problems };
 }
 
-test.serial('check nats tests as the service of the config file, unless an operator is named', async (t) => {
+test.serial('check nats takes its role and id from the config file, unless flags override them', async (t) => {
   const { url } = await startNatsServer();
   const controller = ['--config', written('controller.yaml', `nats: ${url}\nnode:\n  id: ctrl7\n`)];
   const router = ['--config', written('router.yaml', `nats: ${url}\nrouter:\n  id: edge-7\n`)];
@@ -135,7 +135,7 @@ async function startController(connection: readonly string[], mode = '--standalo
 
 const isOldest = execFileSync(toolPath('nats-server'), ['--version'], { encoding: 'utf8' }).includes('v2.9.');
 
-(isOldest ? test.serial.skip : test.serial)('a server that wants TLS first (from 2.10 on)', async (t) => {
+(isOldest ? test.serial.skip : test.serial)('--tls-first connects to a TLS-first server (2.10 and later), and a mismatch is explained', async (t) => {
   const { url } = await startNatsServer({ config: `tls { ${tls}, handshake_first: true }` });
   const server = ['--nats', url, ...trusting];
   await startController([...server, '--tls-first']);
@@ -190,7 +190,7 @@ test.serial('a router, the command line and the console work through wss://', as
   t.regex(controller.stderr, /a controller cannot use the WebSocket/);
 });
 
-test.serial('a connection leaves a WebSocket server that hangs', async (t) => {
+test.serial('a connection moves to the next WebSocket server when its server hangs', async (t) => {
   const [first, second] = [await startWebSocketServer(), await startWebSocketServer()];
   const servers = [first.wss, second.wss];
   const connection = await openConnection({ servers, name: 'test', inOrder: true, tls: { caFile: trusting[1] } });

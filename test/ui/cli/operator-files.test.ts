@@ -24,7 +24,7 @@ function home() {
   return { directory, file, run };
 }
 
-test.serial('a context is added, used, listed and removed; its file is for its owner alone', async (t) => {
+test.serial('a context can be added, used, listed and removed, and only the owner can read the contexts file', async (t) => {
   const { file, run } = home();
   const added = await run(
     'context',
@@ -55,7 +55,7 @@ test.serial('a context is added, used, listed and removed; its file is for its o
 });
 
 test.serial(
-  'the context in use counts where no config file is there, a named one in any case, and a flag before both',
+  'a flag overrides --context, which overrides the config file, which overrides the current context',
   async (t) => {
     const { directory, run } = home();
     await run('context', 'add', 'one', '--nats', 'nats://127.0.0.1:3', '--cluster', 'one');
@@ -113,7 +113,7 @@ test('the connection of a config file and that of a context are never mixed', (t
   t.is(chooseContext(undefined, 'nowhere.yaml'), null);
 });
 
-test('a file of contexts that holds a secret, or anything else that is not known, is refused', (t) => {
+test('a contexts file with a secret, an unknown key or invalid YAML is refused', (t) => {
   const { directory, file } = home();
   mkdirSync(path.join(directory, 'quorate'));
   for (const content of ['contexts: { a: { password: x } }', 'contexts: [', 'currant: a']) {
@@ -122,7 +122,7 @@ test('a file of contexts that holds a secret, or anything else that is not known
   }
 });
 
-test('an archive is one that tar opens', (t) => {
+test('tar can extract an archive written by tarOf', (t) => {
   const directory = temporaryDirectory('tar');
   const file = path.join(directory, 'a.tar');
   const content = Buffer.from('x'.repeat(1_300));
@@ -141,7 +141,7 @@ test('an archive is one that tar opens', (t) => {
   t.is(readFileSync(path.join(directory, 'a/empty')).length, 0);
 });
 
-test('text that looks like a credential is taken out, whichever file it stands in', (t) => {
+test('text that looks like a credential is redacted', (t) => {
   const seed = 'SUAIBDPBAUTWCWBKIO6XHQNINK5FWJW4OHLXC3HQ2KFE4PEJUA44CNHTC4';
   const text = `nats://ann:s3cret@host token=s3cret {"password":"s3cret"} ${seed} eyJ0eXAi.eyJqdGki.c2lnbg`;
   const clean = withoutSecrets(text);
@@ -168,7 +168,7 @@ test('JSON stays valid when its secrets are taken out, also where a log quotes J
   });
 });
 
-test.serial('a bundle is made without a cluster too, says what is missing, and holds no secret', async (t) => {
+test.serial('a support bundle is written without a reachable cluster, lists the missing parts, and contains no secret', async (t) => {
   const { directory, run } = home();
   const log = path.join(directory, 'ctrl1.log');
   writeFileSync(log, 'connected to nats://ann:s3cret@host\n');
@@ -219,7 +219,7 @@ test('the manual page names every command and its options', (t) => {
 
 const withGroff = spawnSync('groff', ['--version']).status === 0 ? test : test.skip;
 
-withGroff('the manual page breaks no name of an option or variable, and groff has nothing to say about it', (t) => {
+withGroff('groff renders the manual page without warnings or hyphenation', (t) => {
   const input = renderMan(root, commands);
   const { stdout, stderr } = spawnSync('groff', ['-man', '-Tutf8', '-rLL=60n', '-ww', '-P-cbou'], {
     input,

@@ -22,7 +22,7 @@ const rows: readonly Row[] = [
   { name: '東京のコントローラ', count: 12345, note: 'a note that is rather long' },
 ];
 
-test('into a pipe nothing is cut, and wide characters keep the columns in line', (t) => {
+test('a table written to a pipe is not truncated, and wide characters keep the columns aligned', (t) => {
   t.deepEqual(renderTable(rows, columns, null), [
     'NAME                COUNT  NOTE',
     'ctrl1                   7  leads',
@@ -39,7 +39,7 @@ test('a table is never wider than the terminal: columns are cut, then left out',
   t.true(renderTable(rows, columns, 30)[0]?.includes('NOTE'));
 });
 
-test('however narrow the terminal, each value of a long table is made once', (t) => {
+test('each cell of a long table is computed once, even in a narrow terminal', (t) => {
   let made = 0;
   const counting = columns.map((column) => ({
     ...column,
@@ -59,14 +59,14 @@ test('text from controllers cannot move the cursor', (t) => {
   t.notRegex(line, /[\u0000-\u001f]/);
 });
 
-test('the nearest word, and none where nothing is near', (t) => {
+test('the nearest word is suggested for a typo, and none if no word is similar', (t) => {
   t.is(nearest('statsu', ['status', 'snapshot']), 'status');
   t.is(nearest('xyzzy', ['status', 'snapshot']), undefined);
   t.is(editDistance('ab', 'ba'), 1);
   t.is(editDistance('kitten', 'sitting'), 3);
 });
 
-test('--set: paths within the spec, values as YAML', (t) => {
+test('--set parses keys as paths within the spec and values as YAML', (t) => {
   t.deepEqual(parseSets(['spec.port=8080', 'a.b=x', 'a.c=[1, two]', 'text="8080"', 'gone=null', 'empty=']), {
     port: 8080,
     a: { b: 'x', c: [1, 'two'] },
@@ -84,11 +84,11 @@ test('--set: paths within the spec, values as YAML', (t) => {
   t.throws(() => parseSets(['__proto__.x=1']), { message: /not a path/ });
 });
 
-test('--tag: set, empty, taken away', (t) => {
+test('--tag sets a tag, sets it to an empty value, or removes it', (t) => {
   t.deepEqual(parseTags(['a=1', 'b=', 'c-', 'd=x-']), { a: '1', b: '', c: null, d: 'x-' });
 });
 
-test('a file of entities: documents, tags as text, and the field that is wrong', (t) => {
+test('an entity file is parsed into documents with tags as text, and an error names the invalid field', (t) => {
   const documents = parseDocuments(
     'kind: service\nname: a\ntags: {n: 1}\n---\n{"kind":"service","name":"b"}\n---\n',
     'x.yaml',

@@ -20,7 +20,7 @@ const env = {
 
 const run = (...args: readonly string[]) => runQuorate(args, { env });
 
-test.serial('quorate alone helps, on stdout', async (t) => {
+test.serial('quorate without arguments prints its help on stdout', async (t) => {
   const { code, stdout, stderr } = await run();
   t.is(code, 0);
   t.regex(stdout, /Usage:\n {2}quorate COMMAND\n/);
@@ -38,13 +38,13 @@ test.serial('--help works for every command, and `help` shows the same', async (
   }
 });
 
-test.serial('--version and version', async (t) => {
+test.serial('--version prints the version, and `version --json` includes the protocol range', async (t) => {
   t.regex((await runHere('--version')).stdout, /^quorate \d+\.\d+\.\d+\n$/);
   t.like(JSON.parse((await runHere('version', '--json')).stdout), { protocol: { min: 1, max: 7 } });
 });
 
 test.serial(
-  '2 for a command line that is not understood: sentence, code and remedy on stderr, nothing on stdout',
+  'a usage error exits with 2, and prints its message, code and remedy on stderr and nothing on stdout',
   async (t) => {
     const { code, stdout, stderr } = await run('statsu');
     t.deepEqual([code, stdout], [2, '']);
@@ -78,7 +78,7 @@ test.serial('with --json an error is one object on stderr', async (t) => {
   });
 });
 
-test.serial('2 for a config file that is not valid, naming file and line', async (t) => {
+test.serial('an invalid config file exits with 2, and the error names the file and line', async (t) => {
   const file = path.join(temporaryDirectory('config'), 'mine.yaml');
   writeFileSync(file, 'cluster: demo\ntimeuot: 5s\n');
   const { code, stderr } = await runHere('status', '--config', file);
@@ -86,7 +86,7 @@ test.serial('2 for a config file that is not valid, naming file and line', async
   t.is(stderr, `error: ${file}:2: there is no setting "timeuot" (invalid-config)\n  Did you mean "timeout"?\n`);
 });
 
-test.serial('a command that takes nothing from a config file does not fail of one', async (t) => {
+test.serial('a command that needs no config file does not fail because the file is missing', async (t) => {
   const given = { ...env, QUORATE_CONFIG: '/does/not/exist/quorate.yaml' };
   t.is((await callQuorate(['completion', 'bash'], { env: given })).code, 0);
   const stopped = await callQuorate(['demo', '--stop'], {
@@ -104,7 +104,7 @@ test.serial('./quorate.yaml is read where there is no --config', async (t) => {
   t.regex(stderr, /quorate\.yaml:1: cluster: "not a name" must be 1 to 64/);
 });
 
-test.serial('1 where no NATS server answers', async (t) => {
+test.serial('a command exits with 1 if no NATS server answers', async (t) => {
   const { code, stdout, stderr } = await runHere('status', '--nats', '127.0.0.1:1', '--timeout', '2s');
   t.deepEqual([code, stdout], [1, '']);
   t.regex(
@@ -113,7 +113,7 @@ test.serial('1 where no NATS server answers', async (t) => {
   );
 });
 
-test.serial('a command waits for a NATS server that is away, and says so once', async (t) => {
+test.serial('a command waits for a NATS server that is down, and says so once', async (t) => {
   const nats = await startNatsServer();
   await nats.stop();
   const waiting = await startQuorate(['status', '--nats', nats.url, '--timeout', '2m'], { env });
@@ -125,7 +125,7 @@ test.serial('a command waits for a NATS server that is away, and says so once', 
   await nats.stop();
 });
 
-test.serial('two ways to prove who one is are refused, and secrets are not printed', async (t) => {
+test.serial('two authentication methods at once are refused, and the password is not printed', async (t) => {
   const { code, stderr } = await callQuorate(['status', '--user', 'me', '--creds-file', 'x'], {
     env: { ...env, QUORATE_PASSWORD: 'hunter2' },
   });
@@ -134,7 +134,7 @@ test.serial('two ways to prove who one is are refused, and secrets are not print
   t.false(stderr.includes('hunter2'));
 });
 
-test.serial('1 where no controller answers, with what to do', async (t) => {
+test.serial('a command exits with 1 and a remedy if no controller answers', async (t) => {
   const nats = await startNatsServer();
   const { code, stdout } = await runHere('status', '--nats', nats.url);
   t.is(code, 1);
@@ -144,7 +144,7 @@ test.serial('1 where no controller answers, with what to do', async (t) => {
   t.regex(listed.stderr, /\(no-responders\)\n {2}Check that the controllers are running/);
 });
 
-test.serial('a NATS server that wants credentials: refused without them, served with them', async (t) => {
+test.serial('a command connects to a NATS server that requires credentials only if they are given', async (t) => {
   const nats = await startNatsServer({ config: 'authorization { user: me, password: hunter2 }' });
   const without = await runHere('status', '--nats', nats.url);
   t.is(without.code, 1);
@@ -161,7 +161,7 @@ test.serial('a NATS server that wants credentials: refused without them, served 
   t.regex(byEnvironment.stdout, /NO CONTROLLER/);
 });
 
-test.serial('completion scripts are valid for their shells', async (t) => {
+test.serial('the bash script registers its completion function, and __complete completes a command', async (t) => {
   const { stdout } = await runHere('completion', 'bash');
   t.regex(stdout, /complete -F _quorate quorate/);
   t.is((await run('__complete', 'mem')).stdout, 'members\n');

@@ -33,7 +33,7 @@ const commandOf: Readonly<Record<WorkflowName, string>> = {
   'rotate-key': 'auth rotate',
 };
 
-test('every workflow can be tried, scripted and left alone; what cannot be taken back is named twice', (t) => {
+test('workflow commands take --dry-run, --yes, --detach (except auth) and, if dangerous, --i-understand', (t) => {
   for (const [workflow, words] of Object.entries(commandOf)) {
     const command = commands.find(({ path }) => path.join(' ') === words);
     if (command === undefined) throw new Error(`there is no command ${words}`);
@@ -66,7 +66,7 @@ test('every command has a summary without a full stop, and examples that begin w
   }
 });
 
-test('one flag means one kind of thing in all commands, because the words are read before the command is known', (t) => {
+test('a flag has the same arity and alias in all commands, because flags are parsed before the command is known', (t) => {
   const shapes = new Map<string, string>();
   for (const command of commands) {
     for (const { flag, placeholder, alias } of allSettings(command)) {

@@ -36,16 +36,16 @@ async function exists(name: string): Promise<boolean> {
   return (await callQuorate(['model', 'get', 'service', name], { env: environment() })).code === 0;
 }
 
-test.serial('a command whose reader ends finishes its changes', async (t) => {
+test.serial('a command finishes its changes after its output pipe is closed', async (t) => {
   t.like(await inShell(`quorate model create -q -f ${fileOfServices('head', 200)} | head -1`), { code: 0, stderr: '' });
   t.true(await exists('head-199'));
 });
 
-test.serial('the exit code of status does not depend on its reader', async (t) => {
+test.serial('status keeps its exit code when its output pipe is closed', async (t) => {
   t.is((await inShell('quorate status --cluster absent | true')).code, 1);
 });
 
-test.serial('a command that prints until it is stopped ends with its reader', async (t) => {
+test.serial('a command that streams output exits with 0 when its output pipe is closed', async (t) => {
   t.like(await inShell('quorate status --watch | true'), { code: 0, stderr: '' });
   for (const list of ['model list service', 'model history', 'snapshot list', 'incidents', 'context list']) {
     const { code, stdout } = await inShell(`quorate ${list} --watch --json | head -2`);
@@ -68,7 +68,7 @@ test.serial('a command that prints until it is stopped ends with its reader', as
 
 const withFullDevice = existsSync('/dev/full') ? test.serial : test.serial.skip;
 
-withFullDevice('output to a full disk is a failure with a cause, and the changes are finished', async (t) => {
+withFullDevice('a command whose output goes to a full disk finishes its changes, and fails with the cause', async (t) => {
   for (const line of ['export', '--help', 'members --watch', `model create -q -f ${fileOfServices('full', 20)}`]) {
     const { code, stderr } = await inShell(`quorate ${line} >/dev/full`);
     t.is(code, 1, line);

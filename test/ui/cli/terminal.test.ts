@@ -33,7 +33,7 @@ withTerminal('a removal asks for the id to be typed; anything else changes nothi
   await terminal.kill();
 });
 
-withTerminal('Ctrl-C at the question changes nothing, with 130', async (t) => {
+withTerminal('Ctrl-C at the confirmation prompt changes nothing and exits with 130', async (t) => {
   const [follower = ''] = await cluster.followers();
   const terminal = await start(['members', 'remove', follower]);
   await terminal.waitForText(`Type ${follower} to remove ${follower} in cluster`);
@@ -43,7 +43,7 @@ withTerminal('Ctrl-C at the question changes nothing, with 130', async (t) => {
   await terminal.kill();
 });
 
-withTerminal('typed, a transfer runs, shows its steps, and says what it has reached', async (t) => {
+withTerminal('a transfer runs after the typed confirmation, and reports the new leader', async (t) => {
   const [follower = ''] = await cluster.followers();
   const terminal = await start(['members', 'transfer', follower]);
   const asked = await terminal.waitForText(/Type (\S+) to transfer leadership/);
@@ -55,7 +55,7 @@ withTerminal('typed, a transfer runs, shows its steps, and says what it has reac
   await terminal.kill();
 });
 
-withTerminal('what a running step asks for is shown whole, and gone when the next thing is said', async (t) => {
+withTerminal('the instruction of a running step is shown in full, and is erased when the operation ends', async (t) => {
   const [follower = ''] = await cluster.followers();
   const terminal = await start(['upgrade', follower]);
   await terminal.waitForText(`Type ${follower} to upgrade ${follower} in cluster`);
@@ -82,7 +82,7 @@ withTerminal('what a running step asks for is shown whole, and gone when the nex
   await watching.kill();
 });
 
-withTerminal('what is shown fits a narrow terminal, and is coloured on it', async (t) => {
+withTerminal('command output fits a narrow terminal and is coloured', async (t) => {
   const [follower = ''] = await cluster.followers();
   for (const [args, expected] of [
     [['status'], /ID +ROLE +TERM/],
@@ -102,7 +102,7 @@ withTerminal('what is shown fits a narrow terminal, and is coloured on it', asyn
   }
 });
 
-withTerminal('--watch draws in place and follows what happens, until Ctrl-C', async (t) => {
+withTerminal('status --watch redraws in place as the cluster changes, until Ctrl-C', async (t) => {
   const terminal = await start(['status', '--watch']);
   await terminal.waitForText('Healthy: 3 of 3 voters');
   const [follower = ''] = await cluster.followers();

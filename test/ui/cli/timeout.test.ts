@@ -50,7 +50,7 @@ test('commands end when the controllers freeze, before or during their work', as
   for (const id of ['n1', 'n2', 'n3']) cluster.resume(id);
 });
 
-test('a controller that is the only one and answers late, as on a slow disk, is heard', async (t) => {
+test('the status of a single controller is received although it answers late, as on a slow disk', async (t) => {
   const connection = await openConnection({ name: 'test', servers: [(await startNatsServer()).url] });
   t.teardown(() => connection.close());
   const syncMs = 1_000;
@@ -63,7 +63,7 @@ test('a controller that is the only one and answers late, as on a slow disk, is 
   t.deepEqual([...facts.nodes.keys()], ['n1']);
 });
 
-test('long work is awaited beyond the timeout while its controller answers', async (t) => {
+test('a long request may exceed the timeout while its controller still answers status requests', async (t) => {
   const connection = await openConnection({ name: 'test', servers: [(await startNatsServer()).url] });
   t.teardown(() => connection.close());
   const subjects = subjectsOf('c');

@@ -13,7 +13,7 @@ import { documentFields, specFields } from '../../../messaging/schemas/model.js'
 import { hasLogField, logLine } from '../../../messaging/text/log-line.js';
 import { shellWord } from '../../../messaging/text/shell-word.js';
 
-test('an entity in YAML or JSON', (t) => {
+test('text fields of an entity in YAML or JSON keep the typed text, even if it looks like a number', (t) => {
   const [document] = parseDocuments(
     `id: 01\nname: 1.10\ntags: { iccid: 8949020000012345678, zip: 01067, on: True, none: null }
 spec: { externalId: 0815, cost: 5, disabled: True, roleAttributes: [007, a] }`,
@@ -31,7 +31,7 @@ spec: { externalId: 0815, cost: 5, disabled: True, roleAttributes: [007, a] }`,
   );
 });
 
-test('--set', (t) => {
+test('--set keeps text fields as typed, and parses numbers, booleans and role lists', (t) => {
   const given = [
     'externalId=0815',
     'cost=5',
@@ -126,7 +126,7 @@ test('YAML that would be misread is refused with its line', (t) => {
   t.like(parseDocuments(valid, 'f'), [{ tags: { a: null }, spec: { configs: null, data: { null: '//host/share' } } }]);
 });
 
-test('written YAML and JSON mean the same to every reader, and do not control a terminal', (t) => {
+test('written YAML and JSON read back unchanged, also as YAML 1.1, and contain no control characters', (t) => {
   const texts = ['yes', 'NO', 'on', '12:30', '1_000', '2026-01-02', '=', '<<', 'Null', '0o17', 'a\u202eb', '\u009b31m'];
   const written = toYaml(texts);
   for (const version of ['1.1', '1.2'] as const) t.deepEqual(parse(written, { version }), texts);
@@ -142,7 +142,7 @@ test('blank texts, tabs, typographic quotes and small numbers are written so tha
   t.regex(written, /tab: "a\\tb".*reserved: "\\uffff".*small: 1\.0e-7/s);
 });
 
-test('a log entry is one line that does not control a terminal, and has no secret in any notation', (t) => {
+test('a log entry is one line without control characters, and secrets in various notations are redacted', (t) => {
   const texts = [
     'a\nb\u001b[2J\u009b\u202e',
     'nats://ann:p@hunter2@host',
@@ -166,7 +166,7 @@ test('a log entry is one line that does not control a terminal, and has no secre
     }
 });
 
-test('a field whose name ends with that of a secret is hidden, and text that only resembles a secret stays', (t) => {
+test('a log field with a name like authToken is hidden, and text that only resembles a secret is kept', (t) => {
   const message =
     'invalid token: it has expired at position:r42@3, see https://host:8443/a/@b and nats://a:4222,nats://b:4222';
   const fields = { authToken: 'hunter2', hasToken: true, tokenFile: '/etc/token' };
@@ -177,7 +177,7 @@ test('a field whose name ends with that of a secret is hidden, and text that onl
   });
 });
 
-test('a field of a log line is found in JSON and in text, whatever the message says', (t) => {
+test('hasLogField finds a field in JSON and text log lines, and ignores the message', (t) => {
   for (const format of ['json', 'text'] as const) {
     const lineIn = (phase: string): string =>
       logLine({ at: 0, level: 'info', message: 'not live', by: {}, fields: { index: 3, phase } }, format);
@@ -187,7 +187,7 @@ test('a field of a log line is found in JSON and in text, whatever the message s
   t.false(hasLogField('Started quorate-router.service.', 'phase', 'live'));
 });
 
-test('a shell reads a quoted word as it was', (t) => {
+test('a word quoted by shellWord is read back unchanged by bash', (t) => {
   const words = ['a b', "it's", '$(x)`y`', '', '*', '~', '=ls', 'a\nb', "x\u202e\\y'\u001b[m"];
   const quoted = words.map(shellWord).join(' ');
   t.regex(quoted, /^[ -~]*$/);
@@ -199,7 +199,7 @@ test('a shell reads a quoted word as it was', (t) => {
   );
 });
 
-test('the table of fields says what the kinds want', (t) => {
+test('the table of spec field types matches the schemas of the entity kinds', (t) => {
   const wanted = (schema: z.ZodType): string => {
     const { type = 'string' } = z.toJSONSchema(schema, { io: 'input', unrepresentable: 'any' });
     return { array: 'texts', integer: 'number', boolean: 'boolean', string: 'text' }[String(type)] ?? String(type);

@@ -29,13 +29,13 @@ test('flags may stand before, between and after the words of a command', (t) => 
   }
 });
 
-test('short flags, - as a file, values that look like numbers stay text', (t) => {
+test('short flags, - as a file name and repeated flags are parsed, and numeric values stay text', (t) => {
   t.like(read('model create -f -'), { flags: { file: '-' } });
   t.like(read('status --cluster 007'), { flags: { cluster: '007' } });
   t.like(read('model create --name a --set x=1 --set y=2'), { flags: { set: ['x=1', 'y=2'] } });
 });
 
-test('slips are named, with what was meant', (t) => {
+test('a mistyped command or option is refused with a suggestion or remedy', (t) => {
   const slips: readonly (readonly [string, string, string])[] = [
     ['statsu', '`quorate` has no command "statsu"', 'Did you mean "status"?'],
     ['join ctrl4', '`quorate` has no command "join"', 'Did you mean `quorate members join`?'],
@@ -56,7 +56,7 @@ test('slips are named, with what was meant', (t) => {
   }
 });
 
-test('a secret on the command line is refused with where it belongs', (t) => {
+test('a secret on the command line is refused, and the remedy names the files and variables to use', (t) => {
   const error = t.throws(() => read('status --password hunter2'));
   t.false(error?.message.includes('hunter2'));
   t.like(error, {
@@ -66,7 +66,7 @@ test('a secret on the command line is refused with where it belongs', (t) => {
   });
 });
 
-test('completion of commands, options, values and files', (t) => {
+test('completion offers commands, options, values and files', (t) => {
   t.deepEqual(complete('mem'), ['members']);
   t.deepEqual(complete('members', ''), ['join', 'remove', 'replace', 'promote', 'demote', 'transfer']);
   t.deepEqual(complete('--json', 'model', 'd'), ['delete', 'diff']);
