@@ -42,7 +42,7 @@ function answered(state: State, outcome: { ok: true; value: unknown } | { ok: fa
   return stateAfter(state, { type: 'answer', verb: 'model.update', request, outcome } as Message);
 }
 
-test('the editor gets the entity as YAML, and the key alone writes nothing', (t) => {
+test('the edit key opens the entity as YAML in the editor, and sends no request', (t) => {
   const [state, effects] = reduceAll(withModel(healthyState()), keys('e'));
   const [effect] = effects;
   t.is(effect?.type, 'edit');
@@ -83,14 +83,14 @@ test('an entity left as it was is not written, and neither is one whose id was c
   t.is(changeOf(another)?.phase.step, 'invalid');
 });
 
-test('a text that is not valid leads back to the editor, with what was written', (t) => {
+test("invalid YAML is reopened in the editor with the operator's text", (t) => {
   const invalid = afterEditor('name: [billing');
   t.is(changeOf(invalid)?.phase.step, 'invalid');
   const [, effects] = reduceAll(invalid, keys('e'));
   t.is(effects[0]?.type === 'edit' ? effects[0].text : '', 'name: [billing');
 });
 
-test('where somebody else was faster, the change is put on top of theirs and confirmed again', (t) => {
+test('after a version conflict, the edit is reapplied to the new version and must be confirmed again', (t) => {
   const [writing] = confirmed(afterEditor(yaml('address: mine')));
   const refused = answered(writing, { ok: false, error: new QuorateError('version-mismatch').toWire() });
   t.is(changeOf(refused)?.phase.step, 'refused');
@@ -111,7 +111,7 @@ test('where somebody else was faster, the change is put on top of theirs and con
   t.like(request?.params, { version: 4, patch: { spec: { address: 'mine' }, tags: { team: 'theirs' } } });
 });
 
-test('a write that was not answered is asked for again with the same request id', (t) => {
+test('a write that timed out is retried with the same request id', (t) => {
   const [writing, [first]] = confirmed(afterEditor(yaml('address: mine')));
   const refused = answered(writing, { ok: false, error: new QuorateError('timeout').toWire() });
   const [, effects] = reduceAll(refused, keys('r'));
@@ -142,7 +142,7 @@ test('a locked console, or one that is cut off, edits nothing', (t) => {
   t.deepEqual(confirmed(shown)[1], []);
 });
 
-test('a new entity is created from what was written, and deleted only by its name', (t) => {
+test("an entity is created from the editor's text, and a deletion requires typing `delete NAME`", (t) => {
   const open = stateAfter(withModel(healthyState()), ...keys(':'), ...typing('create service'), ...keys('enter'));
   const written = stateAfter(open, edited(open, 'kind: service\nname: wiki2\ntags: {}\nspec: {}\n'));
   const [, [create]] = confirmed(written, 'wiki2');

@@ -67,7 +67,7 @@ test('the screens for a new controller show commands that the program accepts', 
   );
 });
 
-test('whatever the palette offers beside getting about has a command of its own', (t) => {
+test('every palette command other than navigation has an equivalent on the command line', (t) => {
   const offered = new Set(
     Object.values(scenes).flatMap((make) => commandsOf(make(size)).map(({ id }) => id.split(' ')[0] ?? '')),
   );

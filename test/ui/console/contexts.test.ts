@@ -11,7 +11,7 @@ const views = [
 ] as const;
 const look = { level: 'bad', sentence: 'no NATS server answers', leader: null, isReached: false } as const;
 
-test('contexts stand side by side with their health, and the console leaves for one only when that answers', (t) => {
+test('contexts are listed with their health, and the console stays on its cluster if a switch fails', (t) => {
   const here = {
     ...healthyState(),
     origin: { from: 'context prod', context: 'prod', mark: { label: 'PRODUCTION', color: 'red' } },
@@ -30,7 +30,7 @@ test('contexts stand side by side with their health, and the console leaves for 
   t.true(typed.some((effect) => effect.type === 'switch' && effect.name === 'staging'));
 });
 
-test('the list says which cluster is shown, and who named it', (t) => {
+test('the list of contexts shows the current cluster and the file that selected it', (t) => {
   const state = { ...healthyState(), origin: { from: './quorate.yaml', context: null, mark: {} } };
   const asked = stateAfter(state, ...keys(':'), ...typing('context'), ...keys('enter'));
   t.regex(frameOf(asked), /cluster demo.*\.\/quorate\.yaml/u);

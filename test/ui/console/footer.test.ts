@@ -18,7 +18,7 @@ function footerKeys(state: State): readonly string[] {
   );
 }
 
-test('every hint on every screen names the key of the operator, not the built-in one', (t) => {
+test('every hint on every screen names the remapped key, not the default key', (t) => {
   const keymap = keymapOf(bindings.map((binding) => ({ ...binding, keys: [`alt-${binding.keys[0]}`] })));
   const hints = Object.values(scenes).flatMap((make) => [
     ...frameOf({ ...make({ columns: 200, rows: 60 }), keymap }).matchAll(/(?:Press|check again:) (\S+)/g),
@@ -48,7 +48,7 @@ test('hints that name a command begin with the operator’s key for the palette'
   t.regex(frameOf(mistaken), /;model lists them/);
 });
 
-test('the hint beside a filter names the keys of the operator', (t) => {
+test('the hint beside a filter names the remapped keys', (t) => {
   const keymap = keymapOf(bindings.map((binding) => ({ ...binding, keys: [`alt-${binding.keys[0]}`] })));
   const typing = stateAfter(healthyState(), ...keys('2', '/'));
   t.regex(frameOf({ ...typing, keymap }), /alt-enter applies, alt-esc cancels/);

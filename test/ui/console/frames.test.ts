@@ -6,7 +6,7 @@ import { paceFrames } from '../../../console/screens/frames.js';
 const framesPerSecondMax = 30;
 
 for (const keyEveryMs of [1, 34, 40, 48, 55, 70, 100, 1_000]) {
-  test(`a key each ${keyEveryMs} ms while events pour in: never more than thirty frames in a second, and both are drawn`, async (t) => {
+  test(`with a key every ${keyEveryMs} ms and a flood of events, events are drawn at no more than 30 frames a second`, async (t) => {
     const drawn: { readonly at: number; readonly why: string }[] = [];
     const frames = paceFrames((why) => drawn.push({ at: performance.now(), why }));
     const timers = [setInterval(frames.heard, 1), setInterval(frames.acted, keyEveryMs)];
@@ -21,7 +21,7 @@ for (const keyEveryMs of [1, 34, 40, 48, 55, 70, 100, 1_000]) {
   });
 }
 
-test('where nothing happens nothing is drawn', async (t) => {
+test('one message draws one frame, and an idle console draws no more', async (t) => {
   let drawn = 0;
   const frames = paceFrames(() => (drawn += 1));
   t.teardown(frames.stop);

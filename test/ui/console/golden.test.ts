@@ -10,7 +10,7 @@ import { scenes } from './scenes.js';
 const all = goldens();
 
 for (const { file, frame, size } of all) {
-  test(`the frame ${file} is as it was reviewed, and fits its terminal`, (t) => {
+  test(`the frame ${file} matches its golden file, and fits its terminal`, (t) => {
     t.deepEqual(formFaults(frame, size), []);
     t.is(kept(frame), readFileSync(path.join(goldenDirectory, file), 'utf8'));
   });
@@ -32,7 +32,7 @@ test('a narrow terminal shows what is typed to confirm, the cluster, and how man
     }
 });
 
-test('a terminal that is too low for the overview shows its first rows whole', (t) => {
+test('a terminal that is too short for the overview still shows the first problem and the first controller', (t) => {
   for (const rows of [16, 18, 20]) {
     const frame = frameOf(degradedState({ columns: 60, rows }));
     t.regex(frame, /n3 \(voter\) has been silent.*\n +→ Start it/u);

@@ -31,7 +31,7 @@ function menuOf(state: State, id: string): readonly string[] {
   return overlay?.kind === 'menu' ? overlay.items.map(({ digit, command }) => `${digit ?? '-'} ${command}`) : [];
 }
 
-test('an action keeps its digit, whichever controllers are blank, silent or leading', (t) => {
+test('a menu action keeps its digit, whichever controllers are blank, silent or leading', (t) => {
   const rest = ['4 remove n3', '5 demote n3', '7 upgrade n3'];
   t.deepEqual(menuOf(withBlank(), 'n3'), ['1 member n3', '3 replace n3', ...rest]);
   t.deepEqual(menuOf(withBlank('n4'), 'n3'), ['1 member n3', '3 replace n3 n4', ...rest]);
@@ -42,7 +42,7 @@ test('an action keeps its digit, whichever controllers are blank, silent or lead
   t.deepEqual(dialogOf(chosen)?.parameters, { workflow: 'remove', node: 'n3' });
 });
 
-test('the words of a replacement, or the id alone, do not confirm a removal', (t) => {
+test('only "remove n3" confirms a removal, not "replace n3" or the id alone', (t) => {
   const parameters = { workflow: 'remove', node: 'n3' } as const;
   const asked = stateAfter(withBlank('n4'), ...keys('2', 'j', 'j', 'a', '4'));
   const request = { verb: 'operation.plan', number: dialogOf(asked)?.number ?? 0, params: parameters } as const;
@@ -51,7 +51,7 @@ test('the words of a replacement, or the id alone, do not confirm a removal', (t
   t.deepEqual(['n3', 'replace n3', 'remove', 'remove n3'].map(starts), [false, false, false, true]);
 });
 
-test('a lost member is to be replaced if a blank controller waits, in the words of the palette or of the shell', (t) => {
+test('the remedy for a lost member is replace if a blank controller exists and remove otherwise, in console and CLI', (t) => {
   const remedy = ({ reasons }: ReturnType<typeof healthOf>) =>
     reasons.find(({ code }) => code === 'member-silent')?.remedy.split('will not return: ')[1];
   t.is(remedy(healthOf(withBlank(), ':')), ':remove n3');

@@ -34,7 +34,7 @@ import {
 } from './fixtures.js';
 import { frameOf } from './frame.js';
 
-test('each reason for concern has the keys that mend it', (t) => {
+test('health problems are listed with numbered quick fixes, and a disconnected console offers none', (t) => {
   t.deepEqual(
     quickFixesOf(degradedState()).map(({ reason, command, number }) => `${reason.code}: m${number} ${command}`),
     ['member-silent: m1 actions n3', 'waits-to-join: m2 join n4', 'routers-offline: m3 routers offline'],
@@ -50,7 +50,7 @@ test('each reason for concern has the keys that mend it', (t) => {
   );
 });
 
-test('m and a number open the checks, and change nothing by themselves', (t) => {
+test('a quick fix opens a plan or a menu, and starts no operation', (t) => {
   const [state, effects] = reduceAll(degradedState(), keys('m', '2'));
   t.deepEqual(dialogOf(state)?.parameters, { workflow: 'join', node: 'n4', role: 'voter' });
   t.deepEqual(
@@ -62,7 +62,7 @@ test('m and a number open the checks, and change nothing by themselves', (t) => 
   t.regex(stateAfter(healthyState(), ...keys('m')).view.flash?.sentence ?? '', /There is nothing to fix/);
 });
 
-test('an operation that is under way, or failed lately, is among what needs attention', (t) => {
+test('a running or recently failed operation is listed as needing attention', (t) => {
   const among = (operation: Operation, later = 0) =>
     quickFixesOf(stateAfter(healthyState(), { type: 'operation', operation }, tick(startAt + 20_000 + later)))
       .filter(({ reason }) => reason.operation !== undefined)
@@ -73,14 +73,14 @@ test('an operation that is under way, or failed lately, is among what needs atte
   t.deepEqual(among(failedJoin, operationFailedMs), []);
 });
 
-test('a silent member offers how to start it, and not to lead', (t) => {
+test('the menu of a silent member shows how to start it, and offers no leadership transfer', (t) => {
   const menu = frameOf(stateAfter(degradedState(), ...keys('m', '1')));
   t.regex(menu, /1▸ Show n3, and how to start it/u);
   t.notRegex(menu, /Transfer leadership to n3/u);
   t.regex(frameOf(stateAfter(degradedState(), ...keys('m', '1', '1'))), /systemctl restart quorate-controller/u);
 });
 
-test('a member that fell silent before the console was started is shown as the leader has it', (t) => {
+test("a member that fell silent before the console started is shown with the leader's data about it", (t) => {
   const n3 = progressOf('n3', { active: false, state: 'probe', match: 17_950, lag: 254, lastContactMs: 50_000 });
   const n1 = statusOf('n1', { raft: { progress: [progressOf('n1'), progressOf('n2'), n3] } });
   const frame = frameOf(stateAfter(healthyState(undefined, [n1, statusOf('n2')]), ...keys('m', '1', '1')));
@@ -89,7 +89,7 @@ test('a member that fell silent before the console was started is shown as the l
   t.regex(frame, /match 17,950, 254 behind, last contact 50 s ago/u);
 });
 
-test('marked rows are what is copied and saved; esc gives the marks up first', (t) => {
+test('copy and save act on the marked rows, and esc clears the marks before it leaves the screen', (t) => {
   const marked = stateAfter(degradedState(), ...keys('3', 'space', 'space'));
   t.deepEqual(marked.view.lists.routers.marks, ['edge-ams-1', 'edge-fra-1']);
   const [, [copy]] = reduceAll(marked, keys('y'));
@@ -104,7 +104,7 @@ test('marked rows are what is copied and saved; esc gives the marks up first', (
   t.is(all?.type === 'save' ? all.text.trimEnd().split('\n').length : 0, 5);
 });
 
-test('marks are bounded', (t) => {
+test('the number of marked rows is limited', (t) => {
   const state = stateAfter(degradedState(), ...keys('3'));
   const full = Array.from({ length: marksMax }, (_, index) => `other-${index}`);
   const lists = { ...state.view.lists, routers: { ...state.view.lists.routers, marks: full } };
@@ -129,7 +129,7 @@ test('a chart keeps the peaks, and leaves what was not measured empty', (t) => {
   t.deepEqual(inColumns([], 107, 8, 4), [null, null, null, null]);
 });
 
-test('the metrics of a controller are what its statuses said, second by second', (t) => {
+test('the metrics of a controller are derived from its statuses, one value per second', (t) => {
   let state = freshState();
   for (let second = 0; second < 5; second += 1) {
     const at = 1_795_257_131_000 + second * 1_000;
@@ -153,7 +153,7 @@ test('the metrics of a controller are what its statuses said, second by second',
   t.is(series?.commitP99, undefined, 'what was not said is not there');
 });
 
-test('a file of keys gives actions other keys, and takes theirs away', (t) => {
+test('a key bindings file replaces the default keys of the actions that it lists', (t) => {
   const keymap = remapped(
     { list: { down: ['n', 'down'] }, everywhere: { quit: 'ctrl-q', 'screen-1': 0 } },
     'keys.yaml',
@@ -176,7 +176,7 @@ test('in a terminal that is too small, the key that the screen names quits', (t)
   t.deepEqual(reduceAll(state, keys('q'))[1], []);
 });
 
-test('a file of keys that would leave a key dead or with two meanings is refused, and says where', (t) => {
+test('a key bindings file with an unknown name or an invalid, missing or conflicting key is refused', (t) => {
   const refused = (given: unknown): string => {
     const error = t.throws(() => remapped(given, 'keys.yaml'), { instanceOf: QuorateError });
     return `${error?.message} ${error?.remedy}`;
@@ -189,7 +189,7 @@ test('a file of keys that would leave a key dead or with two meanings is refused
   t.regex(refused('list'), /must map each context/);
 });
 
-test('every workflow of the contract has a name that people read, whatever its parameters', (t) => {
+test('operations get a readable title from their workflow and parameters', (t) => {
   const titles = [
     operationTitle({ parameters: { workflow: 'replace', node: 'n3', with: 'n4', role: 'voter' } }),
     operationTitle({
@@ -214,7 +214,7 @@ test('every workflow of the contract has a name that people read, whatever its p
   ]);
 });
 
-test('every workflow of the contract is offered where it makes sense', (t) => {
+test("the console's offers cover every workflow except promote, restore and the key workflows", (t) => {
   const alarms = [{ code: 'routers-not-following', severity: 'warning', message: '', remedy: '', since: 0 }] as const;
   const offered = new Set(
     [

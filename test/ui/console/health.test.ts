@@ -26,7 +26,7 @@ const diskFull = {
 };
 const codes = (state: State) => judgeHealth(state).reasons.map((reason) => reason.code);
 
-test('a cluster of three that works is healthy, and the sentence says who leads and what it survives', (t) => {
+test('a working cluster of three is healthy, and the summary names the leader and the failures it survives', (t) => {
   const health = judgeHealth(hearing(...all));
   t.is(health.sentence, 'Healthy: 3 of 3 voters, leader n1, survives 1 failure');
   t.is(health.level, 'ok');
@@ -34,7 +34,7 @@ test('a cluster of three that works is healthy, and the sentence says who leads 
   t.is(health.failuresSurvived, 1);
 });
 
-test('a console that remembers an earlier cluster, or an earlier life, agrees with a fresh status', (t) => {
+test('a console that saw an earlier cluster or incarnation agrees with a fresh status', (t) => {
   const oldLeader = statusOf('n9', { insecure: ['tls'], raft: { role: 'leader', term: 900, applied: 90_000 } });
   const alone = statusOf('n1', { state: 'standalone', raft: null, sequence: 2 });
   t.is(firstDisagreement([oldLeader, ...all, statusOf('n2', { state: 'stopping', sequence: 2 }), alone]), null);
@@ -68,7 +68,7 @@ test('writes count as failing only after the time that the leader derives from i
   t.deepEqual([takesWrites(4_000), takesWrites(5_000)], [true, false]);
 });
 
-test('a cluster that others can listen to says so, in its reasons and in a sentence for every screen', (t) => {
+test('controllers without TLS or authentication cause an INSECURE warning', (t) => {
   t.is(insecurityOf(hearing(...all)), null);
   const open = hearing(
     statusOf('n1'),
@@ -105,7 +105,7 @@ test('after an election only members that have answered the new leader count', (
   t.deepEqual([code, sentence], ['member-silent', 'n3 (voter) has been silent for 5 s.']);
 });
 
-test('right after the start nobody is missed yet; later somebody is', (t) => {
+test('missing controllers are not an error right after the console starts, but are after 60 s', (t) => {
   const begun = stateAfter(freshState(), tick(startAt - 59_000));
   t.is(judgeHealth(begun).level, 'info');
   const waited = judgeHealth(stateAfter(begun, tick(startAt)));
@@ -114,7 +114,7 @@ test('right after the start nobody is missed yet; later somebody is', (t) => {
   t.true((waited.reasons[0]?.remedy ?? '') !== '');
 });
 
-test('blank controllers alone are no cluster', (t) => {
+test('a set of only blank controllers is reported as NO CLUSTER', (t) => {
   const health = judgeHealth(hearing(blankStatus('n1'), blankStatus('n2')));
   t.is(health.sentence, 'NO CLUSTER yet: 2 blank controllers found, none is a member');
   t.deepEqual(
@@ -123,7 +123,7 @@ test('blank controllers alone are no cluster', (t) => {
   );
 });
 
-test('without a leader, but with a majority heard, an election is due', (t) => {
+test('a reachable majority without a leader is reported as NO LEADER, with an election due', (t) => {
   const electing = (id: string) =>
     statusOf(id, { raft: { role: 'candidate', leader: null, term: 6, hasQuorum: false } });
   const state = stateAfter(hearing(electing('n1'), electing('n2'), electing('n3')), tick(startAt + 1_500));
@@ -131,7 +131,7 @@ test('without a leader, but with a majority heard, an election is due', (t) => {
   t.is(judgeHealth(state).level, 'bad');
 });
 
-test('one voter of three that is heard is no quorum', (t) => {
+test('one reachable voter of three is reported as NO QUORUM', (t) => {
   const lonely = statusOf('n2', { raft: { role: 'pre-candidate', leader: null, hasQuorum: false } });
   const silent = stateAfter(hearing(...all), tick(startAt + 10_000), {
     type: 'status',
@@ -143,7 +143,7 @@ test('one voter of three that is heard is no quorum', (t) => {
   t.is(health.failuresSurvived, null);
 });
 
-test('a leader that says it has no quorum is believed', (t) => {
+test('health is NO QUORUM when the leader itself reports that it has no quorum', (t) => {
   const away = { active: false, lastContactMs: 9_000 };
   const cut = statusOf('n1', {
     raft: { hasQuorum: false, progress: [progressOf('n2', away), progressOf('n3', away)] },
@@ -162,7 +162,7 @@ test('a leader that fell silent is uncertain, not healthy', (t) => {
   t.is(health.failuresSurvived, null);
 });
 
-test('a leader that members follow, but whose status is missing, is said to be followed', (t) => {
+test("health is DEGRADED if the leader's status is missing but other members follow it", (t) => {
   const later = stateAfter(
     hearing(...all),
     tick(startAt + 8_000),
@@ -175,7 +175,7 @@ test('a leader that members follow, but whose status is missing, is said to be f
   );
 });
 
-test('the word of an old leader from before the election is no second leader', (t) => {
+test("the old leader's status from before an election does not count as a second leader", (t) => {
   const elected = statusOf('n2', {
     raft: { role: 'leader', term: 6, leader: 'n2', progress: [progressOf('n1', { active: true }), progressOf('n3')] },
     sequence: 2,
@@ -184,7 +184,7 @@ test('the word of an old leader from before the election is no second leader', (
   t.is(judgeHealth(state).sentence, 'Healthy: 3 of 3 voters, leader n2, survives 1 failure');
 });
 
-test('right after a failover the list has one leader: the other was it', (t) => {
+test('right after a failover, the member list shows one leader and marks the other as the old leader', (t) => {
   const before = statusOf('n2', { raft: { role: 'leader', term: 4, leader: 'n2' } });
   const rows = membersOf(hearing(before, statusOf('n1'), statusOf('n3')));
   t.deepEqual(
@@ -196,7 +196,7 @@ test('right after a failover the list has one leader: the other was it', (t) => 
   t.is(two.filter((row) => memberRole(row).text === 'leader').length, 2, 'two in one term are both shown');
 });
 
-test('one who still says that it leads an older term is a stale leader', (t) => {
+test('a member that still claims to lead an older term is reported as a stale leader', (t) => {
   const elected = statusOf('n2', {
     raft: { role: 'leader', term: 6, leader: 'n2', progress: [progressOf('n1', { active: false }), progressOf('n3')] },
   });
@@ -211,7 +211,7 @@ test('one who still says that it leads an older term is a stale leader', (t) => 
   t.is(judgeHealth(state).sentence, 'DEGRADED: 2 of 3 voters, leader n2, survives no failure');
 });
 
-test('two leaders in one term must never be, and are the worst that is said', (t) => {
+test('two leaders in one term of the same cluster are reported as the most severe problem', (t) => {
   const other = statusOf('n2', {
     raft: { role: 'leader', leader: 'n2', progress: [progressOf('n1'), progressOf('n3')] },
   });
@@ -225,7 +225,7 @@ test('two leaders in one term must never be, and are the worst that is said', (t
   );
 });
 
-test('a member that is silent, or that the leader does not reach, costs a failure', (t) => {
+test('a voter that is silent or unreachable from the leader reduces the failures that the cluster survives', (t) => {
   const n1 = statusOf('n1', {
     raft: { progress: [progressOf('n2'), progressOf('n3', { active: false, lastContactMs: 9_000 })] },
   });
@@ -246,7 +246,7 @@ test('a member that runs on the directory of its removed predecessor is named as
   t.regex(reasons[0]?.sentence ?? '', /^n3 runs on an old data directory/);
 });
 
-test('one that the leader lost and that was not heard for two seconds is not said to speak', (t) => {
+test('a member that neither the leader nor the console has heard for two seconds is reported as silent', (t) => {
   const lost = statusOf('n1', {
     sequence: 2,
     raft: { progress: [progressOf('n2'), progressOf('n3', { active: false, lastContactMs: 2_400 })] },
@@ -263,7 +263,7 @@ test('one that the leader lost and that was not heard for two seconds is not sai
   );
 });
 
-test('a member that the leader reaches and this console does not, is not called down', (t) => {
+test('a member that the leader reaches but the console does not is not reported as down', (t) => {
   const health = judgeHealth(hearing(statusOf('n1'), statusOf('n2')));
   t.deepEqual(
     health.reasons.map((reason) => [reason.code, reason.level]),
@@ -272,7 +272,7 @@ test('a member that the leader reaches and this console does not, is not called 
   t.is(health.failuresSurvived, 1);
 });
 
-test('a learner that begins with a snapshot is no concern; a voter that needs one is', (t) => {
+test('a snapshot transfer is a warning for a voter, but not for a learner', (t) => {
   const taking = (configuration: Partial<NonNullable<NodeStatus['raft']>['configuration']>) =>
     hearing(
       statusOf('n1', {
@@ -302,7 +302,7 @@ test('a follower that is thousands of entries behind is named', (t) => {
   t.is(health.reasons[0]?.sentence, 'n3 is 5,210 entries behind the leader.');
 });
 
-test('while membership changes, both majorities count', (t) => {
+test('in a joint configuration, both majorities count toward the failures survived', (t) => {
   const joint = { voters: ['n1', 'n2', 'n4'], votersOutgoing: ['n1', 'n2', 'n3'], learners: [], learnersNext: [] };
   const n1 = statusOf('n1', {
     raft: { configuration: joint, progress: [progressOf('n2'), progressOf('n3', { active: false }), progressOf('n4')] },
@@ -314,7 +314,7 @@ test('while membership changes, both majorities count', (t) => {
   t.is(health.sentence, 'DEGRADED: 3 of 4 voters, leader n1, survives no failure');
 });
 
-test('a single voter works without reserve, and says so', (t) => {
+test('a cluster with a single voter is reported as NO RESERVE', (t) => {
   const one = { voters: ['n1'], votersOutgoing: [], learners: [], learnersNext: [] };
   const health = judgeHealth(hearing(statusOf('n1', { raft: { configuration: one, progress: [] } })));
   t.is(health.sentence, 'NO RESERVE: 1 of 1 voter, leader n1, survives no failure');
@@ -335,7 +335,7 @@ test('an even number of voters is healthy, with a word of advice', (t) => {
   );
 });
 
-test('a console that is cut off says so, and says of when the rest is', (t) => {
+test('a disconnected console says so, and gives the time of the data that it shows', (t) => {
   const state = stateAfter(hearing(...all), { type: 'connection', up: false }, tick(startAt + 4_000));
   const health = judgeHealth(state);
   t.is(health.sentence, 'Console disconnected from NATS for 4 s; the data shown is from 10:32:11');
@@ -344,12 +344,12 @@ test('a console that is cut off says so, and says of when the rest is', (t) => {
   t.regex(judgeHealth(stateAfter(hearing(...all), lost)).reasons[0]?.remedy ?? '', /Check 10\.0\.0\.1:4222 and/u);
 });
 
-test('all silent while the connection is up is not the same as being cut off', (t) => {
+test('silence of all controllers is reported as NO CONTROLLER while the console is connected', (t) => {
   const health = judgeHealth(stateAfter(hearing(...all), tick(startAt + 12_000)));
   t.is(health.sentence, 'NO CONTROLLER seen for 12 s; the data shown is from 10:32:11');
 });
 
-test('alarms of controllers are reasons, with their remedy', (t) => {
+test("a controller's alarm appears in the health report with its remedy", (t) => {
   const alarm = {
     code: 'disk-slow',
     severity: 'warning' as const,
@@ -371,14 +371,14 @@ test('alarms of controllers are reasons, with their remedy', (t) => {
   ]);
 });
 
-test('a blank, a removed and a damaged controller are said to be what they are', (t) => {
+test('blank, removed and damaged controllers are each reported with their own code', (t) => {
   const removed = statusOf('n5', { state: 'removed', raft: null });
   const damaged = statusOf('n6', { state: 'damaged', raft: null });
   const found = codes(hearing(...all, blankStatus('n4'), removed, damaged));
   t.deepEqual(found, ['damaged', 'waits-to-join', 'removed-runs']);
 });
 
-test('in a rolling upgrade it says who is behind, and what waits for them; after it, nothing', (t) => {
+test('during a rolling upgrade, health names the members still to upgrade and the features that wait for them', (t) => {
   const upgraded = (id: string) => statusOf(id, { version: '0.2.0', protocol: supportedVersions });
   const [mixed] = judgeHealth(hearing(statusOf('n1'), upgraded('n2'), statusOf('n3'))).reasons;
   t.is(mixed?.code, 'mixed-versions');
@@ -392,7 +392,7 @@ test('in a rolling upgrade it says who is behind, and what waits for them; after
   t.is(judgeHealth(hearing(statusOf('n1'), statusOf('n2'), patched)).reasons[0]?.remedy, 'Finish the upgrade.');
 });
 
-test('how far one is behind that a new leader has not reached yet is not known, and is not called a lag', (t) => {
+test('the lag of a follower that a new leader has not reached yet is unknown, and is not reported', (t) => {
   t.is(lagOf(progressOf('n2', { match: 0, lag: 18_204, active: false })), null);
   t.is(lagOf(progressOf('n2', { match: 0, lag: 18_204, active: true })), 18_204, 'a new learner holds nothing');
   t.is(lagOf(progressOf('n2', { match: 0, lag: 18_204, state: 'probe' })), null, 'right after an election');
@@ -403,7 +403,7 @@ test('how far one is behind that a new leader has not reached yet is not known, 
   t.false(codes(hearing(unreached, statusOf('n2'), statusOf('n3'))).includes('lags'));
 });
 
-test('a console that starts after a member fell silent learns from the leader since when', (t) => {
+test('a console that starts after a member fell silent gets the duration of the silence from the leader', (t) => {
   const lost = statusOf('n1', {
     raft: { progress: [progressOf('n2'), progressOf('n3', { active: false, state: 'probe', lastContactMs: 50_000 })] },
   });
@@ -411,7 +411,7 @@ test('a console that starts after a member fell silent learns from the leader si
   t.is(reason?.sentence, 'n3 (voter) has not answered the leader for 50 s.');
 });
 
-test('routers that are away are told of, and do not make the cluster ill', (t) => {
+test('offline routers are reported, but the cluster stays healthy', (t) => {
   const health = judgeHealth(hearing(statusOf('n1', { routers: { online: 3, known: 5 } }), ...all.slice(1)));
   t.is(health.level, 'ok');
   t.deepEqual(
@@ -426,7 +426,7 @@ const led = (progress: Readonly<Record<string, Partial<ProgressView>>>, stalledM
     raft: { stalledMs, progress: ['n1', 'n2', 'n3'].map((id) => progressOf(id, { full: false, ...progress[id] })) },
   });
 
-test('a voter whose disk is full is heard, and carries nothing: with two of them nothing can be written', (t) => {
+test('a voter with a full disk does not count toward the quorum, and two of three mean NO WRITES', (t) => {
   const one = judgeHealth(hearing(led({ n3: { full: true } }), statusOf('n2'), statusOf('n3', { alarms: [diskFull] })));
   t.is(one.sentence, 'DEGRADED: 2 of 3 voters, leader n1, survives no failure');
   t.deepEqual(one.ableVoters, ['n1', 'n2']);
@@ -446,12 +446,12 @@ test('a voter whose disk is full is heard, and carries nothing: with two of them
   t.is(both.reasons[0]?.sentence, 'Nothing can be written: the disk of n3 is full; n2 is unreachable.');
 });
 
-test('of a leader that is too old to say whose disk is full, the alarms of the others say it', (t) => {
+test("full disks are detected from the members' alarms if the leader's version does not report them", (t) => {
   const full = { alarms: [diskFull] };
   t.is(judgeHealth(hearing(statusOf('n1'), statusOf('n2', full), statusOf('n3', full))).level, 'bad');
 });
 
-test('heartbeats alone make nobody healthy: a voter has to acknowledge, and a leader to commit', (t) => {
+test('a voter that does not acknowledge entries, or a leader that does not commit, is unhealthy despite heartbeats', (t) => {
   const silent = judgeHealth(hearing(led({ n2: { stalledMs: 4_000 } }), statusOf('n2'), statusOf('n3')));
   t.is(silent.sentence, 'DEGRADED: 2 of 3 voters, leader n1, survives no failure');
   t.deepEqual(
@@ -463,7 +463,7 @@ test('heartbeats alone make nobody healthy: a voter has to acknowledge, and a le
   t.is(stalled.sentence, 'NO WRITES: leader n1 is running, but has committed nothing for 1 s while writes wait');
 });
 
-test('a clock that is hours away from the others is told of, and so is a NATS server without a second one', (t) => {
+test('health reports a clock that is hours off, and a single NATS server', (t) => {
   const nats = (server: string, servers: number) => ({ nats: { server, servers } });
   const clocks = hearing(statusOf('n1'), statusOf('n2'), statusOf('n3', { at: startAt + 3 * 3_600_000 }));
   t.is(judgeHealth(clocks).reasons[0]?.sentence, 'The clock of n3 is 3 h ahead of those of the other controllers.');

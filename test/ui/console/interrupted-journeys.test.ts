@@ -13,9 +13,9 @@ const older: Launch = { env: { QUORATE_PROTOCOL_MAX: '1' } };
 const newer: Launch = {};
 
 if (findTool('tmux') === undefined) {
-  test.skip('journeys through the console need tmux', () => undefined);
+  test.skip('interrupted journeys through the console need tmux', () => undefined);
 } else {
-  test.serial('migrate by keys; an upgrade goes on without its terminal and without its leader', async (t) => {
+  test.serial('the console migrates a standalone controller, and an upgrade survives the loss of its terminal and leader', async (t) => {
     t.timeout(240_000);
     const cluster = await startCluster({ standalone: true, routers: 1, launch: older });
     const first = await consoleOn(cluster);

@@ -60,7 +60,7 @@ if (findTool('tmux') === undefined) {
   const cluster = await startCluster({ controllers: 3, routers: 1 });
   test.after.always(() => cluster.end());
 
-  test.serial('join, hand over, edit, restore and remove, all by keys', async (t) => {
+  test.serial("an operator joins, transfers leadership, edits, restores and removes with the console's keys", async (t) => {
     t.timeout(180_000);
     await cluster.startBlank('n4');
     const terminal = await consoleOn(cluster);
@@ -117,7 +117,7 @@ if (findTool('tmux') === undefined) {
   });
 
   test.serial(
-    'a killed leader, a failed check, a locked console, a lost nats-server: the screen says what is so',
+    'the console reports its lock, a killed leader, a failed check and a lost nats-server',
     async (t) => {
       const terminal = await consoleOn(cluster, '--read-only');
       await terminal.waitForText('Healthy: 3 of 3 voters', waitMs);

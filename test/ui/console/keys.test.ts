@@ -23,7 +23,7 @@ const noKey: InkKey = {
 const names = (input: string, key: Partial<InkKey> = {}) =>
   keysOf(input, { ...noKey, ...key }).map((press) => press.name);
 
-test('keys get the names that the table uses', (t) => {
+test('key presses get the names that the key bindings use', (t) => {
   t.deepEqual(names('j'), ['j']);
   t.deepEqual(names('', { downArrow: true }), ['down']);
   t.deepEqual(names('d', { ctrl: true }), ['ctrl-d']);
@@ -32,7 +32,7 @@ test('keys get the names that the table uses', (t) => {
   t.deepEqual(names(' '), ['space']);
 });
 
-test('keys that were typed faster than they were read are taken apart', (t) => {
+test('input that contains several keys is split into single key presses', (t) => {
   t.deepEqual(names('n4\r'), ['n', '4', 'enter']);
   t.deepEqual(names('4\tj'), ['4', 'tab', 'j']);
   t.deepEqual(names('\u0015n4'), ['ctrl-u', 'n', '4']);
@@ -40,7 +40,7 @@ test('keys that were typed faster than they were read are taken apart', (t) => {
   t.deepEqual(names('日é'), ['日', 'é']);
 });
 
-test('a key that is not known types nothing', (t) => {
+test('unknown control characters produce no key press', (t) => {
   t.deepEqual(names('\u0000\u001f'), []);
 });
 
@@ -48,14 +48,14 @@ test('esc and a key right after it are two keys, though they look like one with 
   t.deepEqual(names(':', { meta: true }), ['esc', ':']);
 });
 
-test('within one context no key means two things', (t) => {
+test('no key is bound to two actions within one context', (t) => {
   for (const context of contexts) {
     const keys = bindings.filter((binding) => binding.context === context).flatMap((binding) => binding.keys);
     t.deepEqual(keys.length, new Set(keys).size, context);
   }
 });
 
-test('the nearest context decides', (t) => {
+test('a key is resolved only in the active contexts', (t) => {
   t.is(defaultKeymap.actionOf('l', ['list', 'everywhere']), 'enter');
   t.is(defaultKeymap.actionOf('?', ['list', 'everywhere']), 'help');
   t.is(defaultKeymap.actionOf('l', ['line']), null);

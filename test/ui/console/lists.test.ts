@@ -68,7 +68,7 @@ function counted(frame: string, title: string, row: RegExp): { readonly shown: n
 }
 
 for (const alarms of [0, 12]) {
-  test(`at 80x24, seven controllers and ${alarms} alarms: each list that is cut says by how much, and which key shows all`, (t) => {
+  test(`at 80x24 with seven controllers and ${alarms} alarms, each truncated list says how many rows are hidden`, (t) => {
     const size = { columns: 80, rows: 24 };
     const overview = frameOf(sevenState(size, alarms));
     const members = counted(overview, 'Controllers', /^[▸ ][* ] ?n\d /u);
@@ -83,7 +83,7 @@ for (const alarms of [0, 12]) {
   });
 }
 
-test('the key that shows all of a list is the one that the operator gave it', (t) => {
+test('the hint on a truncated list names the remapped key', (t) => {
   const keymap = keymapOf(bindings.map((each) => (each.action === 'screen-2' ? { ...each, keys: ['c'] } : each)));
   const frame = frameOf({ ...sevenState({ columns: 80, rows: 24 }, 12), keymap });
   t.true(frame.includes('… 1 more (key c)'), frame);
@@ -136,11 +136,11 @@ test('a click puts the cursor on a row, a second one opens it, and the wheel scr
   t.is(cursorOf(inPanel, 'overview.routers'), 1);
 });
 
-test('names are in the order in which people count', (t) => {
+test('names are sorted in natural order, with f2 before f10', (t) => {
   t.deepEqual(['f10', 'f2', 'f1', 'F3', 'f02'].toSorted(byText), ['f1', 'f02', 'f2', 'F3', 'f10']);
 });
 
-test('a router that the controllers refuse is shown as refused, in the list and with why and what to do in full', (t) => {
+test('a refused router is marked in the list, and its details show the reason and the remedy', (t) => {
   const size = { columns: 120, rows: 40 };
   const refused = new QuorateError(
     'unsupported-version',
@@ -160,7 +160,7 @@ test('a router that the controllers refuse is shown as refused, in the list and 
   t.regex(opened, /Upgrade the controllers\./);
 });
 
-test('counts are written with their thousands apart wherever they stand', (t) => {
+test('counts have thousands separators on the overview, controller, router and event screens', (t) => {
   const routers = Array.from({ length: 10_000 }, (_, index) =>
     routerOf(`edge-${index}`, { online: index >= 1_234, inSync: index >= 2_345 }),
   );
@@ -202,7 +202,7 @@ test('counts are written with their thousands apart wherever they stand', (t) =>
   for (const frame of frames) t.deepEqual(frame.match(/(?<![\d,@:.\w-])\d{4,}(?![\d@:.\w-])/gu), null);
 });
 
-test('a name that is long leaves what is to be known of it in the heading', (t) => {
+test('a long name in a heading is shortened so that the text after it stays visible', (t) => {
   const name = `before-migrate-${'37bc69b2'.repeat(6)}.snapshot`;
   const spans = headingSpans({ title: `Restore ${name}`, info: [{ text: 'nothing was changed yet' }], width: 60 });
   const text = spans.map((span) => span.text).join('');

@@ -71,7 +71,7 @@ const sizes = [
   { columns: 200, rows: 60 },
 ] as const;
 
-test('every screen draws what a newer controller says', (t) => {
+test('screens still fit the terminal when a newer controller sends unknown values', (t) => {
   for (const size of sizes) {
     const state = newerState(size.columns, size.rows);
     for (const pressed of [
@@ -91,14 +91,14 @@ test('every screen draws what a newer controller says', (t) => {
   }
 });
 
-test('a controller in a state that is not known is shown in it, and is not called silent or up', (t) => {
+test('a controller with an unknown state and role is shown with those names', (t) => {
   const row = frameOf(stateAfter(newerState(120, 40), ...keys('2')))
     .split('\n')
     .find((line) => / n2 /u.test(line));
   t.regex(row ?? '', /▲ dormant +witness/u);
 });
 
-test('an operation that is not known stands in the list, beside those that are, and opens', (t) => {
+test('an operation of an unknown workflow is listed with the known ones, and can be opened', (t) => {
   const state = stateAfter(newerState(120, 40), ...keys('6'));
   const list = frameOf(state);
   t.regex(list, /rebalance zones n2 zones .* ○ on hold /u);
@@ -111,13 +111,13 @@ test('an operation that is not known stands in the list, beside those that are, 
   t.regex(text, /resumed by olga .*: sideways/u);
 });
 
-test('the command line calls it by its words', (t) => {
+test('the command line builds the title of an unknown workflow from its name and parameters', (t) => {
   t.is(titleOf(newer), 'Rebalance zones n2 zones a, b constructor x');
   t.is(titleOf(newerRole), 'Join n4 as witness');
   t.is(titleOf(doneJoin), 'Join n4 as voter');
 });
 
-test('a client hands on what a newer controller publishes', async (t) => {
+test('the API client delivers statuses and operations with unknown values from a newer controller', async (t) => {
   const nats = await startNatsServer();
   const connection = await openConnection({ servers: [nats.url], name: 'reader' });
   const client = createApiClient({ connection, cluster: 'demo', from: 'test' });

@@ -35,7 +35,7 @@ function planned(state: State, plan: typeof joinPlan, how: string): State {
   return stateAfter(state, answerOf('operation.plan-resume', request, { ...plan, how }));
 }
 
-test('an operation is cancelled only after the word was typed, once, and its record is then watched', (t) => {
+test('an operation is cancelled only after "cancel" is typed, and is then watched', (t) => {
   const asking = opened(runningJoin);
   t.is(dialogOf(asking)?.phase.step, 'asking');
   t.deepEqual(requests(asking, ...keys('enter')), [], 'enter alone does nothing');
@@ -51,7 +51,7 @@ test('an operation is cancelled only after the word was typed, once, and its rec
   t.like(dialogOf(watched)?.phase, { step: 'watching', operation: id });
 });
 
-test('a refusal stays with its remedy, and is not taken for an answer that may come', (t) => {
+test('a refused cancellation offers no retry, but one that timed out is retried with the same request id', (t) => {
   const asked = stateAfter(opened(runningJoin), ...typing('cancel'), ...keys('enter'));
   const number = dialogOf(asked)?.number ?? 0;
   const request = { verb: 'operation.cancel' as const, number, requestId: 'x', params: { id } };
@@ -68,7 +68,7 @@ test('a refusal stays with its remedy, and is not taken for an answer that may c
   t.like(again, { verb: 'operation.cancel', requestId: (first as { requestId: string }).requestId });
 });
 
-test('a failed operation resumes after its checks and a typed name; where a check fails, not at all', (t) => {
+test('a failed operation resumes only after its checks pass and the confirmation is typed', (t) => {
   const asked = opened(failedJoin);
   t.deepEqual(
     verbs(
@@ -83,7 +83,7 @@ test('a failed operation resumes after its checks and a typed name; where a chec
   t.like(dialogOf(planned(asked, joinPlan, 'none'))?.phase, { step: 'watching' }, 'one that runs is watched');
 });
 
-test('a locked console neither cancels nor resumes, and what is over is not cancelled', (t) => {
+test('a locked console neither cancels nor resumes, and a finished operation cannot be cancelled', (t) => {
   const locked = (operation: typeof runningJoin) =>
     stateAfter({ ...healthyState(), locked: true }, { type: 'operation', operation }, ...keys('6', 'a', 'enter'));
   t.is(dialogOf(locked(runningJoin)), null);

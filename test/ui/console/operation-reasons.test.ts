@@ -43,7 +43,7 @@ function upgradeOf(node: string, more: Partial<OperationView> = {}, detail = `st
   });
 }
 
-test('a member that is being upgraded is not to be removed; another one that is silent may be', (t) => {
+test('health advises removing a silent member, unless that member is being upgraded', (t) => {
   const reasons = withOperation([silent('n2'), silent('n3')], upgradeOf('n2'), now);
   const remedies = new Map(reasons.map(({ node, remedy }) => [node, remedy]));
   t.is(remedies.get('n2'), 'Upgrade n2 is running: Start n2 again');
@@ -53,7 +53,7 @@ test('a member that is being upgraded is not to be removed; another one that is 
   t.is(away?.remedy, 'n2 is away', 'an id keeps its first letter');
 });
 
-test('an operation that failed is said with what to do, for a while', (t) => {
+test('a failed operation is reported with its remedy for a limited time', (t) => {
   const error = { code: 'operation-failed', message: 'n2 did not come back', remedy: 'Start it.' };
   const failed = upgradeOf('n2', { state: 'failed', finishedAt: now - 1_000, error });
   t.like(withOperation([], failed, now), { 0: { code: 'operation-failed', level: 'warn', remedy: 'Start it.' } });

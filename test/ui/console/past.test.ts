@@ -55,7 +55,7 @@ test('a controller keeps one sample a second for 15 minutes, and the console dra
   t.deepEqual(slots(commits, second - 93, 3), [null, null, null]);
 });
 
-test('the leader is asked first, each controller once, and again only after a failure that may pass', (t) => {
+test('recent metrics are requested from the leader first, and requested again only after a transient failure', (t) => {
   const state = hearing('n3', 'n1');
   t.deepEqual(askedForMetrics(state, startAt), ['n1']);
   const after = (code: 'timeout' | 'nats-refused'): State => {
@@ -75,7 +75,7 @@ function withAnswers(frequent: readonly QuorateEvent[], more: boolean): State {
   return stateAfter(hearing('n1'), tick(startAt), answer(rare, false), answer(frequent, more));
 }
 
-test('events of the last 15 minutes are listed once, and counted only where none can be missing', (t) => {
+test('events of the last 15 minutes are listed once, and their rate is shown only where the history is complete', (t) => {
   const offline = routerEvent('edge-1', false, 10_000);
   const state = stateAfter(withAnswers([offline], false), { type: 'events', events: [offline] });
   t.deepEqual(

@@ -386,7 +386,7 @@ const shownIn = ({ view: { places, overlay } }: State): readonly string[] => [
 const step = scenario();
 
 for (let seed = 1; seed <= seeds; seed += 1) {
-  step(`seed ${seed}: after any messages there is a screen that fits`, async (t) => {
+  step(`seed ${seed}: the screen fits the terminal after random messages`, async (t) => {
     // Yield so that AVA can report the previous seed. On a slow machine, all seeds together exceed AVA's idle timeout.
     await nextTurn();
     const random = randomFrom(seed);
@@ -445,7 +445,7 @@ step('the seeds reach every message, every answer, every screen and every step o
   );
 });
 
-test('below the smallest size there is a plain message, with how the cluster is', (t) => {
+test("a terminal below the minimum size shows a plain message with the cluster's health", (t) => {
   for (const size of [
     { columns: 39, rows: 24 },
     { columns: 80, rows: 11 },

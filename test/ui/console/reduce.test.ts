@@ -36,12 +36,12 @@ const requestsOf = (effects: readonly Effect[]) =>
   effects.flatMap((effect) => (effect.type === 'request' ? [effect.request] : []));
 const press = (state: State, ...messages: readonly Message[]) => reduceAll(state, messages);
 
-test('time comes in ticks and never runs backwards', (t) => {
+test("the console's clock ignores a tick with an earlier time", (t) => {
   const state = stateAfter(freshState(), tick(startAt), tick(startAt - 5_000));
   t.is(state.now, startAt);
 });
 
-test('a late status does not turn the screen back; one of a new incarnation counts', (t) => {
+test('an out-of-order status is ignored, but a status of a new incarnation is accepted', (t) => {
   const held = stateAfter(freshState(), tick(startAt), {
     type: 'status',
     status: statusOf('n1', { sequence: 9, raft: { commit: 20_000 } }),
@@ -97,7 +97,7 @@ test('a status that comes a little late leaves no gap between two seconds', (t) 
   t.deepEqual(values, [true, true, true]);
 });
 
-test('statuses that follow each other at once make no rate of their own', (t) => {
+test('two statuses 20 ms apart produce no rate', (t) => {
   const state = stateAfter(
     freshState(),
     tick(startAt),
@@ -150,7 +150,7 @@ test('events per second count whole seconds, and none while the console was cut 
   t.deepEqual(slots(state.events.perSecond, second(4) / 1_000, 5), [2, 0, null, null, null]);
 });
 
-test('a router that went is shown so at once', (t) => {
+test('a router is shown as offline as soon as its event arrives', (t) => {
   const state = stateAfter(healthyState(), {
     type: 'events',
     events: [
@@ -202,7 +202,7 @@ test('the longer the list of routers, the less often it is read', (t) => {
   t.true(readAgain(4_000));
 });
 
-test('a list that could not be read stays, with the reason, and is tried again later', (t) => {
+test('a failed read of the routers keeps the previous list and records the error', (t) => {
   const state = healthyState();
   const [asking] = reduce(state, tick(state.now + 1_000));
   const error = { code: 'no-leader', message: 'no leader answered', remedy: 'Wait.' };
@@ -222,12 +222,12 @@ test('after a reconnect every controller is asked for its status', (t) => {
   t.deepEqual(effects, [{ type: 'collect' }]);
 });
 
-test('nothing is asked for while the console is cut off', (t) => {
+test('a disconnected console sends no requests', (t) => {
   const [, effects] = press(healthyState(), { type: 'connection', up: false }, tick(startAt + 60_000));
   t.deepEqual(effects, []);
 });
 
-test('numbers go to screens, enter goes down, esc back up, - to the screen before', (t) => {
+test('digits switch screens, enter opens a row, esc goes back, and - returns to the previous screen', (t) => {
   const router = stateAfter(healthyState(), ...keys('3', 'j', 'enter'));
   t.deepEqual(placeOf(router), { screen: 'router', router: 'edge-fra-1' });
   t.deepEqual(placeOf(stateAfter(router, ...keys('esc'))), { screen: 'routers' });
@@ -256,7 +256,7 @@ test('a cursor on the first event stays on the newest; below it, it stays on its
   t.true(there.screen === 'event' && there.row.sentence.includes('日本語サービス'));
 });
 
-test('a filter narrows while it is typed, ! leaves out, esc brings back what was', (t) => {
+test('a filter applies while it is typed, ! excludes a word, and esc clears the filter', (t) => {
   const typed = stateAfter(healthyState(), ...keys('3', '/'), ...typing('fra !fra-2'));
   t.deepEqual(
     shownRows(typed, 'routers').rows.map((row) => row.id),
@@ -267,14 +267,14 @@ test('a filter narrows while it is typed, ! leaves out, esc brings back what was
   t.is(shownRows(stateAfter(typed, ...keys('enter', 'esc')), 'routers').rows.length, 5, 'esc clears it later too');
 });
 
-test('sorting goes through the columns, and turns round', (t) => {
+test('s sorts by a column, and S reverses the order', (t) => {
   const ids = (state: State) => shownRows(state, 'routers').rows.map((row) => row.id);
   const sorted = stateAfter(healthyState(), ...keys('3', 's', 'S'));
   t.deepEqual(ids(sorted), ['edge-sfo-1', 'edge-nrt-1', 'edge-fra-2', 'edge-fra-1', 'edge-ams-1']);
   t.is(sorted.view.lists.routers.sort?.column, 'id');
 });
 
-test('events can be held still and let go', (t) => {
+test('the event list can be paused and resumed', (t) => {
   const held = stateAfter(healthyState(), ...keys('5', 'p'), {
     type: 'events',
     events: [clusterEvent('members.changed', 0)],
@@ -297,7 +297,7 @@ test('a late answer for another kind of entity does not fill the list', (t) => {
   t.is(stateAfter(reading, stale).model.readAt, null, 'also while the right one is being read');
 });
 
-test('changes of the model are taken into the list as they are heard', (t) => {
+test('change events update the list of entities', (t) => {
   const state = stateAfter(withModel(healthyState()), {
     type: 'events',
     events: [
@@ -312,20 +312,20 @@ test('changes of the model are taken into the list as they are heard', (t) => {
   );
 });
 
-test('the filter of the model is looked for by the controllers', (t) => {
+test('the filter of the model is sent to the controllers', (t) => {
   const [, effects] = press(withModel(healthyState()), ...keys('/'), ...typing('bill !x'), ...keys('enter'));
   const [request] = requestsOf(effects);
   t.true(request?.verb === 'model.list' && request.params.filter === 'bill');
 });
 
-test('copied text is the answer of the controllers', (t) => {
+test('y copies the selected row as JSON', (t) => {
   const [state, effects] = press(healthyState(), ...keys('3', 'y'));
   const [copy] = effects.filter((effect) => effect.type === 'copy');
   t.is(copy?.type === 'copy' ? JSON.parse(copy.text).id : '', 'edge-ams-1');
   t.is(state.view.flash?.sentence, 'Sent router edge-ams-1 to the clipboard of your terminal.');
 });
 
-test('text that is typed is bounded, and pasting it keeps one line', (t) => {
+test('pasted input is limited to one line of the maximum length', (t) => {
   const state = stateAfter(healthyState(), ...keys('3', '/'), { type: 'paste', text: `${'x'.repeat(1_000)}\nsecond` });
   t.is(state.view.prompt?.input.text, 'x'.repeat(inputLengthMax));
 });
@@ -345,7 +345,7 @@ function planned(command: string, plan = joinPlan): State {
 const startsIn = (effects: readonly Effect[]) =>
   requestsOf(effects).filter((request) => request.verb === 'operation.start');
 
-test('no single key asks for a change: pressed anywhere, none begins one', (t) => {
+test('no single key on screens 1 to 7 plans or starts an operation', (t) => {
   const everyKey = [
     ...'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_/?!.,',
     'enter',
@@ -368,7 +368,7 @@ test('no single key asks for a change: pressed anywhere, none begins one', (t) =
   }
 });
 
-test('a change is started only by its name, typed exactly', (t) => {
+test('an operation starts only after its exact confirmation is typed', (t) => {
   const state = planned('join n4');
   const [wrong, none] = press(state, ...typing('n4'), ...keys('enter'));
   t.deepEqual(startsIn(none), []);
@@ -384,7 +384,7 @@ test('a pasted name confirms nothing', (t) => {
   t.deepEqual(startsIn(effects), []);
 });
 
-test('where a check failed no name is asked for and none is taken', (t) => {
+test('after a failed check, the dialog accepts no confirmation', (t) => {
   const [state, effects] = press(planned('remove n2', removePlanThatFails), ...typing('remove n2'), ...keys('enter'));
   t.deepEqual(startsIn(effects), []);
   t.is(dialogOf(state)?.input.text ?? '', '');
@@ -430,7 +430,7 @@ function startedJoin(): State {
   );
 }
 
-test('steps are shown as they are published, and asked for when nothing was heard for two seconds', (t) => {
+test('a running operation is polled after two seconds without an update, and a finished one is not', (t) => {
   const watching = startedJoin();
   t.is(dialogOf(watching)?.phase.step, 'watching');
   const polls = (state: State, later: number) =>
@@ -444,7 +444,7 @@ test('steps are shown as they are published, and asked for when nothing was hear
   );
 });
 
-test('an older record of an operation does not turn it back', (t) => {
+test('an older record of an operation does not replace a newer one', (t) => {
   const done = stateAfter(
     startedJoin(),
     { type: 'operation', operation: doneJoin },
@@ -453,7 +453,7 @@ test('an older record of an operation does not turn it back', (t) => {
   t.is(done.operations.byId.get(doneJoin.id)?.operation.state, 'done');
 });
 
-test('an unanswered start is asked again with the same request id', (t) => {
+test('a start that timed out is retried with the same request id', (t) => {
   const [asked, effects] = press(planned('join n4'), ...typing('join n4'), ...keys('enter'));
   const [start] = startsIn(effects);
   const error = { code: 'timeout', message: 'no answer came in time', remedy: 'Retry.' };
@@ -468,7 +468,7 @@ test('an unanswered start is asked again with the same request id', (t) => {
   t.deepEqual(second, start);
 });
 
-test('a refused start starts again with the checks', (t) => {
+test('retrying a refused start runs the checks again', (t) => {
   const [asked, effects] = press(planned('join n4'), ...typing('join n4'), ...keys('enter'));
   const [start] = startsIn(effects);
   if (start?.verb !== 'operation.start') return t.fail();
@@ -496,7 +496,7 @@ test('the plan of a dialog that was closed is not shown in the next', (t) => {
   t.is(dialogOf(late)?.phase.step, 'planning');
 });
 
-test('a menu whose command is gone by then does nothing but say so', (t) => {
+test('choosing a menu item that no longer applies closes the menu and sends no request', (t) => {
   const menu = stateAfter(degradedState(), ...keys('2', 'G', 'a', 'j'));
   const joined = stateAfter(menu, tick(menu.now + 500), { type: 'status', status: statusOf('n4', { sequence: 9 }) });
   const [state, effects] = press(joined, ...keys('enter'));
@@ -507,7 +507,7 @@ test('a menu whose command is gone by then does nothing but say so', (t) => {
   t.is(state.view.overlay, null);
 });
 
-test('operations are bounded: the oldest goes', (t) => {
+test('the number of stored operations is limited, and the oldest is dropped', (t) => {
   const many = Array.from(
     { length: operationsMax + 5 },
     (_, index): Message => ({
@@ -520,7 +520,7 @@ test('operations are bounded: the oldest goes', (t) => {
   t.false(state.operations.byId.has('op-0'));
 });
 
-test('the palette offers first what a typed name or word most likely means', (t) => {
+test('the palette ranks the most likely command first', (t) => {
   const first = (query: string): string | undefined => paletteCommands(degradedState(), query)[0]?.id;
   t.is(first('n2'), 'member n2', 'its details, and no change of it');
   t.is(first('routers'), 'routers');
@@ -534,7 +534,7 @@ test('the palette says why leadership cannot go to the leader', (t) => {
   });
 });
 
-test('the palette finds by words, runs what may be typed in full, and recalls', (t) => {
+test('the palette runs commands from abbreviations, and recalls earlier commands', (t) => {
   const asked = stateAfter(degradedState(), ...keys(':'), ...typing('trn2'), ...keys('enter'));
   t.deepEqual(dialogOf(asked)?.parameters, { workflow: 'transfer', to: 'n2' });
   const recalled = stateAfter(asked, ...keys('esc', ':', 'up'));

@@ -53,7 +53,7 @@ function taking(): { readonly state: State; readonly number: number } {
   return { state: stateAfter(state, answerOf('restore.take', request, { ...file, state: 'receiving' })), number };
 }
 
-test('snapshots are asked for only while their screen is open, and each file stands once', (t) => {
+test('snapshots are requested only while their screen is open, and each file is listed once', (t) => {
   t.deepEqual(
     requests(healthyState(), tick(startAt + 400)).filter(({ verb }) => verb === 'snapshot.list'),
     [],
@@ -66,7 +66,7 @@ test('snapshots are asked for only while their screen is open, and each file sta
   );
 });
 
-test('a snapshot that was just taken is looked for at once', (t) => {
+test('the list of snapshots is refreshed right after a snapshot is created', (t) => {
   const request = { verb: 'snapshot.create' as const, node: 'n1', params: {}, requestId: 'x' };
   const taken = answerOf('snapshot.create', request, { path: '/b/c', sizeBytes: 1_000, position: at(5) });
   const asked = (state: State) => requests(state, tick(state.now + 1)).filter(({ verb }) => verb === 'snapshot.list');
@@ -74,7 +74,7 @@ test('a snapshot that was just taken is looked for at once', (t) => {
   t.is(asked(stateAfter(shown(), taken)).length, 3);
 });
 
-test('a file is made ready first: only then come the checks, and nothing was started', (t) => {
+test('a restore stages the snapshot first, and only then runs the checks', (t) => {
   const { state, number } = taking();
   t.is(preparingOf(state)?.progress, 'the leader is fetching it');
   const verifying = stateAfter(state, staged(number, 'verifying'));
@@ -92,7 +92,7 @@ test('a file is made ready first: only then come the checks, and nothing was sta
   );
 });
 
-test('checking again brings the file to whoever leads by now', (t) => {
+test('rerunning the checks stages the snapshot again, in case the leader has changed', (t) => {
   const { state, number } = taking();
   const planning = stateAfter(state, staged(number, 'ready'));
   const request = { verb: 'operation.plan' as const, number: dialogOf(planning)?.number ?? 0, params: { ...restore } };
@@ -102,7 +102,7 @@ test('checking again brings the file to whoever leads by now', (t) => {
   t.like(again, { verb: 'restore.take', node: 'n1', params: { name: 'a' } });
 });
 
-test('a refusal stays on the screen with its remedy, and r tries again', (t) => {
+test('a staging error stops the polling and stays in the dialog, and r retries', (t) => {
   const { state, number } = taking();
   const error = new QuorateError('snapshot-invalid').toWire();
   const request = { verb: 'restore.stage' as const, number, requestId: 'x', params: file };
@@ -116,7 +116,7 @@ test('a refusal stays on the screen with its remedy, and r tries again', (t) => 
   t.is(preparingOf(stateAfter(state, staged(number, 'failed')))?.error?.code, 'snapshot-invalid');
 });
 
-test('once it is closed, a late answer opens nothing', (t) => {
+test('a late answer does not reopen a closed restore dialog', (t) => {
   const { state, number } = taking();
   const closed = stateAfter(state, ...keys('esc'));
   t.is(stateAfter(closed, staged(number, 'ready')).view.overlay, null);

@@ -28,7 +28,7 @@ const requests = (state: State, ...messages: readonly Message[]) =>
   reduceAll(state, messages)[1].flatMap((effect) => (effect.type === 'request' ? [effect.request] : []));
 const statesOf = (state: State): readonly string[] => rolloutRows(state).map(({ id, state: at }) => `${id} ${at}`);
 
-test('each router has its state for the change, the worst first, and one that does not report has only received it', (t) => {
+test("a rollout lists each router's state, worst first, and a router that does not report counts as received", (t) => {
   const all = [
     'edge-7 rejected',
     'edge-3 pending',
@@ -56,7 +56,7 @@ test('routers beyond those that the leader names are not shown as having applied
   t.true(statesOf(following(rejectingState(undefined, other), many)).includes('other-edge-7 rejected'));
 });
 
-test('a rejection needs attention, its fix is the undo of its change, and it ends with the report', (t) => {
+test('a rejected change needs attention until it is no longer reported, and its quick fix is an undo', (t) => {
   const state = rejectingState();
   t.like(quickFixesOf(state)[0], { command: 'undo r18190@1', reason: { code: 'change-rejected', level: 'warn' } });
   const plan = { verb: 'model.plan-undo', params: { change: 'r18190@1', only: false } };
@@ -84,7 +84,7 @@ function read(before: State, ...messages: readonly Message[]): State {
   return stateAfter(state, ...pages.map((page) => answerOf('model.list', request, page)));
 }
 
-test('the filter of the model selects by tag and attribute, beside words, and keeps only matches while it reads', (t) => {
+test('the model filter selects by tag and role attribute, and stores only the matching entities', (t) => {
   const listed = read(healthyState(), ...keys('4'));
   const filtered = (filter: string): State => read(listed, ...keys('/'), ...typing(filter), ...keys('enter'));
   const names = (filter: string): string =>

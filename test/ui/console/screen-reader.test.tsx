@@ -42,7 +42,7 @@ async function spoken(state: State): Promise<string> {
   return (await spokenOneByOne([state])).join('');
 }
 
-test('the overview is read as sentences: where one is, how the cluster is, what to do, who is there', async (t) => {
+test('the overview is read as sentences, without charts, rules or columns', async (t) => {
   const text = await spoken(degradedState());
   t.regex(text, /Quorate demo › Overview/);
   t.regex(text, /DEGRADED: 2 of 3 voters, leader n1, survives no failure/);
@@ -66,7 +66,7 @@ test('every screen can be read out', async (t) => {
 });
 
 for (const [scene, make] of Object.entries(scenes)) {
-  test(`read out, ${scene} says where one is and how the cluster is, and all of it is in the terminal at once`, async (t) => {
+  test(`for a screen reader, ${scene} begins with the location and the health, and fits the terminal`, async (t) => {
     const small = { columns: 80, rows: 24 };
     const text = await spoken(make(small));
     const lines = text

@@ -47,7 +47,7 @@ const routersOnly: Answerer = (verb) => {
   throw new QuorateError('unknown-verb');
 };
 
-test('a shell asks for what it needs and shows what it hears', async (t) => {
+test("the console's shell requests statuses and routers, and applies published statuses and events", async (t) => {
   const { shell, status, event } = shellOn(routersOnly);
   t.teardown(shell.stop);
   await eventually(() => shell.state().nodes.size === 3, { what: 'three controllers' });
@@ -59,7 +59,7 @@ test('a shell asks for what it needs and shows what it hears', async (t) => {
   t.is(shell.state().nodes.get('n4')?.status.state, 'blank');
 });
 
-test('a thousand events at once are one step', async (t) => {
+test('a burst of a thousand events causes at most two state updates', async (t) => {
   const { shell, event } = shellOn(routersOnly);
   t.teardown(shell.stop);
   await eventually(() => shell.state().routers.views.length === 5, { what: 'five routers' });
@@ -72,7 +72,7 @@ test('a thousand events at once are one step', async (t) => {
   t.true(steps <= 2, `${steps} steps`);
 });
 
-test('a key is drawn at once, and keys that are faster than frames may be are drawn together', async (t) => {
+test('a key press is drawn at once, and key presses faster than the frame rate share a frame', async (t) => {
   const { shell, press, event } = shellOn(routersOnly);
   t.teardown(shell.stop);
   await eventually(() => shell.state().routers.views.length === 5, { what: 'five routers' });
@@ -92,7 +92,7 @@ test('a key is drawn at once, and keys that are faster than frames may be are dr
   t.true(draws <= most, `${draws} frames, of ${most} that may be`);
 });
 
-test('a refusal becomes what the screen shows, with its remedy', async (t) => {
+test('a refused plan puts its error into the dialog', async (t) => {
   const { shell, press } = shellOn((verb, ...rest) => {
     if (verb === 'operation.plan') throw new QuorateError('operation-running');
     return routersOnly(verb, ...rest);
@@ -140,7 +140,7 @@ test('the request id of a start is the one that the reducer made', async (t) => 
   t.regex(ids[0] ?? '', /^test-console-\d+$/);
 });
 
-test('NATS lost and found again is seen, and everyone is asked anew', async (t) => {
+test('the console notices a NATS disconnect and reconnect, and then requests the statuses again', async (t) => {
   let asked = 0;
   const { shell, connectionStatus } = shellOn(routersOnly, () => {
     asked += 1;
@@ -156,7 +156,7 @@ test('NATS lost and found again is seen, and everyone is asked anew', async (t) 
   t.true(shell.state().nodes.has('n1'));
 });
 
-test('the whole model is exported by its word, and the screen says where to', async (t) => {
+test(':export reports the path of the exported model', async (t) => {
   const { shell, press } = shellOn(routersOnly);
   t.teardown(shell.stop);
   await eventually(() => shell.state().nodes.size === 3, { what: 'three controllers' });
@@ -170,7 +170,7 @@ test('the whole model is exported by its word, and the screen says where to', as
   t.pass();
 });
 
-test('quitting and copying reach the terminal; after the end nothing does', async (t) => {
+test('the shell passes on quit and copy, and ignores input after it is stopped', async (t) => {
   const { shell, press, copied, quits, status } = shellOn(routersOnly);
   await eventually(() => shell.state().routers.views.length === 5, { what: 'five routers' });
   press('3', 'y', 'q');

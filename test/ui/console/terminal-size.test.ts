@@ -32,7 +32,7 @@ async function consoleAlone(): Promise<Terminal> {
 if (findTool('tmux') === undefined) {
   test.skip('tests of a terminal need tmux', () => undefined);
 } else {
-  test('after a change of size nothing is left of what was drawn for another', async (t) => {
+  test('a resize leaves nothing of the previous frame on the screen', async (t) => {
     const terminal = await consoleAlone();
     await terminal.waitForText('NO CONTROLLER', waitMs);
     for (const [columns, rows] of sizes) {
@@ -45,7 +45,7 @@ if (findTool('tmux') === undefined) {
     t.pass();
   });
 
-  test('a key that was pressed before the screens were there does not shift them, and counts', async (t) => {
+  test('a key pressed during startup takes effect, and does not shift the screen', async (t) => {
     const terminal = await consoleAlone();
     await terminal.type('2');
     const screen = await terminal.waitForText('NO CONTROLLER', waitMs);

@@ -49,7 +49,7 @@ const measure = `
   next();
 `;
 
-withTmux('a name takes as many cells in a terminal as was planned, whatever it is written in', async (t) => {
+withTmux('the computed width of a name matches its width in a real terminal, in many scripts', async (t) => {
   const shown = Object.values(names).map(clean);
   const terminal = await startTerminal([process.execPath, '-e', measure, ...shown], { columns: 120, rows: 10 });
   t.teardown(() => terminal.kill());
@@ -66,7 +66,7 @@ withTmux('a name takes as many cells in a terminal as was planned, whatever it i
 const rehearse = [process.execPath, fileURLToPath(new URL('rehearse.js', import.meta.url))];
 
 withTmux(
-  'only changed rows are written again, and a row that turns out longer does not push the others down',
+  'only changed rows are redrawn, and line wrapping is off until the console exits',
   async (t) => {
     const terminal = await startTerminal(rehearse);
     t.teardown(() => terminal.kill());
@@ -85,7 +85,7 @@ withTmux(
   },
 );
 
-withTmux('an editor has the terminal as it was, and every line that is typed into it', async (t) => {
+withTmux('an external editor gets the terminal in its normal mode, and receives every typed line', async (t) => {
   const editor = `sh -c 'for word in one two three; do echo "say $word"; read line; echo "heard $line"; done; read line'`;
   const terminal = await startTerminal(rehearse, { env: { EDITOR: editor, VISUAL: '' } });
   t.teardown(() => terminal.kill());
@@ -115,7 +115,7 @@ const colors: Readonly<Record<string, readonly [env: Readonly<Record<string, str
 };
 
 for (const [what, [env, form]] of Object.entries(colors)) {
-  withTmux(`a terminal that shows ${what} is told nothing else`, async (t) => {
+  withTmux(`a terminal that shows ${what} gets no colour codes of another depth`, async (t) => {
     const terminal = await startTerminal(rehearse, { env });
     t.teardown(() => terminal.kill());
     await terminal.waitForText('Healthy');

@@ -17,14 +17,14 @@ test('text is cut and filled to an exact width, wide characters included', (t) =
   for (let width = 0; width < 12; width += 1) t.is(cells(fitted('a日b👍c本d', width)), width);
 });
 
-test('of names that begin alike the end is kept, in exactly the width', (t) => {
+test('cutMiddle keeps the end of a name, and stays within the width', (t) => {
   t.is(cutMiddle('controller-frankfurt-1', 10), 'cont…urt-1');
   t.is(cutMiddle('n1', 10), 'n1');
   t.is(cutMiddle('日本語コントローラ', 7), '日…ラ');
   for (const width of [0, 1, 2, 3, 4, 5, 6]) t.true(cells(cutMiddle('東京-controller-日本', width)) <= width);
 });
 
-test('control characters and marks that turn the direction of writing never reach the terminal', (t) => {
+test('control characters and bidi marks are removed from text', (t) => {
   t.is(clean('a\u001b[31mred\nnext\u202Eevil\u0007'), 'a [31mred next evil ');
   t.is(clean('\u061cال\ud800\u009b2J'), ' ال  2J');
   t.is(cut('\u001b]52;c;x\u0007', 40).includes('\u001b'), false);
@@ -37,7 +37,7 @@ test('text is wrapped between words, and inside those that are too long', (t) =>
   t.deepEqual(wrap('', 4), ['']);
 });
 
-test('numbers and times are written for people', (t) => {
+test('counts, durations, sizes and lists are formatted readably', (t) => {
   t.is(formatCount(1_234_567), '1,234,567');
   t.is(formatCount(999), '999');
   t.deepEqual([14, 1_999, 119_999, 120_000, 7_200_000, 172_800_000].map(formatDuration), [
@@ -53,14 +53,14 @@ test('numbers and times are written for people', (t) => {
   t.is(listed(['a', 'b', 'c']), 'a, b and c');
 });
 
-test('a filter wants each word, and ! leaves out', (t) => {
+test('a filter matches words regardless of case, and ! excludes a word', (t) => {
   const matches = matcher('FRA !offline') ?? (() => false);
   t.true(matches('edge-fra-1 online'));
   t.false(matches('edge-fra-1 offline'));
   t.is(matcher('  ! '), null);
 });
 
-test('fuzzy search wants letters at the beginning of words or in a row', (t) => {
+test('fuzzy search matches letters that begin words or are consecutive', (t) => {
   t.true(fuzzyScore('trn2', 'transfer n2') !== null);
   t.true(fuzzyScore('tr2', 'transfer ctrl2') !== null, 'a number begins anew');
   t.is(fuzzyScore('tra', 'theme dark'), null);
@@ -77,7 +77,7 @@ test('sparklines show what was measured, a zero as a zero and a gap as a gap', (
   t.deepEqual(chart([0, null, 8], 2), ['  █', '▁ █']);
 });
 
-test('a rate needs time between its marks, and a counter that fell was restarted', (t) => {
+test('a rate needs samples far enough apart, and a counter that decreased counts as restarted', (t) => {
   t.is(rateBetween({ atMs: 0, value: 10 }, { atMs: 2_000, value: 30 }), 10);
   t.is(rateBetween({ atMs: 0, value: 10 }, { atMs: 500, value: 30 }), null);
   t.is(rateBetween({ atMs: 0, value: 10 }, { atMs: 2_000, value: 3 }), 'restarted');
@@ -92,7 +92,7 @@ test('a line is edited by graphemes', (t) => {
   t.deepEqual(edit(typed, 'erase-all'), emptyInput);
 });
 
-test('the pieces of a line are joined where that is not to be seen: its text stays, and so do grounds', (t) => {
+test('adjacent spans of a line are merged only if the text and backgrounds stay the same', (t) => {
   const spans = [
     { text: ' ' },
     { text: ' ● ok ', tone: 'badge-ok' },

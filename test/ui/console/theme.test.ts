@@ -11,7 +11,7 @@ function colorsOf(looks: readonly Looks[]): readonly string[] {
     .filter((each) => each !== '');
 }
 
-test('a colour goes to the nearest of the table of 256', (t) => {
+test('a colour maps to the nearest entry of the 256-colour palette', (t) => {
   t.is(nearestIndexed('#000000'), 16);
   t.is(nearestIndexed('#ffffff'), 231);
   t.is(nearestIndexed('#5fafff'), 75);
@@ -19,12 +19,12 @@ test('a colour goes to the nearest of the table of 256', (t) => {
   t.is(nearestIndexed('#b3001b'), 124);
 });
 
-test('the theme is for the ground that the terminal says it has', (t) => {
+test('the light or dark theme is chosen from the background that the terminal reports', (t) => {
   for (const said of ['0;15', '0;7', '0;default;15']) t.is(themeOfTerminal(said), 'light', said);
   for (const said of ['15;0', '7;8', '15;default', '', undefined]) t.is(themeOfTerminal(said), 'dark', said);
 });
 
-test('each depth is told only what it can show', (t) => {
+test('a theme uses only colours that the colour depth supports', (t) => {
   const form = { all: /^#[0-9a-f]{6}$/u, '256': /^ansi256\(\d+\)$/u, '16': /^[a-z]+(?:Bright)?$/u, none: /^$/u };
   for (const { name, depth, theme } of all) {
     for (const color of colorsOf(Object.values(theme)))
@@ -102,7 +102,7 @@ const eyes: Readonly<Record<string, readonly Rgb[]>> = {
 const grounds = { dark: ['#000000', '#1e1e1e', '#282c34'], light: ['#ffffff', '#fdf6e3'] };
 
 for (const { name, depth, theme } of all.filter((each) => each.name !== 'none' && /^(?:all|256)$/u.test(each.depth))) {
-  test(`${name} at ${depth}: every text is legible on its ground, also in the row that is chosen`, (t) => {
+  test(`${name} at ${depth}: all text has enough contrast with its background, also in the selected row`, (t) => {
     const behind = [...grounds[name === 'light' ? 'light' : 'dark'], theme.selected.backgroundColor ?? ''];
     for (const [tone, { color, backgroundColor }] of Object.entries(theme)) {
       if (color === undefined || tone === 'rule' || tone === 'chart') continue;
@@ -111,7 +111,7 @@ for (const { name, depth, theme } of all.filter((each) => each.name !== 'none' &
     }
   });
 
-  test(`${name} at ${depth}: the levels are told apart, whichever receptors an eye has`, (t) => {
+  test(`${name} at ${depth}: severity colours are distinguishable, also with red or green colour blindness`, (t) => {
     const levels = ['ok', 'info', 'warn', 'bad'] as const;
     for (const [eye, matrix] of Object.entries(eyes)) {
       const places = levels.map((level) => {

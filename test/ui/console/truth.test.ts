@@ -49,21 +49,21 @@ const screens: Readonly<Record<string, readonly [state: State, row: string]>> = 
 };
 
 for (const [screen, [state, row]] of Object.entries(screens)) {
-  test(`${screen}: what is older than two seconds says so, and the console that it is the one that is cut off`, (t) => {
+  test(`${screen}: a disconnected console says so, and shows the age of its data`, (t) => {
     const frame = frameOf(cutOffAfter(state, 9_000));
     t.regex(frame.split('\n')[1] ?? '', /Console disconnected from NATS for 9 s; the data shown is from 10:32:11/);
     t.regex(rowOf(frame.split('\n').slice(2).join('\n'), row), /\b9 s\b/, frame);
   });
 }
 
-test('an operation is not shown as running while the console is cut off', (t) => {
+test('the duration of a running operation stops advancing while the console is disconnected', (t) => {
   const running = stateAfter(withOperation, tick(startAt + 5_000), ...keys('6'));
   t.regex(frameOf(running), /○ running +5 s/);
   t.regex(frameOf(cutOffAfter(running, 60_000)), /○ running +5 s/);
   t.regex(frameOf(cutOffAfter(stateAfter(running, ...keys('enter')), 60_000)), /○ running {2}5 s[\s\S]*▸ running +4 s/);
 });
 
-test('a list that is read again and again is never called old while its answers come', (t) => {
+test('a list that is refreshed successfully is never marked as old', (t) => {
   let state = withModel(healthyState(size));
   for (let step = 0; step < 40; step += 1) {
     const asked = stateAfter(state, tick(state.now + 250), ...heard(state.now + 250, step));
@@ -82,7 +82,7 @@ function heard(now: number, step: number): readonly Message[] {
   return ['n1', 'n2', 'n3'].map((id) => ({ type: 'status', status: statusOf(id, { at: now, sequence: 200 + step }) }));
 }
 
-test('of a follower that a new leader has not heard yet, nothing is made up', (t) => {
+test('the log of a follower that has not answered a new leader is shown as unknown', (t) => {
   const unheard = progressOf('n3', { active: false, state: 'probe', match: 0, lag: 18_204, lastContactMs: null });
   const leader = statusOf('n1', { raft: { progress: [progressOf('n1'), progressOf('n2'), unheard] } });
   const state = healthyState(size, [leader, statusOf('n2'), statusOf('n3')]);
@@ -92,7 +92,7 @@ test('of a follower that a new leader has not heard yet, nothing is made up', (t
   t.regex(followers, /n3 +no contact +unknown +18,205 +- +none yet/);
 });
 
-test('a router that has not said which list of controllers it holds is not said to hold one', (t) => {
+test('a router that has not reported its list of controllers is shown without one', (t) => {
   const routers = fiveRouters.map((router) => ({ ...router, endpointsIndex: 0 }));
   const answer = answerOf('routers.list', { verb: 'routers.list', params: {} }, { routers, more: false });
   const read = stateAfter(healthyState({ columns: 160, rows: 50 }), tick(startAt + 2_000), answer, ...keys('3'));
@@ -100,14 +100,14 @@ test('a router that has not said which list of controllers it holds is not said 
   t.regex(frameOf(stateAfter(read, ...keys('enter'))), /List of controllers +not reported/);
 });
 
-test('the backups of a controller that is silent are what it said last, and nothing counts down to the next', (t) => {
+test('a silent controller shows its last reported backup, without a countdown to the next', (t) => {
   const backups = scenes['backups']?.(size) ?? healthyState(size);
   t.regex(rowOf(frameOf(backups), 'n1 '), /● verified .* 31 min /);
   const silent = stateAfter(backups, tick(backups.now + 20_000));
   t.regex(rowOf(frameOf(silent), 'n1 '), /○ was verified .* - +60 min /);
 });
 
-test('a router that holds other contents has no distance to the newest change', (t) => {
+test('a router whose contents differ has no lag value', (t) => {
   const router = routerOf('edge', { inSync: false, position: at(7) });
   t.is(routerBehind(router, at(9)), 2);
   t.is(routerBehind({ ...router, contents: 'differs' }, at(9)), null);

@@ -11,7 +11,7 @@ function press(state: State, ...given: Parameters<typeof reduceAll>[1]): readonl
   return [next, effects.flatMap((effect) => (effect.type === 'request' ? [effect.request] : []))];
 }
 
-test('a change that somebody overwrote since is undone only after the operator has seen that, and typed the name', (t) => {
+test('undoing a change that was overwritten since requires accepting the overwrite and typing the cluster name', (t) => {
   const inTheWay = scenes['undo-in-the-way']?.(size);
   if (inTheWay === undefined) throw new Error('the scene is gone');
   t.deepEqual(
