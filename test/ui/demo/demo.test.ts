@@ -59,7 +59,7 @@ async function nothingIsLeft(t: ExecutionContext, pids: readonly number[]): Prom
 }
 
 // The tour of the README (test/project/docs/tour.test.ts) runs the demo in its default size.
-test.serial('headless: it prints its processes, its status and its events, and ends quickly and whole', async (t) => {
+test.serial('a headless demo prints its processes, status and events, and leaves nothing behind after SIGINT', async (t) => {
   t.timeout(testTimeoutMs);
   const { demo, ready } = await start('--controllers', '2', '--routers', '1');
   t.deepEqual(Object.keys(ready.pids), ['nats-server', 'ctrl1', 'ctrl2', 'router1']);
@@ -91,7 +91,7 @@ test.serial('a demo that is killed leaves no process, and the next one removes i
   await next.stop();
 });
 
-test.serial('ended while it starts, nothing is left', async (t) => {
+test.serial('a demo that is terminated during startup leaves no process', async (t) => {
   t.timeout(testTimeoutMs);
   const directory = temporaryDirectory('early');
   const demo = await startQuorate(['demo', '--headless', '--data-dir', directory], { env: environment() });
@@ -109,7 +109,7 @@ test.serial('ended while it starts, nothing is left', async (t) => {
 });
 
 test.serial(
-  '--keep returns and leaves it running; a second one is refused; --stop ends it and removes its directory',
+  '--keep leaves the demo running, a second demo is refused, and --stop ends it and removes its directory',
   async (t) => {
     t.timeout(testTimeoutMs);
     const env = environment();
@@ -141,7 +141,7 @@ test.serial(
   },
 );
 
-test.serial('--standalone: one controller alone, which the operator migrates, and a blank one', async (t) => {
+test.serial('--standalone starts a blank controller and a standalone controller that the operator can migrate', async (t) => {
   t.timeout(testTimeoutMs);
   const { demo, ready, env } = await start('--standalone', '--controllers', '2', '--routers', '0');
   const statesOf = () =>
@@ -162,7 +162,7 @@ test.serial('--standalone: one controller alone, which the operator migrates, an
 });
 
 test.serial(
-  'with --data-dir the next start goes on; a controller that ends at it is reported with its log',
+  'a demo with --data-dir keeps its data across starts, and shows the log of a controller that fails to start',
   async (t) => {
     t.timeout(testTimeoutMs);
     const directory = temporaryDirectory('kept');
@@ -202,7 +202,7 @@ test.serial(
   },
 );
 
-test.serial('without nats-server it says how to get one', async (t) => {
+test.serial('the demo fails with a remedy if NATS_SERVER does not name a program', async (t) => {
   const missing = await runQuorate(['demo', '--headless'], {
     env: { ...environment(), NATS_SERVER: '/nowhere/nats-server' },
   });
