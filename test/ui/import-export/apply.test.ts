@@ -65,7 +65,7 @@ test.after.always(() => router.close());
 /** Applies the fleet's files. This changes nothing if an earlier test has applied them. */
 const applyFleet = () => run('apply -f fleet --applyset fleet');
 
-test.serial('a folder is written in the order of references, and a second run changes nothing', async (t) => {
+test.serial('apply creates the entities of a folder in dependency order, and a second run changes nothing', async (t) => {
   t.is((await run('diff -f fleet')).code, 1);
   t.regex((await run('apply -f fleet --dry-run')).stderr, /7 to create, 0 unchanged/);
   const first = await applyFleet();
@@ -80,7 +80,7 @@ test.serial('a folder is written in the order of references, and a second run ch
 });
 
 test.serial(
-  'the plan shows fields and routers, --wait follows the change, and one undo takes all of it back',
+  'apply shows changed fields and affected routers, --wait awaits the rollout, and one undo reverts everything',
   async (t) => {
     await applyFleet();
     const before = (await json('model get router edge-2')).entity.tags;
@@ -105,7 +105,7 @@ test.serial(
   },
 );
 
-test.serial('bad input gets its file, line and cause, and nothing is written', async (t) => {
+test.serial('apply refuses invalid input with its file, line and cause, and writes nothing', async (t) => {
   await applyFleet();
   const before = await modelHash();
   const fine = 'kind: service\nname: fine\n---\n';
@@ -168,7 +168,7 @@ test.serial("no file changes the record of a router's keys, and prune does not d
   t.like(await json('import keyed.csv --dry-run'), { there: { router: 1 }, leftOut: [] });
 });
 
-test.serial('an export of any format is applied without a change, and an edited one with it', async (t) => {
+test.serial('an export in any format shows no diff, and applying an edited export makes the edit', async (t) => {
   await applyFleet();
   await run('model create service --name draft');
   for (const file of ['model.json', 'model.yaml', 'model.csv']) {
@@ -230,7 +230,7 @@ async function interruptedAt(t: ExecutionContext, text: string, file: string): P
 const undoIn = (text: string): string => `${/Undo it with: quorate (.*)/.exec(text)?.[1]} --yes`;
 
 test.serial(
-  'an interrupted apply says so, running it again finishes it, and one undo takes all runs back',
+  'an interrupted apply says so, running it again finishes it, and one undo reverts all runs',
   async (t) => {
     const before = await modelHash();
     write('parts.csv', 'kind,name,type\nrouter,part-1,\nrouter,part-2,\nservice,part-3,\nidentity,part-4,user\n');

@@ -6,7 +6,7 @@ import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
-test('configs wait behind their gate, and a file with one writes nothing until then', async (t) => {
+test('configs are refused until their feature gate is raised, and applying a file with one writes nothing', async (t) => {
   const cluster = await startCluster({ controllers: 1, launch: { env: { QUORATE_PROTOCOL_MAX: '5' } } });
   const cwd = temporaryDirectory('gate');
   const env = { QUORATE_NATS: cluster.natsUrl, QUORATE_CLUSTER: cluster.name };

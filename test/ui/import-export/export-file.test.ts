@@ -73,7 +73,7 @@ const made = makeExport(head, entities);
 for (const syntax of ['json', 'yaml'] as const) {
   const text = [...writeExport(made, syntax)].join('');
 
-  test(`${syntax}: what was written is read again, the same`, (t) => {
+  test(`${syntax}: an export is read back unchanged`, (t) => {
     const documents = parseFile(text, 'f');
     t.true(isExport(documents));
     const back = readExport(documents, 'f');
@@ -82,7 +82,7 @@ for (const syntax of ['json', 'yaml'] as const) {
     t.is(back.head.counts['service'], awkward.length);
   });
 
-  test(`${syntax}: it is read entity by entity too, and a changed one is refused`, (t) => {
+  test(`${syntax}: an export can be streamed entity by entity, and a modified export is refused`, (t) => {
     const streamed = (lines: string) => streamSource(linesOfText(lines), 'f');
     const back = [...(streamed(text.replaceAll('\n', '\r\n'))?.wanted ?? [])].map((each) => each.entity);
     t.deepEqual(back, [...made.entities]);
@@ -90,12 +90,12 @@ for (const syntax of ['json', 'yaml'] as const) {
     t.is(streamed(text.replace(/i77\b/, 'i78')), null, 'entities out of order are left to the other reader');
   });
 
-  test(`${syntax}: an empty model is a file too`, (t) => {
+  test(`${syntax}: the export of an empty model can be read back`, (t) => {
     const empty = [...writeExport(makeExport(head, []), syntax)].join('');
     t.deepEqual(readExport(parseFile(empty, 'f'), 'f').entities, []);
   });
 
-  test(`${syntax}: what was cut off, or changed, is refused with what is wrong`, (t) => {
+  test(`${syntax}: a truncated or modified export is refused with the cause`, (t) => {
     const refused = (changed: string): string =>
       t.throws(() => readExport(parseFile(changed, 'f'), 'f'), { instanceOf: QuorateError })?.message ?? '';
     t.regex(refused(text.replace('ünïcode', 'unicode')), /do not match its checksum/);
@@ -108,7 +108,7 @@ for (const syntax of ['json', 'yaml'] as const) {
   });
 }
 
-test('a key that JSON has twice is refused with its line, also in an export', (t) => {
+test('a duplicate JSON key is refused with its line, also in an export', (t) => {
   const text = [...writeExport(made, 'json')].join('').replace('"id":"i0",', '"id":"i0","name":"other",');
   t.is(streamSource(linesOfText(text), 'f'), null);
   t.throws(() => parseFile(text, 'f'), { message: /^f:\d\d: the key "name" is given twice$/ });
@@ -116,14 +116,14 @@ test('a key that JSON has twice is refused with its line, also in an export', (t
   t.notThrows(() => parseFile('{"a":{"a":"\\"a\\":{"},"b":[{"a":1},{"a":2}],"c":"a"}', 'f'));
 });
 
-test('a file is read in lines, wherever its pieces end', (t) => {
+test('a file is split into lines correctly across chunk boundaries', (t) => {
   const file = path.join(temporaryDirectory('lines'), 'file');
   const lines = Array.from({ length: 9_000 }, (_, at) => '東'.repeat(at % 97));
   writeFileSync(file, lines.join('\n'));
   t.deepEqual([...linesOfFile(file)], lines);
 });
 
-test('the JSON of an export is one document for any reader of JSON, the YAML a stream of documents', (t) => {
+test('a JSON export is one standard document, and a YAML export begins with a header document', (t) => {
   const json: unknown = JSON.parse([...writeExport(made, 'json')].join(''));
   t.is((json as { entities: unknown[] }).entities.length, entities.length);
   const [first = ''] = writeExport(made, 'yaml');

@@ -28,7 +28,7 @@ const why = (remarks: readonly { readonly name: string; readonly why: string }[]
     .map((each) => each.why)
     .join('; ');
 
-test('identities, edge routers, services and service policies are taken, each with what the model holds of it', (t) => {
+test('identities, edge routers, services and service policies are imported with their supported fields', (t) => {
   t.deepEqual(
     Object.fromEntries([...Map.groupBy(whole.wanted, ({ kind }) => kind)].map(([kind, all]) => [kind, all.length])),
     { configType: 2, config: 1, router: 3, service: 3, identity: 4, policy: 3 },
@@ -47,7 +47,7 @@ test('identities, edge routers, services and service policies are taken, each wi
   t.like(taken(whole, 'meter/9')?.spec, { disabled: true });
 });
 
-test('ids are made from the names: the name where it fits, else one that is the same each time and like no other', (t) => {
+test('an id is the name if that is a valid id, and otherwise a stable, unique id derived from the name', (t) => {
   t.is(taken(whole, 'edge-north')?.id, 'edge-north');
   t.regex(taken(whole, 'pump 7')?.id ?? '', /^pump-7-[0-9a-f]{8}$/);
   t.is(taken(read(openZitiFile), 'pump 7')?.id, taken(whole, 'pump 7')?.id);
@@ -77,12 +77,12 @@ test('an entity without a counterpart is left out, with the reason', (t) => {
   t.deepEqual(read({ identities: [], terminators: [{}, {}] }).notes, ['terminators (2) is not known, and left out']);
 });
 
-test('a policy that asks for posture checks is left out: it would open more than it did', (t) => {
+test('a policy that requires posture checks is left out, because it would grant more access than before', (t) => {
   t.is(taken(whole, 'only patched'), undefined);
   t.regex(why(whole.leftOut, 'only patched'), /posture checks/);
 });
 
-test('roles that name nobody are dropped and said; attributes keep one name wherever they stand', (t) => {
+test('unresolvable roles are dropped and reported, and a renamed attribute has the same name everywhere', (t) => {
   const policy = taken(whole, 'offer metrics');
   const [, night] = (taken(whole, 'olga')?.spec['roleAttributes'] ?? []) as string[];
   t.deepEqual(policy?.spec['identityRoles'], [`@${taken(whole, 'pump 7')?.id}`, `#${night}`]);
@@ -91,7 +91,7 @@ test('roles that name nobody are dropped and said; attributes keep one name wher
   t.regex(why(whole.changed, 'offer metrics'), /@long gone: it names no service of this file/);
 });
 
-test('the routers of a policy: roles are taken over where they mean the same, else the routers of today are named, never more', (t) => {
+test('a policy keeps equivalent router roles, or else lists the currently allowed routers, and never allows more', (t) => {
   // The operators have their own edge-router policy, and services may use all routers.
   t.deepEqual(taken(whole, 'operators dial control')?.spec['routerRoles'], ['#public']);
   // Each of the two pumps has its own policy, and only one router may serve both.
@@ -123,7 +123,7 @@ test('imported entities satisfy the rules of the model, in the order of the plan
   t.like(await plan(), { there: first.create, leftOut: whole.leftOut });
 });
 
-test('configs come with their types, and one that the controllers would refuse is left out alone', (t) => {
+test('configs are imported with their types, and only an invalid config is left out', (t) => {
   t.deepEqual(taken(whole, 'scada-host')?.spec, { type: 'host.v1', data: { address: 'localhost', port: 502 } });
   t.regex(why(whole.changed, 'host.v1'), /accepts any data, because the file does not contain its schema/);
   const source = read({
@@ -148,7 +148,7 @@ test('configs come with their types, and one that the controllers would refuse i
   );
 });
 
-test('JSON and YAML say the same; a list that does not have its form is refused with its place', (t) => {
+test('JSON and YAML exports give the same entities, and a malformed list is refused with its location', (t) => {
   t.deepEqual(parseFile(JSON.stringify(openZitiFile), 'f'), [openZitiFile]);
   const yaml = parseFile(stringify(openZitiFile), 'f');
   t.deepEqual(read(yaml[0]).wanted, whole.wanted);

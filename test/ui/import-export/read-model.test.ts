@@ -82,7 +82,7 @@ class Busy {
   }
 }
 
-test('whatever changes meanwhile, what is read is the model as it was at the position that is given', async (t) => {
+test('a model that is read during writes equals the model at the returned position', async (t) => {
   for (let seed = 1; seed <= 40; seed += 1) {
     const busy = new Busy(seed);
     const { entities, position } = await busy.read();
@@ -91,14 +91,14 @@ test('whatever changes meanwhile, what is read is the model as it was at the pos
   }
 });
 
-test('an answer from behind the pages is not believed: it asks again', async (t) => {
+test('the model is read correctly despite stale answers that are older than the pages already read', async (t) => {
   const busy = new Busy(7);
   busy.behindFor = 2;
   const { entities, position } = await busy.read();
   t.is(entitiesSha256(entities), busy.hashAt(position.index));
 });
 
-test('where the journal no longer reaches back, or another history begins, it begins again, and gives up in the end', async (t) => {
+test('reading the model restarts on a new timeline, and fails if the journal never reaches back far enough', async (t) => {
   const busy = new Busy(8);
   busy.journalStart = Number.MAX_SAFE_INTEGER;
   const error = await t.throwsAsync(busy.read(), { instanceOf: QuorateError });

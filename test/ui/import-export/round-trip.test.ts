@@ -95,7 +95,7 @@ test.serial(
 );
 
 test.serial(
-  'the export of what was imported is the same but for its head; JSON comes on standard output',
+  'exporting an imported model to stdout gives the same entities and hash, with another cluster id',
   async (t) => {
     await importIntoTwo();
     const both = await Promise.all([one, two].map((cluster) => run(cluster, 'export')));
@@ -106,7 +106,7 @@ test.serial(
   },
 );
 
-test.serial('a table for a spreadsheet is read back whole', async (t) => {
+test.serial('a CSV export is read back with all entities unchanged', async (t) => {
   await importIntoTwo();
   t.is((await run(one, 'export', '--file', inDirectory('one.csv'))).code, 0);
   const plan = json<{ source: string; create: unknown; there: unknown; leftOut: unknown[]; notes: string[] }>(
@@ -116,7 +116,7 @@ test.serial('a table for a spreadsheet is read back whole', async (t) => {
   t.true(plan.notes.includes('column "externalId" is imported as externalId'));
 });
 
-test.serial('run again it changes nothing; what was changed meanwhile is left out and not written over', async (t) => {
+test.serial('a repeated import changes nothing, and skips entities that were changed in the meantime', async (t) => {
   await importIntoTwo();
   const before = await entitiesHashOf(two);
   const again = await run(two, 'import', inDirectory('one.yaml'), '--yes');
@@ -137,7 +137,7 @@ test.serial('run again it changes nothing; what was changed meanwhile is left ou
   t.is((await two.api.request('model.get', { kind: 'service', id: 's9' })).entity.name, 'renamed');
 });
 
-test.serial('an import into a standalone controller is killed, and goes on where it stopped', async (t) => {
+test.serial('a killed import into a standalone controller continues where it stopped when it is run again', async (t) => {
   await exportOne();
   const three = await startCluster({ standalone: true, name: 'three', natsUrl: one.natsUrl });
   await three.waitUntil((all) => [...all.values()].some(({ gates }) => gates.length > 0), 'the gate');
@@ -158,7 +158,7 @@ test.serial('an import into a standalone controller is killed, and goes on where
 });
 
 test.serial(
-  'a file that is damaged, foreign or not there is refused before anything is asked; nobody confirmed: nothing is done',
+  'import refuses a damaged, unrecognised or missing file, and changes nothing without confirmation',
   async (t) => {
     await exportOne();
     const text = readFileSync(inDirectory('one.yaml'), 'utf8');
@@ -181,7 +181,7 @@ test.serial(
   },
 );
 
-test.serial('an export of OpenZiti is shown first, and then imported', async (t) => {
+test.serial('an OpenZiti export can be previewed with --dry-run, and then imported', async (t) => {
   const plan = await run(two, 'import', inDirectory('ziti.json'), '--dry-run');
   t.is(plan.code, 0, plan.stderr);
   t.regex(plan.stdout, /new +2 configTypes, 1 config, 3 routers, 3 services, 4 identities, 3 policies/);

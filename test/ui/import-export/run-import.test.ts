@@ -30,7 +30,7 @@ function clusterThatLoses(lost: number, others: 'answered' | 'lost') {
 const options = { signal: new AbortController().signal, onProgress: () => undefined, total: 3 };
 const position = { timeline: { id: 't', epoch: 1 }, indexType: 'raft', index: 7 } as const;
 
-test('an entity without an answer is sent again under the same id while others are answered', async (t) => {
+test('a request that times out is retried with the same request id while other requests are answered', async (t) => {
   const { asked, client } = clusterThatLoses(1, 'answered');
   t.deepEqual(await runImport([wanted], { ...options, client }), {
     imported: 3,

@@ -19,7 +19,7 @@ const saved = (separator: string, quoted = /[\s,;]/): string =>
   rows.map((row) => row.map((cell) => (quoted.test(cell) ? `"${cell}"` : cell)).join(separator)).join('\n');
 const read = (text: string, kind?: string) => readTable(text, 'routers.csv', kind);
 
-test('commas, semicolons and tabs; a title above the header, empty rows; each column is said', (t) => {
+test('a table may use commas, semicolons or tabs, a title and empty rows, and its column mapping is reported', (t) => {
   const plain = read(saved(','), 'router');
   t.deepEqual(
     plain.wanted.map(({ kind, id, name, tags, spec }) => ({ kind, id, name, tags, spec })),
@@ -52,7 +52,7 @@ test('commas, semicolons and tabs; a title above the header, empty rows; each co
   t.false(isTable('kind: router\nname: a, id\n'));
 });
 
-test('quotes: a separator or a line break in a title, spaces before a quote, a quote within a cell', (t) => {
+test('quoted column titles may contain separators and line breaks, and cells may contain quotes', (t) => {
   const specs = (text: string) => read(text, 'router').wanted.map(({ name, spec }) => [name, spec]);
   const expected = [['edge-1', { disabled: false, noTraversal: true }]];
   t.deepEqual(specs('name,"Street, city",disabled,noTraversal\nedge-1,"Main St, Bonn",no,yes'), expected);
@@ -62,7 +62,7 @@ test('quotes: a separator or a line break in a title, spaces before a quote, a q
   t.is(read('name\n"""a"" b"', 'service').wanted[0]?.name, '"a" b');
 });
 
-test('a repeated header is skipped and named; numbers that are clear are read', (t) => {
+test('a repeated header is skipped and reported, and unambiguous numbers are parsed', (t) => {
   const { wanted, notes } = read('name;cost\na;12 000\nName;Cost\nb;5,0\nc;7.00', 'router');
   t.deepEqual(
     wanted.map(({ spec }) => spec['cost']),
@@ -76,7 +76,7 @@ test('a repeated header is skipped and named; numbers that are clear are read', 
   t.is(read('kind,id,name\nservice,id,name\nservice,total,total').wanted.length, 2, 'rows with a kind are entities');
 });
 
-test('a row that makes no sense is refused with its line', (t) => {
+test('an invalid or ambiguous row is refused with its line', (t) => {
   const refused = (text: string, kind?: string): string => {
     const error = t.throws(() => read(text, kind), { instanceOf: QuorateError });
     return `${error?.message} | ${error?.remedy}`;
@@ -129,7 +129,7 @@ test('shifted cells, failed formulas, ruled lines and remarks do not become enti
     t.is(read(text, 'router').wanted.length, 2, text);
 });
 
-test('a note of several lines is one cell, and its row is named; a title is no header, and ID is a country', (t) => {
+test('a multi-line quoted cell is read with a warning, and neither a title nor the value ID is taken for a header', (t) => {
   const { wanted, warnings } = read('name,note,disabled\na,"one, two\nthree",yes\nb,,no', 'router');
   t.like(wanted, [{ spec: { disabled: true } }, { line: 4 }]);
   t.regex(`${warnings}`, /line 2: a quoted cell continues in the next lines/);
@@ -150,7 +150,7 @@ test('an invisible character does not hide a column, and a cell without a column
   t.deepEqual(warnings, ['line 2: a cell is ignored, because its column has no title']);
 });
 
-test('an export for a spreadsheet holds no formula and loses no zero, and is read back whole', (t) => {
+test('a CSV export contains no formula, keeps leading zeros, and is read back unchanged', (t) => {
   const entity = (kind: string, id: string, name: string, given: Partial<Entity> = {}): Entity => ({
     kind,
     id,
