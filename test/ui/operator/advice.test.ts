@@ -6,7 +6,7 @@ import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { copyOf } from './directories.js';
 
-test('a lost directory, an id that was removed, and a copied directory: the advice leads to a member each time', async (t) => {
+test('following the advice for a lost directory, a removed id or a copied directory ends in a successful join', async (t) => {
   t.timeout(240_000);
   const directories = new Map<string, string>();
   const directoryOf = (id: string): string => {

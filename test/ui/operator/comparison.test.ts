@@ -47,7 +47,7 @@ function fakeClient(members: Readonly<Record<string, FakeMember>>): {
   return { client: { request: request as unknown as ApiClient['request'] }, asked };
 }
 
-test('members that stand still are compared where they stand', async (t) => {
+test('idle members are compared at their current index', async (t) => {
   const { client, asked } = fakeClient({ a: { stands: [50] }, b: { stands: [50] }, c: { stands: [50] } });
   const found = await compareModels(client, ['a', 'b', 'c'], { timeoutMs: 60_000 });
   t.is(found.position?.index, 50);
@@ -61,7 +61,7 @@ function seconds(): () => number {
   return () => (now += 250);
 }
 
-test('while they go on, they are asked ahead of where they stand', async (t) => {
+test('members that are applying writes are asked for a hash at a future index', async (t) => {
   const moving = { stands: [100, 300, 500, 700, 900], reaches: 250 };
   const { client, asked } = fakeClient({ a: moving, b: moving });
   const found = await compareModels(client, ['a', 'b'], { timeoutMs: 60_000, now: seconds() });
@@ -71,7 +71,7 @@ test('while they go on, they are asked ahead of where they stand', async (t) => 
   t.is(found.position?.index, asked.at(-1));
 });
 
-test('further ahead each time that they had passed it', async (t) => {
+test('the target index moves further ahead each time that the members have passed it', async (t) => {
   const fast = { stands: Array.from({ length: 20 }, (_, round) => 500 + 1000 * round ** 2) };
   const { client, asked } = fakeClient({ a: fast, b: fast });
   t.is((await compareModels(client, ['a', 'b'], { timeoutMs: 60_000, now: seconds() })).position, null);
@@ -83,7 +83,7 @@ test('further ahead each time that they had passed it', async (t) => {
   t.true((ahead.at(-1) ?? 0) >= 4 * (ahead[0] ?? 0), ahead.join(', '));
 });
 
-test('one that is behind the others is waited for longer each time', async (t) => {
+test('a lagging member is given longer waits until it reaches the target index', async (t) => {
   const waits: number[] = [];
   const request = async (_verb: string, given: { index?: number; waitMs?: number }, { node }: { node: string }) => {
     const index = given.index ?? 0;
@@ -98,7 +98,7 @@ test('one that is behind the others is waited for longer each time', async (t) =
   t.deepEqual(found.groups, [{ sha256: 'same', nodes: ['a', 'b'] }], waits.join(', '));
 });
 
-test('where they do not go on any more, not ahead at all', async (t) => {
+test('members that stop advancing are compared at their current index, not a future one', async (t) => {
   const slow = { stands: [100, 103, 103, 103] };
   const { client, asked } = fakeClient({ a: slow, b: slow });
   const found = await compareModels(client, ['a', 'b'], { timeoutMs: 60_000, now: seconds() });
@@ -106,7 +106,7 @@ test('where they do not go on any more, not ahead at all', async (t) => {
   t.deepEqual([asked.length, asked.at(-1)], [4, 103]);
 });
 
-test('a member that never answers is missing, and the others are not kept waiting', async (t) => {
+test('a member that never answers is reported as missing, and the others are still compared', async (t) => {
   const { client } = fakeClient({
     a: { stands: [9] },
     b: { stands: [9], sha256: 'other' },
@@ -120,14 +120,14 @@ test('a member that never answers is missing, and the others are not kept waitin
   t.is(found.groups.length, 2);
 });
 
-test('one that is always elsewhere does not keep two others from being compared', async (t) => {
+test('a member that never reaches the target index does not prevent the comparison of the other two', async (t) => {
   const { client } = fakeClient({ a: { stands: [9] }, b: { stands: [9] }, c: { stands: [3] } });
   const found = await compareModels(client, ['a', 'b', 'c'], { timeoutMs: 60_000 });
   t.deepEqual(found.groups[0]?.nodes, ['a', 'b']);
   t.deepEqual(found.missing, [{ node: 'c', reason: 'it was at another position' }]);
 });
 
-test('the minority is whoever is not in more than half', (t) => {
+test('a member counts as differing unless more than half of the members share its hash', (t) => {
   const of = (...groups: readonly (readonly string[])[]) =>
     minorityOf({ position: null, missing: [], groups: groups.map((nodes, at) => ({ sha256: String(at), nodes })) });
   t.deepEqual(of(['a', 'b', 'c']), { agreeing: ['a', 'b', 'c'], differing: [] });
@@ -157,7 +157,7 @@ async function begun(
   );
 }
 
-test('the hash is of the moment in which it was begun, whatever is written afterwards', async (t) => {
+test('a hash covers the model at the moment when hashing began, despite later writes', async (t) => {
   const storage = openStorage({ ...about, directory: temporaryDirectory() });
   await begin(storage);
   write(storage, 500);
@@ -176,7 +176,7 @@ test('the hash is of the moment in which it was begun, whatever is written after
   storage.close();
 });
 
-test('one that was abandoned is an error, and the next one has its turn', async (t) => {
+test('an abandoned hash fails with an error, and does not block the next hash', async (t) => {
   const storage = openStorage({ ...about, directory: temporaryDirectory() });
   await begin(storage);
   const first = await storage.prepareHash();

@@ -69,7 +69,7 @@ function damaged(directory: string, file: 'raft.db' | 'model.db', statement: str
   return copy;
 }
 
-test('a member that was killed is well, and would start as one', async (t) => {
+test('doctor finds no damage in the directory of a killed member, and predicts that it starts as a member', async (t) => {
   const told = await examine(copyOf(killed));
   t.is(told.code, 0);
   t.deepEqual(told.named('fail'), []);
@@ -80,7 +80,7 @@ test('a member that was killed is well, and would start as one', async (t) => {
   t.regex(told.sentenceOf('snapshots'), /contains \d+ undamaged snapshots?/);
 });
 
-test('so is one that was stopped, for people too', async (t) => {
+test('doctor finds no damage in the directory of a stopped member, and says so in its text output', async (t) => {
   t.deepEqual((await examine(copyOf(stopped))).named('fail'), []);
   const { code, stdout } = await callQuorate(['doctor', '--data-dir', copyOf(stopped)]);
   t.is(code, 0);
@@ -88,14 +88,14 @@ test('so is one that was stopped, for people too', async (t) => {
   t.regex(stdout, /nothing is wrong\n$/);
 });
 
-test('one that was removed is told from one that is well', async (t) => {
+test('doctor warns that a directory belongs to a removed controller', async (t) => {
   const told = await examine(copyOf(removed));
   t.is(told.code, 0);
   t.is(told.start.outcome, 'serve-as-removed');
   t.true(told.named('warn').includes('removed'));
 });
 
-test('an empty directory is blank', async (t) => {
+test('doctor reports an empty directory as blank', async (t) => {
   const told = await examine(temporaryDirectory());
   t.is(told.code, 0);
   t.is(told.start.outcome, 'start-blank');
@@ -103,7 +103,7 @@ test('an empty directory is blank', async (t) => {
 
 const spoil = `UPDATE entries SET data = CAST(data || 'x' AS BLOB) WHERE idx`;
 
-test('a committed entry whose data or term changed is named', async (t) => {
+test('doctor names a committed entry that does not match its checksum', async (t) => {
   const told = await examine(damaged(killed, 'raft.db', `${spoil} = (SELECT min(idx) FROM entries)`));
   t.is(told.code, 1);
   t.deepEqual(told.named('fail'), ['raft.db']);
@@ -111,7 +111,7 @@ test('a committed entry whose data or term changed is named', async (t) => {
   t.regex(told.findings.find((each) => each.outcome === 'fail')?.remedy ?? '', /quorate members remove n1/);
 });
 
-test('damaged entries that nobody knows to be committed heal: they are told from damage, and so is what they leave behind', async (t) => {
+test('doctor only warns of damaged entries that are not known to be committed, and the next start drops them', async (t) => {
   const directory = copyOf(stopped);
   const about = { directory, clusterName: cluster.name, nodeId: 'n2', softwareVersion: 'test', now: Date.now };
   const storage = openStorage(about);
@@ -141,7 +141,7 @@ test('damaged entries that nobody knows to be committed heal: they are told from
   t.regex(after.sentenceOf('debt'), /is a copy, or lacks entries/);
 });
 
-test('where nobody else holds the model it says how to go on with what is whole, and those commands do', async (t) => {
+test('for a damaged controller without peers, doctor prints recovery commands that work', async (t) => {
   t.timeout(120_000);
   const directory = temporaryDirectory('only');
   const storage = openStorage({ directory, clusterName: 'c', nodeId: 'n1', softwareVersion: 'test', now: () => 0 });
@@ -189,7 +189,7 @@ test('where nobody else holds the model it says how to go on with what is whole,
   t.deepEqual((await examine(model)).named('fail'), []);
 });
 
-test('a gap in the log is found, and keeps it from starting', async (t) => {
+test('doctor finds a gap in the log, and predicts that a start is refused', async (t) => {
   const told = await examine(
     damaged(killed, 'raft.db', 'DELETE FROM entries WHERE idx = (SELECT max(idx) - 1 FROM entries)'),
   );
@@ -199,7 +199,7 @@ test('a gap in the log is found, and keeps it from starting', async (t) => {
   t.deepEqual(told.named('fail').toSorted(), ['raft.db', 'raft.db', 'start']);
 });
 
-test('a log that ends before what was committed, and a changed promise', async (t) => {
+test('doctor finds a log that ends before the commit index, and a damaged hard state', async (t) => {
   const shorter = await examine(
     damaged(stopped, 'raft.db', 'DELETE FROM entries WHERE idx >= (SELECT max(idx) - 1 FROM entries)'),
   );
@@ -215,7 +215,7 @@ test('a log that ends before what was committed, and a changed promise', async (
   t.regex(promise.sentenceOf('raft.db'), /hardState in raft.db is damaged/);
 });
 
-test('a page of the model that is torn', async (t) => {
+test('doctor finds torn pages in model.db', async (t) => {
   const directory = copyOf(stopped);
   const path = join(directory, 'model.db');
   const file = openSync(path, 'r+');
@@ -228,7 +228,7 @@ test('a page of the model that is torn', async (t) => {
   t.true(told.named('fail').includes('model.db'));
 });
 
-test('an entity that is not what its row says', async (t) => {
+test('doctor finds a corrupt entity that a start would not detect', async (t) => {
   const told = await examine(
     damaged(
       stopped,
@@ -241,7 +241,7 @@ test('an entity that is not what its row says', async (t) => {
   t.is(told.start.outcome, 'start-member', 'a start looks less closely');
 });
 
-test('a model of another history than the log', async (t) => {
+test('doctor predicts a refused start if the model is missing or on another timeline than the log', async (t) => {
   const told = await examine(
     damaged(stopped, 'model.db', `UPDATE meta SET body = json_set(body, '$.position.timeline.id', 'another')`),
   );
@@ -253,7 +253,7 @@ test('a model of another history than the log', async (t) => {
   t.like((await examine(gone)).start, { outcome: 'refuse', rule: 'log without its model' });
 });
 
-test('a snapshot that is no longer what it was', async (t) => {
+test('doctor finds a snapshot that does not match its checksum', async (t) => {
   const directory = copyOf(killed);
   const path = join(directory, 'backups', 'mine.snapshot');
   const copy = new Database(path);
@@ -265,13 +265,13 @@ test('a snapshot that is no longer what it was', async (t) => {
   t.regex(told.findings.find((each) => each.outcome === 'fail')?.sentence ?? '', /mine\.snapshot.*checksum/);
 });
 
-test('another id or cluster than its own is what it would refuse', async (t) => {
+test('doctor predicts a refused start under another id or cluster name', async (t) => {
   const told = await examine(copyOf(stopped), '--id', 'n7');
   t.like(told.start, { outcome: 'refuse', code: 'wrong-node' });
   t.like((await examine(copyOf(stopped), '--cluster', 'else')).start, { outcome: 'refuse', code: 'wrong-cluster' });
 });
 
-test('a reset that was committed and not finished', async (t) => {
+test('doctor warns of a reset that was committed but not finished, and predicts a blank start', async (t) => {
   const directory = copyOf(stopped);
   writeFileSync(join(directory, 'reset.json'), '{"backup":null}');
   const told = await examine(directory);
@@ -280,7 +280,7 @@ test('a reset that was committed and not finished', async (t) => {
   t.is(told.start.outcome, 'start-blank');
 });
 
-test('a snapshot that was on its way in', async (t) => {
+test('doctor reports a partly received snapshot, and one that is staged for a restore', async (t) => {
   const directory = copyOf(stopped);
   mkdirSync(join(directory, 'staging'), { recursive: true });
   writeFileSync(join(directory, 'staging', 'incoming.db'), 'the first bytes of it');
@@ -293,7 +293,7 @@ test('a snapshot that was on its way in', async (t) => {
   t.regex((await examine(directory)).sentenceOf('restore'), /staged for a restore \(21 bytes\)/);
 });
 
-test('it refuses while a process has the directory, and where there is none', async (t) => {
+test('doctor refuses a directory that is locked or does not exist', async (t) => {
   const directory = copyOf(stopped);
   const lock = lockDirectory(directory);
   const inUse = await callQuorate(['doctor', '--data-dir', directory]);

@@ -74,13 +74,13 @@ function assertRecord(
   );
 }
 
-test.serial('with a quorum there is nothing to recover', async (t) => {
+test.serial('recover is refused while the cluster has a quorum', async (t) => {
   const { code, error } = await recover('--dry-run');
   t.is(code, 1);
   t.is(error.code, 'quorum-present');
 });
 
-step('it shows what the survivor holds and what may be lost, and changes nothing before it is confirmed', async (t) => {
+step("recover shows the survivor's log and the possible loss, and recovers only after confirmation", async (t) => {
   t.timeout(240_000);
   await loseQuorum();
   await cluster.waitUntil((all) => all.get('n3')?.raft?.leader === null, 'n3 to hear no leader', 60_000);
@@ -119,7 +119,7 @@ step('it shows what the survivor holds and what may be lost, and changes nothing
 });
 
 step(
-  'on a directory: the same, without a cluster; and two timelines of one epoch raise the alarm on both sides',
+  'recover works offline on a directory, and two separately recovered survivors both raise timeline-conflict',
   async (t) => {
     t.timeout(240_000);
     const n2 = cluster.node('n2').dataDirectory;
@@ -183,7 +183,7 @@ step(
   },
 );
 
-step('a directory that was left behind, and one without a model, are refused with what to do', async (t) => {
+step('recover refuses the directory of a removed controller, and a directory that does not exist', async (t) => {
   t.timeout(120_000);
   await cluster.restart('n1');
   await cluster.waitUntil((all) => all.get('n1')?.state === 'removed', 'n1 to know that it is removed', 60_000);
@@ -193,7 +193,7 @@ step('a directory that was left behind, and one without a model, are refused wit
   t.is((await recover('--data-dir', '/does/not/exist', '--dry-run')).error.code, 'invalid-config');
 });
 
-withTerminal('on a terminal the id is typed; anything else changes nothing', async (t) => {
+withTerminal('on a terminal, recover asks for the id to be typed, and any other answer changes nothing', async (t) => {
   t.timeout(120_000);
   const directory = copyOf(await loseQuorum());
   const start = () =>

@@ -54,7 +54,7 @@ const sources: ReadonlyMap<string, string> = new Map(
   ),
 );
 
-test('a command that does not exist, an option that it does not take, a missing argument: each would be seen', (t) => {
+test('the checker of suggested commands detects an unknown command, an unknown option and wrong arguments', (t) => {
   t.regex(problemOf('rescue --from FILE') ?? '', /has no command/);
   t.regex(problemOf('reset --data-dir {directory} --force') ?? '', /has no option --force/);
   t.regex(problemOf('reset') ?? '', /needs --data-dir/);
@@ -83,13 +83,13 @@ test('the table of errors, the start-up table and the checks name commands that 
   t.true(named > 40, `${named}`);
 });
 
-test('a path in a command that is said is one word of it, whatever it holds', (t) => {
+test('paths in suggested commands are quoted for the shell', (t) => {
   const unquoted = /(--data-dir |quorate restore )\$\{(?!shell(?:Word|Operands)\()[^}]*\}+/g;
   t.regex('`quorate reset --data-dir $' + '{directory}`', unquoted);
   for (const [file, source] of sources) t.deepEqual([...source.matchAll(unquoted)].flat(), [], file);
 });
 
-test('an id in a command that is said stays an id, also if it begins with a hyphen', (t) => {
+test('an id in a suggested command is not parsed as an option, even if it begins with a hyphen', (t) => {
   const bare =
     /quorate (?:members|operations|routers|context|auth \w+|model \w+) \w+ \$\{(?!shellOp|kind|role)[^}]*\}/g;
   t.regex('`quorate members join $' + '{id}`', bare);
@@ -102,7 +102,7 @@ test('an id in a command that is said stays an id, also if it begins with a hyph
   }
 });
 
-test('so does whatever else is said anywhere', (t) => {
+test('remedies, descriptions and messages throughout the source name only valid commands', (t) => {
   let named = 0;
   for (const [file, source] of sources) {
     for (const [, field, text = ''] of source.matchAll(

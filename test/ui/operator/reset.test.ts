@@ -50,7 +50,7 @@ const besides = (path: string): boolean =>
 
 const asRoot = process.getuid?.() === 0 ? test : test.skip;
 
-asRoot('what root makes in the directory of another user belongs to that user', async (t) => {
+asRoot("files that root creates in another user's data directory belong to that user", async (t) => {
   const [uid, gid] = [12_345, 12_345];
   const directory = copyOf(killed);
   const all = () => [
@@ -68,7 +68,7 @@ asRoot('what root makes in the directory of another user belongs to that user', 
   }
 });
 
-test('it says what is there, and moves it away whole', async (t) => {
+test('reset reports the contents of the directory, and moves them unchanged into a backup', async (t) => {
   const directory = copyOf(killed);
   const before = bytesOf(directory, besides);
   t.is(startOf(directory), 'start-member');
@@ -87,7 +87,7 @@ test('it says what is there, and moves it away whole', async (t) => {
   t.is(startOf(told.backup), 'start-member');
 });
 
-test('a controller starts on it as blank, and may be reset again: nothing is there', async (t) => {
+test('a controller starts as blank on a reset directory, and a second reset does nothing', async (t) => {
   const directory = copyOf(removed);
   t.regex((await callQuorate(['reset', '--data-dir', directory, '--dry-run'])).stdout, /a member that was removed/);
   t.is((await callQuorate(['reset', '--data-dir', directory, '--yes', '--i-understand', 'n2'])).code, 0);
@@ -112,7 +112,7 @@ test('--no-backup leaves nothing but the snapshots that were there', async (t) =
   t.deepEqual(Object.keys(bytesOf(directory)), ['backups', 'backups/mine.snapshot', 'lock.db']);
 });
 
-test('nothing is changed by --dry-run, without a confirmation, or with that of another controller', async (t) => {
+test('reset changes nothing with --dry-run, without confirmation, or when another id is confirmed', async (t) => {
   const directory = copyOf(killed);
   const before = bytesOf(directory, (path) => path.endsWith('-shm'));
   const refused: readonly (readonly [readonly string[], RegExp])[] = [
@@ -137,7 +137,7 @@ test('nothing is changed by --dry-run, without a confirmation, or with that of a
   t.is(startOf(directory), 'start-member');
 });
 
-test('it refuses while a process has the directory, and where there is none', async (t) => {
+test('reset refuses a directory that is locked or does not exist', async (t) => {
   const directory = copyOf(killed);
   const lock = lockDirectory(directory);
   const inUse = await callQuorate(['reset', '--data-dir', directory, '--yes', '--i-understand', 'n1']);
@@ -149,7 +149,7 @@ test('it refuses while a process has the directory, and where there is none', as
   t.false(existsSync(nowhere));
 });
 
-test('a directory that cannot say whose it is goes by its own name', async (t) => {
+test("the reset of a directory with an unreadable id is confirmed with the directory's name", async (t) => {
   const directory = join(temporaryDirectory(), 'lost');
   mkdirSync(directory);
   writeFileSync(join(directory, 'raft.db'), 'this is no database at all, but it is something');
@@ -160,7 +160,7 @@ test('a directory that cannot say whose it is goes by its own name', async (t) =
 });
 
 for (const keep of ['keep', 'delete'] as const) {
-  test(`killed after each of its steps (${keep}), it leaves the directory as it was, or blank`, async (t) => {
+  test(`a reset (${keep}) that is killed after any step leaves the directory either unchanged or blank`, async (t) => {
     // A start behaves the same with or without a backup, so only one of the two tests tries it.
     const startedAfter = new Set<boolean>(keep === 'keep' ? [] : [true, false]);
     let steps = 1;
@@ -202,7 +202,7 @@ for (const keep of ['keep', 'delete'] as const) {
   });
 }
 
-withTerminal('on a terminal the id is typed; anything else changes nothing', async (t) => {
+withTerminal('on a terminal, reset asks for the id to be typed, and any other answer changes nothing', async (t) => {
   const directory = copyOf(removed);
   const start = () =>
     startTerminal([process.execPath, quorateMain, 'reset', '--data-dir', directory], { columns: 150 });

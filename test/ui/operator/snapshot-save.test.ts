@@ -23,7 +23,7 @@ const save = (...args: readonly string[]) =>
   callQuorate(['snapshot', 'save', ...args, '--nats', cluster.natsUrl, '--cluster', cluster.name], patience);
 const transfers = (): readonly string[] => readdirSync(join(directory, 'transfer'));
 
-test.serial('a snapshot of several pieces arrives whole and private, and leaves no copy behind', async (t) => {
+test.serial('a snapshot of several chunks is saved intact with mode 0600, and leaves no temporary copy', async (t) => {
   const tags = Object.fromEntries(Array.from({ length: 60 }, (_, at) => [`t${at}`, 'x'.repeat(1_000)]));
   for (let at = 0; at < 10; at += 1)
     await cluster.api.request('model.create', { kind: 'service', name: `s${at}`, tags });
@@ -55,7 +55,7 @@ test.serial('a file is replaced only with --force, and a failure leaves it as it
   t.is(inspectSnapshot(path).manifest.createdBy, 'n1');
 });
 
-test.serial('a controller sends a bounded number of snapshots, and deletes them when it stops', async (t) => {
+test.serial('a controller limits concurrent snapshot downloads, and deletes their files when it stops', async (t) => {
   const once = { node: 'n1', retry: false };
   for (let count = 0; count < downloadsMax; count += 1) await cluster.api.request('snapshot.open', {}, once);
   await t.throwsAsync(cluster.api.request('snapshot.open', {}, once), { code: 'overloaded' });
@@ -146,7 +146,7 @@ const modes: Readonly<Record<string, () => Promise<FlagsOf>>> = {
 };
 
 for (const [mode, start] of Object.entries(modes))
-  test.serial(`${mode}: an administrator saves; a read-only operator is told so before any question`, async (t) => {
+  test.serial(`${mode}: an administrator can save a snapshot, and a read-only operator is refused before any prompt`, async (t) => {
     const flagsOf = await start();
     const [controller, olga, rita] = identities;
     const where = ['--id', 'n1', '--data-dir', temporaryDirectory('n1'), '--bootstrap', '--cluster', 'keys'];

@@ -42,7 +42,7 @@ const quorate = async (...args: readonly string[]) => {
 
 const step = scenario();
 
-step('each member writes one while writes go on; it stands at exactly the position that it states', async (t) => {
+step('each member creates a snapshot during writes, and the snapshot matches its stated position exactly', async (t) => {
   t.timeout(120_000);
   let isWriting = true;
   let written = 0;
@@ -78,7 +78,7 @@ step('each member writes one while writes go on; it stands at exactly the positi
 });
 
 step(
-  'they are listed on all controllers, with position, time, size and origin, and verified there by name',
+  'snapshot list shows position, time, size and origin for all controllers, and verify finds a snapshot by name',
   async (t) => {
     const { code, told } = await quorate('snapshot', 'list');
     t.is(code, 0);
@@ -111,7 +111,7 @@ step(
   },
 );
 
-step('a damaged snapshot is reported as damaged: in the list, by verify there and here', async (t) => {
+step('a damaged snapshot is reported by snapshot list, and by verify on the controller and on a local file', async (t) => {
   t.timeout(120_000);
   const folder = join(cluster.node('n3').dataDirectory, 'backups');
   const good = join(folder, 'n3.snapshot');
@@ -141,7 +141,7 @@ step('a damaged snapshot is reported as damaged: in the list, by verify there an
   t.is((await callQuorate(['snapshot', 'verify', good], patience)).code, 0);
 });
 
-step('inspect tells all of it without a cluster', async (t) => {
+step('snapshot inspect describes a snapshot file without a cluster', async (t) => {
   const { stdout, code } = await callQuorate(
     ['snapshot', 'inspect', join(cluster.node('n1').dataDirectory, 'backups', 'n1.snapshot')],
     patience,
@@ -158,7 +158,7 @@ step('inspect tells all of it without a cluster', async (t) => {
     t.regex(stdout, line);
 });
 
-test.serial('the schedule writes on each controller, into one shared folder, and says so in the status', async (t) => {
+test.serial('each controller writes scheduled backups into a shared folder, and reports them in its status', async (t) => {
   t.timeout(90_000);
   const lastOf = (id: string): string | undefined => cluster.statuses().get(id)?.backup?.last?.path;
   const first = ['n1', 'n2', 'n3'].map(lastOf);
@@ -188,7 +188,7 @@ test.serial('the schedule writes on each controller, into one shared folder, and
   }
 });
 
-test.serial('every event says on which timeline its publisher stood', async (t) => {
+test.serial('every event carries the timeline of its publisher', async (t) => {
   await cluster.api.request('model.create', { kind: 'service', name: 'published' });
   await cluster.transfer();
   await eventually(

@@ -53,7 +53,7 @@ const alarms = (): readonly string[] =>
     status.alarms.filter((alarm) => alarm.code === 'model-differs').map((alarm) => `${status.node}: ${alarm.message}`),
   );
 
-test.serial('members that agree: one hash, at one position', async (t) => {
+test.serial('verify reports one hash for all members when their models agree', async (t) => {
   const told = await verify();
   t.is(told.code, 0, JSON.stringify(told));
   t.true(told.agree);
@@ -62,7 +62,7 @@ test.serial('members that agree: one hash, at one position', async (t) => {
   t.regex(told.groups[0]?.sha256 ?? '', /^[0-9a-f]{64}$/);
 });
 
-test.serial('a member that is away is named; the command raises and ends the alarm at once', async (t) => {
+test.serial('verify names a stopped member as missing, and raises and clears the model-differs alarm at once', async (t) => {
   const [victim = ''] = await cluster.followers();
   const compare = () => callQuorate(['verify', '--nats', cluster.natsUrl, '--cluster', cluster.name]);
   await cluster.stop(victim);
@@ -83,7 +83,7 @@ test.serial('a member that is away is named; the command raises and ends the ala
   await cluster.waitUntil(() => alarms().length === 0, 'the end of the alarm');
 });
 
-test.serial('also while writes go on, at one position that they came to', async (t) => {
+test.serial('verify compares the members at one position while writes continue', async (t) => {
   t.timeout(timeoutMs);
   const load = startLoad(cluster.api, 3, { pauseMs: 10 });
   await load.progress(30);
@@ -100,7 +100,7 @@ test.serial('also while writes go on, at one position that they came to', async 
   t.true(told.agree);
 });
 
-test.serial('one row that was changed on one member: command, alarm and event name it', async (t) => {
+test.serial('a member with one changed row is named by verify, the alarm and the event', async (t) => {
   t.timeout(timeoutMs);
   const events: ClusterEvent[] = [];
   const stop = cluster.api.watchEvents((event) => {
