@@ -36,7 +36,7 @@ test('a position is reported only after the handler has resolved, and changes ne
   t.deepEqual([running.length, applier.report().position], [2, at(1)]);
 });
 
-test('whatever a handler throws becomes a reason that can be sent', async (t) => {
+test('any value that a handler throws is converted to a short rejection reason', async (t) => {
   for (const [thrown, reason] of [
     [{ message: '', errors: [new Error('connect ECONNREFUSED ::1:80')] }, 'connect ECONNREFUSED ::1:80'],
     [Object.assign(new Error('replaced'), { message: { status: 500 }, code: 'E_HTTP' }), 'E_HTTP'],
@@ -51,7 +51,7 @@ test('whatever a handler throws becomes a reason that can be sent', async (t) =>
   }
 });
 
-test('a rejection does not hold up later changes, and ends with a better version or a deletion', async (t) => {
+test('a rejection does not block later changes, and is cleared by an accepted version or a deletion', async (t) => {
   const { applier, change } = applierOf(({ type, entity }) => {
     if (entity.version < 4 && entity.id !== 'good' && type !== 'deleted') throw new Error(`${entity.id} is bad`);
   });
@@ -73,7 +73,7 @@ test('a rejection does not hold up later changes, and ends with a better version
   t.deepEqual(applier.report(), { position: at(5), rejectedCount: 0, rejected: [] });
 });
 
-test('a rejected change is offered again at growing intervals, logged once, until it is applied', async (t) => {
+test('a rejected change is retried with backoff until it is applied, and is logged once', async (t) => {
   const offeredAt: number[] = [];
   const { applier, change, clock, logged } = applierOf(() => {
     offeredAt.push(clock.now() / 1_000);
@@ -140,7 +140,7 @@ test('reports are prompt after a quiet time, rare under constant changes, and ab
   t.is(sent, before + 2);
 });
 
-test('a router that does not report is never shown as applied', (t) => {
+test('a router that sends no apply reports is shown as received, never as applied', (t) => {
   const applied = (index: number, rejectedCount = 0) => ({ position: at(index), rejected: [], rejectedCount });
   t.deepEqual(
     [undefined, applied(5), applied(4), applied(5, 1)].map((each) =>
@@ -151,7 +151,7 @@ test('a router that does not report is never shown as applied', (t) => {
   t.is(applyStateOf({ applied: applied(5), position: at(5), inSync: false }), 'pending');
 });
 
-test('a rollout in words groups equal reasons, and counts the routers that it does not name', (t) => {
+test('the summary of a rollout groups equal reasons, and counts the routers that it does not name', (t) => {
   const rejections = ['a', 'b', 'c', 'd', 'e'].map((router) => {
     return { router, kind: 'config', id: 'x', name: 'x', reason: router === 'b' ? 'no memory' : 'port in use' };
   });

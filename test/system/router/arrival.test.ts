@@ -57,7 +57,7 @@ function setting() {
   return { source, reader, routers, reports, asked, left, arrival, holds, wait: (ms: number) => (now += ms) };
 }
 
-test('a router is verified by what it holds at the position that it names, also while writes go on', async (t) => {
+test("a router's contents are verified against the model at its reported position, even while writes continue", async (t) => {
   const { source, reader, routers, arrival, asked, holds, wait } = setting();
   routers.push(view('r1', source), view('r2', source), view('old', source, { online: false, lastContactMs: 60_000 }));
   t.like(await arrival.look([]), { connected: 2, arrived: 2, verified: 0 });
@@ -75,7 +75,7 @@ test('a router is verified by what it holds at the position that it names, also 
   t.deepEqual(await arrival.look([]), { connected: 2, arrived: 2, verified: 2, waitingFor: [], different: [] });
 });
 
-test('a router that holds something else is named, and no other', async (t) => {
+test('only the router whose contents differ from the model is reported as different', async (t) => {
   const { source, routers, reports, arrival, holds } = setting();
   routers.push(view('r1', source), view('r2', source));
   holds('r1');
@@ -89,7 +89,7 @@ test('a router that holds something else is named, and no other', async (t) => {
   );
 });
 
-test('a verdict that has expired stands until a new report comes, which may show that the router has gone wrong since', async (t) => {
+test('an expired verdict is kept until a new report arrives, which may show that the router now differs', async (t) => {
   const { source, routers, reports, arrival, asked, holds } = setting();
   routers.push(view('r1', source));
   holds('r1');
@@ -103,7 +103,7 @@ test('a verdict that has expired stands until a new report comes, which may show
   t.is(arrival.verdictOf('r1', 'new'), 'differs');
 });
 
-test('the position of a router in an earlier history counts for nothing', async (t) => {
+test('a router that is still on an earlier timeline counts as neither arrived nor verified', async (t) => {
   const { source, reader, routers, arrival, holds } = setting();
   routers.push(view('r1', source));
   holds('r1');
@@ -113,7 +113,7 @@ test('the position of a router in an earlier history counts for nothing', async 
   t.like(await arrival.look([]), { connected: 1, arrived: 0, verified: 0, waitingFor: ['r1'] });
 });
 
-test('a router that holds its own part is held against that, though most of it is made once for all of its group', async (t) => {
+test('a router with scope "own" is verified against its own part, even if it shares most of it with other routers', async (t) => {
   const { source, reader, routers, reports, arrival } = setting();
   for (let group = 0; group < 3; group += 1) {
     const role = [`#g${group}`];
@@ -144,7 +144,7 @@ test('a router that holds its own part is held against that, though most of it i
   t.is(seen.verified, 29);
 });
 
-test('a router that does not answer is asked ever more rarely; one that answers, and went on meanwhile, as before', async (t) => {
+test('report requests back off for a silent router, but not for one that answers with an outdated position', async (t) => {
   const { source, routers, reports, arrival, asked, wait } = setting();
   routers.push(view('silent', source), view('busy', source));
   const timesOf = (id: string) => asked.filter((each) => each === id).length;
@@ -171,7 +171,7 @@ test('configs, which may be large, are copied in short slices', async (t) => {
   t.deepEqual([copy?.entities.size, turns], [100, 10]);
 });
 
-test('of thousands some are asked at a time', async (t) => {
+test('at most 1,000 routers are asked for a report at a time', async (t) => {
   const { source, routers, arrival, asked } = setting();
   for (let number = 0; number < 2_500; number += 1) routers.push(view(`r${number}`, source));
   const asksOf = async () => {
@@ -182,7 +182,7 @@ test('of thousands some are asked at a time', async (t) => {
   t.deepEqual([await asksOf(), await asksOf(), await asksOf(), await asksOf()], [1_000, 1_000, 500, 0]);
 });
 
-test('a router that has fallen silent is waited for a while, unless it said goodbye or was refused', async (t) => {
+test('a silent router is waited for during a grace period, unless it shut down or was refused', async (t) => {
   const { source, routers, left, arrival, holds } = setting();
   const ids = ['r1', 'gone', 'stopped', 'refused'];
   routers.push(...ids.map((id) => view(id, source)), view('away', source, { online: false, lastContactMs: 60_000 }));
@@ -199,7 +199,7 @@ test('a router that has fallen silent is waited for a while, unless it said good
   t.like(await arrival.look([]), { connected: 1, verified: 1, waitingFor: [] });
 });
 
-test('a router that never reports is given up after 15 s, and is still judged if a report comes later', async (t) => {
+test('a router that sends no report is marked "no-reports" after 15 s, and is still verified if a report comes later', async (t) => {
   const { source, routers, arrival, holds, wait } = setting();
   routers.push(view('r1', source));
   const verdicts: string[] = [];

@@ -14,7 +14,7 @@ const filled = (...indexes: readonly number[]): ChangeBuffer =>
   indexes.reduce((buffer, index) => buffer.with(change(index)), noChanges);
 const indexesOf = (buffer: ChangeBuffer): readonly number[] => [...buffer].map(({ position }) => position.index);
 
-test('in the order of their indexes, each once, however they come', (t) => {
+test('the buffer sorts changes by index and drops duplicates, in whatever order they arrive', (t) => {
   t.deepEqual(indexesOf(filled(3, 5, 4, 5, 1, 3)), [1, 3, 4, 5]);
   const held = filled(3, 5);
   t.is(held.with(change(5)), held);
@@ -23,7 +23,7 @@ test('in the order of their indexes, each once, however they come', (t) => {
   t.is(held.without(2), noChanges);
 });
 
-test('a buffer never changes, whatever is made from it', (t) => {
+test('a buffer is immutable: deriving another buffer from it does not change it', (t) => {
   const random = seededRandom(7);
   const made: { readonly buffer: ChangeBuffer; readonly indexes: readonly number[] }[] = [
     { buffer: noChanges, indexes: [] },

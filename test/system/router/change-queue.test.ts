@@ -39,7 +39,7 @@ async function read(queue: ChangeQueue, countMax = Number.POSITIVE_INFINITY): Pr
   return seen;
 }
 
-test('a waiting loop gets the next change, and a later one all queued changes, in order', async (t) => {
+test('an iterator gets the next change if it is waiting, and queued changes in order if it reads later', async (t) => {
   const { queue, push } = queueOf(10);
   const waiting = queue.next();
   push(1, 4);
@@ -62,7 +62,7 @@ test('queued changes are still delivered after the client is closed, and a waiti
   t.is((await waiting).done, true);
 });
 
-test('a loop that falls too far behind is ended with an error that says what to do, and keeps nothing', async (t) => {
+test('an iterator that falls too far behind fails with an error that says what to do, and its queue is dropped', async (t) => {
   const { queue, ended, push } = queueOf(routerLimits.iterationBehindMax);
   push(1, routerLimits.iterationBehindMax);
   t.is(ended.length, 0, 'so many are kept');
@@ -74,7 +74,7 @@ test('a loop that falls too far behind is ended with an error that says what to 
   t.is((await queue.next()).done, true, 'and it is told once');
 });
 
-test('a loop that is left ends the iteration, and lets go of what was queued', async (t) => {
+test('breaking out of a loop ends the iteration, and discards the queued changes', async (t) => {
   const { queue, ended, push } = queueOf(10);
   push(1, 5);
   for await (const { position } of queue) {

@@ -57,7 +57,7 @@ async function answerFor(cluster: TestCluster, from: Position | undefined): Prom
   return syncReplySchema.parse(answer.json()).what;
 }
 
-test('a migration and a rollback show the program no change; a router that is behind, or does not ask, gets the whole model', async (t) => {
+test('a migration and a rollback emit no changes; a router that is behind, or sends no position, gets the whole model', async (t) => {
   const cluster = await clusterFor(t, true);
   const { position: behind } = await create(cluster, 'service', 'a');
   const { position: last } = await create(cluster, 'service', 'b');
@@ -100,7 +100,7 @@ test('a router whose model was wrong before a migration is reloaded, and the mig
   t.like(client.counters, { resyncs: 2, continuations: 1 });
 });
 
-test('a restore reaches routers as the entities whose bodies differ, in one step; beyond the bound, as the whole model', async (t) => {
+test('after a restore, routers apply only the differing entities, atomically, or reload the model if too many differ', async (t) => {
   const cluster = await clusterFor(t, false);
   await create(cluster, 'router', 'own');
   await create(cluster, 'policy', 'p', { type: 'Dial', routerRoles: ['#all'], serviceRoles: ['#public'] });

@@ -43,7 +43,7 @@ test.serial('a change of membership reaches the routers', async (t) => {
   await client.close();
 });
 
-test.serial('a controller without a quorum still gives the model to a router that starts', async (t) => {
+test.serial('a controller without a quorum still serves the model to a starting router', async (t) => {
   const { members } = await cluster.api.request('members.list', {});
   if (members.some(({ id }) => id === 'n3')) await cluster.remove('n3');
   await cluster.stop('n3');

@@ -25,7 +25,7 @@ test('a written list is read back, and nothing else is left in the folder', asyn
   t.deepEqual(readdirSync(join(path, '..')), [endpointFileName]);
 });
 
-test('the file is written beside, synced, renamed, and then its folder is synced: nothing less survives a loss of power', async (t) => {
+test('the endpoint file is written to a temporary file, synced and renamed, and then its folder is synced', async (t) => {
   const path = newFile();
   const folder = dirname(path);
   mkdirSync(folder, { recursive: true });
@@ -62,7 +62,7 @@ test('the file is written beside, synced, renamed, and then its folder is synced
   t.deepEqual(done, [`write ${beside}`, `sync ${beside}`, `rename ${beside} ${endpointFileName}`, 'sync folder']);
 });
 
-test('a file cut off anywhere is found damaged or empty, never used', async (t) => {
+test('a file that is truncated at any point is reported as damaged or empty', async (t) => {
   const path = newFile();
   await writeEndpointFile(path, list);
   const whole = readFileSync(path);
@@ -74,7 +74,7 @@ test('a file cut off anywhere is found damaged or empty, never used', async (t) 
   }
 });
 
-test('a file in which one character changed is found damaged', async (t) => {
+test('a file with one changed character is reported as damaged', async (t) => {
   const path = newFile();
   await writeEndpointFile(path, list);
   const whole = readFileSync(path, 'utf8');
@@ -88,14 +88,14 @@ test('a list of another cluster in the file is not used', async (t) => {
   t.is((await readEndpointFile(path, 'other')).found, 'damaged');
 });
 
-test('no file, a folder in its place: findings, not failures', async (t) => {
+test('a missing file, or a folder in its place, is reported without throwing', async (t) => {
   const path = newFile();
   t.is((await readEndpointFile(path, 'test')).found, 'missing');
   mkdirSync(path, { recursive: true });
   t.is((await readEndpointFile(path, 'test')).found, 'unreadable');
 });
 
-test('a folder that cannot be written to fails the writing and keeps the old file', async (t) => {
+test('a write to a path that cannot be created fails, and leaves the existing file unchanged', async (t) => {
   const path = newFile();
   await writeEndpointFile(path, list);
   const before = readFileSync(path, 'utf8');

@@ -148,7 +148,7 @@ const table: readonly Case[] = [
 ];
 
 for (const { what, incoming, held = good, is } of table) {
-  test(`${what}: ${is}`, (t) => {
+  test(`decision on an incoming list of controllers, ${what}: ${is}`, (t) => {
     const decision = decideEndpoints(held, incoming, 'test');
     t.is(decision.decision === 'refuse' ? decision.rule : decision.decision, is);
     if (decision.decision === 'refuse') t.true(decision.sentence.length > 5);
@@ -157,12 +157,12 @@ for (const { what, incoming, held = good, is } of table) {
 
 const refusals = table.filter(({ is, held }) => is !== 'accept' && is !== 'same' && held === undefined);
 
-test('the schema alone refuses an empty list, whoever reads one by it', (t) => {
+test('the schema itself refuses an empty list of controllers', (t) => {
   t.true(endpointListSchema.safeParse(good).success);
   t.is(endpointListSchema.safeParse({ ...good, controllers: [] }).error?.issues[0]?.message, 'is empty');
 });
 
-test('each list that is refused leaves the router with the one that it has, and the operator with an event that names the rule', (t) => {
+test('a router that refuses a list keeps its current list, and sends an alert that names the violated rule', (t) => {
   const settings = { cluster: 'test', router: 'r1', version: '1', scope: 'whole', incarnation: 1 } as const;
   const begun = initialState({ ...settings, protocol: { min: 1, max: 1 }, indexTypes: ['raft'] });
   const { state } = reduce(begun, { input: 'start', finding: { found: 'list', list: good } }, 0);
@@ -182,7 +182,7 @@ test('each list that is refused leaves the router with the one that it has, and 
   t.is(rules.size, 10, 'every rule there is');
 });
 
-test('whatever lists arrive, just the good ones are accepted: the router always has controllers, and never goes back', (t) => {
+test('a router accepts only the valid, current lists among random ones, and always has a controller to try', (t) => {
   const random = seededRandom(7);
   let held: EndpointList | null = null;
   let accepted = 0;
@@ -210,12 +210,12 @@ test('controllers cannot make an empty list', (t) => {
   t.is(asEndpointList({ ...good, controllers: [] }), null);
 });
 
-test('servers to try: the configured ones first, then those learned, each once', (t) => {
+test('a router tries the configured servers first, then the learned ones, each once', (t) => {
   t.deepEqual(serversOf(null, ['a']), [['a']]);
   t.deepEqual(serversOf(good, ['n2', 'c']), [['n2', 'c', 'nats://n1:4222']]);
 });
 
-test('a learned address demands TLS of no configured server, and takes it from none', (t) => {
+test('a learned address neither forces TLS on a configured server nor disables it', (t) => {
   const mixed: EndpointList = { ...good, controllers: [endpoint('n1', 'tls://n1:4222', 'nats://n2:4222')] };
   t.deepEqual(serversOf(mixed, ['localhost']), [['localhost', 'nats://n2:4222'], ['tls://n1:4222']]);
   t.deepEqual(serversOf(mixed, ['tls://c']), [['tls://c', 'tls://n1:4222', 'nats://n2:4222']]);

@@ -18,7 +18,7 @@ function replaced(text: string, replacements: Readonly<Record<string, string>>):
   }, text);
 }
 
-test('the example in the documentation does what it says, for someone who has never seen a controller', async (t) => {
+test('the example in docs/routers.md runs, and prints the model and its changes', async (t) => {
   const cluster = await clusterFor(t);
   cluster.put('service', 'web');
   const program = replaced(example, {
@@ -44,7 +44,7 @@ test('the example in the documentation does what it says, for someone who has ne
   t.deepEqual(await running.waitForExit(), { code: 0, signal: null }, running.logs());
 });
 
-test('the example, as it stands in the documentation, satisfies the types of the package', async (t) => {
+test('the example in docs/routers.md type-checks against the package', async (t) => {
   const directory = temporaryDirectory('example');
   const at = (...names: string[]) => path.join(checkoutRoot, ...names);
   const compilerOptions = {
@@ -65,7 +65,7 @@ test('the example, as it stands in the documentation, satisfies the types of the
   t.deepEqual({ code: compiled.code, said: compiled.stdout }, { code: 0, said: '' }, compiled.stderr);
 });
 
-test('the example imports only names that the package exports', (t) => {
+test("the package's entry point is the module that the example is tested with", (t) => {
   const { exports } = JSON.parse(readFileSync(path.join(checkoutRoot, 'package.json'), 'utf8')) as {
     readonly exports: Readonly<Record<string, { readonly default: string }>>;
   };

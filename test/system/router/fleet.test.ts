@@ -20,7 +20,7 @@ const total = (
   counter: 'hellos' | 'changesAnswers' | 'pages' | 'modelsBuilt' | 'overloaded' | 'nudges',
 ) => [...cluster.controllers.values()].reduce((sum, each) => sum + (each.service?.counters()[counter] ?? 0), 0);
 
-test(`${routers} routers: all follow, all come back after the nats-server was killed, and none misses anything`, async (t) => {
+test(`${routers} routers sync, reconnect after the nats-server is killed, and catch up without reloading the model`, async (t) => {
   const nats = await startNatsServer();
   t.teardown(() => nats.kill());
   const cluster = await FakeCluster.start({ natsUrl: nats.url, heartbeatMs: 2_000 });

@@ -348,7 +348,7 @@ class World {
 const keys = (entities: readonly Entity[]) => entities.map(({ kind, id }) => `${kind}/${id}`).join();
 
 for (const own of [false, true]) {
-  test(`a router that follows ${own ? 'its own part' : 'the whole model'} never misses an event, whatever is lost, repeated, late or reordered on the way`, async (t) => {
+  test(`a router that follows ${own ? 'its own part' : 'the whole model'} misses no change when messages are lost, duplicated, delayed or reordered`, async (t) => {
     let continuations = 0;
     for (let seed = 1; seed <= worlds; seed += 1) {
       const world = new World(seed, own);

@@ -152,7 +152,7 @@ class Router {
   }
 }
 
-test('a router that starts takes the whole model, page after page from the same controller', (t) => {
+test('a starting router fetches the whole model, page by page from the same controller', (t) => {
   const router = new Router();
   router.welcome(at(20));
   t.deepEqual(router.took(), ['ask page one of any']);
@@ -163,7 +163,7 @@ test('a router that starts takes the whole model, page after page from the same 
   t.true(isFollowing(router.follow));
 });
 
-test('changes that arrive while the model is taken are applied after it', (t) => {
+test('changes that arrive while the model is being fetched are applied after it', (t) => {
   const router = new Router();
   router.welcome(at(20));
   router.hear(change(21), change(22)).reply(page(21, null));
@@ -172,7 +172,7 @@ test('changes that arrive while the model is taken are applied after it', (t) =>
   t.is(router.follow.buffer.size, 0, 'neither what was applied is kept, nor what the model held already');
 });
 
-test('a page at another position begins the model anew', (t) => {
+test('a page at a different position restarts the fetch of the model', (t) => {
   const router = new Router();
   router.welcome(at(20));
   router.reply(page(20, '20/1')).reply(page(23, '23/2'));
@@ -182,7 +182,7 @@ test('a page at another position begins the model anew', (t) => {
   t.deepEqual(router.took().slice(-2), ['wait', 'ask page one of any']);
 });
 
-test('after failed attempts at one page the model is asked of any controller', (t) => {
+test('after repeated failures on one page, the router restarts the fetch from any controller', (t) => {
   const router = new Router();
   router.welcome(at(20));
   router.reply(page(20, '20/1', first, 'n3')).took();
@@ -194,7 +194,7 @@ test('after failed attempts at one page the model is asked of any controller', (
   t.deepEqual(router.took(), ['wait', 'ask page one of any']);
 });
 
-test('a first page from before what is held is not taken: a router never goes back', (t) => {
+test('a router ignores a first page that is older than its own position', (t) => {
   const router = Router.live(30);
   router.hear(change(50, 40)).timer().reply(refused('snapshot-required'));
   t.deepEqual(router.took(), ['wait', 'ask changes after 30', 'ask page one of any']);
@@ -203,7 +203,7 @@ test('a first page from before what is held is not taken: a router never goes ba
   t.is(router.follow.held?.index, 30);
 });
 
-test('a model that live changes have overtaken is not used', (t) => {
+test('a fetched model is discarded if live changes have overtaken it', (t) => {
   const router = Router.live(30);
   router.hear(change(33, 31)).timer().reply(refused('snapshot-required')).reply(page(32, '32/1')).took();
   router.hear(change(31, 30));
@@ -222,7 +222,7 @@ test('a reload replaces the model even at the same position, and live changes wa
   t.true(isFollowing(router.follow));
 });
 
-test('a gap is asked for after a short wait, and what came meanwhile is applied once', (t) => {
+test('a router requests missing changes after a short wait, and applies buffered changes once', (t) => {
   const router = Router.live(10);
   router.hear(change(12), change(13));
   t.deepEqual(router.took(), ['wait']);
@@ -232,7 +232,7 @@ test('a gap is asked for after a short wait, and what came meanwhile is applied 
   t.true(isFollowing(router.follow));
 });
 
-test('a gap that closes by itself asks nothing', (t) => {
+test('a router sends no request for a gap that a late event has filled', (t) => {
   const router = Router.live(10);
   router.hear(change(12), change(11));
   t.deepEqual(router.took(), ['wait', 'apply 11', 'apply 12']);
@@ -242,7 +242,7 @@ test('a gap that closes by itself asks nothing', (t) => {
   t.is(router.follow.buffer.size, 0, 'what was applied is not kept');
 });
 
-test('a change applied once is not applied again, from wherever it comes', (t) => {
+test('a change is applied only once, whether it arrives as an event or in a reply', (t) => {
   const router = Router.live(10);
   router.hear(change(11), change(11), change(13)).timer();
   router.took();
@@ -265,14 +265,14 @@ test('many changes are fetched in several answers', (t) => {
   ]);
 });
 
-test('an answer with more to come that leads nowhere is not asked for again at once', (t) => {
+test('a router waits before asking again after an empty reply that announces more changes', (t) => {
   const router = Router.live(10);
   router.welcome(at(14));
   router.reply(changes(at(14), [], true));
   t.deepEqual(router.took(), ['ask changes after 10', 'wait']);
 });
 
-test('an answer that leaves something out is not believed: the whole model is taken', (t) => {
+test('a reply that skips a change makes the router fetch the whole model', (t) => {
   const router = Router.live(10);
   router.welcome(at(14));
   router.reply(changes(at(14), [change(11), change(13)]));
@@ -290,7 +290,7 @@ test('a late answer to an earlier request has no effect', (t) => {
   t.is(router.follow.held?.index, 10);
 });
 
-test('a controller that is overloaded is asked again no sooner than it says', (t) => {
+test('a router waits for the `retryAfterMs` of an overloaded controller, up to a limit', (t) => {
   const router = Router.live(10);
   router.welcome(at(12));
   router.reply(refused('overloaded', { retryAfterMs: 3000 }));
@@ -299,7 +299,7 @@ test('a controller that is overloaded is asked again no sooner than it says', (t
   t.true((router.waitMs?.[1] ?? 0) <= 2 * routerLimits.retryWaitMaxMs);
 });
 
-test('waits double up to a bound', (t) => {
+test('retry delays double up to a limit', (t) => {
   const router = Router.live(10);
   router.welcome(at(12));
   const longest: number[] = [];
@@ -312,7 +312,7 @@ test('waits double up to a bound', (t) => {
   t.is(longest.at(-1), routerLimits.retryWaitMaxMs);
 });
 
-test('changes ahead are kept up to a bound, and over it asked for again', (t) => {
+test('out-of-order changes are buffered up to a limit, and fetched again after an overflow', (t) => {
   const router = Router.live(10);
   for (let index = 12; index <= 12 + routerLimits.bufferedChangesMax; index += 1) router.hear(change(index));
   t.is(router.counts.get('bufferOverflows'), 1);
@@ -327,7 +327,7 @@ test('changes ahead are kept up to a bound, and over it asked for again', (t) =>
   t.true(isFollowing(router.follow));
 });
 
-test('a higher epoch leads to the whole model, and its changes are kept meanwhile', (t) => {
+test("a change from a higher epoch makes the router fetch the whole model, and buffer that epoch's changes", (t) => {
   const router = Router.live(900);
   router.hear(change(3, 2, second), change(4, 3, second)).timer();
   // The router waits a random time first, because all routers receive that change at once.
@@ -337,7 +337,7 @@ test('a higher epoch leads to the whole model, and its changes are kept meanwhil
   t.deepEqual(router.took(), ['model at 3@2', 'apply 4']);
 });
 
-test('a lower epoch is ignored: changes, controllers and pages', (t) => {
+test('a router ignores changes, hello replies and pages from a lower epoch', (t) => {
   const router = Router.live(3, second);
   t.is(router.welcome(at(900)), 'stale');
   router.hear(change(900));
@@ -352,7 +352,7 @@ test('a lower epoch is ignored: changes, controllers and pages', (t) => {
   t.is(router.follow.held?.timeline.epoch, 2);
 });
 
-test('the list of controllers on disk tells a restarted router which history is its own', (t) => {
+test('a restarted router follows only the timeline of its saved list of controllers, not an older or conflicting one', (t) => {
   const router = new Router(second);
   t.is(router.welcome(at(5)), 'stale');
   t.is(router.welcome(at(5, { id: 'impostor', epoch: 2 })), 'conflict');
@@ -362,7 +362,7 @@ test('the list of controllers on disk tells a restarted router which history is 
   t.deepEqual(router.took(), ['ask page one of any']);
 });
 
-test('the same epoch with another id is an alarm, in a change, a greeting and an answer', (t) => {
+test('another timeline id at the same epoch is reported as a conflict, in a change, a hello reply or a sync reply', (t) => {
   const impostor: Timeline = { id: 'impostor', epoch: 1 };
   const router = Router.live(10);
   router.hear(change(11, 10, impostor));
@@ -379,7 +379,7 @@ test('the same epoch with another id is an alarm, in a change, a greeting and an
   t.is(router.follow.held?.index, 10);
 });
 
-test('a history that no controller answers from is given up, and the one that is held goes on', (t) => {
+test('a router gives up on a newer timeline that no controller serves, and continues on its current one', (t) => {
   const router = Router.live(10);
   router
     .hear(change(99, 98, second))
@@ -396,7 +396,7 @@ test('a history that no controller answers from is given up, and the one that is
   t.true(isFollowing(router.follow));
 });
 
-test('a position that no controller reaches is given up, and the router goes on', (t) => {
+test('a router gives up on a position that no controller reaches, and continues to apply changes', (t) => {
   const router = Router.live(10);
   router.hear(change(1_000_000, 999_999)).timer();
   for (let reply = 0; reply <= routerLimits.unreachedRepliesMax; reply += 1) router.reply(changes(at(10), [])).timer();
@@ -407,7 +407,7 @@ test('a position that no controller reaches is given up, and the router goes on'
   t.deepEqual(router.took(), ['apply 11']);
 });
 
-test('a change that brings more into the own part than it holds is not applied: the part is taken again, from there on', (t) => {
+test("a change that widens a router's part makes the router fetch its part again, at that change or later", (t) => {
   const self: Entity = { ...entity('r1'), kind: 'router', spec: { roleAttributes: ['eu'] } };
   const policy: Entity = { ...entity('p'), kind: 'policy', spec: { routerRoles: ['#eu'], serviceRoles: ['#all'] } };
   const router = new Router();
@@ -432,7 +432,7 @@ test('a change that brings more into the own part than it holds is not applied: 
   t.deepEqual(router.took(), ['model at 14@1', 'apply 15']);
 });
 
-test('a part that no controller can give from where it is needed does not hold the router up for ever', (t) => {
+test('a router stops fetching its part if no controller can serve it at the required position', (t) => {
   const router = new Router();
   router.follow = initialFollow(null, 'r1');
   router.welcome(at(10));
@@ -450,7 +450,7 @@ test('legacy and raft indexes are never compared', (t) => {
   t.is(router.follow.sync?.what, 'model');
 });
 
-test('a request that was under way when the connection broke is sent again', (t) => {
+test('a request that was in flight when the connection broke is sent again', (t) => {
   const router = Router.live(10);
   router.welcome(at(12));
   router.took();
@@ -461,7 +461,7 @@ test('a request that was under way when the connection broke is sent again', (t)
   t.deepEqual(router.took(), ['ask changes after 10']);
 });
 
-test('a controller that stands further on without a change moves the position only', (t) => {
+test("a reply with a later position and no changes advances only the router's position", (t) => {
   const router = Router.live(10);
   router.welcome(at(15));
   router.reply(changes(at(15), []));
@@ -470,7 +470,7 @@ test('a controller that stands further on without a change moves the position on
   t.deepEqual(router.took(), ['apply 17']);
 });
 
-test('an answer of the wrong kind, or pages without end, are not believed', (t) => {
+test('a reply of the wrong kind, or a page that repeats its cursor, is counted as a bad reply', (t) => {
   const router = Router.live(10);
   router.welcome(at(12));
   router.reply(page(12, null));
@@ -480,7 +480,7 @@ test('an answer of the wrong kind, or pages without end, are not believed', (t) 
   t.is(router.counts.get('badReplies'), 2);
 });
 
-test('changes of a kind that a newer version made are not asked for again and again: the model is taken', (t) => {
+test('a router that cannot decode changes from a newer version fetches the model instead of retrying', (t) => {
   const router = Router.live(10);
   router.welcome(at(12));
   router.reply({ what: 'not-understood' });
@@ -492,7 +492,7 @@ test('changes of a kind that a newer version made are not asked for again and ag
   t.true(isFollowing(router.follow));
 });
 
-test('a page of an impostor is not taken', (t) => {
+test('a router refuses a page from a conflicting timeline', (t) => {
   const router = Router.live(10);
   router.hear(change(50, 40)).timer().reply(refused('snapshot-required')).took();
   router.reply(page(60, null, { id: 'impostor', epoch: 1 }));
@@ -500,7 +500,7 @@ test('a page of an impostor is not taken', (t) => {
   t.is(router.follow.held?.timeline.id, 'first');
 });
 
-test('changes ahead are kept once each, in order, and only those of the newest history', (t) => {
+test('the buffer holds out-of-order changes sorted, without duplicates, and only for the newest timeline', (t) => {
   const router = Router.live(10);
   router.hear(change(15), change(13), change(15), change(14), change(13));
   t.deepEqual(

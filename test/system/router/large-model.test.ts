@@ -40,6 +40,6 @@ const sliced = test.macro(async (t, attributesAt: (at: number) => readonly strin
   t.true(reads.inTurnMax > 0 && reads.inTurnMax < services / 2, `${reads.inTurnMax} reads in one turn`);
 });
 
-test('finding and summing the part of a router never reads the whole model in one turn', sliced, () => ['a', 'b']);
+test('selecting and hashing the part of a router never reads the whole model in one turn', sliced, () => ['a', 'b']);
 
-test('a search that finds nothing is cut into slices too', sliced, (at) => [at % 2 === 0 ? 'a' : 'b']);
+test('a search that matches no service is also spread over several turns', sliced, (at) => [at % 2 === 0 ? 'a' : 'b']);

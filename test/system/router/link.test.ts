@@ -44,7 +44,7 @@ function standStill(forMs: number): void {
 
 const turn = () => new Promise((resolve) => setImmediate(resolve));
 
-test('an answer that came while the router stood still counts as in time, however long that was', async (t) => {
+test("a reply that arrived while the router's event loop was blocked does not time out", async (t) => {
   const nats = await startNatsServer();
   const answerer = new Worker(new URL('./support/answering-worker.js', import.meta.url), { workerData: nats.url });
   await once(answerer, 'message');
@@ -63,7 +63,7 @@ test('an answer that came while the router stood still counts as in time, howeve
   await nats.kill();
 });
 
-test('a request that is not answered in time is given up', async (t) => {
+test('a request that is not answered in time returns null', async (t) => {
   const nats = await startNatsServer();
   const link = await connectedLink(nats.url);
   // A subscriber receives the request, and does not answer.

@@ -55,12 +55,12 @@ const indexesAfter = (store: MemoryModelStore, index: number) => {
   return changes === 'snapshot-required' ? changes : changes.map((change) => change.position.index);
 };
 
-test('a model stands, for routers, at its last change: entries that change no entity leave nobody behind', (t) => {
+test('the position shown to routers is that of the last change, ignoring log entries that change no entity', (t) => {
   t.deepEqual(readerOf(filled()).position(), { ...position, index: 30 });
   t.is(readerOf(new MemoryModelStore()).position(), null);
 });
 
-test('before its first change a model stands where its timeline began: never below a legacy index that was given before', (t) => {
+test("before its first change, a model's position is the start of its timeline, not below an earlier legacy index", (t) => {
   const store = filled();
   const meta = store.meta();
   if (meta === undefined) throw new Error('no meta');
@@ -76,7 +76,7 @@ test('before its first change a model stands where its timeline began: never bel
   t.deepEqual(indexesAfter(store, 70), []);
 });
 
-test('whether the journal reaches back is judged by what the changes follow, not by indexes', (t) => {
+test('a pruned journal requires a snapshot only if a change after the requested index was pruned', (t) => {
   const store = filled();
   t.deepEqual(indexesAfter(store, 0), [10, 20, 30]);
   t.deepEqual(indexesAfter(store, 12), [20, 30]);
@@ -91,7 +91,7 @@ test('whether the journal reaches back is judged by what the changes follow, not
   t.is(indexesAfter(new MemoryModelStore(), 0), 'snapshot-required');
 });
 
-test('the list of controllers is of the committed members that are known, at the index where they changed last', (t) => {
+test('the list of controllers holds the known members of the committed configuration, at the index of its last change', (t) => {
   const store = filled();
   const list = endpointsOf(store, 'test', 'n2');
   t.is(list(), null, 'a list without controllers is none');

@@ -75,7 +75,7 @@ async function taken(model: SharedModel, wanted: Wanted) {
   return { entities, index };
 }
 
-test('controllers choose just what concerns a router, whatever the model', async (t) => {
+test('a controller serves each router exactly its own part, for random models', async (t) => {
   for (let seed = 1; seed <= 60; seed += 1) {
     const source = randomModel(seededRandom(seed));
     const { model } = sharedOver(source);
@@ -92,7 +92,7 @@ test('controllers choose just what concerns a router, whatever the model', async
   }
 });
 
-test('the whole model and parts of it are given side by side', async (t) => {
+test('the whole model and a part of it are served concurrently from one copy', async (t) => {
   const source = randomModel(seededRandom(7));
   const { model } = sharedOver(source);
   const [whole, own] = await Promise.all([taken(model, {}), taken(model, { own: 'r1' })]);
@@ -101,7 +101,7 @@ test('the whole model and parts of it are given side by side', async (t) => {
   t.is(model.built, 1);
 });
 
-test('a router that needs a model from a certain position on is not given an older one', async (t) => {
+test('a router that asks for a minimum position is not served an older cached model', async (t) => {
   const source = randomModel(seededRandom(3));
   const { model, reader } = sharedOver(source);
   await taken(model, { own: 'r1' });
@@ -116,7 +116,7 @@ test('a router that needs a model from a certain position on is not given an old
   t.is(model.built, 2);
 });
 
-test('an entity that comes into the part is created for the application, one that leaves it is deleted', (t) => {
+test("the application sees an entity as created when it enters the router's part, and as deleted when it leaves", (t) => {
   const source = new ModelSource();
   const model = new RouterModel();
   source.put('router', 'r1', undefined, { roleAttributes: ['eu'] });
@@ -152,7 +152,7 @@ test('an entity that comes into the part is created for the application, one tha
   t.is(model.size, 0);
 });
 
-test('no change of a policy is applied that selects an entity which the router does not hold', (t) => {
+test('a router never applies a policy change locally if it selects an entity that the router does not hold', (t) => {
   const subsets = (of: readonly string[]) =>
     Array.from({ length: 2 ** of.length }, (_, bits) => of.filter((_each, place) => (bits >> place) % 2 === 1));
   const source = new ModelSource();
@@ -175,7 +175,7 @@ test('no change of a policy is applied that selects an entity which the router d
   t.deepEqual(missed, []);
 });
 
-test('a router that wants its own part only is kept right while entities enter and leave it', async (t) => {
+test('a router with scope "own" stays in sync while entities enter and leave its part', async (t) => {
   const cluster = await clusterFor(t);
   cluster.put('router', 'r1', undefined, { roleAttributes: ['eu'] });
   for (let index = 0; index < 40; index += 1)

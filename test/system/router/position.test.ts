@@ -146,7 +146,7 @@ const table: readonly Case[] = [
 ];
 
 for (const { promise, held, incoming, previousIndex, is } of table) {
-  test(`${promise}: ${is}`, (t) => {
+  test(`classifying an incoming change, ${promise}: ${is}`, (t) => {
     t.is(relate(held, incoming, previousIndex), is);
   });
 }

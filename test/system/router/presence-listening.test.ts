@@ -148,7 +148,7 @@ function busyController(routers: number, readMs = 0) {
   };
 }
 
-test('heartbeats that wait in the queue of a busy controller make no router offline', async (t) => {
+test('a busy controller marks no router offline while its heartbeats wait in the queue', async (t) => {
   const controller = busyController(200);
   await controller.runs(6_000);
   t.is(controller.service.presence().online, 200);
@@ -170,7 +170,7 @@ test('heartbeats that wait in the queue of a busy controller make no router offl
   controller.service.stop();
 });
 
-test('nor do those that it has received, and reads some milliseconds at a time', async (t) => {
+test('a controller marks no router offline while it works through received heartbeats over several turns', async (t) => {
   const controller = busyController(200, 1);
   await controller.runs(6_000);
   t.is(controller.service.presence().online, 200);
@@ -185,7 +185,7 @@ test('nor do those that it has received, and reads some milliseconds at a time',
   controller.service.stop();
 });
 
-test('a router that is silent is called offline within four heartbeats, however many others speak', async (t) => {
+test('a silent router is marked offline within four heartbeat intervals, while other routers keep sending', async (t) => {
   const controller = busyController(50);
   await controller.runs(6_000);
   controller.gone.add('r7');

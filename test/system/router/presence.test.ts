@@ -40,7 +40,7 @@ class Member {
   }
 }
 
-test('a router is online with its hello, and offline when heartbeats are missing', (t) => {
+test('a router is online after its hello, and offline after missed heartbeats', (t) => {
   const leader = new Member();
   leader.presence.listened(0);
   leader.presence.hello(hello('r1'), null, 0);
@@ -54,7 +54,7 @@ test('a router is online with its hello, and offline when heartbeats are missing
   t.deepEqual(leader.publish(3500), ['r1 online']);
 });
 
-test('a new leader publishes what the old one did not come to, and nothing else', (t) => {
+test('a new leader publishes only the presence changes that the old leader did not publish', (t) => {
   const [old, next] = [new Member(), new Member()];
   for (const each of [old, next]) for (const id of ['r1', 'r2']) each.presence.hello(hello(id), null, 0);
   t.deepEqual(old.publish(0, next), ['r1 online', 'r2 online']);
@@ -66,7 +66,7 @@ test('a new leader publishes what the old one did not come to, and nothing else'
   t.deepEqual(next.publish(5000), ['r2 offline']);
 });
 
-test('a leader that has just started takes routers that it hears as told of already', (t) => {
+test('a newly started leader publishes no online event for a router that it knows only from heartbeats', (t) => {
   const fresh = new Member();
   fresh.presence.heartbeat(beat('r1'), standing, 0);
   t.deepEqual(fresh.publish(0), []);
@@ -76,7 +76,7 @@ test('a leader that has just started takes routers that it hears as told of alre
   t.deepEqual(fresh.publish(4000), ['r1 offline', 'r2 offline']);
 });
 
-test('a member that did not listen for a while makes nobody offline', (t) => {
+test('a member that was paused or disconnected waits for a grace period before it marks routers offline', (t) => {
   const paused = new Member();
   paused.presence.hello(hello('r1'), null, 0);
   paused.publish(0);
@@ -104,7 +104,7 @@ test('a member that did not listen for a while makes nobody offline', (t) => {
   t.deepEqual(cutOff.publish(68_500), ['r1 offline']);
 });
 
-test('time in which a member was slow to listen counts little: routers that speak stay online, one that is gone is seen', (t) => {
+test('a slow member keeps routers online that send heartbeats, and still detects a router that is gone', (t) => {
   const slow = new Member();
   slow.presence.listened(0);
   for (const id of ['r1', 'r2']) slow.presence.hello(hello(id), null, 0);
@@ -121,7 +121,7 @@ test('time in which a member was slow to listen counts little: routers that spea
   t.deepEqual(seen, ['r2 offline']);
 });
 
-test('a router that says goodbye is offline at once', (t) => {
+test('a router that announces its shutdown is offline at once', (t) => {
   const leader = new Member();
   leader.presence.hello(hello('r1'), null, 0);
   leader.publish(0);
@@ -129,7 +129,7 @@ test('a router that says goodbye is offline at once', (t) => {
   t.regex(leader.presence.unpublished(10)[0]?.message ?? '', /stopped/);
 });
 
-test('a late heartbeat of an earlier start says nothing', (t) => {
+test('a late heartbeat from an earlier incarnation is ignored', (t) => {
   const leader = new Member();
   leader.presence.hello(hello('r1', { incarnation: 2 }), null, 0);
   leader.presence.heartbeat(beat('r1', { incarnation: 1, leaving: true }), standing, 10);
@@ -149,7 +149,7 @@ test('a refused router is shown with the reason, and is not online', (t) => {
   });
 });
 
-test('a router that misses something without knowing is told to say hello, at the second heartbeat', (t) => {
+test('a router whose model or list of controllers is outdated for two heartbeats is told to send hello again', (t) => {
   const { presence } = new Member();
   presence.hello(hello('r1'), null, 0);
   t.is(presence.heartbeat(beat('r1', { position: at(10) }), { ...standing, model: at(11) }, 0), null);
@@ -164,7 +164,7 @@ test('a router that misses something without knowing is told to say hello, at th
   );
 });
 
-test('a router that was told of another history at its hello, and is coming over, is not told again for a while', (t) => {
+test('a router that learned of a new timeline at its hello gets a grace period before it is told to send hello again', (t) => {
   const { presence } = new Member();
   const coming = (nowMs: number) =>
     presence.heartbeat(beat('r1', { position: at(900) }), { ...standing, model: at(5, 2) }, nowMs);
@@ -193,7 +193,7 @@ test('a router that was told of another history at its hello, and is coming over
   );
 });
 
-test('a router in sync is shown so', (t) => {
+test("a router is shown as in sync if it has reached the model's position, and not if it is behind or has no model", (t) => {
   const { presence } = new Member();
   presence.heartbeat(beat('r1', { position: at(10) }), standing, 0);
   presence.heartbeat(beat('r2', { position: at(9) }), standing, 0);
@@ -221,7 +221,7 @@ test('a frozen router is not in sync once its heartbeat is overdue, nor when it 
   }
 });
 
-test('a router that follows a model which changes all the time is in sync; one that stands still is not', (t) => {
+test('under constant writes, a router that keeps advancing is in sync, and a stalled router is not', (t) => {
   const { presence } = new Member();
   const inSync = (): readonly boolean[] => presence.view({ ...standing, model: at(99) }, 0).map((view) => view.inSync);
   presence.heartbeat(beat('r1', { position: at(10) }), { ...standing, model: at(10) }, 0);
@@ -232,7 +232,7 @@ test('a router that follows a model which changes all the time is in sync; one t
   t.deepEqual(inSync(), [false], 'it has not moved since');
 });
 
-test('routers are remembered up to a bound: those away and told of are forgotten first', (t) => {
+test('the number of tracked routers is limited, and a router that was published as offline is evicted to make room', (t) => {
   const { presence } = new Member();
   for (const id of ['r1', 'r2', 'r3', 'r4']) presence.hello(hello(id), null, 0);
   t.is(presence.known, 3);
@@ -263,7 +263,7 @@ test('routers are listed in pages, in the order of their ids, each once', (t) =>
   t.is(presence.view(standing, 0, 'r0', 1)[0]?.id, 'r00', 'one that came meanwhile is in its place');
 });
 
-test('of two processes under one id the first keeps it, and the second is refused while the first is there', (t) => {
+test('if two processes use one router id, the second is refused for as long as the first is online', (t) => {
   const { presence } = new Member();
   const [first, copy] = [{ incarnation: 5 }, { incarnation: 7 }];
   presence.hello(hello('r1', first), null, 0);
@@ -280,7 +280,7 @@ test('of two processes under one id the first keeps it, and the second is refuse
   t.false(presence.isTwin({ router: 'r1', ...copy }), 'the first is gone');
 });
 
-test('a router that restarts, or only connects again, is no copy of itself', (t) => {
+test('a router that restarts or reconnects is not mistaken for a second process with the same id', (t) => {
   const { presence } = new Member();
   for (let life = 1; life <= 5; life += 1) {
     const nowMs = life * 1000;
@@ -294,7 +294,7 @@ test('a router that restarts, or only connects again, is no copy of itself', (t)
   t.is(presence.online, 1);
 });
 
-test('a router that follows another history is not in sync, however far it is there', (t) => {
+test('a router on another timeline is not in sync, however high its index is', (t) => {
   const { presence } = new Member();
   for (const [id, position] of [
     ['r1', at(10)],
@@ -308,7 +308,7 @@ test('a router that follows another history is not in sync, however far it is th
   );
 });
 
-test('routers that were heard before a restart are away, with when they were heard last', (t) => {
+test('after a controller restarts, previously known routers are listed as offline, with the time of their last contact', (t) => {
   const [before, after] = [new Member().presence, new Member().presence];
   before.heartbeat(beat('r1'), standing, 1000);
   before.heartbeat(beat('r2'), standing, 3000);
@@ -325,7 +325,7 @@ test('routers that were heard before a restart are away, with when they were hea
   t.deepEqual(after.unpublished(60), []);
 });
 
-test('a router that brought its model along is not in sync before its contents are compared', (t) => {
+test('a router that connects with an existing model is not in sync until its contents are compared', (t) => {
   const presence = new Presence(options);
   presence.hello(hello('r1'), null, 0);
   presence.hello(hello('r2', { position: at(3) }), null, 0);

@@ -66,7 +66,7 @@ async function createModel(cluster: TestCluster): Promise<void> {
   if (cluster.statuses().size > 1) await cluster.settles(patienceMs);
 }
 
-test('events are counted at both ends through the kill of a leader, the kill of the nats-server, a member that comes back, and a restore: none lost, none twice, none refused as old', async (t) => {
+test('routers get every change exactly once through a leader kill, a nats-server kill, a member restart and a restore', async (t) => {
   const cluster = await startCluster({ controllers: 3 });
   t.teardown(() => cluster.end());
   await createModel(cluster);
@@ -123,7 +123,7 @@ test('events are counted at both ends through the kill of a leader, the kill of 
   await python?.process.stop();
 });
 
-test('events are counted at both ends through a migration and a rollback: small indexes after large ones are new all the same', async (t) => {
+test('routers get every change exactly once through a migration and a rollback, without reloading the model', async (t) => {
   const cluster = await startCluster({ standalone: true });
   t.teardown(() => cluster.end());
   await createModel(cluster);

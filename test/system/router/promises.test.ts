@@ -60,7 +60,7 @@ test(`${neverWithout}: an empty list of controllers is never accepted, and the o
   });
 });
 
-test(`${neverWithout}: a hello that brings a bad list costs the router only the list`, async (t) => {
+test(`${neverWithout}: a router refuses an invalid list in a hello reply, and still syncs the model`, async (t) => {
   const cluster = await clusterFor(t);
   cluster.put('service', 's1');
   // Simulate a faulty controller that sends an empty list, which could cut routers off.
@@ -71,7 +71,7 @@ test(`${neverWithout}: a hello that brings a bad list costs the router only the 
   t.true(alarms.some((alarm) => alarm.code === 'router.endpoints.refused'));
 });
 
-test(`${neverWithout}: a controller that is behind what a router holds gives it no older list, and the router needs none`, async (t) => {
+test(`${neverWithout}: a lagging controller sends no outdated list to a router that holds a newer one`, async (t) => {
   const cluster = await clusterFor(t);
   const { client, alarms, directory } = await liveRouter(t, cluster);
   const before = cluster.endpoints;
@@ -129,7 +129,7 @@ test(`${neverWithout}: whatever lists are sent, the router has controllers, in m
   t.true(cluster.alerts('router.endpoints.refused').length > 0);
 });
 
-test(`${neverWithout}: each alert reaches the operator once, also when no leader was there to take it`, async (t) => {
+test(`${neverWithout}: an alert that is raised while there is no leader reaches the operator exactly once`, async (t) => {
   const cluster = await clusterFor(t);
   const { client } = await liveRouter(t, cluster);
   cluster.leader = null;
@@ -150,7 +150,7 @@ for (const [what, contents] of [
   ['a damaged file', '{"format":1,"sha256":"00","list":{"controllers":[]}}'],
   ['a file of something else', 'hello'],
 ] as const) {
-  test(`${neverWithout}: ${what} falls back to the configured list, said in the log and to the operator`, async (t) => {
+  test(`${neverWithout}: with ${what}, the router falls back to the configured servers, logs it, and sends an alert`, async (t) => {
     const cluster = await clusterFor(t);
     const directory = temporaryDirectory('router');
     writeFileSync(join(directory, endpointFileName), contents);
@@ -210,7 +210,7 @@ test(`${neverWithout}: each committed change of membership reaches the routers, 
 
 // ---- 2. A router never drops a new event as old
 
-test(`${neverDropped}: a new timeline makes the router take the whole model again, though its indexes are lower`, async (t) => {
+test(`${neverDropped}: a router syncs to a new timeline, although its indexes are lower`, async (t) => {
   const cluster = await clusterFor(t);
   for (let index = 0; index < 20; index += 1) cluster.put('service', `s${index}`);
   const { client } = await liveRouter(t, cluster);
@@ -258,7 +258,7 @@ test(`${neverDropped}: a lower epoch is ignored`, async (t) => {
   t.is(client.counters.resyncs, 1);
 });
 
-test(`${neverDropped}: the same epoch with another id is an alarm, and the model stays as it is`, async (t) => {
+test(`${neverDropped}: another timeline id at the same epoch raises an alarm, and the router stays in sync`, async (t) => {
   const cluster = await clusterFor(t);
   cluster.put('service', 's1');
   const { client, alarms } = await liveRouter(t, cluster);
@@ -269,7 +269,7 @@ test(`${neverDropped}: the same epoch with another id is an alarm, and the model
   await inSync(t, cluster, client);
 });
 
-test(`${neverDropped}: one event of a history that no controller knows does not cut the router off`, async (t) => {
+test(`${neverDropped}: an event from a timeline that no controller knows does not stop the router from following`, async (t) => {
   const cluster = await clusterFor(t);
   cluster.put('service', 's1');
   const { client } = await liveRouter(t, cluster);
@@ -301,7 +301,7 @@ test(`${neverMissed}: a gap is filled, and nothing is applied twice`, async (t) 
   t.is(client.counters.resyncs, 1, 'only the first, when it started');
 });
 
-test(`${neverMissed}: the last event before a silence is lost, and the router gets it all the same`, async (t) => {
+test(`${neverMissed}: a router fetches a lost event even if no later event reveals the gap`, async (t) => {
   const cluster = await clusterFor(t, { heartbeatMs: 60 });
   const { client } = await liveRouter(t, cluster);
   cluster.publishesChanges = false;
@@ -310,7 +310,7 @@ test(`${neverMissed}: the last event before a silence is lost, and the router ge
   t.is(client.counters.changesFetched, 1);
 });
 
-test(`${neverMissed}: where the log no longer reaches back the router gets the whole model`, async (t) => {
+test(`${neverMissed}: a router fetches the whole model if the missed changes were pruned from the journal`, async (t) => {
   const cluster = await clusterFor(t, { source: new ModelSource(undefined, 'raft', 5) });
   const { client } = await liveRouter(t, cluster);
   cluster.publishesChanges = false;
@@ -321,7 +321,7 @@ test(`${neverMissed}: where the log no longer reaches back the router gets the w
   t.is(client.counters.resyncs, 2);
 });
 
-test(`${neverMissed}: a killed nats-server that comes back: the router has what happened meanwhile`, async (t) => {
+test(`${neverMissed}: after the nats-server is killed and restarted, a router fetches the changes that it missed`, async (t) => {
   const nats = await startNatsServer();
   t.teardown(() => nats.kill());
   const cluster = await clusterFor(t, { natsUrl: nats.url });
@@ -346,7 +346,7 @@ test(`${neverMissed}: a killed nats-server that comes back: the router has what 
   );
 });
 
-test(`${neverMissed}: a router that starts before any controller and any nats-server is there comes live when they are`, async (t) => {
+test(`${neverMissed}: a router that starts before the nats-server and the controllers goes live once they are up`, async (t) => {
   const nats = await startNatsServer();
   await nats.kill();
   t.teardown(() => nats.kill());
@@ -362,7 +362,7 @@ test(`${neverMissed}: a router that starts before any controller and any nats-se
   await inSync(t, cluster, client);
 });
 
-test(`${neverMissed}: a follower that is behind leads no router back`, async (t) => {
+test(`${neverMissed}: a lagging controller does not move a router's position back`, async (t) => {
   const cluster = await clusterFor(t);
   cluster.put('service', 's1');
   cluster.replicasFollow = false;
@@ -383,7 +383,7 @@ test(`${neverMissed}: a follower that is behind leads no router back`, async (t)
   await inSync(t, cluster, client);
 });
 
-test(`${neverMissed}: a large model is taken in pages that all stand at one position, while it goes on changing`, async (t) => {
+test(`${neverMissed}: a router fetches a large model in pages, and ends in sync although the model keeps changing`, async (t) => {
   const cluster = await clusterFor(t);
   for (let index = 0; index < 6000; index += 1) cluster.source.put('service', `service-${index}`);
   cluster.follow();
@@ -419,7 +419,7 @@ test(`${onlyUnderstood}: a router whose versions the controllers do not understa
   t.is(told.length, 1, 'the operator is told once in a while, not at each hello');
 });
 
-test(`${onlyUnderstood}: a change of a kind that a newer version made stops no router: it takes what the change led to`, async (t) => {
+test(`${onlyUnderstood}: a router that gets a change of an unknown type fetches the resulting state`, async (t) => {
   const cluster = await clusterFor(t);
   const { client, changes } = await liveRouter(t, cluster);
   const newer = (id: string) => cluster.changed(Object.assign(cluster.source.put('service', id), { type: 'merged' }));
@@ -439,7 +439,7 @@ test(`${onlyUnderstood}: a change of a kind that a newer version made stops no r
   await inSync(t, cluster, client);
 });
 
-test('a caller that waits for a router to come live is told when the router is closed', async (t) => {
+test('whenLive rejects when the router is closed', async (t) => {
   const cluster = await clusterFor(t);
   for (const controller of cluster.controllers.values()) controller.isServing = false;
   const { client } = await router(t, cluster);
@@ -458,7 +458,7 @@ test(`${onlyUnderstood}: a router that understands no Raft indexes is refused by
 
 // ---- Presence
 
-test('routers come online and go offline, each told once', async (t) => {
+test("a router's online and offline events are each published once", async (t) => {
   const cluster = await clusterFor(t, { heartbeatMs: 60 });
   const { client } = await liveRouter(t, cluster);
   await eventually(() => cluster.routerEvents('r1').length === 1, { what: 'online' });
@@ -467,7 +467,7 @@ test('routers come online and go offline, each told once', async (t) => {
   t.deepEqual(cluster.routerEvents('r1'), ['router-online', 'router-offline']);
 });
 
-test('a change of leader publishes no false transition', async (t) => {
+test('a change of leader publishes no spurious online or offline event', async (t) => {
   const cluster = await clusterFor(t, { heartbeatMs: 60 });
   const { client } = await liveRouter(t, cluster);
   const beats = (id: string) => cluster.controller(id).service?.counters().heartbeats ?? 0;
@@ -485,7 +485,7 @@ test('a change of leader publishes no false transition', async (t) => {
   t.is(client.phase, 'live');
 });
 
-test('a router that goes away while there is no leader is told of by the next one', async (t) => {
+test('the next leader publishes the offline event of a router that stopped while there was no leader', async (t) => {
   const cluster = await clusterFor(t, { heartbeatMs: 60 });
   const { client } = await liveRouter(t, cluster);
   await eventually(() => cluster.routerEvents('r1').length === 1, { what: 'online' });
@@ -497,7 +497,7 @@ test('a router that goes away while there is no leader is told of by the next on
   t.deepEqual(cluster.routerEvents('r1'), ['router-online', 'router-offline']);
 });
 
-test('a nats-server that restarts makes no router offline', async (t) => {
+test('a restart of the nats-server marks no router offline', async (t) => {
   const nats = await startNatsServer();
   t.teardown(() => nats.kill());
   const limitMs = 1500;
@@ -522,7 +522,7 @@ test('a nats-server that restarts makes no router offline', async (t) => {
 
 // ---- Robustness
 
-test('no message, whatever is in it, ends a router or a controller', async (t) => {
+test('malformed messages crash neither a router nor a controller', async (t) => {
   const cluster = await clusterFor(t);
   const { client } = await liveRouter(t, cluster);
   const rubbish = [
@@ -556,7 +556,7 @@ test('no message, whatever is in it, ends a router or a controller', async (t) =
   await inSync(t, cluster, client);
 });
 
-test('a message of a router has a size limit, and a larger one is not read', async (t) => {
+test("a controller ignores a router's message that exceeds the size limit", async (t) => {
   const cluster = await clusterFor(t);
   const [protocol, incarnation] = [{ min: 1, max: 2 }, 1];
   const sayHello = (router: string, padding: string) =>
@@ -580,7 +580,7 @@ test('a message of a router has a size limit, and a larger one is not read', asy
   t.deepEqual(known(), ['small']);
 });
 
-test('after a mass reconnect each question of a router is answered once, by one of all the members', async (t) => {
+test('when many routers connect at once, each hello is answered once, and several controllers share the load', async (t) => {
   const cluster = await clusterFor(t);
   cluster.put('service', 's1');
   const routers = await Promise.all(
@@ -613,7 +613,7 @@ test('changes can be read with for await, and end when the client is closed', as
   t.deepEqual(seen, ['created s1', 'updated s1', 'deleted s1']);
 });
 
-test('a handler of the application that fails disturbs nothing', async (t) => {
+test('a change handler that throws is counted, and the router stays in sync', async (t) => {
   const cluster = await clusterFor(t);
   const { client } = await liveRouter(t, cluster);
   client.on('change', () => {
@@ -625,7 +625,7 @@ test('a handler of the application that fails disturbs nothing', async (t) => {
   t.is(client.counters.handlerErrors, 2);
 });
 
-test('the list of controllers is broadcast when it changes, and not else', async (t) => {
+test('the list of controllers is broadcast only when it changes', async (t) => {
   const cluster = await clusterFor(t, { heartbeatMs: 60 });
   const connection = await openConnection({ servers: [cluster.url], name: 'counter' });
   t.teardown(() => connection.close());
@@ -641,7 +641,7 @@ test('the list of controllers is broadcast when it changes, and not else', async
   t.deepEqual(endpointIds(client), ['n1', 'n2']);
 });
 
-test('an alert that is sent again, because the answer was lost, is one event', async (t) => {
+test('an alert that is resent with the same id is published once', async (t) => {
   const cluster = await clusterFor(t);
   const connection = await openConnection({ servers: [cluster.url], name: 'raw' });
   t.teardown(() => connection.close());
@@ -654,7 +654,7 @@ test('an alert that is sent again, because the answer was lost, is one event', a
   t.is(cluster.alerts('test').length, 1);
 });
 
-test('a router cannot speak for another one', async (t) => {
+test('a router cannot impersonate another router', async (t) => {
   const cluster = await clusterFor(t);
   const { client } = await liveRouter(t, cluster);
   const connection = await openConnection({ servers: [cluster.url], name: 'raw' });
@@ -696,7 +696,7 @@ test('a router cannot speak for another one', async (t) => {
   t.like(cluster.controller('n1').service?.routers(), [{ id: 'r1', online: true }]);
 });
 
-test('routers upgraded first, then one controller of three, then the others: nobody is left without controllers', async (t) => {
+test('routers find a compatible controller throughout a rolling upgrade in which the routers are upgraded first', async (t) => {
   const nats = await startNatsServer();
   t.teardown(() => nats.kill());
   const source = new ModelSource();
@@ -783,7 +783,7 @@ test('a router that is disabled in the model is refused at once, and comes back 
   t.deepEqual(cluster.routerEvents('r1'), ['router-online', 'router-offline', 'router-hello-refused', 'router-online']);
 });
 
-test('a disabled router gets no model, and one that missed the word is told again', async (t) => {
+test('a disabled router gets no model, and is refused even if it missed the first notice', async (t) => {
   const cluster = await clusterFor(t, { heartbeatMs: 60 });
   const { client } = await liveRouter(t, cluster);
   // Disable the router without notifying it, as if the notice was lost and the new leader had joined later.

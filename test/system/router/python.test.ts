@@ -14,7 +14,7 @@ import { startCluster } from '../../support/cluster.js';
 import { eventually, patiently } from '../../support/wait.js';
 import { hasPython, startPythonRouter } from './support/python.js';
 
-(hasPython ? test : test.skip)('through a pause, a migration and a lost connection', async (t) => {
+(hasPython ? test : test.skip)('the Python router stays in sync through a pause, a migration and a lost connection', async (t) => {
   t.timeout(180_000);
   const cluster = await startCluster({ standalone: true });
   const create = (id: string) =>
@@ -101,7 +101,7 @@ import { hasPython, startPythonRouter } from './support/python.js';
   await cluster.end();
 });
 
-(hasPython ? test : test.skip)('its program sees a difference in one step, and the earlier timeline is done', (t) => {
+(hasPython ? test : test.skip)('the Python router applies a difference atomically, and treats positions of an earlier timeline as reached', (t) => {
   const program = `
 import argparse, router
 at = lambda epoch: {"timeline": {"id": f"t{epoch}", "epoch": epoch}, "indexType": "raft", "index": 1}

@@ -119,7 +119,7 @@ test.serial('routers are counted as applied, received, rejected or offline; an u
   t.regex(events[0] ?? '', /^router b rejected the service web: port 8443/);
 });
 
-test.serial('--undo-on-reject takes back the whole command, and a repetition does not claim success', async (t) => {
+test.serial('--undo-on-reject undoes all writes of the command, and repeating its request id fails', async (t) => {
   await startRouter(t, 'a', refusesTag('port'));
   const requestId = 'deploy-0001';
   await prepareWait(api, flags({ requestId }));

@@ -99,7 +99,7 @@ class Router {
 
 const missing = { input: 'start', finding: { found: 'missing', sentence: 'there is none' } } as const;
 
-test('from nothing to live', (t) => {
+test('a new router goes through the phases greeting, syncing and live, and saves the list of controllers', (t) => {
   const router = new Router().give(missing).connected().answer(welcome).synced();
   t.deepEqual(router.phases, ['greeting', 'syncing', 'live']);
   t.deepEqual(
@@ -108,13 +108,13 @@ test('from nothing to live', (t) => {
   );
 });
 
-test('the first hello after a connection waits a random time, so that a thousand routers do not speak at once', (t) => {
+test('the first hello after connecting is delayed by a random time, so that routers do not all send at once', (t) => {
   const router = new Router().give({ input: 'connected' });
   t.deepEqual(router.timer('hello'), { effect: 'timer', timer: 'hello', minMs: 0, maxMs: routerLimits.helloSpreadMs });
   t.is(router.all('hello').length, 0);
 });
 
-test('a hello that is not answered is said again, after waits that double up to a bound', (t) => {
+test('an unanswered hello is retried, with delays that double up to a limit', (t) => {
   const router = new Router().connected();
   const waits: number[] = [];
   for (let attempt = 0; attempt < 12; attempt += 1) {
@@ -129,7 +129,7 @@ test('a hello that is not answered is said again, after waits that double up to 
   t.is(router.state.hello.attempt, 0);
 });
 
-test('a refused router says so, asks again later, and comes live when it is accepted', (t) => {
+test('a refused router raises one alarm, keeps retrying, and goes live when it is accepted', (t) => {
   const router = new Router().connected().answer(refusal('unsupported-version'));
   t.is(phaseOf(router.state), 'refused');
   t.is(router.all('alarm').at(-1)?.alarm.code, 'router.hello.refused');
@@ -150,7 +150,7 @@ const declined = (controllers: readonly string[]): HelloReply => ({
 });
 const asked = (router: Router) => router.all('hello').map((each) => each.controller);
 
-test('a controller that does not speak its version names others: they are asked before the router counts as refused', (t) => {
+test('a router that is refused for its version tries the controllers named in the refusal before it counts as refused', (t) => {
   const router = new Router()
     .give(missing)
     .connected()
@@ -168,7 +168,7 @@ test('a controller that does not speak its version names others: they are asked 
   t.is(unlucky.timer('hello')?.maxMs, routerLimits.retryWaitMinMs);
 });
 
-test('where the refusal names nobody, those of the list that speak its version are asked', (t) => {
+test('if a refusal names no controllers, the router tries those in its list that support its version', (t) => {
   const [known] = list.controllers;
   const controllers: EndpointList['controllers'] = [known, { ...known, id: 'n2', protocol: { min: 7, max: 9 } }];
   const router = new Router().give({ input: 'start', finding: { found: 'list', list: { ...list, controllers } } });
@@ -176,7 +176,7 @@ test('where the refusal names nobody, those of the list that speak its version a
   t.deepEqual(asked(router), [null, 'n1']);
 });
 
-test('a router that is told to say hello again says it to the controller that knows it, then to any', (t) => {
+test('a router that is told to repeat its hello sends it to its current controller first, then to any', (t) => {
   const router = new Router().give(missing).connected().answer(welcome).synced();
   const again = { input: 'direct', direct: { v: 1, what: 'hello-again', reason: '' } } as const;
   router.give(again, { input: 'timer', timer: 'hello' }).answer(null);
@@ -184,7 +184,7 @@ test('a router that is told to say hello again says it to the controller that kn
   t.is(phaseOf(router.answer(null).state), 'live');
 });
 
-test('a router that is told again and again to say hello says it once, and hears the answer', (t) => {
+test('a router that is told several times to repeat its hello sends only one, and handles the reply', (t) => {
   const router = new Router().give(missing).connected().answer(welcome).synced();
   const again = { input: 'direct', direct: { v: 1, what: 'hello-again', reason: '' } } as const;
   const timers = () => router.all('timer').filter((each) => each.timer === 'hello').length;
@@ -206,7 +206,7 @@ test('an answer to an earlier hello has no effect', (t) => {
   t.is(phaseOf(router.state), 'syncing');
 });
 
-test('a version outside the range that was offered is not spoken', (t) => {
+test('a router treats a reply with a version outside its offered range as a refusal', (t) => {
   const router = new Router().connected().answer({ ...welcome, protocolVersion: 2 });
   t.is(phaseOf(router.state), 'refused');
 });
@@ -222,7 +222,7 @@ for (const [what, endpoints, position] of [
   ['a model of a lower epoch', list, { ...welcome.position, timeline: { id: 'Z', epoch: 1 } }],
   ['a model of an impostor', list, { ...welcome.position, timeline: { id: 'Z', epoch: 2 } }],
 ] as const) {
-  test(`a restarted router does not believe a controller of ${what}, and goes on looking`, (t) => {
+  test(`a restarted router rejects a controller with ${what}, and keeps looking`, (t) => {
     const router = new Router().give({ input: 'start', finding: { found: 'list', list } }).connected();
     router.answer({ ...welcome, endpoints, position });
     t.is(phaseOf(router.state), 'greeting');
@@ -233,7 +233,7 @@ for (const [what, endpoints, position] of [
   });
 }
 
-test('a list of controllers of a newer history makes the router ask where they stand', (t) => {
+test('a list of controllers from a newer timeline makes the router send hello again', (t) => {
   const router = new Router().connected().answer(welcome).synced();
   router.effects = [];
   router.give({
@@ -245,7 +245,7 @@ test('a list of controllers of a newer history makes the router ask where they s
   t.is(router.state.endpoints?.position.timeline.id, 'B');
 });
 
-test('a router whose controller is removed says hello to another, and tells all controllers soon', (t) => {
+test('a router whose controller is removed sends hello to another, and then a prompt heartbeat', (t) => {
   const router = new Router().connected().answer(welcome).synced();
   router.effects = [];
   const [n1] = list.controllers;
@@ -260,7 +260,7 @@ test('a router whose controller is removed says hello to another, and tells all 
   t.true(router.effects.some((each) => each.effect === 'timer' && each.timer === 'heartbeat' && each.maxMs <= 250));
 });
 
-test('heartbeats follow the pace that the controllers ask for, within bounds, and say where the router stands', (t) => {
+test("heartbeats use the interval that the controller asks for, within limits, and carry the router's position", (t) => {
   const router = new Router().connected().answer(welcome);
   t.is(router.timer('heartbeat')?.maxMs, 1000);
   router.synced();
@@ -277,7 +277,7 @@ test('heartbeats follow the pace that the controllers ask for, within bounds, an
   t.is(mad.timer('heartbeat')?.maxMs, routerLimits.heartbeatMinMs);
 });
 
-test('a hello says which list is held; an answer without one leaves that, and where none is held it is refused', (t) => {
+test("a hello gives the position of the router's list, and a reply without a list is an error only if it has none", (t) => {
   const first = new Router().connected();
   t.is(first.all('hello').at(-1)?.hello.endpoints, null);
   const { endpoints: _none, ...without } = welcome as HelloReply & { readonly ok: true };
@@ -296,7 +296,7 @@ test('a hello says which list is held; an answer without one leaves that, and wh
   t.is(router.all('alarm').length, 0);
 });
 
-test('an answer to a hello that a newer list has overtaken is of no use, and of nobody the fault', (t) => {
+test('the list in a hello reply is ignored without an alarm if a newer list arrived after the hello was sent', (t) => {
   const place = (index: number, epoch = 2) => ({ ...list.position, timeline: { id: `of-${epoch}`, epoch }, index });
   const given = (index: number, epoch?: number) => ({ ...list, position: place(index, epoch) });
   const start = () => new Router().give({ input: 'start', finding: { found: 'list', list: given(5) } }).connected();
@@ -322,7 +322,7 @@ test('an answer to a hello that a newer list has overtaken is of no use, and of 
   );
 });
 
-test('a report is asked for by several, and given once, soon, with the next heartbeat', (t) => {
+test('several requests for a report are answered once, with an early heartbeat', (t) => {
   const router = new Router().connected().answer(welcome).synced().give({ input: 'timer', timer: 'heartbeat' });
   router.effects = [];
   const ask = () => router.give({ input: 'direct', direct: { v: 1, what: 'report' } });
@@ -351,7 +351,7 @@ test('without a connection nothing is sent', (t) => {
   t.is(phaseOf(router.state), 'disconnected');
 });
 
-test('an alert of one kind is raised once in a window, of different kinds each', (t) => {
+test('alerts are limited to one of each kind per time window', (t) => {
   const router = new Router().connected().answer(welcome).synced();
   const bad = (endpoints: unknown) => router.give({ input: 'endpoints', list: endpoints });
   for (let index = 0; index < 10; index += 1) bad({ ...list, controllers: [] });
@@ -366,7 +366,7 @@ test('an alert of one kind is raised once in a window, of different kinds each',
   t.is(new Set(router.all('alarm').map((each) => each.alarm.id)).size, 3);
 });
 
-test('an alert raised while nobody is there waits, and is sent until a leader takes it', (t) => {
+test('an alert raised while disconnected is queued, and resent until a leader accepts it', (t) => {
   const router = new Router().give({ input: 'start', finding: { found: 'empty', sentence: 'the file is empty' } });
   t.is(router.all('alert').length, 0);
   router.connected().answer(welcome);
@@ -379,7 +379,7 @@ test('an alert raised while nobody is there waits, and is sent until a leader ta
   t.is(router.all('alert').length, 2);
 });
 
-test('alerts that wait are bounded; the oldest is dropped and counted', (t) => {
+test('the queue of pending alerts is bounded, and a dropped alert is counted', (t) => {
   const router = new Router();
   for (let index = 0; index <= routerLimits.alertsPendingMax; index += 1) {
     router.nowMs += routerLimits.alertWindowMs;
@@ -389,7 +389,7 @@ test('alerts that wait are bounded; the oldest is dropped and counted', (t) => {
   t.true(router.all('count').some((each) => each.counter === 'alertsDropped'));
 });
 
-test('a refused router applies nothing that it hears', (t) => {
+test('a refused router does not apply the changes that it receives', (t) => {
   const router = new Router().connected().answer(welcome).synced();
   router.give(
     { input: 'direct', direct: { v: 1, what: 'hello-again', reason: 'test' } },

@@ -100,7 +100,7 @@ test('a damaged, foreign or old file is ignored with an alarm, and is moved asid
   await eventually(() => cluster.alerts('router.model.ignored').length === cases.length, { what: 'the alerts' });
 });
 
-test('a timeline that takes entities away leaves the previous copy, with its unsaved changes', async (t) => {
+test('when a new timeline removes entities, the router keeps a copy of the previous model, including unsaved changes', async (t) => {
   const cluster = await clusterFor(t, { controllers: ['n1'] });
   const { entity } = cluster.put('service', 'old');
   const { client, directory, alarms } = await liveRouter(t, cluster);
@@ -135,7 +135,7 @@ function saverOf(directory: string) {
   return { saver, clock, alarms, hold, read };
 }
 
-test('the age counts from the last time that the router was live, not from the last change', async (t) => {
+test('the age of a saved model counts from when the router was last live, not from the last change', async (t) => {
   const { saver, clock, hold, read } = saverOf(temporaryDirectory());
   hold(
     1,

@@ -48,7 +48,7 @@ function filled(count: number, journalMax?: number): ModelSource {
   return source;
 }
 
-test('a model built once is given to all that ask', async (t) => {
+test('concurrent requests for the model share one build of it', async (t) => {
   const { model } = shared(filled(40));
   const [first, ...others] = await Promise.all(Array.from({ length: 50 }, () => wholeModel(model)));
   t.is(model.built, 1);
@@ -62,7 +62,7 @@ test('an empty model is one page', async (t) => {
   t.like(await wholeModel(model), { entities: [], pages: 1 });
 });
 
-test('a part that is read while the model changes is exact at the position that it names', async (t) => {
+test('a model that is read during writes, plus the changes after its position, equals the current model', async (t) => {
   const source = filled(40);
   let turns = 0;
   const { model, reader } = shared(source, () => {
@@ -86,7 +86,7 @@ test('a part that is read while the model changes is exact at the position that 
   t.deepEqual(sorted(replay.values()), sorted(source.entities.values()));
 });
 
-test('a somewhat older model is given again, unless its changes are gone or another history has begun', async (t) => {
+test('a cached model is reused unless it is too old, the changes since were pruned, or a new timeline has begun', async (t) => {
   const source = filled(10, 20);
   const { model, reader, clock } = shared(source);
   const built = async () => {
@@ -107,7 +107,7 @@ test('a somewhat older model is given again, unless its changes are gone or anot
   t.is(await built(), 4, 'nothing has changed: age does not matter');
 });
 
-test('pages of a model that is gone are refused, so that the router begins anew', async (t) => {
+test('a request for a page of an evicted model, or with an invalid cursor, is refused', async (t) => {
   const source = filled(40);
   const { model, clock, reader } = shared(source);
   const first = decode(await model.page(null));
@@ -130,7 +130,7 @@ test('pages of a model that is gone are refused, so that the router begins anew'
     await t.throwsAsync(() => model.page(rubbish));
 });
 
-test('changes are answered within a bound of bytes, and say that there are more', (t) => {
+test('a reply with changes is limited in size, and says whether there are more', (t) => {
   const source = filled(50);
   const { reader } = shared(source);
   const changes = new SharedChanges({
@@ -156,7 +156,7 @@ test('changes are answered within a bound of bytes, and say that there are more'
   t.deepEqual(after, source.position);
 });
 
-test('a single change over the bound is still given', (t) => {
+test('a single change that exceeds the size limit is still sent', (t) => {
   const source = filled(1);
   source.put('service', 'large', 'x'.repeat(200));
   const { reader } = shared(source);
@@ -172,7 +172,7 @@ for (const [what, after, code] of [
   ['counting in another way', { indexType: 'legacy' }, 'snapshot-required'],
   ['before what the journal holds', { index: 0 }, 'snapshot-required'],
 ] as const) {
-  test(`a router that stands ${what}: ${code}`, (t) => {
+  test(`a request for changes from a router that is ${what} fails with ${code}`, (t) => {
     const source = filled(10, 5);
     const { reader } = shared(source);
     const changes = new SharedChanges({ reader, controller: 'n1' });
@@ -183,7 +183,7 @@ for (const [what, after, code] of [
   });
 }
 
-test('the bytes that are sent in a second are bounded, and a refusal says when to ask again', (t) => {
+test('the throttle limits the bytes per second, and returns the time to wait', (t) => {
   let nowMs = 0;
   const throttle = new Throttle({ perSecondMax: 100, now: () => nowMs });
   t.is(throttle.take(60), 0);

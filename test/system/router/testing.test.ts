@@ -5,7 +5,7 @@ import { connectRouter } from '../../../messaging/index.js';
 import { startCluster } from '../../../messaging/testing/index.js';
 import { eventually } from '../../support/wait.js';
 
-test('a router goes through a migration, a restore, a dead leader and an outage of NATS', async (t) => {
+test('a router stays in sync with the test cluster through a migration, a restore, a leader kill and a NATS outage', async (t) => {
   t.timeout(240_000);
   // Settings of the user's shell must not reach the controllers.
   process.env['QUORATE_CONFIG'] = '/nowhere/production.yaml';
