@@ -26,7 +26,7 @@ test('with `retry: false`, a request is sent once, however long its timeout is',
   t.is(attempts, 1);
 });
 
-test('a client that waits to send again does so when a new leader announces itself, with the same request id', async (t) => {
+test('a client in backoff retries at once, with the same request id, when a new leader is announced', async (t) => {
   const server = await startNatsServer();
   const [connection, leader] = await Promise.all([
     openConnection({ servers: [server.url], name: 'client' }),
@@ -103,7 +103,7 @@ const leadershipGained = (term: number): string =>
     term,
   });
 
-test('a request that a leader has is sent again only if it gets no answer, not because of an event', async (t) => {
+test('an unanswered request is resent when a new leader is announced, but not after a malformed event', async (t) => {
   const server = await startNatsServer();
   const [connection, leader] = await Promise.all([
     openConnection({ servers: [server.url], name: 'client' }),
@@ -138,7 +138,7 @@ test('a request that a leader has is sent again only if it gets no answer, not b
   await server.stop();
 });
 
-test('a change that got no answer may have been made: the error says so, and names the command that shows it', async (t) => {
+test('the error for an unanswered write says that it may have succeeded, and names the command to check', async (t) => {
   const server = await startNatsServer();
   const leader = await openConnection({ servers: [server.url], name: 'leader' });
   const asked = new Set<string>();
@@ -195,7 +195,7 @@ test('an answer that is not JSON fails the request with a code and a remedy', as
   });
 });
 
-test('of a command that makes several changes, the error names the id with which the whole command is repeated', async (t) => {
+test('when a command with several writes times out, the error gives the request id that repeats the whole command', async (t) => {
   const details = { mayBeDone: true };
   const answering: Pick<ApiClient, 'request'> = {
     request: (_verb, _params, { requestId } = {}) =>
@@ -209,7 +209,7 @@ test('of a command that makes several changes, the error names the id with which
   t.true(error instanceof QuorateError && error.remedy?.includes('--request-id command-1`'));
 });
 
-test('a long request is sent once, and not again while a controller works on it', async (t) => {
+test('a long-running request is not resent while the controller works on it', async (t) => {
   const server = await startNatsServer();
   const [connection, leader] = await Promise.all([
     openConnection({ servers: [server.url], name: 'client' }),

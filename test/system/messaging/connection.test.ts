@@ -31,14 +31,14 @@ async function outcomeOf(options: Omit<ConnectionOptions, 'name'>): Promise<stri
   return [...outcomes].join(' and ');
 }
 
-test('a user and a password', async (t) => {
+test('a client connects with a user and a password, and is refused with a wrong or missing password', async (t) => {
   const { url } = await startNatsServer({ config: 'authorization { user: "ann", password: "secret" }' });
   t.is(await outcomeOf({ servers: [url], user: 'ann', password: 'secret' }), 'connected');
   t.is(await outcomeOf({ servers: [url], user: 'ann', password: 'wrong' }), 'nats-refused');
   t.is(await outcomeOf({ servers: [url] }), 'nats-refused');
 });
 
-test('the first server of the list, for who wants them in order', async (t) => {
+test('with `inOrder`, a client always connects to the first server of the list', async (t) => {
   const [own, other] = [await startNatsServer(), await startNatsServer()];
   for (let attempt = 0; attempt < 12; attempt += 1) {
     const connection = await openConnection({ name: 'test', servers: [own.url, other.url], inOrder: true });
@@ -47,14 +47,14 @@ test('the first server of the list, for who wants them in order', async (t) => {
   }
 });
 
-test('a token', async (t) => {
+test('a client connects with a token, and is refused with a wrong token', async (t) => {
   const { url } = await startNatsServer({ config: 'authorization { token: "t0ken" }' });
   t.is(await outcomeOf({ servers: [url], token: 't0ken' }), 'connected');
   t.is(await outcomeOf({ servers: [url], token: 'other' }), 'nats-refused');
   t.is(await outcomeOf({ servers: [url], token: 'other', waitForServer: true }), 'nats-refused');
 });
 
-test('the connection of release 0.1.0 has its services and JetStream', async (t) => {
+test('the connection API of release 0.1.0 still supports services and JetStream', async (t) => {
   const { url } = await startNatsServer({ config: `jetstream { store_dir: "${temporaryDirectory('streams')}" }` });
   const connection = await connectNats({ servers: [url], name: 'test' });
   const patient = { timeout: 30_000 };
@@ -67,7 +67,7 @@ test('the connection of release 0.1.0 has its services and JetStream', async (t)
   await connection.close();
 });
 
-test('an NKey, from a file that holds its seed', async (t) => {
+test('a client connects with an NKey seed file, and fails with an unknown key or a missing file', async (t) => {
   const pair = nkeys.createUser();
   const { url } = await startNatsServer({ config: `authorization { users: [ { nkey: ${pair.getPublicKey()} } ] }` });
   const nkeySeedFile = path.join(temporaryDirectory('nkey'), 'seed');
@@ -79,7 +79,7 @@ test('an NKey, from a file that holds its seed', async (t) => {
   t.is(await outcomeOf({ servers: [url], nkeySeedFile: '/there/is/none' }), 'invalid-config');
 });
 
-test('a creds file', async (t) => {
+test('a client connects with a creds file, and is refused without one', async (t) => {
   const account = createAccount();
   const { url } = await startNatsServer({ config: account.config });
   const credsFile = path.join(temporaryDirectory('creds'), 'user.creds');
@@ -88,7 +88,7 @@ test('a creds file', async (t) => {
   t.is(await outcomeOf({ servers: [url] }), 'nats-refused');
 });
 
-test('TLS, with a server that is checked and a client that must show who it is', async (t) => {
+test('mutual TLS connects only with a trusted server certificate and a client certificate', async (t) => {
   const tls = `tls { cert_file: "${certificate('server.pem')}", key_file: "${certificate('server.key')}", ca_file: "${certificate('ca.pem')}", verify: true }`;
   const { port } = await startNatsServer({ config: tls });
   const servers = [`tls://127.0.0.1:${port}`];
@@ -102,7 +102,7 @@ test('TLS, with a server that is checked and a client that must show who it is',
   t.notRegex(await outcomeOf({ servers, tls: own }), /connected/, 'a server that nobody vouches for');
 });
 
-test('nobody there', async (t) => {
+test('the error for an unreachable server says whether the connection was refused or the host name is unknown', async (t) => {
   t.is(await outcomeOf({ servers: ['nats://127.0.0.1:1'] }), 'nats-unreachable');
   const refused = { instanceOf: QuorateError, message: /connection refused/ };
   await t.throwsAsync(openConnection({ name: 'test', servers: ['nats://127.0.0.1:1'], waitMs: 2_000 }), refused);

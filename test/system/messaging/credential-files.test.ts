@@ -27,7 +27,7 @@ function refusal(act: () => unknown): string {
   }
 }
 
-test('certificates', (t) => {
+test('a PEM CA certificate is accepted, and a TLS file of the wrong kind or a mismatched key is refused', (t) => {
   const ca = readFileSync(certificate('ca.pem'), 'utf8');
   const asCa = (caFile: string): string => refusal(() => tlsMaterial({ caFile }));
   t.is(asCa(certificate('ca.pem')), 'taken');
@@ -49,7 +49,7 @@ test('certificates', (t) => {
   );
 });
 
-test('a creds file, with the line ends of Windows too', (t) => {
+test('a creds file is read with Unix or Windows line endings, and a bare seed is refused', (t) => {
   const { seed } = createKeyPair();
   const creds = `-----BEGIN NATS USER JWT-----\neyJ0.eyJ1.x\n------END NATS USER JWT------\n\n-----BEGIN USER NKEY SEED-----\n${seed}\n------END USER NKEY SEED------\n`;
   t.is(readCreds(written('plain.creds', creds)), creds);

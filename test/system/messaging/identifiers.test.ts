@@ -1,7 +1,7 @@
 import test from 'ava';
 import { newRequestId, requestIdSchema } from '../../../messaging/identifiers.js';
 
-test('request ids are UUIDs of version 7, unlike each other, and sort by the time they were made', (t) => {
+test('request ids are unique UUIDs of version 7 that begin with their creation time', (t) => {
   const before = Date.now();
   const ids = Array.from({ length: 1_000 }, newRequestId);
   const after = Date.now();

@@ -72,7 +72,7 @@ test('the absence of a member ends when it is elected, although no leader report
   t.is(incident && took(incident), 5);
 });
 
-test('a planned change of leader is no incident; a member that was stopped has that as its reason', (t) => {
+test('a leadership transfer is not an incident, and a member that was stopped is reported as stopped', (t) => {
   const handedOver = said(1, 'c1', 'writes.resumed', {
     leaderId: 'c1',
     previousLeaderId: 'c2',
@@ -89,7 +89,7 @@ test('a planned change of leader is no incident; a member that was stopped has t
   t.like(stopped, { title: 'c2 away', cause: 'c2 was stopped; c2 came back', writesWaitedMs: null });
 });
 
-test('without a quorum there is no leader until one is elected', (t) => {
+test('a loss of quorum is reported as an outage with the title "no leader"', (t) => {
   const [incident] = incidentsOf([
     said(0, 'c1', 'peer.disconnected', about('c2')),
     said(3, 'c1', 'leadership.lost'),
@@ -108,7 +108,7 @@ test('without a quorum there is no leader until one is elected', (t) => {
   t.is(incident && took(incident), 21);
 });
 
-test('a member that was cut off from a working leader was away, whichever of the two reported first', (t) => {
+test('a member cut off from a working leader is reported as away, whichever of the two reports first', (t) => {
   for (const reportedAt of [0.9, 1.3]) {
     const [incident, another] = incidentsOf([
       said(reportedAt, 'c3', 'state.is_leaderless'),
@@ -123,7 +123,7 @@ test('a member that was cut off from a working leader was away, whichever of the
   }
 });
 
-test('a leader that was cut off costs one election, however long it stays away', (t) => {
+test('a partitioned leader is not an outage: writes wait only for the election, however long it stays away', (t) => {
   const [incident] = incidentsOf([
     said(0.3, 'c2', 'leadership.gained', { leaderId: 'c2' }),
     said(0.3, 'c2', 'writes.resumed', { leaderId: 'c2', previousLeaderId: 'c1', waitedMs: 300 }),
@@ -136,14 +136,14 @@ test('a leader that was cut off costs one election, however long it stays away',
   t.false(incident && isOutage(incident));
 });
 
-test('several elections in one incident are told in one sentence, with all that writes waited', (t) => {
+test('several elections in one incident are summarised in one sentence, with the total time that writes waited', (t) => {
   const elected = (at: number, id: string, waitedMs: number) =>
     said(at, id, 'writes.resumed', { leaderId: id, previousLeaderId: 'c1', waitedMs });
   const [incident] = incidentsOf([elected(0, 'c2', 400), elected(5, 'c3', 1_200)]);
   t.is(incident?.cause, 'c1 did not answer; c2 and c3 were elected in turn; writes waited 1.6 s');
 });
 
-test('controllers that were all killed prove it when they start, although nobody was there to tell', (t) => {
+test('an incident in which all controllers were killed is reconstructed from their start events', (t) => {
   const [incident, another] = incidentsOf(
     ['c1', 'c2', 'c3'].map((id, at) => said(60 + at, id, 'controller.started', { ...about(id), downMs: 60_000 })),
   );
@@ -169,7 +169,7 @@ test('a fault that comes much later is another incident, also while the first on
   );
 });
 
-test('a controller that was away for long is no part of what went wrong meanwhile', (t) => {
+test('the long absence of a controller is not merged with an incident that occurred during it', (t) => {
   const found = incidentsOf([
     said(0, 'c1', 'peer.disconnected', about('c2')),
     said(600, 'c1', 'peer.disconnected', about('c3')),
@@ -194,7 +194,7 @@ test('the state of an operation comes from its field; only an event of 0.1.0, wh
   t.is(count({ message: 'done: Remove c3' }), 0);
 });
 
-test('an alarm ends with the process that raised it; a failed operation is over at once', (t) => {
+test("an alarm's incident ends when its controller restarts, and a failed operation's incident ends at once", (t) => {
   const found = incidentsOf([
     alarm(0, 'c1', 'past-lost', 'raised'),
     said(100, 'c1', 'controller.started', { ...about('c1'), downMs: 500 }),
@@ -213,7 +213,7 @@ test('an alarm ends with the process that raised it; a failed operation is over 
   );
 });
 
-test('an incident without a leader also ends without an election', (t) => {
+test('the incident of a leaderless member can end without an election', (t) => {
   const ends = [
     said(5, 'c3', 'quorum.regained', { leaderId: 'c1' }),
     said(5, 'c1', 'peer.connected', about('c3')),
@@ -222,12 +222,12 @@ test('an incident without a leader also ends without an election', (t) => {
   for (const end of ends) t.deepEqual(incidentsOf([said(0, 'c3', 'state.is_leaderless'), end]).map(took), [5]);
 });
 
-test('the alarm of a member that was removed is over, although the member never says so', (t) => {
+test("the incident of a member's alarm ends when the member is removed", (t) => {
   const events = [alarm(0, 'c3', 'damaged', 'raised'), said(60, 'c1', 'member.removed', about('c3'))];
   t.deepEqual(incidentsOf(events).map(took), [60]);
 });
 
-test('a wait that nobody has measured is not told as writes that went on', (t) => {
+test('an incident says that writes "may have stopped" if they were at risk and no wait was measured', (t) => {
   const writes = (...events: QuorateEvent[]) => incidentsOf(events).map(writesDuring).join();
   const started = (id: string) => said(60, id, 'controller.started', { ...about(id), downMs: 60_000 });
   t.is(writes(said(0, 'c3', 'state.is_leaderless')), 'may have stopped');

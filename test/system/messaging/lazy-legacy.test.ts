@@ -17,7 +17,7 @@ test('importing the library and creating headers loads no module of nats-2', (t)
   t.is(printed, '\n');
 });
 
-test('NatsEvents are those of nats-2', (t) => {
+test('NatsEvents equals the Events enum of nats-2', (t) => {
   t.deepEqual(NatsEvents, Events);
   const reconnect: NatsEvents.Reconnect = Events.Reconnect;
   t.is(NatsEvents.Reconnect, reconnect);

@@ -30,7 +30,7 @@ const unknown: readonly (readonly [string, unknown])[] = [
   ['entityChange.services', { ...change, position: { ...position, indexType: 'hybrid' } }],
 ];
 
-test('an API client ignores events that it does not know, counts them, and takes the next', async (t) => {
+test('an API client skips and counts unknown events, and delivers the following ones', async (t) => {
   const nats = await startNatsServer();
   const connection = await openConnection({ servers: [nats.url], name: 'reader' });
   const client = createApiClient({ connection, cluster: 'test', from: 'test' });
@@ -53,7 +53,7 @@ test('an API client ignores events that it does not know, counts them, and takes
   await connection.close();
 });
 
-test('a router ignores what it does not know, counts it, and goes on', async (t) => {
+test('a router skips and counts unknown messages, and keeps running', async (t) => {
   const nats = await startNatsServer();
   const router = await connectRouter({
     cluster: 'test',

@@ -5,13 +5,13 @@ import { featureGates } from '../../../messaging/feature-gates.js';
 import { agreeVersion, spokenVersions, supportedVersions } from '../../../messaging/protocol.js';
 import { apiVerbs } from '../../../messaging/schemas/api.js';
 
-test('two sides speak the highest version that both understand, or none', (t) => {
+test('two peers agree on their highest common protocol version, or on none', (t) => {
   t.is(agreeVersion({ min: 1, max: 2 }, { min: 1, max: 1 }), 1);
   t.is(agreeVersion({ min: 1, max: 3 }, { min: 2, max: 5 }), 3);
   t.is(agreeVersion({ min: 1, max: 1 }, { min: 2, max: 3 }), null);
 });
 
-test('a process acts as an older version only where the variable says so, and says a version that this build knows', (t) => {
+test('QUORATE_PROTOCOL_MAX limits the protocol version, and must name a version that this build supports', (t) => {
   const spoken = (given?: string) => spokenVersions({ QUORATE_PROTOCOL_MAX: given });
   t.deepEqual(spoken(), supportedVersions);
   t.deepEqual(spoken('1'), { min: 1, max: 1 });
@@ -20,7 +20,7 @@ test('a process acts as an older version only where the variable says so, and sa
     t.is(t.throws(() => spoken(wrong), { instanceOf: QuorateError })?.code, 'invalid-config', JSON.stringify(wrong));
 });
 
-test('every gate and every verb came with a version that this build speaks', (t) => {
+test('every feature gate and API verb was introduced in a protocol version that this build supports', (t) => {
   for (const [name, { since }] of Object.entries(featureGates))
     t.true(since > 1 && since <= supportedVersions.max, `${name}: what the first version had needs no gate`);
   for (const [verb, entry] of Object.entries(apiVerbs))

@@ -69,7 +69,7 @@ const messages: readonly RaftWireMessage[] = [
   { type: 'removed', ...who, term: 3, index: 5 },
 ];
 
-test('a message that names no field of a later version is one all the same', (t) => {
+test('a message without the fields of later versions is encoded and decoded', (t) => {
   const envelope = { protocol, clusterId: 'c', incarnation: 4, logTimeline };
   const asReleased: RaftWireMessage = { type: 'heartbeat', ...who, term: 3, commit: 8, readContext: undefined };
   const decoded = decodeRaftMessage(encodeRaftMessage({ ...envelope, message: asReleased }), 'n1', 'n2');
@@ -77,7 +77,7 @@ test('a message that names no field of a later version is one all the same', (t)
 });
 
 for (const [number, message] of messages.entries()) {
-  test(`a ${message.type} message comes out as it went in (${number})`, (t) => {
+  test(`a ${message.type} message is unchanged by encoding and decoding (${number})`, (t) => {
     const bytes = encodeRaftMessage({ protocol, clusterId: 'c', incarnation: 4, logTimeline, message });
     t.deepEqual(decodeRaftMessage(bytes, 'n1', 'n2'), {
       protocol,
@@ -116,14 +116,14 @@ const heardBy = (ours: { readonly min: number; readonly max: number }, bytes: Ui
   return 'message' in decoded ? 'heard' : decoded.isRefused ? 'refused' : 'dropped';
 };
 
-test('versions that have one in common hear each other, whichever is the newer', (t) => {
+test('a message is accepted if the version ranges of sender and receiver overlap, whichever is newer', (t) => {
   t.is(heardBy({ min: 1, max: 1 }, said(1, 1, 2)), 'heard');
   t.is(heardBy({ min: 1, max: 2 }, said(1, 1, 1)), 'heard');
   t.is(heardBy({ min: 2, max: 3 }, said(1, 1, 2)), 'heard');
   t.is(heardBy({ min: 1, max: 2 }, said(1, 2, 9, 'a field of version 9')), 'heard');
 });
 
-test('versions that have none in common are refused, and the refusal says whose message it was and what they speak', (t) => {
+test("a message is refused if the version ranges do not overlap, and the result gives the sender's cluster and range", (t) => {
   t.is(heardBy({ min: 1, max: 1 }, said(1, 2, 3)), 'refused');
   t.is(heardBy({ min: 3, max: 4 }, said(1, 1, 2)), 'refused');
   // Only the first fields of such a distant version are understood.
@@ -131,12 +131,12 @@ test('versions that have none in common are refused, and the refusal says whose 
   t.deepEqual(decoded, { clusterId: 'c', protocol: { min: 7, max: 9 }, isRefused: true });
 });
 
-test('a message that needs a newer version is dropped alone: its sender is still heard in the others', (t) => {
+test('a message that needs a newer version than the receiver supports is dropped, without refusing its sender', (t) => {
   t.is(heardBy({ min: 1, max: 2 }, said(3, 1, 3)), 'dropped');
   t.is(heardBy({ min: 1, max: 3 }, said(3, 1, 3)), 'heard');
 });
 
-test('a range that is none is undecodable', (t) => {
+test('a message with a malformed version range, cluster id or type is undecodable', (t) => {
   t.is(heardBy(protocol, encode(['1', 1, 2, 'c', 1, null, 9, 1])), 'undecodable');
   t.is(heardBy(protocol, encode([1, 'x', 2, 'c', 1, null, 9, 1])), 'undecodable');
   t.is(heardBy(protocol, encode([1, 1, 2, 7, 1, null, 9, 1])), 'undecodable');
@@ -170,7 +170,7 @@ test('fields that a newer version has added at the end are ignored', (t) => {
   });
 });
 
-test('a change of membership survives as bytes; other bytes are no change', (t) => {
+test('a membership change is unchanged by encoding and decoding, and invalid bytes decode to undefined', (t) => {
   t.deepEqual(decodeConfChange(encodeConfChange(change)), change);
   t.is(decodeConfChange(new Uint8Array([1, 2, 3])), undefined);
   t.is(decodeConfChange(new Uint8Array()), undefined);

@@ -53,7 +53,7 @@ for (const [who, patience] of [
     t.deepEqual(expiriesOf({ credsFile }), []);
   });
 
-test('a new token and a new password are read at the next attempt, and an empty file is passed over', async (t) => {
+test('a changed token or password file is read at the next reconnect, and an empty file is ignored', async (t) => {
   const ways = [
     { config: (secret: string) => `authorization { token: ${secret} }`, given: (tokenFile: string) => ({ tokenFile }) },
     {
@@ -80,7 +80,7 @@ test('a new token and a new password are read at the next attempt, and an empty 
   t.pass();
 });
 
-test('the reason of an outage is reported: nobody listens, the limit of connections, a missing certificate', async (t) => {
+test('a failed connection reports its cause: connection refused, a missing certificate, or the connection limit', async (t) => {
   const pem = (name: string): string => path.join(checkoutRoot, 'test', 'system', 'messaging', 'certificates', name);
   const tls = (more: string): string =>
     `tls { cert_file: "${pem('server.pem')}", key_file: "${pem('server.key')}", ca_file: "${pem('ca.pem')}", ${more} }`;
@@ -109,7 +109,7 @@ test('the reason of an outage is reported: nobody listens, the limit of connecti
   await second;
 });
 
-test('the reason of a server that is full is read although it closes the socket at once', async (t) => {
+test('the "maximum connections exceeded" error is reported although the server closes the socket at once', async (t) => {
   const servers = [(await startNatsServer({ config: 'max_connections: 1' })).url];
   await open(t, { servers });
   await t.throwsAsync(openConnection({ name: 'test', servers }), { message: /maximum connections exceeded/ });
@@ -118,7 +118,7 @@ test('the reason of a server that is full is read although it closes the socket 
 /** The server keeps its connections for longer than the test runs. */
 const slowShutdown = 'lame_duck_grace_period: "4m"\nlame_duck_duration: "5m"';
 
-test('a server in lame duck mode is left before it closes the connection, once another one accepts it', async (t) => {
+test('a client leaves a server in lame duck mode as soon as another server accepts the client', async (t) => {
   const [old, other] = [await startNatsServer({ config: slowShutdown }), await startNatsServer()];
   await other.stop();
   const { connection } = await open(t, { servers: [old.url, other.url], inOrder: true, waitForServer: true });

@@ -52,7 +52,7 @@ function holding(node: string, held: Holding = {}): NodeStatus {
 
 const order = (...statuses: readonly NodeStatus[]) => viewOfRecovery(statuses).survivors.map(({ node }) => node);
 
-test('the later last term counts before the longer log, as in an election', (t) => {
+test('survivors are ranked by last term and then by log length, as in an election', (t) => {
   t.deepEqual(order(holding('n1', { lastTerm: 3, lastIndex: 99 }), holding('n2', { lastTerm: 4, lastIndex: 10 })), [
     'n2',
     'n1',
@@ -61,7 +61,7 @@ test('the later last term counts before the longer log, as in an election', (t) 
   t.deepEqual(order(holding('n2'), holding('n1')), ['n1', 'n2'], 'equal ones by their ids');
 });
 
-test('a learner is recommended where it holds the newest log, and no voter holds as much', (t) => {
+test('a learner is recommended for recovery only if its log is newer than that of every surviving voter', (t) => {
   const learners = ['n6'];
   const view = viewOfRecovery([holding('n6', { lastIndex: 20, learners }), holding('n2', { learners })]);
   t.deepEqual(
@@ -75,7 +75,7 @@ test('a learner is recommended where it holds the newest log, and no voter holds
   t.is(viewOfRecovery([holding('n6', { learners }), holding('n2', { learners })]).recommended, 'n2');
 });
 
-test('a removed member that holds more is recommended, and the figures say what the others lack', (t) => {
+test('a removed member with a longer log is recommended, and the report says how many entries the others lack', (t) => {
   // n1 leads and dies, n2 was removed, and n3 is behind because its disk was full.
   const figures = { lastTerm: 2, lastChangeAt: 5_000, voters: ['n1', 'n3'] };
   const three = { voters: ['n1', 'n2', 'n3'], lastTerm: 2 };
@@ -110,7 +110,7 @@ test('a removed member that holds more is recommended, and the figures say what 
   t.is(viewOfRecovery([{ ...n2, held: null }, n3]).recommended, 'n3');
 });
 
-test('nothing is lost while a leader is followed, or a majority is heard', (t) => {
+test('recovery is refused while a member follows a leader, a majority responds, or a recovery is running', (t) => {
   const obstacle = (...statuses: readonly NodeStatus[]) => viewOfRecovery(statuses).obstacle?.code ?? null;
   t.is(obstacle(holding('n1'), holding('n2')), null);
   t.is(obstacle(holding('n1'), holding('n2'), holding('n3')), 'quorum-present');
@@ -120,7 +120,7 @@ test('nothing is lost while a leader is followed, or a majority is heard', (t) =
   t.is(obstacle(holding('n1'), holding('n2'), holding('n3', { state: 'removed' })), null);
 });
 
-test('of a joint configuration both halves are needed, so either one can be lost', (t) => {
+test('a joint configuration can be recovered if either of its voter sets has lost its majority', (t) => {
   const joint = { voters: ['n1', 'n2', 'n3'], votersOutgoing: ['n3', 'n4', 'n5'] };
   const heard = (...ids: readonly string[]) =>
     viewOfRecovery(ids.map((id) => holding(id, joint))).obstacle?.code ?? null;
@@ -128,7 +128,7 @@ test('of a joint configuration both halves are needed, so either one can be lost
   t.is(heard('n1', 'n3', 'n4'), 'quorum-present');
 });
 
-test('the most up-to-date survivor names the voters; one that lags behind cannot hold a recovery up', (t) => {
+test('the voters are taken from the most up-to-date survivor, so a lagging survivor cannot block a recovery', (t) => {
   const view = viewOfRecovery([
     holding('n1', { lastIndex: 3, voters: ['n1', 'n2'] }),
     holding('n2', { lastIndex: 30 }),
@@ -137,7 +137,7 @@ test('the most up-to-date survivor names the voters; one that lags behind cannot
   t.deepEqual(view.missing, ['n3', 'n4', 'n5']);
 });
 
-test('logs that a recovery has left behind are no source, and clusters of the same name are kept apart', (t) => {
+test('survivors exclude logs from before an earlier recovery, and members of another cluster with the same name', (t) => {
   t.deepEqual(
     order(holding('n1', { lastIndex: 99 }), holding('n2', { lastIndex: 5, logTimeline: { id: 'two', epoch: 2 } })),
     ['n2'],
@@ -149,7 +149,7 @@ test('logs that a recovery has left behind are no source, and clusters of the sa
   );
 });
 
-test('a member that dropped damaged entries may have acknowledged them: then nobody says that nothing is lost', (t) => {
+test('a member that dropped damaged entries does not count toward the claim that no acknowledged write is lost', (t) => {
   const losses = (...statuses: readonly NodeStatus[]) => {
     const view = viewOfRecovery(statuses);
     const [chosen] = view.survivors;
@@ -173,7 +173,7 @@ const alarmed = (code: string, status: NodeStatus): NodeStatus => ({
   alarms: [{ code, severity: 'warning', message: code, remedy: 'none', since: 0 }],
 });
 
-test('a member on a copy of its directory is no part of a quorum while another member is absent', (t) => {
+test('a member that runs on an old copy of its directory does not count toward a quorum while another is absent', (t) => {
   const obstacle = (...statuses: readonly NodeStatus[]) => viewOfRecovery(statuses).obstacle?.code;
   const copy = (node: string, learners: readonly string[] = []) =>
     alarmed('past-lost', holding(node, { voters: three, learners }));
@@ -182,7 +182,7 @@ test('a member on a copy of its directory is no part of a quorum while another m
   t.is(obstacle(...three.map((node) => copy(node, ['n4']))), undefined, 'they wait for the learner');
 });
 
-test('no write is promised to survive on a member that went back in time', (t) => {
+test('a member that has lost data does not count toward the claim that no acknowledged write is lost', (t) => {
   for (const code of ['past-lost', 'voted-after-loss']) {
     const view = viewOfRecovery([holding('n1', { voters: three }), alarmed(code, holding('n2', { voters: three }))]);
     t.regex(view.survivors.flatMap((chosen) => mayBeLost(view, chosen))[0] ?? '', /only on n3 are lost/, code);

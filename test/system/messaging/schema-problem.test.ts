@@ -20,7 +20,7 @@ const cases: readonly (readonly [z.ZodType, unknown, string])[] = [
   [z.strictObject({}), { ['k'.repeat(5_000)]: 1 }, `has the unknown key "${'k'.repeat(64)}…"`],
 ];
 
-test('a refusal names the field, and says in plain words what it must be', (t) => {
+test('a validation error names the field, and says in plain words what it must be', (t) => {
   for (const [schema, value, expected] of cases)
     t.throws(() => validate(schema, value, 'invalid-request', 'input'), { message: `input: ${expected}` });
 });

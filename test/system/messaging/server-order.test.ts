@@ -16,7 +16,7 @@ const serverAt = (listen: string): Server => ({
 });
 const pool = ['c:4222', 'other:1', 'a:4222', 'b:4222'].map(serverAt);
 
-test('the first as listed, then the others, and the first again when it has had a rest', (t) => {
+test('servers are tried in the listed order, and the first is preferred again after a delay', (t) => {
   let now = 0;
   const choose = inOrder(['nats://a:4222', 'tls://b', 'c:4222'], () => now);
   const next = (): string => {
@@ -43,7 +43,7 @@ test('a server at an address of this machine comes first, wherever it is listed'
   ]);
 });
 
-test('servers are compared as the client library names them', (t) => {
+test('server URLs are normalised to host and port, as the NATS client names them', (t) => {
   t.is(addressOf('tls://NATS-1.example:4333'), 'nats-1.example:4333');
   t.is(addressOf('127.0.0.1'), '127.0.0.1:4222');
   t.is(addressOf('nats://[::1]:4222'), '[::1]:4222');

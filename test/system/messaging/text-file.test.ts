@@ -19,7 +19,7 @@ function refusal(bytes: Buffer, bytesMax?: number): string {
   }
 }
 
-test('UTF-8 with and without its mark, UTF-16 in both orders, and any ends of lines are the same text', (t) => {
+test('UTF-8 with or without a BOM, UTF-16 in both byte orders, and all line endings decode to the same text', (t) => {
   const saved = {
     plain: Buffer.from(text),
     marked: Buffer.from(`\ufeff${text}`),
@@ -31,7 +31,7 @@ test('UTF-8 with and without its mark, UTF-16 in both orders, and any ends of li
   for (const [how, bytes] of Object.entries(saved)) t.is(decodeText(bytes, 'the file'), text, how);
 });
 
-test('a file that does not say its encoding is refused, with the line, the byte and how to save it', (t) => {
+test('a file in an unsupported encoding is refused, with the reason and advice on how to save it', (t) => {
   t.regex(
     refusal(Buffer.from('name: x\nsite: Zürich\n', 'latin1')),
     /^the file is not saved as UTF-8: line 2 contains the byte FC, .*Windows-1252.* \| Save it again as UTF-8/,

@@ -28,6 +28,6 @@ function outcomeWith(messagesPerLook: number): Promise<string> {
   return eventually(() => outcome, { what: 'the verdict' });
 }
 
-test('a connection is kept while a flood delays its answer, but not because of heartbeats', async (t) => {
+test('the watchdog keeps a connection whose ping is delayed by a flood, and replaces one with little or no traffic', async (t) => {
   t.deepEqual(await Promise.all([500, 5, 0].map(outcomeWith)), ['kept', 'replaced', 'replaced']);
 });

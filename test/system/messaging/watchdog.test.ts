@@ -5,7 +5,7 @@ import { startLaneProxy } from '../../faults/chaos/lane-proxy.js';
 import { startNatsServer } from '../../support/nats.js';
 import { eventually } from '../../support/wait.js';
 
-test('a half-open connection is made anew, with its subscriptions, and a full socket is no reason to wait', async (t) => {
+test('a half-open connection is replaced and keeps its subscriptions, even if its send buffer is full', async (t) => {
   const nats = await startNatsServer({ config: 'http: "127.0.0.1:-1"' });
   const proxy = await startLaneProxy(nats.port);
   const [connection, other] = await Promise.all([
@@ -25,7 +25,7 @@ test('a half-open connection is made anew, with its subscriptions, and a full so
   t.false(connection.isClosed());
 });
 
-test('a patient connection outlasts a silence in which another is made anew', async (t) => {
+test('a connection with a longer `patienceMs` survives a server pause that makes another connection reconnect', async (t) => {
   const nats = await startNatsServer();
   const options = { servers: [nats.url], name: 'watched', provenEveryMs: 50 };
   let askedWhileLate = 0;
