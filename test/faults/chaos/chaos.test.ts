@@ -11,7 +11,7 @@ const faultsMs = 20_000;
 const thinkMsMax = 200;
 const given = process.env['CHAOS_SEED'];
 
-test('five controllers on three nats-servers come through killing, pausing and cutting with one history', async (t) => {
+test('five controllers on three nats-servers keep one consistent history through kills, pauses and cut routes', async (t) => {
   // The timeout is generous, because the round's own limits exclude the time spent waiting for a CPU.
   t.timeout(1_200_000);
   const seed = given === undefined ? Date.now() % 1_000_000_000 : Number(given);

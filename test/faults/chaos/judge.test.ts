@@ -58,7 +58,7 @@ const sound: Evidence = {
 };
 const withJournal = (changes: readonly ModelChange[]): Evidence => ({ ...sound, journals: new Map([['n1', changes]]) });
 
-test('nothing is wrong with what is right, a write of unknown outcome included', (t) => {
+test('the checker accepts a correct history, whether or not a write of unknown outcome took effect', (t) => {
   t.deepEqual(judge(sound), []);
   t.deepEqual(judge(withJournal(journal.slice(0, 2))), [], 'it may also not have happened');
 });
@@ -108,4 +108,4 @@ const wrong: Readonly<Record<string, readonly [Evidence, RegExp]>> = {
 };
 
 for (const [name, [evidence, expected]] of Object.entries(wrong))
-  test(`found: ${name}`, (t) => t.regex(judge(evidence).join('\n'), expected));
+  test(`the checker reports a violation: ${name}`, (t) => t.regex(judge(evidence).join('\n'), expected));

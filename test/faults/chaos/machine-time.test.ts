@@ -4,7 +4,7 @@ import { machineTimeOf } from './machine-time.js';
 
 const never = new Promise<never>(() => undefined);
 
-test('time in which a process waits for a processor does not count', async (t) => {
+test('time that a process spends waiting for a CPU does not count toward a timeout', async (t) => {
   const beganAt = performance.now();
   // The process gets no CPU time for one second.
   const starved = machineTimeOf(
@@ -15,7 +15,7 @@ test('time in which a process waits for a processor does not count', async (t) =
   t.true(performance.now() - beganAt >= 1_100, `${performance.now() - beganAt} ms`);
 });
 
-test('where the system says nothing, all time counts', async (t) => {
+test('all elapsed time counts toward a timeout if the system does not report CPU wait time', async (t) => {
   const unknown = machineTimeOf(
     () => [1],
     () => undefined,
@@ -23,7 +23,7 @@ test('where the system says nothing, all time counts', async (t) => {
   await t.throwsAsync(unknown.within(never, 'what never comes', 200), { name: 'WaitedInVain' });
 });
 
-test('a result that comes in time is passed on, and so is a failure', async (t) => {
+test('a result or an error that arrives before the timeout is passed on', async (t) => {
   const machine = machineTimeOf(() => [process.pid]);
   t.is(await machine.within(Promise.resolve(7), 'seven', 60_000), 7);
   await t.throwsAsync(

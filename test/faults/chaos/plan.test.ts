@@ -18,7 +18,7 @@ test('twenty seconds are enough for every kind of fault, whatever the seed', (t)
   }
 });
 
-test('every fault is mended within the time, and at most three go on at once', (t) => {
+test('every planned fault ends within the round, and at most three are active at once', (t) => {
   for (const seed of seeds) {
     const faults = planFaults(seededRandom(seed), durationMs);
     t.true(faults.every(({ atMs, lastsMs }) => atMs >= 0 && atMs + lastsMs <= durationMs));

@@ -31,7 +31,7 @@ const running = startFuzzCluster([
 ]);
 
 test.serial(
-  'hostile messages on every subject: no process ends, memory and logs stay bounded, writes go on',
+  'under hostile messages on every subject, no process exits, memory and logs stay bounded, and writes continue',
   async (t) => {
     t.timeout(300_000);
     const seed = given === undefined ? Date.now() % 1_000_000_000 : Number(given);
@@ -76,7 +76,7 @@ function isWithin(pattern: string, allowed: string): boolean {
 }
 
 test.serial(
-  'a sender that speaks in the name of another is not believed, is counted, and raises an alarm',
+  'a status sent in the name of another member is ignored, is counted, and raises an alarm',
   async (t) => {
     t.timeout(120_000);
     const { cluster } = await running;
@@ -101,7 +101,7 @@ test.serial(
 );
 
 test.serial(
-  'a flood of requests and of what routers say: heartbeats and votes go through, others are answered',
+  'a flood of API and router requests is rate-limited and causes no election, and another client is still served',
   async (t) => {
     t.timeout(300_000);
     const { cluster } = await running;
@@ -159,7 +159,7 @@ test.serial(
  * Each request is short but costly (it scans thousands of entities), and has its own sender, so no rate limit applies.
  * Only the limit on the work per turn of the event loop prevents the leader from losing its leadership.
  */
-test.serial('a flood of readings that take seconds together: no election, and others are answered in it', async (t) => {
+test.serial('a flood of expensive reads causes no election, and writes succeed during it', async (t) => {
   t.timeout(300_000);
   const { cluster } = await running;
   let created = 0;
@@ -206,7 +206,7 @@ test.serial('a flood of readings that take seconds together: no election, and ot
   await cluster.end();
 });
 
-test('every subject is a target', (t) => {
+test('the fuzzer targets every subject', (t) => {
   t.deepEqual(
     [...targetNames].sort((a, b) => (a < b ? -1 : 1)),
     Object.keys(subjectsOf('test'))

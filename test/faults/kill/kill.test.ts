@@ -8,7 +8,7 @@ const rounds = 12;
 const hashEvery = 3;
 const given = process.env['QUORATE_KILL_SEED'];
 
-test(`${rounds} rounds of SIGKILL at random moments: nothing acknowledged is lost, nothing is there twice`, async (t) => {
+test(`${rounds} rounds of SIGKILL at random moments lose no acknowledged write, and apply no write twice`, async (t) => {
   t.timeout(600_000);
   const seed = given === undefined ? Date.now() % 1_000_000_000 : Number(given);
   t.log(`again: QUORATE_KILL_SEED=${seed} npm test -- test/faults/kill/kill.test.ts`);

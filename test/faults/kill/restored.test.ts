@@ -86,11 +86,11 @@ const withOperation = (operation: EntityOperation) => ({
   history: { ...history, operations: [...operations, operation] },
 });
 
-test('nothing is wrong where a restore takes back what came after its file', (t) => {
+test('the checker accepts a restore that reverts the writes made after its snapshot', (t) => {
   t.deepEqual(judgeRestored(sound), []);
 });
 
-test('a request whose answer the restore swallowed may take effect once more when it is sent again', (t) => {
+test('the checker allows a request whose response was lost in a restore to take effect again when retried', (t) => {
   const twice = change(at(2, 13), 12, 'created', entity('m', 1, 5));
   const once = change(at(1, 7), 6, 'created', entity('m', 1, 5));
   const again: RestoredEvidence = {
@@ -186,4 +186,4 @@ const wrong: Readonly<Record<string, readonly [Partial<RestoredEvidence>, RegExp
 };
 
 for (const [name, [more, expected]] of Object.entries(wrong))
-  test(`found: ${name}`, (t) => t.regex(judgeRestored({ ...sound, ...more }).join('\n'), expected));
+  test(`the checker reports a violation: ${name}`, (t) => t.regex(judgeRestored({ ...sound, ...more }).join('\n'), expected));

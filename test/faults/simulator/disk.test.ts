@@ -43,7 +43,7 @@ modelStoreContract(test, 'simulated', () => {
 storageContract(test, 'simulated', () => setting());
 restoreContract(test, 'simulated', () => setting());
 
-test('a loss of power takes the last transactions of the model, and nothing of the log', async (t) => {
+test('a power loss may drop the latest transactions of the model, but no log entries', async (t) => {
   const lost = new Set<number>();
   for (let seed = 1; seed < 40; seed += 1) {
     const { disk, storage, crash } = setting();
@@ -64,7 +64,7 @@ test('a loss of power takes the last transactions of the model, and nothing of t
   );
 });
 
-test('a write fails, or the power goes off in it, with the batch stored whole or not at all', async (t) => {
+test('a batch is stored completely or not at all when its write fails or the power is lost', async (t) => {
   for (const fault of ['crash-stored', 'crash-lost', 'error-stored', 'error-lost'] as const) {
     const { disk, storage, crash } = setting();
     await begin(storage());
@@ -75,7 +75,7 @@ test('a write fails, or the power goes off in it, with the batch stored whole or
   }
 });
 
-test('a full disk stores nothing, and everything again when there is room', async (t) => {
+test('a full disk rejects writes, and accepts them again when space is available', async (t) => {
   const { disk, storage } = setting();
   await begin(storage());
   disk.full = 'everything';

@@ -118,7 +118,7 @@ for (const [name, history] of Object.entries(notLinearizable)) {
   });
 }
 
-test('keys are judged apart, and the one that fails is named', (t) => {
+test('the checker verifies each key separately, and names the key that fails', (t) => {
   const history = [
     { ...op(0, 1, create(1), at(1, 1)), key: 'good' },
     { ...op(0, 1, create(1), at(1, 1)), key: 'bad' },
@@ -130,7 +130,7 @@ test('keys are judged apart, and the one that fails is named', (t) => {
   t.is(verdict.verdict === 'not-linearizable' && verdict.stuck.length, 1);
 });
 
-test('beyond its bound the search says that it does not know', (t) => {
+test('the checker returns "inconclusive" when it exceeds its search limit', (t) => {
   const concurrent = Array.from({ length: 12 }, (_, value) => op(2, 90, remove(), at(1, value)));
   const creations = Array.from({ length: 12 }, (_, value) => op(2, 90, create(value), at(1, value)));
   const history = [...creations, ...concurrent, op(101, 102, get, at(99, 99))];
@@ -190,12 +190,12 @@ function bruteForce(history: readonly EntityOperation[], state = entityModel.ini
   });
 }
 
-test('whatever really happened one at a time is linearizable', (t) => {
+test('the checker accepts generated histories whose operations took effect one at a time', (t) => {
   for (let seed = 0; seed < 500; seed += 1)
     t.is(checkEntityHistory(truthful(seed)).verdict, 'linearizable', `seed ${seed}`);
 });
 
-test('it agrees with trying all orders, on true histories and on falsified ones', (t) => {
+test('the checker agrees with a brute-force search, on correct and on corrupted histories', (t) => {
   const verdicts = { linearizable: 0, 'not-linearizable': 0, inconclusive: 0 };
   for (let seed = 0; seed < 2_000; seed += 1) {
     const random = seededRandom(seed);

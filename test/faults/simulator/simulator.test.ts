@@ -18,7 +18,7 @@ const firstSeed = Math.floor(Date.now() / 1_000) * 1_000;
 /** One schedule in 25 reaches the rarest state listed below, so this many schedules miss it once in 200,000 runs. */
 const schedules = 300;
 
-test.serial('schedules from fresh seeds end well, and reach what they are made to reach', async (t) => {
+test.serial('schedules from fresh seeds violate no invariant, and cover the expected faults and states', async (t) => {
   t.timeout(600_000);
   const summary = await runSchedules({ from: firstSeed, seeds: schedules, jobs: 1, failuresMax: 1 });
   t.log(`seeds from ${firstSeed}: ${summary.schedules} schedules in ${Math.round(summary.elapsedMs)} ms`);
@@ -69,14 +69,14 @@ test.serial('schedules from fresh seeds end well, and reach what they are made t
 });
 
 for (const [place, { what, plan }] of keptSchedules().entries()) {
-  test.serial(`kept schedule ${place + 1}, of seed ${plan.seed}, ends well`, async (t) => {
+  test.serial(`saved schedule ${place + 1} (seed ${plan.seed}) violates no invariant`, async (t) => {
     t.log(what);
     const { violation } = await simulate(plan);
     t.is(violation, undefined, `npm run faults simulate -- --kept ${place + 1} --trace`);
   });
 }
 
-test.serial('one seed is one world: the same, event for event', async (t) => {
+test.serial('the same seed produces the same trace, in every profile', async (t) => {
   for (const [place, profile] of profiles.entries()) {
     const traces: string[] = [];
     for (const _ of [1, 2]) {
@@ -89,7 +89,7 @@ test.serial('one seed is one world: the same, event for event', async (t) => {
   }
 });
 
-test('each mutation changes one place of the compiled code, which is there', (t) => {
+test('each mutation matches exactly one place in the compiled code', (t) => {
   t.true(mutations.length >= 30);
   t.is(new Set(mutations.map(({ name }) => name)).size, mutations.length);
   for (const { name, file, find, replace } of mutations) {
@@ -119,7 +119,7 @@ const classicMutants = [
   'truncating committed entries',
 ];
 
-test('the classic faults are among the mutations', (t) => {
+test('the mutations include the classic Raft bugs', (t) => {
   const names = mutations.map(({ name }) => name);
   for (const classic of classicMutants) t.true(names.includes(classic), classic);
 });
@@ -139,7 +139,7 @@ function simulateIn(built: string, ...options: readonly string[]): Promise<Ended
 }
 
 test.serial(
-  'of a bug the report names the check, the seed, the command that replays it, and less that still fails',
+  'a failure report gives the check, the seed, the replay command, and a reduced schedule that still fails',
   async (t) => {
     t.timeout(300_000);
     const mutation = mutations.find(({ name }) => name === 'ids of removed members used again');
@@ -160,7 +160,7 @@ test.serial(
   },
 );
 
-test('the report has a place for each kind of fault, and names what was never reached', (t) => {
+test('the coverage report lists every kind of fault, and names the states that were never reached', (t) => {
   const faults = sections.flatMap(({ expected }) => expected).filter((what) => what.startsWith('fault: '));
   for (const type of actionTypes)
     t.true(
@@ -175,12 +175,12 @@ test('the report has a place for each kind of fault, and names what was never re
   t.false(neverReached({ 'fault: pause': 3 }).includes('fault: pause'));
 });
 
-test.serial('other seeds are other worlds', async (t) => {
+test.serial('different seeds produce different runs', async (t) => {
   const outcomes = await Promise.all([1, 2, 3, 4].map((seed) => simulate(makePlan(seed, 'mixed'))));
   t.is(new Set(outcomes.map(({ events, virtualMs }) => `${events} ${virtualMs}`)).size, 4);
 });
 
-test.serial('a plan is made smaller by leaving parts of it out', async (t) => {
+test.serial('reducing a plan removes parts of it, and a plan that does not fail is not minimised', async (t) => {
   const plan = makePlan(11, 'mixed');
   const smaller = reduce(plan, { actions: [0], operationsMax: 2, quietNetwork: true, noCompaction: true });
   t.deepEqual(smaller.actions, plan.actions.slice(0, 1));

@@ -12,7 +12,7 @@ import { runCells } from './run.js';
 const dayMs = 86_400_000;
 const given = process.env['QUORATE_KILL_ROTATION'];
 
-test('every step and verification of every workflow has its kills', (t) => {
+test('each step and verification of the workflows has kill points, and the daily sample rotates through them', (t) => {
   for (const name of cellNames.filter((each) => each !== 'recover')) {
     const { steps, verifications } = workflows[name];
     const cells = cellsOf(name);
@@ -24,7 +24,7 @@ test('every step and verification of every workflow has its kills', (t) => {
   t.is(chosen.size, all.length, 'in time each is chosen');
 });
 
-test.serial('killed at a step, an operation ends as done or is taken back, and writes go on', async (t) => {
+test.serial('an operation interrupted by a kill at a step completes or is rolled back, and writes continue', async (t) => {
   t.timeout(1_200_000);
   const rotation = given === undefined ? Math.floor(Date.now() / dayMs) : Number(given);
   t.log(`again: QUORATE_KILL_ROTATION=${rotation} npm test -- test/faults/workflow-kills/workflow-kills.test.ts`);

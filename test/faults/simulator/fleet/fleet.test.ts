@@ -5,7 +5,7 @@ import { episodes } from './episodes.js';
 
 const run = (from: number, seeds: number) => runSchedules({ from, seeds, jobs: 1, profile: 'fleet', failuresMax: 1 });
 
-test('whole controllers and routers keep their promises through every kind of episode', async (t) => {
+test('simulated controllers and routers keep their guarantees in every kind of episode', async (t) => {
   t.timeout(600_000);
   const { failures, coverage } = await run(1, Object.keys(episodes).length);
   t.deepEqual(failures, []);
@@ -17,7 +17,7 @@ test('a follower with lost writes is reported even if the leader cannot commit w
   t.deepEqual((await run(1798300469005, 1)).failures, []);
 });
 
-test('a router that was just reloaded is no second witness of a lost history', async (t) => {
+test('a router that was just reloaded does not count as a second report of lost changes', async (t) => {
   t.timeout(600_000);
   t.deepEqual((await run(1798300469903, 1)).failures, []);
 });
