@@ -2,7 +2,7 @@ import test from 'ava';
 import { importsOf, violationsIn } from './imports.js';
 import { checkCheckout } from './main.js';
 
-test('no file of the checkout imports against the table', (t) => {
+test('no file in the checkout violates the import rules', (t) => {
   const { files, violations } = checkCheckout();
   t.true(files > 10);
   t.deepEqual(violations, []);
@@ -56,7 +56,7 @@ for (const [file, source] of allowed) {
   });
 }
 
-test('an import is reported with its line and what it names', (t) => {
+test('each import is reported with its line, its specifier, and whether it is lazy', (t) => {
   t.deepEqual(importsOf("/* one\n two */\nimport a from 'a';\n\nexport { b } from './b.js';\nvoid import('./c.js');"), [
     { specifier: 'a', line: 3, isLazy: false },
     { specifier: './b.js', line: 5, isLazy: false },

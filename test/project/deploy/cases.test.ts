@@ -2,7 +2,7 @@
 import test from 'ava';
 import { allCases, caseNamed } from '../hosts/cases.js';
 
-test('all 63 ways, each once, fewest cuts first', (t) => {
+test('the 63 partitions of three hosts are each listed once, those with the fewest cuts first', (t) => {
   const cases = allCases();
   t.is(cases.length, 63);
   t.is(new Set(cases.map(({ name }) => name)).size, 63);
@@ -20,11 +20,11 @@ for (const [name, together] of [
   ['1-2 1-3 2-3', []],
   ['1>2 3>1 2>3', []],
 ] as const)
-  test(`${name}: a majority at ${together.join(', ') || 'nobody'}`, (t) => {
+  test(`partition ${name}: the expected majority consists of ${together.join(', ') || 'nobody'}`, (t) => {
     t.deepEqual(caseNamed(name)?.together, together);
   });
 
-test('a name that is no case finds none', (t) => {
+test('looking up an unknown partition name returns undefined', (t) => {
   t.is(caseNamed('1-4'), undefined);
   t.is(caseNamed(''), undefined);
 });

@@ -18,7 +18,7 @@ const valuesOf = (instruction: string): readonly string[] =>
 const words = (instruction: string): readonly string[] =>
   z.array(z.string()).parse(JSON.parse(valuesOf(instruction)[0] ?? ''));
 
-test('it begins with a Node that is supported, and runs as a user of its own what the package brings', (t) => {
+test('the Containerfile uses a supported Node image, and runs quorate as a dedicated user', (t) => {
   const [, major = ''] = /^docker\.io\/library\/node:(\d+)-bookworm-slim$/.exec(valuesOf('FROM')[0] ?? '') ?? [];
   t.true(isSupported(`${major}.99.0`), major);
   t.deepEqual(words('ENTRYPOINT'), ['quorate']);
@@ -29,7 +29,7 @@ test('it begins with a Node that is supported, and runs as a user of its own wha
   t.deepEqual(valuesOf('STOPSIGNAL'), ['SIGTERM']);
 });
 
-test('each variable that it sets is one that is read', (t) => {
+test('every environment variable in the Containerfile is a known setting', (t) => {
   const known = new Set(commands.flatMap(allSettings).map(({ env }) => env));
   const set = valuesOf('ENV')
     .flatMap((line) => line.split(/\s+/))
@@ -38,7 +38,7 @@ test('each variable that it sets is one that is read', (t) => {
   for (const name of set) t.true(name === 'NODE_ENV' || known.has(name), name);
 });
 
-test('the command in the head of the compose file makes every file that it mounts', async (t) => {
+test('the command in the header of the compose file creates every file that the compose file mounts', async (t) => {
   const compose = readFileSync(path.join(checkoutRoot, 'deploy/compose/compose.yaml'), 'utf8');
   const folder = temporaryDirectory('compose');
   const line = /^# +quorate (.*)$/m.exec(compose)?.[1] ?? '';
@@ -53,7 +53,7 @@ for (const [status, code] of [
   [503, 1],
   [null, 1],
 ] as const)
-  test(`its question for health ends with ${code} where /livez answers ${status ?? 'nothing'}`, async (t) => {
+  test(`the container's health check exits with ${code} when /livez answers ${status ?? 'nothing'}`, async (t) => {
     const asked: (string | undefined)[] = [];
     const server = createServer(({ url }, response) => {
       asked.push(url);

@@ -9,7 +9,7 @@ const refused = isolationRefused();
 const withNamespaces = refused === null ? test : test.skip;
 
 withNamespaces(
-  `three hosts in namespaces of their own, the leader's cut from both others: the two go on, and all is everywhere after${refused === null ? '' : ` (${refused})`}`,
+  `when the leader's host is partitioned, the other two continue, and all three end up with every acknowledged write${refused === null ? '' : ` (${refused})`}`,
   async (t) => {
     t.timeout(300_000);
     const main = path.join(checkoutRoot, 'dist', 'test', 'project', 'hosts', 'main.js');

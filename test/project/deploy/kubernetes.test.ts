@@ -213,7 +213,7 @@ async function runPod(machine: Machine, { name, namespace, program, spec }: Pod)
 const refused = machinesRefused('none');
 
 (refused === null ? test.serial : test.serial.skip)(
-  `the pods become ready, and a healthy cluster${refused === null ? '' : ` (${refused})`}`,
+  `the pods become ready, and form a healthy cluster${refused === null ? '' : ` (${refused})`}`,
   async (t) => {
     t.timeout(400_000);
     const machines = await Machines.create();

@@ -203,7 +203,7 @@ chapter('the unit stops cleanly, starts again after SIGKILL, and does not retry 
   await sees('quorate status', /Healthy: 3 of 3/);
 });
 
-chapter('no write failed or was lost meanwhile', async (t) => {
+chapter('no write failed or was lost during the preceding procedures', async (t) => {
   t.true(writer.isRunning(), writer.stderr());
   await writer.kill();
   const held = new Set((await operator.succeed('quorate model list service -o name')).split('\n'));
@@ -215,7 +215,7 @@ chapter('no write failed or was lost meanwhile', async (t) => {
   );
 });
 
-chapter('a snapshot is saved to the operator, and restored', async (t) => {
+chapter("a snapshot is saved to the operator's machine, and restored", async (t) => {
   const [save, restore] = section('Save and restore a snapshot').map((block) => [block]);
   await follow(t, save ?? []);
   await operator.succeed('quorate model create service --name after-the-snapshot');

@@ -27,7 +27,7 @@ function operator() {
 
 const three = 'deploy plan --cluster production --hosts 10.0.0.1,b.example.com,::ffff:10.0.0.3';
 
-test.serial('a plan has a private bundle for each host, with its own server first and nobody else’s key', async (t) => {
+test.serial("a plan has a private bundle for each host, which lists its own server first and has no other host's key", async (t) => {
   const { run, bundle, text, folder } = operator();
   t.regex((await run(`${three} --dry-run`)).stdout, /Nothing was written/);
   t.false(existsSync(folder));
@@ -51,7 +51,7 @@ test.serial('a plan has a private bundle for each host, with its own server firs
   t.regex(second.stderr, /1 controller survives no failure/);
 });
 
-test.serial('a replacement that is not finished, and a folder that was moved, are named', async (t) => {
+test.serial('deploy commands report an unfinished replacement, and a folder that was moved', async (t) => {
   const { run, folder } = operator();
   await run(three);
   await run('deploy add 10.0.0.4 --no-wait --replaces ctrl3');
@@ -104,7 +104,7 @@ test.serial('a plan for Kubernetes keeps its options, and names the members to r
   t.regex((await run('deploy add 10.0.0.4 --no-wait')).stderr, /a plan for Kubernetes/);
 });
 
-test.serial('a further host gets an id that was never used, and the same one when asked again', async (t) => {
+test.serial('an added host gets an id that was never used, and the same id when the command is repeated', async (t) => {
   const { run, bundle } = operator();
   t.regex((await run('deploy add 10.0.0.4 --no-wait')).stderr, /holds no plan/);
   await run(three);
@@ -126,7 +126,7 @@ test.serial('a further host gets an id that was never used, and the same one whe
   t.regex((await run('deploy add 10.0.0.6 --yes --cluster other')).stderr, /Give --context production/);
 });
 
-test.serial('a damaged or foreign bundle is named, never quoted, and cannot name other paths', async (t) => {
+test.serial('an invalid, damaged or newer bundle is refused without quoting it, as is one that names other paths', async (t) => {
   const { run, text } = operator();
   await run(three);
   const whole = text('ctrl1');
@@ -166,7 +166,7 @@ test.serial('an installation updates only its own controller, and only its own s
     t.throws(() => controllerConfig(bundle, broken), { message: /YAML/ });
 });
 
-test.serial('printed commands name the folder, and a leaf node keeps its own folders', async (t) => {
+test.serial('suggested commands include --dir, and a leaf node keeps its configured folders', async (t) => {
   const { run, folder } = operator();
   await run(three);
   const rotated = await run('auth rotate operator admin --keep-old --nats TLS://tunnel:1');
@@ -181,7 +181,7 @@ test.serial('printed commands name the folder, and a leaf node keeps its own fol
   t.regex(readFileSync(path.join(folder, 'leaves/site/nats-server.conf'), 'utf8'), /\/opt\/state.*\/opt\/leaf/s);
 });
 
-test.serial('a name that is given twice leaves no half-made folder', async (t) => {
+test.serial('auth init refuses a duplicate name, and creates no folder', async (t) => {
   const { run, folder } = operator();
   for (const ids of ['a,a', 'admin', 'registrar'])
     t.regex((await run(`auth init --controller-ids ${ids}`)).stderr, /would be used twice/);
@@ -225,7 +225,7 @@ test('a program that a service could not run is refused, and an odd path is quot
   t.is(unitWord('/opt/my tools/100%/$x'), '"/opt/my tools/100%%/$$x"');
 });
 
-test('a started controller gets a tick only if it is where it should be', (t) => {
+test('the check of a started controller passes if it is a member or is waiting as expected, and warns otherwise', (t) => {
   const judged = (bootstrapExpect: number | null, ...states: readonly ('blank' | 'member' | 'removed')[]): string =>
     controllerFinding(
       { cluster: 'c', id: 'ctrl0', bootstrapExpect },

@@ -19,7 +19,7 @@ for (const [name, command] of [
   const text = readFileSync(path.join(checkoutRoot, 'deploy', 'systemd', `quorate-${name}.service`), 'utf8');
   const settingOf = (key: string): string | undefined => new RegExp(`^${key}=(.*)$`, 'm').exec(text)?.[1];
 
-  test(`${name}: the unit starts a command that exists, with flags that it takes`, (t) => {
+  test(`${name}: the unit starts an existing command, with flags that the command accepts`, (t) => {
     const [, word, ...rest] = (settingOf('ExecStart') ?? '').split(' ');
     t.is(word, command.path.join(' '));
     const known = ['config', ...Object.values(command.settings).map(({ flag }) => flag)];
@@ -32,7 +32,7 @@ for (const [name, command] of [
 for (const name of ['controller', 'router', 'nats']) {
   const text = readFileSync(path.join(checkoutRoot, 'deploy', 'systemd', `quorate-${name}.service`), 'utf8');
   const verify = analyze === undefined ? test.skip : test;
-  verify(`${name}: systemd finds nothing wrong, and little that it exposes`, async (t) => {
+  verify(`${name}: systemd-analyze accepts the unit, and gives it a low exposure score`, async (t) => {
     const unit = path.join(temporaryDirectory('unit'), `quorate-${name}.service`);
     // systemd checks that the program exists.
     writeFileSync(unit, text.replace(/(?<=^ExecStart=)\S+/m, process.execPath));

@@ -5,7 +5,7 @@ import test from 'ava';
 import { alarmCodes } from '../../../node/server/publish/alarms.js';
 import { checkoutRoot } from '../../support/checkout.js';
 
-test('each alarm stands in docs/operations.md with what it means, and no other does', (t) => {
+test('docs/operations.md explains every alarm, and lists no unknown alarm', (t) => {
   const text = readFileSync(path.join(checkoutRoot, 'docs/operations.md'), 'utf8');
   const section = text.split('## Alarms')[1]?.split('\n## ')[0] ?? '';
   const rows = [...section.matchAll(/^- (`[^:]+`): .{20}/gm)];

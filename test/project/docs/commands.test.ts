@@ -64,20 +64,20 @@ function refusalOfLine(line: string): string | null {
   }
 }
 
-test('the look for what is not taken finds it', (t) => {
+test('the check of command lines detects an unknown command, an unknown flag and an invalid value', (t) => {
   t.is(refusalOfLine('quorate members join ctrl4 --dry-run'), null);
   t.regex(refusalOfLine('quorate members jion ctrl4') ?? '', /jion/);
   t.regex(refusalOfLine('quorate status --no-such-flag') ?? '', /no-such-flag/);
   t.regex(refusalOfLine('quorate node --http nowhere:at:all') ?? '', /--http/);
 });
 
-test('every command line of the documents is one', (t) => {
+test('every quorate command line in the docs is valid', (t) => {
   const lines = documents().flatMap(linesIn);
   t.true(lines.length > 50, `${lines.length} lines`);
   for (const { where, line } of lines) t.is(refusalOfLine(line), null, `${where}: ${line}`);
 });
 
-test('every config file of the documents is read, and all that stands in it is taken', (t) => {
+test('every config file in the docs loads, and its settings are valid', (t) => {
   const keys = new Set(commands.flatMap(allSettings).flatMap(({ key }) => (key === undefined ? [] : [key])));
   const blocks = documents().flatMap(({ name, text }) =>
     [...text.matchAll(/^```yaml\n([\s\S]*?)^```/gm)].map(([, block = '']) => ({ name, block })),

@@ -34,7 +34,7 @@ function namedIn(section: string): readonly string[] {
 
 const sorted = (all: readonly string[]): readonly string[] => [...all].sort((a, b) => (a < b ? -1 : 1));
 
-test('each dependency stands in docs/dependencies.md with what it is for, and nothing else does', (t) => {
+test('docs/dependencies.md gives the purpose of every dependency, and lists no other package', (t) => {
   t.deepEqual(sorted(namedIn('Runtime dependencies')), sorted([...running]));
   t.deepEqual(
     sorted(namedIn('Development dependencies')),
@@ -42,12 +42,12 @@ test('each dependency stands in docs/dependencies.md with what it is for, and no
   );
 });
 
-test('versions are exact', (t) => {
+test('dependencies are pinned to exact versions', (t) => {
   for (const [name, version] of Object.entries({ ...dependencies, ...devDependencies }))
     t.regex(version, /^(npm:.+@)?\d+\.\d+\.\d+$/, name);
 });
 
-test('no package runs a script at installation but those that package.json names, and none of those that are published with us', (t) => {
+test('every package with an install script is listed in allowScripts, and no runtime dependency may run one', (t) => {
   const { packages } = z
     .object({
       packages: z.record(
@@ -68,7 +68,7 @@ test('no package runs a script at installation but those that package.json names
   );
 });
 
-test('the package holds what runs, what is read, and what it is made of, and nothing else', async (t) => {
+test('the package contains only the program, docs, deployment files and an SBOM, and has no dead links', async (t) => {
   t.timeout(120_000);
   const sbom = await runProcess(process.execPath, ['scripts/sbom.mjs'], { cwd: checkoutRoot, timeoutMs: 60_000 });
   t.is(sbom.code, 0, sbom.stderr);

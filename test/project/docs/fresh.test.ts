@@ -13,18 +13,18 @@ const protocol = readFileSync(path.join(checkoutRoot, 'docs', 'protocol.md'), 'u
 const made = madeDocuments();
 
 for (const { name, written, wanted } of made) {
-  test(`${name} says what the code says`, (t) => {
+  test(`the generated sections of ${name} are up to date`, (t) => {
     t.is(written, wanted, 'stale: run `npm run docs`');
   });
 }
 
-test('every part that can be made is in a document, and only such', (t) => {
+test('every generated section appears in a document, and an unknown section name is an error', (t) => {
   const all = made.map(({ written }) => written).join();
   for (const name of Object.keys(parts)) t.true(all.includes(`<!-- made from the code: ${name} -->`), name);
   t.throws(() => refreshed('<!-- made from the code: nothing -->\n<!-- end -->'), { message: /nothing/ });
 });
 
-test('each example of the protocol is there, and is what its schema accepts', (t) => {
+test('each example in docs/protocol.md is present, and matches its schema', (t) => {
   const examples = examplesIn(protocol);
   t.is(examples.length, 3);
   for (const { schema, what, text } of examples) {

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { anchorsIn, brokenLinks, documents, linksIn, tracesOfTheWorkplace } from './links.js';
 
-test('every link of every document leads somewhere', (t) => {
+test('no document has a broken link', (t) => {
   const all = documents();
   t.true(all.length >= 5);
   t.deepEqual(
@@ -10,11 +10,11 @@ test('every link of every document leads somewhere', (t) => {
   );
 });
 
-test('no document names a path of somebody’s machine', (t) => {
+test("no document contains a path from a developer's machine", (t) => {
   t.deepEqual(documents().flatMap(tracesOfTheWorkplace), []);
 });
 
-test('a link that leads nowhere is found', (t) => {
+test("the checks detect broken links, and paths from a developer's machine", (t) => {
   const text =
     '# A heading\n[one](#a-heading) [two](nowhere.md) [three](README.md#nothing) `[code](gone.md)` ![four](gone.svg) [five](../up.md)';
   t.deepEqual(brokenLinks({ name: 'README.md', text: text.replace('#a-heading', '#quorate') }), [

@@ -20,7 +20,7 @@ const shown = (captured: string) =>
   );
 const plain = { color: undefined, background: undefined, bold: false };
 
-test('a screen is taken apart into runs, each at its column', (t) => {
+test('a captured screen is split into runs of equally styled text, each with its column', (t) => {
   t.deepEqual(shown(`a${esc}1mbc${esc}0m d`), [
     [
       { text: 'a', column: 0, width: 1, ...plain },
@@ -41,7 +41,7 @@ test('wide characters take two columns', (t) => {
   );
 });
 
-test('colours of every kind are understood, and inverse turns them round', (t) => {
+test('basic, 256-colour and RGB codes are parsed, and inverse swaps foreground and background', (t) => {
   const [runs] = shown(`${esc}31ma${esc}38;5;196mb${esc}38;2;1;2;3;48;5;244mc${esc}39;49;7md${esc}27me`);
   t.deepEqual(
     runs?.map(({ text, color, background }) => [text, color, background]),
@@ -55,14 +55,14 @@ test('colours of every kind are understood, and inverse turns them round', (t) =
   );
 });
 
-test('a look goes on over the end of a line', (t) => {
+test('a text style continues across a line break', (t) => {
   t.deepEqual(
     shown(`${esc}1ma\nb`).map((runs) => runs[0]?.bold),
     [true, true],
   );
 });
 
-test('a picture is an SVG that shows the text, escaped, and says what is to be seen', (t) => {
+test('a picture is an SVG with escaped text and an accessible description', (t) => {
   const svg = renderSvg(`${esc}1m a<b&c ${esc}0m▂█`, {
     columns: 10,
     rows: 2,
@@ -76,7 +76,7 @@ test('a picture is an SVG that shows the text, escaped, and says what is to be s
   t.false(/[▂█]/.test(svg));
 });
 
-test('no picture names a directory of the tests of the machine that it was taken on', (t) => {
+test('no picture contains the path of a temporary test directory', (t) => {
   const folder = path.join(checkoutRoot, 'docs', 'pictures');
   const names = readdirSync(folder);
   t.true(names.length > 10);
@@ -86,7 +86,7 @@ test('no picture names a directory of the tests of the machine that it was taken
   );
 });
 
-test('the page on the console shows every picture that is taken, and no other', (t) => {
+test('docs/console.md shows every picture in docs/pictures, and no other', (t) => {
   const page = readFileSync(path.join(checkoutRoot, 'docs', 'console.md'), 'utf8');
   const shown = new Set([...page.matchAll(/\(pictures\/([^)]+)\)/gu)].map(([, name = '']) => name));
   t.deepEqual([...shown].sort(), readdirSync(path.join(checkoutRoot, 'docs', 'pictures')).sort());

@@ -60,7 +60,7 @@ function isWorthRepeating(expected: Expectation | undefined, status: number, sho
 
 const runTour = findTool('tmux') === undefined ? test.skip : test;
 
-runTour('every line of the tour does what the tour says', async (t) => {
+runTour("every command of the README's tour gives the expected output and exit code", async (t) => {
   t.timeout(400_000);
   const home = temporaryDirectory('home');
   const env = {

@@ -22,7 +22,7 @@ const releases = readdirSync(file('.')).filter((name) => /^\d+\.\d+\.\d+$/.test(
 const isTakenNow = (difference: string): boolean => /\.leftOut\.\d+: was \{"kind":"config type",/.test(difference);
 
 for (const release of releases)
-  test.serial(`a script gets the exit codes and the JSON that ${release} gave it`, async (t) => {
+  test.serial(`a script gets the same exit codes and JSON as with release ${release}`, async (t) => {
     const released: readonly Answer[] = JSON.parse(readFileSync(file(`${release}/replay.json`), 'utf8'));
     const now = await replay(release, quorateMain, callQuorate);
     t.is(now.length, released.length, 'record.ts records a script that has changed');
@@ -34,7 +34,7 @@ for (const release of releases)
     );
   });
 
-test('every command, export, message field, JSON key, setting, error code and metric is still there', async (t) => {
+test('every released command, export, message field, JSON key, setting, error code and metric still exists', async (t) => {
   t.timeout(120_000);
   const { code, stdout, stderr } = await runProcess(process.execPath, [file('surface.mjs'), checkoutRoot], {
     timeoutMs: 100_000,
@@ -42,7 +42,7 @@ test('every command, export, message field, JSON key, setting, error code and me
   t.is(code, 0, stdout + stderr);
 });
 
-test('a program written for the first release compiles, and does what it did', async (t) => {
+test('a program written for the first release still compiles, and behaves the same', async (t) => {
   t.timeout(120_000);
   const cluster = await startCluster({ controllers: 1 });
   // The build compiles it like any other file of the tests.
@@ -56,7 +56,7 @@ test('a program written for the first release compiles, and does what it did', a
   await cluster.end();
 });
 
-test('data of every release opens whole: voters, half a join, a standalone controller, a router, keys, exports', async (t) => {
+test('data of every release still opens: voters, an unfinished join, a standalone controller, a router, keys, exports', async (t) => {
   t.timeout(600_000);
   // The stored files name a fixed port, so wait while it is in use, for example by another run of this test.
   const { code, stdout, stderr } = await eventually(

@@ -9,7 +9,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 const setup = path.join(checkoutRoot, 'scripts', 'setup');
 const lockModule = pathToFileURL(path.join(checkoutRoot, 'scripts', 'lib', 'lock.mjs')).href;
 
-test('a nats-server that is named and is none is refused in one sentence, and nothing else is tried', async (t) => {
+test('setup fails with a one-line error if NATS_SERVER does not name a nats-server', async (t) => {
   for (const file of ['/no/such/file', '/bin/sh']) {
     const { code, stderr } = await runProcess('sh', [setup], { env: { NATS_SERVER: file } });
     t.is(code, 2);
@@ -41,7 +41,7 @@ function lockedProgram(lock: string, journal: string, barrier: string, count: nu
   ].join('\n');
 }
 
-test('of several set-ups at once each has the checkout to itself, even after one that died holding the lock', async (t) => {
+test('concurrent setups hold the lock one at a time, even after a process died holding it', async (t) => {
   const directory = temporaryDirectory('lock');
   const [lock = '', journal = '', barrier = ''] = ['lock', 'journal', 'barrier'].map((name) =>
     path.join(directory, name),
