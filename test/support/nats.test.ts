@@ -36,14 +36,14 @@ test('a killed server comes back on the same port', async (t) => {
   t.true(await echoes(server.url));
 });
 
-test('a running server restarts with another configuration', async (t) => {
+test('a running server can be restarted with another configuration', async (t) => {
   const server = await startNatsServer();
   t.true(await echoes(server.url));
   await server.restart('authorization { token: "secret" }');
   await t.throwsAsync(echoes(server.url), { message: /Authorization/i });
 });
 
-test('a paused server passes nothing until it is resumed', async (t) => {
+test('a paused server delivers no messages until it is resumed', async (t) => {
   const server = await startNatsServer();
   const connection = await connect({ servers: server.url });
   t.teardown(() => connection.close());
@@ -79,7 +79,7 @@ test('a server that cannot start says why', async (t) => {
 const besideThis = (file: string): string => JSON.stringify(new URL(file, import.meta.url).href);
 
 for (const signal of ['SIGKILL', 'SIGTERM'] as const) {
-  test(`servers and directories of a test process that ends by ${signal} are gone after it`, async (t) => {
+  test(`the servers and directories of a test process are cleaned up when it is killed with ${signal}`, async (t) => {
     const program = [
       `const { startNatsServer } = await import(${besideThis('nats.js')});`,
       `const { temporaryDirectory } = await import(${besideThis('temporary-directory.js')});`,

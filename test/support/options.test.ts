@@ -25,7 +25,7 @@ test.serial('help names the command, and has examples', async (t) => {
   t.regex(help.output, /Examples:\n +npm run faults simulate/);
 });
 
-test.serial('an option that is not known is named in one line', async (t) => {
+test.serial('an unknown option is reported in a one-line error', async (t) => {
   const wrong = await run('dist/test/faults/simulator/main.js', '--no-such-option');
   t.is(wrong.code, 2, wrong.errors);
   t.is(wrong.output, '');
@@ -33,7 +33,7 @@ test.serial('an option that is not known is named in one line', async (t) => {
   t.true(wrong.errors.includes("'--no-such-option'"), wrong.errors);
 });
 
-test.serial('a value that is no number is named', async (t) => {
+test.serial('a non-numeric value for a numeric option is reported in the error', async (t) => {
   const { code, errors } = await run('dist/test/faults/simulator/main.js', '--seeds', 'many');
   t.is(code, 2);
   t.regex(errors, /^--seeds takes a whole number, not many; /);

@@ -9,7 +9,7 @@ const node = (program: string, ...rest: readonly string[]): [string, string[]] =
   ['-e', program, ...rest],
 ];
 
-test('output, exit code and input of a program that runs to its end', async (t) => {
+test('runProcess passes input to a program, and returns its output and exit code', async (t) => {
   const [command, args] = node(
     "process.stdin.on('data', d => { console.log('got ' + d); console.error('oh'); process.exitCode = 3; })",
   );
@@ -22,7 +22,7 @@ test('waiting for a log line that never comes fails as soon as the process has e
   await t.throwsAsync(running.waitForLog('ready'), { message: /ended \(7\)[\s\S]*starting/ });
 });
 
-test('stop ends a process that ignores SIGTERM by SIGKILL', async (t) => {
+test('stop sends SIGKILL to a process that ignores SIGTERM', async (t) => {
   const running = await startProcess(
     ...node("process.on('SIGTERM', () => {}); console.log('ready'); setInterval(() => {}, 1000)"),
   );
@@ -30,7 +30,7 @@ test('stop ends a process that ignores SIGTERM by SIGKILL', async (t) => {
   t.is((await running.stop(200)).signal, 'SIGKILL');
 });
 
-test('a paused process stands still, and goes on when resumed', async (t) => {
+test('a paused process continues when it is resumed', async (t) => {
   const running = await startProcess(...node('let n = 0; setInterval(() => console.log(++n), 5)'));
   const lines = (): number => running.stdout().split('\n').length;
   await eventually(() => lines() > 3, { what: 'it to count' });

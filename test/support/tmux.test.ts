@@ -19,7 +19,7 @@ const program = `
   draw();
 `;
 
-withTmux('a program in a terminal: size, keys, colours, resize, end', async (t) => {
+withTmux('a test terminal supports keys, colours and resizing, and reports the exit code of its program', async (t) => {
   const terminal = await startTerminal([process.execPath, '-e', program], { columns: 80, rows: 24 });
   t.teardown(() => terminal.kill());
   await terminal.waitForText('size 80 24');
@@ -38,13 +38,13 @@ withTmux('a program in a terminal: size, keys, colours, resize, end', async (t) 
   t.regex(await terminal.capture(), /size 100 30/);
 });
 
-withTmux('text that does not come is reported with the screen', async (t) => {
+withTmux('a timeout while waiting for text includes the screen in its error', async (t) => {
   const terminal = await startTerminal(['sh', '-c', 'echo this is here; cat']);
   t.teardown(() => terminal.kill());
   await t.throwsAsync(terminal.waitForText('never', 300), { message: /never on the screen[\s\S]*this is here/ });
 });
 
-withTmux('a terminal and a command that ignores its end are gone after a test process that is killed', async (t) => {
+withTmux('a command in a terminal is killed with the test process, even if it ignores SIGHUP and SIGTERM', async (t) => {
   const program = [
     `const { startTerminal } = await import(${JSON.stringify(new URL('tmux.js', import.meta.url).href)});`,
     `const terminal = await startTerminal(['sh', '-c', 'trap "" HUP TERM; echo "pid $$"; while :; do sleep 1; done']);`,

@@ -2,7 +2,7 @@ import test from 'ava';
 import { seededRandom } from './random.js';
 import { eventually, WaitedInVain, within } from './wait.js';
 
-test('eventually gives the first value that counts', async (t) => {
+test('eventually retries after errors and false results, and returns the first truthy value', async (t) => {
   let asked = 0;
   const value = await eventually(
     () => {
@@ -33,12 +33,12 @@ test('eventually shows the last error when the condition only threw', async (t) 
   });
 });
 
-test('within gives the outcome, or names what did not come', async (t) => {
+test('within returns the result of a promise, or times out with an error that names what it waited for', async (t) => {
   t.is(await within(Promise.resolve(5), 'five'), 5);
   await t.throwsAsync(within(new Promise(() => {}), 'what never comes', 5), { message: /what never comes \(5 ms\)/ });
 });
 
-test('a seed repeats its numbers, and neighbouring seeds have others', (t) => {
+test('the same seed gives the same random numbers, and adjacent seeds give different ones', (t) => {
   const draw = (seed: number): readonly number[] => {
     const random = seededRandom(seed);
     return Array.from({ length: 50 }, () => random.between(0, 1_000_000));
@@ -48,7 +48,7 @@ test('a seed repeats its numbers, and neighbouring seeds have others', (t) => {
   t.true(both.size > 95);
 });
 
-test('random numbers are spread evenly, stay in their bounds, and shuffle loses nothing', (t) => {
+test('between stays within its bounds, chance matches its probability, and shuffle keeps every element', (t) => {
   const random = seededRandom(1);
   const counts = new Array<number>(10).fill(0);
   for (let n = 0; n < 10_000; n += 1) counts[random.between(0, 9)] = (counts[random.between(0, 9)] ?? 0) + 1;
