@@ -44,16 +44,19 @@ withTmux('a timeout while waiting for text includes the screen in its error', as
   await t.throwsAsync(terminal.waitForText('never', 300), { message: /never on the screen[\s\S]*this is here/ });
 });
 
-withTmux('a command in a terminal is killed with the test process, even if it ignores SIGHUP and SIGTERM', async (t) => {
-  const program = [
-    `const { startTerminal } = await import(${JSON.stringify(new URL('tmux.js', import.meta.url).href)});`,
-    `const terminal = await startTerminal(['sh', '-c', 'trap "" HUP TERM; echo "pid $$"; while :; do sleep 1; done']);`,
-    "console.log(await terminal.waitForText('pid'));",
-    'setInterval(() => {}, 1000);',
-  ].join('\n');
-  const parent = await startProcess(process.execPath, ['--input-type=module', '-e', program]);
-  const pid = Number(/pid (\d+)/.exec(await parent.waitForLog(/pid \d+/))?.[1]);
-  t.true(isAlive(pid));
-  await parent.kill();
-  await eventually(() => !isAlive(pid), { what: 'the command to be gone' });
-});
+withTmux(
+  'a command in a terminal is killed with the test process, even if it ignores SIGHUP and SIGTERM',
+  async (t) => {
+    const program = [
+      `const { startTerminal } = await import(${JSON.stringify(new URL('tmux.js', import.meta.url).href)});`,
+      `const terminal = await startTerminal(['sh', '-c', 'trap "" HUP TERM; echo "pid $$"; while :; do sleep 1; done']);`,
+      "console.log(await terminal.waitForText('pid'));",
+      'setInterval(() => {}, 1000);',
+    ].join('\n');
+    const parent = await startProcess(process.execPath, ['--input-type=module', '-e', program]);
+    const pid = Number(/pid (\d+)/.exec(await parent.waitForLog(/pid \d+/))?.[1]);
+    t.true(isAlive(pid));
+    await parent.kill();
+    await eventually(() => !isAlive(pid), { what: 'the command to be gone' });
+  },
+);

@@ -75,30 +75,27 @@ function isWithin(pattern: string, allowed: string): boolean {
   return reaches(anySubjectOf(pattern), allowed);
 }
 
-test.serial(
-  'a status sent in the name of another member is ignored, is counted, and raises an alarm',
-  async (t) => {
-    t.timeout(120_000);
-    const { cluster } = await running;
-    const subjects = subjectsOf(cluster.name);
-    const liar = await openConnection({ servers: [cluster.natsUrl], name: 'liar' });
-    const real = cluster.statuses().get('n2');
-    const lie = { ...real, incarnation: 1_000_000, sequence: 1_000_000, name: 'a lie' };
-    const expected = 'a status in the name of n2 came from n3, and was ignored';
-    const heard = await eventually(
-      () => {
-        liar.publish(subjects.status('n3'), JSON.stringify(lie));
-        const alarms = cluster.statuses().get('n1')?.alarms ?? [];
-        return alarms.find(({ message }) => message === expected);
-      },
-      { what: 'the alarm of n1', timeoutMs: 60_000 },
-    );
-    t.is(heard.code, 'sender-mismatch');
-    t.true((cluster.statuses().get('n1')?.counters['rejectedSender'] ?? 0) > 0);
-    t.not(cluster.statuses().get('n2')?.name, 'a lie', 'nor does a client believe it');
-    await liar.close();
-  },
-);
+test.serial('a status sent in the name of another member is ignored, is counted, and raises an alarm', async (t) => {
+  t.timeout(120_000);
+  const { cluster } = await running;
+  const subjects = subjectsOf(cluster.name);
+  const liar = await openConnection({ servers: [cluster.natsUrl], name: 'liar' });
+  const real = cluster.statuses().get('n2');
+  const lie = { ...real, incarnation: 1_000_000, sequence: 1_000_000, name: 'a lie' };
+  const expected = 'a status in the name of n2 came from n3, and was ignored';
+  const heard = await eventually(
+    () => {
+      liar.publish(subjects.status('n3'), JSON.stringify(lie));
+      const alarms = cluster.statuses().get('n1')?.alarms ?? [];
+      return alarms.find(({ message }) => message === expected);
+    },
+    { what: 'the alarm of n1', timeoutMs: 60_000 },
+  );
+  t.is(heard.code, 'sender-mismatch');
+  t.true((cluster.statuses().get('n1')?.counters['rejectedSender'] ?? 0) > 0);
+  t.not(cluster.statuses().get('n2')?.name, 'a lie', 'nor does a client believe it');
+  await liar.close();
+});
 
 test.serial(
   'a flood of API and router requests is rate-limited and causes no election, and another client is still served',

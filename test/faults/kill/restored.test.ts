@@ -186,4 +186,5 @@ const wrong: Readonly<Record<string, readonly [Partial<RestoredEvidence>, RegExp
 };
 
 for (const [name, [more, expected]] of Object.entries(wrong))
-  test(`the checker reports a violation: ${name}`, (t) => t.regex(judgeRestored({ ...sound, ...more }).join('\n'), expected));
+  test(`the checker reports a violation: ${name}`, (t) =>
+    t.regex(judgeRestored({ ...sound, ...more }).join('\n'), expected));

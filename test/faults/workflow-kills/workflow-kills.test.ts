@@ -24,19 +24,22 @@ test('each step and verification of the workflows has kill points, and the daily
   t.is(chosen.size, all.length, 'in time each is chosen');
 });
 
-test.serial('an operation interrupted by a kill at a step completes or is rolled back, and writes continue', async (t) => {
-  t.timeout(1_200_000);
-  const rotation = given === undefined ? Math.floor(Date.now() / dayMs) : Number(given);
-  t.log(`again: QUORATE_KILL_ROTATION=${rotation} npm test -- test/faults/workflow-kills/workflow-kills.test.ts`);
-  const rows: Row[] = [];
-  await runCells({
-    cells: selection(rotation),
-    onRow: (row) => {
-      rows.push(row);
-      t.log(`${nameOf(row.cell)}: ${row.outcome}`);
-      t.deepEqual(row.problems, [], nameOf(row.cell));
-    },
-  });
-  t.is(rows.length, selection(rotation).length);
-  t.log(summaryOf(rows));
-});
+test.serial(
+  'an operation interrupted by a kill at a step completes or is rolled back, and writes continue',
+  async (t) => {
+    t.timeout(1_200_000);
+    const rotation = given === undefined ? Math.floor(Date.now() / dayMs) : Number(given);
+    t.log(`again: QUORATE_KILL_ROTATION=${rotation} npm test -- test/faults/workflow-kills/workflow-kills.test.ts`);
+    const rows: Row[] = [];
+    await runCells({
+      cells: selection(rotation),
+      onRow: (row) => {
+        rows.push(row);
+        t.log(`${nameOf(row.cell)}: ${row.outcome}`);
+        t.deepEqual(row.problems, [], nameOf(row.cell));
+      },
+    });
+    t.is(rows.length, selection(rotation).length);
+    t.log(summaryOf(rows));
+  },
+);

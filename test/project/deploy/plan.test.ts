@@ -27,29 +27,32 @@ function operator() {
 
 const three = 'deploy plan --cluster production --hosts 10.0.0.1,b.example.com,::ffff:10.0.0.3';
 
-test.serial("a plan has a private bundle for each host, which lists its own server first and has no other host's key", async (t) => {
-  const { run, bundle, text, folder } = operator();
-  t.regex((await run(`${three} --dry-run`)).stdout, /Nothing was written/);
-  t.false(existsSync(folder));
-  t.regex((await run('context list')).stderr, /no context yet/);
+test.serial(
+  "a plan has a private bundle for each host, which lists its own server first and has no other host's key",
+  async (t) => {
+    const { run, bundle, text, folder } = operator();
+    t.regex((await run(`${three} --dry-run`)).stdout, /Nothing was written/);
+    t.false(existsSync(folder));
+    t.regex((await run('context list')).stderr, /no context yet/);
 
-  const { hosts } = JSON.parse((await run(`${three} --json`)).stdout);
-  t.is(statSync(hosts[2].bundle).mode & 0o777, 0o600);
-  t.deepEqual(bundle('ctrl3').servers, ['tls://10.0.0.3:4222', 'tls://10.0.0.1:4222', 'tls://b.example.com:4222']);
-  t.is(text('ctrl3').match(/(\\n|")S[UAO][A-Z2-7]{56}/g)?.length, 2, 'its own key, and the one that signs routers');
-  t.regex((await run('context list')).stdout, /\*\tproduction\tproduction\t.*operator-admin\.creds/);
+    const { hosts } = JSON.parse((await run(`${three} --json`)).stdout);
+    t.is(statSync(hosts[2].bundle).mode & 0o777, 0o600);
+    t.deepEqual(bundle('ctrl3').servers, ['tls://10.0.0.3:4222', 'tls://10.0.0.1:4222', 'tls://b.example.com:4222']);
+    t.is(text('ctrl3').match(/(\\n|")S[UAO][A-Z2-7]{56}/g)?.length, 2, 'its own key, and the one that signs routers');
+    t.regex((await run('context list')).stdout, /\*\tproduction\tproduction\t.*operator-admin\.creds/);
 
-  const before = bundle('ctrl1');
-  t.is((await run('deploy plan')).code, 0);
-  t.deepEqual(bundle('ctrl1').keyFiles, before.keyFiles);
-  t.notDeepEqual(bundle('ctrl1').natsFiles, before.natsFiles);
-  t.regex((await run('deploy plan --hosts 10.0.0.9')).stderr, /is planned for 10\.0\.0\.1, /);
-  t.regex((await run('deploy plan --cluster other')).stderr, /holds the cluster production/);
-  t.regex((await run(`${three} --dir ${folder}-2`)).stderr, /there is a context production already/);
-  const second = await run(`deploy plan --cluster staging --hosts fd00::1 --dir ${folder}-2`);
-  t.regex(second.stdout, /scp .* 'root@\[fd00::1\]:'\n[\s\S]*quorate status --context staging/);
-  t.regex(second.stderr, /1 controller survives no failure/);
-});
+    const before = bundle('ctrl1');
+    t.is((await run('deploy plan')).code, 0);
+    t.deepEqual(bundle('ctrl1').keyFiles, before.keyFiles);
+    t.notDeepEqual(bundle('ctrl1').natsFiles, before.natsFiles);
+    t.regex((await run('deploy plan --hosts 10.0.0.9')).stderr, /is planned for 10\.0\.0\.1, /);
+    t.regex((await run('deploy plan --cluster other')).stderr, /holds the cluster production/);
+    t.regex((await run(`${three} --dir ${folder}-2`)).stderr, /there is a context production already/);
+    const second = await run(`deploy plan --cluster staging --hosts fd00::1 --dir ${folder}-2`);
+    t.regex(second.stdout, /scp .* 'root@\[fd00::1\]:'\n[\s\S]*quorate status --context staging/);
+    t.regex(second.stderr, /1 controller survives no failure/);
+  },
+);
 
 test.serial('deploy commands report an unfinished replacement, and a folder that was moved', async (t) => {
   const { run, folder } = operator();
@@ -126,19 +129,22 @@ test.serial('an added host gets an id that was never used, and the same id when 
   t.regex((await run('deploy add 10.0.0.6 --yes --cluster other')).stderr, /Give --context production/);
 });
 
-test.serial('an invalid, damaged or newer bundle is refused without quoting it, as is one that names other paths', async (t) => {
-  const { run, text } = operator();
-  await run(three);
-  const whole = text('ctrl1');
-  for (const [given, message] of [
-    ['', 'it is not a bundle'],
-    ['cluster: production', 'it is not a bundle'],
-    [whole.slice(0, -200), 'it is damaged or cut off'],
-    [whole.replace('"server.key"', '"../../shadow"'), 'it is damaged or cut off'],
-    [whole.replace('"quorateBundle": 1', '"quorateBundle": 2'), 'it was made by a later version of Quorate'],
-  ] as const)
-    t.throws(() => decodeBundle(given, 'it'), { message });
-});
+test.serial(
+  'an invalid, damaged or newer bundle is refused without quoting it, as is one that names other paths',
+  async (t) => {
+    const { run, text } = operator();
+    await run(three);
+    const whole = text('ctrl1');
+    for (const [given, message] of [
+      ['', 'it is not a bundle'],
+      ['cluster: production', 'it is not a bundle'],
+      [whole.slice(0, -200), 'it is damaged or cut off'],
+      [whole.replace('"server.key"', '"../../shadow"'), 'it is damaged or cut off'],
+      [whole.replace('"quorateBundle": 1', '"quorateBundle": 2'), 'it was made by a later version of Quorate'],
+    ] as const)
+      t.throws(() => decodeBundle(given, 'it'), { message });
+  },
+);
 
 test.serial('an installation updates only its own controller, and only its own settings', async (t) => {
   const machine = operator();

@@ -146,7 +146,7 @@ const screens: readonly ScreenPicture[] = [
   },
   { name: 'model', keys: ['4', 'Tab'], shown: 'billing', description: 'The model by kind' },
   { name: 'entity', keys: ['4', 'Enter'], shown: 'spec:', description: 'One entity as YAML; e opens it in an editor' },
-  { name: 'events', keys: ['5'], shown: 'heard', description: 'What happens, as it happens' },
+  { name: 'events', keys: ['5'], shown: 'kept, newest first', description: 'What happens, as it happens' },
   { name: 'operations', keys: ['6'], shown: 'transfer leadership to n2', description: 'Operations that ran' },
   {
     name: 'operation',

@@ -42,19 +42,22 @@ function rollBack(directory: string, older: string): void {
   raft.close();
 }
 
-test.serial('a member whose clock was once years ahead rejoins from an empty directory with a higher incarnation', async (t) => {
-  t.timeout(3 * patienceMs);
-  const ahead = join(temporaryDirectory('clock'), 'ahead.cjs');
-  writeFileSync(ahead, 'const { now } = Date; Date.now = () => now() + 1e11;');
-  await cluster.restart('n3', { env: { NODE_OPTIONS: `--require ${ahead}` } });
-  await create('ahead');
-  await cluster.settles();
-  const { incarnation } = await cluster.api.request('status.get', {}, { node: 'n3' });
-  await emptyAndRefill('n3');
-  await cluster.agrees();
-  t.true((await cluster.api.request('status.get', {}, { node: 'n3' })).incarnation > incarnation);
-  t.deepEqual(alarmed('voted-after-loss'), []);
-});
+test.serial(
+  'a member whose clock was once years ahead rejoins from an empty directory with a higher incarnation',
+  async (t) => {
+    t.timeout(3 * patienceMs);
+    const ahead = join(temporaryDirectory('clock'), 'ahead.cjs');
+    writeFileSync(ahead, 'const { now } = Date; Date.now = () => now() + 1e11;');
+    await cluster.restart('n3', { env: { NODE_OPTIONS: `--require ${ahead}` } });
+    await create('ahead');
+    await cluster.settles();
+    const { incarnation } = await cluster.api.request('status.get', {}, { node: 'n3' });
+    await emptyAndRefill('n3');
+    await cluster.agrees();
+    t.true((await cluster.api.request('status.get', {}, { node: 'n3' })).incarnation > incarnation);
+    t.deepEqual(alarmed('voted-after-loss'), []);
+  },
+);
 
 const raftOf = async (node: string) => (await cluster.api.request('status.get', {}, { node })).raft;
 

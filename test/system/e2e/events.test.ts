@@ -102,32 +102,35 @@ test.serial('a leader that steps down names the last change that it published', 
   stop();
 });
 
-test.serial('changes of leadership, peers and quorum, and new snapshots, are published as cluster events', async (t) => {
-  const types: string[] = [];
-  cluster.api.watchEvents((event) => types.push('eventType' in event ? event.eventType : ''), 'cluster.>');
-  await cluster.connection.flush();
-  const told = (type: string) =>
-    eventually(() => types.includes(type), { what: `the event ${type}`, show: () => types });
-  const [follower = '', other = ''] = await cluster.followers();
-  await cluster.transfer(follower);
-  await told('leadership.gained');
-  await told('state.has_leader');
-  await told('leadership.lost');
-  await told('operation.finished');
-  const former = [...cluster.statuses().keys()].find((id) => id !== follower && id !== other) ?? '';
-  await cluster.kill(former);
-  await told('peer.disconnected');
-  await cluster.kill(other);
-  await told('quorum.lost');
-  await told('state.is_leaderless');
-  types.length = 0;
-  await cluster.restart(other);
-  await told('quorum.regained');
-  await told('peer.disconnected');
-  types.length = 0;
-  await cluster.restart(former);
-  await told('peer.connected');
-  const made = await Promise.all([1, 2, 3].map(() => cluster.api.request('snapshot.create', {}, { node: other })));
-  t.is(new Set(made.map(({ path }) => path)).size, 3, 'snapshots of one moment have their own files');
-  await told('snapshot.taken');
-});
+test.serial(
+  'changes of leadership, peers and quorum, and new snapshots, are published as cluster events',
+  async (t) => {
+    const types: string[] = [];
+    cluster.api.watchEvents((event) => types.push('eventType' in event ? event.eventType : ''), 'cluster.>');
+    await cluster.connection.flush();
+    const told = (type: string) =>
+      eventually(() => types.includes(type), { what: `the event ${type}`, show: () => types });
+    const [follower = '', other = ''] = await cluster.followers();
+    await cluster.transfer(follower);
+    await told('leadership.gained');
+    await told('state.has_leader');
+    await told('leadership.lost');
+    await told('operation.finished');
+    const former = [...cluster.statuses().keys()].find((id) => id !== follower && id !== other) ?? '';
+    await cluster.kill(former);
+    await told('peer.disconnected');
+    await cluster.kill(other);
+    await told('quorum.lost');
+    await told('state.is_leaderless');
+    types.length = 0;
+    await cluster.restart(other);
+    await told('quorum.regained');
+    await told('peer.disconnected');
+    types.length = 0;
+    await cluster.restart(former);
+    await told('peer.connected');
+    const made = await Promise.all([1, 2, 3].map(() => cluster.api.request('snapshot.create', {}, { node: other })));
+    t.is(new Set(made.map(({ path }) => path)).size, 3, 'snapshots of one moment have their own files');
+    await told('snapshot.taken');
+  },
+);

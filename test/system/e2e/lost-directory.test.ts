@@ -38,19 +38,22 @@ test('controllers that lose their files stop acknowledging, and their model can 
 
 const withPrlimit = spawnSync('prlimit', ['--version']).status === 0 ? test : test.skip;
 
-withPrlimit('a controller without free file descriptors raises an alarm, and keeps accepting writes through compactions', async (t) => {
-  const cluster = await startCluster({
-    controllers: 1,
-    nodeArguments: ['--compact-every', '10', '--compact-keep', '0'],
-  });
-  t.teardown(() => cluster.end());
-  const limit = (files: number) =>
-    spawnSync('prlimit', [`--pid=${cluster.node('n1').process?.pid}`, `--nofile=${files}:`]);
-  limit(3);
-  await untilHealth(cluster, 'the alarm', (health) => nodesWith(health, 'cannot-open-files') === 'n1');
-  for (let count = 0; count < 30; count += 1) await write(cluster, `s${count}`);
-  await t.throwsAsync(cluster.api.request('snapshot.create', {}, { node: 'n1' }), { code: 'too-many-files' });
-  limit(1_024);
-  await untilHealth(cluster, 'its end', (health) => nodesWith(health, 'cannot-open-files') === '');
-  await cluster.api.request('snapshot.create', {}, { node: 'n1' });
-});
+withPrlimit(
+  'a controller without free file descriptors raises an alarm, and keeps accepting writes through compactions',
+  async (t) => {
+    const cluster = await startCluster({
+      controllers: 1,
+      nodeArguments: ['--compact-every', '10', '--compact-keep', '0'],
+    });
+    t.teardown(() => cluster.end());
+    const limit = (files: number) =>
+      spawnSync('prlimit', [`--pid=${cluster.node('n1').process?.pid}`, `--nofile=${files}:`]);
+    limit(3);
+    await untilHealth(cluster, 'the alarm', (health) => nodesWith(health, 'cannot-open-files') === 'n1');
+    for (let count = 0; count < 30; count += 1) await write(cluster, `s${count}`);
+    await t.throwsAsync(cluster.api.request('snapshot.create', {}, { node: 'n1' }), { code: 'too-many-files' });
+    limit(1_024);
+    await untilHealth(cluster, 'its end', (health) => nodesWith(health, 'cannot-open-files') === '');
+    await cluster.api.request('snapshot.create', {}, { node: 'n1' });
+  },
+);

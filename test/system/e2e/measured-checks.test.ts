@@ -100,13 +100,16 @@ test.before(async () => {
 });
 
 for (const [place, candidate] of candidates.entries()) {
-  test.serial(`${candidate.check} is the only join check that does not pass for a candidate with that fault`, async (t) => {
-    t.timeout(4 * patienceMs);
-    const id = `c${place}`;
-    const running = await startCandidate(cluster, id, candidate);
-    await isExactly(t, cluster, id, candidate);
-    await running.kill();
-  });
+  test.serial(
+    `${candidate.check} is the only join check that does not pass for a candidate with that fault`,
+    async (t) => {
+      t.timeout(4 * patienceMs);
+      const id = `c${place}`;
+      const running = await startCandidate(cluster, id, candidate);
+      await isExactly(t, cluster, id, candidate);
+      await running.kill();
+    },
+  );
 }
 
 test.serial(

@@ -77,22 +77,25 @@ step('a dead member is replaced by a blank controller, and learns of its removal
   await cluster.stop(dead);
 });
 
-step('a removed leader hands over first, stays removed after a restart, and cannot be joined again as it is', async (t) => {
-  const [target = ''] = await cluster.followers();
-  await cluster.transfer(target);
-  await cluster.waitUntil((all) => all.get(target)?.raft?.role === 'leader', `${target} to lead`);
-  t.not((await cluster.remove(target)).runner, target, 'another controller finished it');
-  const { members, removed } = await cluster.api.request('members.list', {});
-  t.is(members.length, 3);
-  t.true(removed.includes(target), 'the committed configuration names it');
-  await knowsItsRemoval(target);
-  await cluster.restart(target);
-  await knowsItsRemoval(target);
-  await t.throwsAsync(cluster.api.request('operation.start', { workflow: 'join', node: target }), {
-    code: 'check-failed',
-  });
-  await cluster.stop(target);
-});
+step(
+  'a removed leader hands over first, stays removed after a restart, and cannot be joined again as it is',
+  async (t) => {
+    const [target = ''] = await cluster.followers();
+    await cluster.transfer(target);
+    await cluster.waitUntil((all) => all.get(target)?.raft?.role === 'leader', `${target} to lead`);
+    t.not((await cluster.remove(target)).runner, target, 'another controller finished it');
+    const { members, removed } = await cluster.api.request('members.list', {});
+    t.is(members.length, 3);
+    t.true(removed.includes(target), 'the committed configuration names it');
+    await knowsItsRemoval(target);
+    await cluster.restart(target);
+    await knowsItsRemoval(target);
+    await t.throwsAsync(cluster.api.request('operation.start', { workflow: 'join', node: target }), {
+      code: 'check-failed',
+    });
+    await cluster.stop(target);
+  },
+);
 
 step('no write failed during the membership changes, and their events were published', async (t) => {
   await load.progress(5);

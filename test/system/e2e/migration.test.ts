@@ -203,7 +203,10 @@ step('a router without support for raft indexes blocks a migration, unless --lea
   await old.close();
 });
 
-step('a console that received every status of these migrations agrees with a fresh status, whichever controllers stop', (t) => {
-  t.true(recorded.some(({ writesRefused }) => writesRefused?.code === 'paused'));
-  t.is(firstDisagreement(recorded), null);
-});
+step(
+  'a console that received every status of these migrations agrees with a fresh status, whichever controllers stop',
+  (t) => {
+    t.true(recorded.some(({ writesRefused }) => writesRefused?.code === 'paused'));
+    t.is(firstDisagreement(recorded), null);
+  },
+);

@@ -52,51 +52,58 @@ async function becomesRemoved(t: ExecutionContext, cluster: TestCluster, id: str
   t.is(statusOf(cluster, id)?.raft, null, `${id} takes part in no log`);
 }
 
-test.serial('the survivor of three members is recovered, and the old majority stops when it hears of the recovery', async (t) => {
-  t.timeout(180_000);
-  const cluster = await startCluster({ routers: 1 });
-  const before = await write(cluster, 'before', 5);
-  await cluster.agrees();
-  await Promise.all(['n1', 'n2'].map((id) => cluster.kill(id)));
-  await leaderless(cluster, 'n3');
-  const recovered = await cluster.api.request('recovery.begin', {}, { node: 'n3', timeoutMs: 60_000 });
-  t.is(recovered.position.timeline.epoch, 1_001);
-  t.deepEqual(recovered.removed, ['n1', 'n2']);
-  await leads(cluster, 'n3');
-  const after = await write(cluster, 'after', 5);
-  await cluster.kill('n3');
+test.serial(
+  'the survivor of three members is recovered, and the old majority stops when it hears of the recovery',
+  async (t) => {
+    t.timeout(180_000);
+    const cluster = await startCluster({ routers: 1 });
+    const before = await write(cluster, 'before', 5);
+    await cluster.agrees();
+    await Promise.all(['n1', 'n2'].map((id) => cluster.kill(id)));
+    await leaderless(cluster, 'n3');
+    const recovered = await cluster.api.request('recovery.begin', {}, { node: 'n3', timeoutMs: 60_000 });
+    t.is(recovered.position.timeline.epoch, 1_001);
+    t.deepEqual(recovered.removed, ['n1', 'n2']);
+    await leads(cluster, 'n3');
+    const after = await write(cluster, 'after', 5);
+    await cluster.kill('n3');
 
-  // With no controller to tell them of the recovery, the lost members form a majority and elect a leader.
-  await Promise.all(['n1', 'n2'].map((id) => cluster.restart(id)));
-  await cluster.waitUntil(
-    (statuses) => ['n1', 'n2'].some((id) => statuses.get(id)?.raft?.role === 'leader'),
-    'the old majority to have a leader',
-  );
-  await cluster.restart('n3');
-  for (const id of ['n1', 'n2']) await becomesRemoved(t, cluster, id);
-  await leads(cluster, 'n3');
-  const late = await write(cluster, 'late', 5);
+    // With no controller to tell them of the recovery, the lost members form a majority and elect a leader.
+    await Promise.all(['n1', 'n2'].map((id) => cluster.restart(id)));
+    await cluster.waitUntil(
+      (statuses) => ['n1', 'n2'].some((id) => statuses.get(id)?.raft?.role === 'leader'),
+      'the old majority to have a leader',
+    );
+    await cluster.restart('n3');
+    for (const id of ['n1', 'n2']) await becomesRemoved(t, cluster, id);
+    await leads(cluster, 'n3');
+    const late = await write(cluster, 'late', 5);
 
-  // The cluster grows again, and the router has followed into the new timeline.
-  await Promise.all([cluster.startBlank('n4'), cluster.stop('n1'), cluster.stop('n2')]);
-  await cluster.join('n4');
-  await cluster.agrees();
-  await holds(t, cluster, 'n4', [...before, ...after, ...late]);
-  t.is(statusOf(cluster, 'n4')?.logTimeline?.id, recovered.position.timeline.id);
-  await eventually(
-    async () => {
-      const { routers } = await cluster.api.request('routers.list', {});
-      return routers.some(({ id, position }) => id === 'r1' && position?.timeline.epoch === 1_001);
-    },
-    { what: 'the router to stand on the new timeline' },
-  );
+    // The cluster grows again, and the router has followed into the new timeline.
+    await Promise.all([cluster.startBlank('n4'), cluster.stop('n1'), cluster.stop('n2')]);
+    await cluster.join('n4');
+    await cluster.agrees();
+    await holds(t, cluster, 'n4', [...before, ...after, ...late]);
+    t.is(statusOf(cluster, 'n4')?.logTimeline?.id, recovered.position.timeline.id);
+    await eventually(
+      async () => {
+        const { routers } = await cluster.api.request('routers.list', {});
+        return routers.some(({ id, position }) => id === 'r1' && position?.timeline.epoch === 1_001);
+      },
+      { what: 'the router to stand on the new timeline' },
+    );
 
-  // The removal is durable: n1 starts as removed without hearing another controller.
-  await Promise.all([cluster.stop('n3'), cluster.stop('n4')]);
-  await cluster.restart('n1');
-  await cluster.waitUntil((statuses) => statuses.get('n1')?.state === 'removed', 'n1 to start as removed', patienceMs);
-  await cluster.end();
-});
+    // The removal is durable: n1 starts as removed without hearing another controller.
+    await Promise.all([cluster.stop('n3'), cluster.stop('n4')]);
+    await cluster.restart('n1');
+    await cluster.waitUntil(
+      (statuses) => statuses.get('n1')?.state === 'removed',
+      'n1 to start as removed',
+      patienceMs,
+    );
+    await cluster.end();
+  },
+);
 
 test.serial(
   'of two survivors that recover at once only one succeeds, and the other controllers are left behind',
@@ -117,7 +124,7 @@ test.serial(
     // Two of four voters cannot elect a leader, so n5 stays behind.
     await cluster.restart('n5');
     await leaderless(cluster, 'n5');
-    await t.throwsAsync(begin('n5'), { code: 'better-survivor', message: /n4 holds/ });
+    await t.throwsAsync(begin('n5'), { code: 'better-survivor', message: /n4 has the log up to/ });
     // Pause n3, because its promise would block the second attempt for two minutes if both recoveries were refused.
     cluster.pause('n3');
     const outcomes = await Promise.allSettled([begin('n4'), begin('n5', ['n4'])]);

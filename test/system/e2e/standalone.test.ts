@@ -101,33 +101,36 @@ test.serial(
   },
 );
 
-test.serial('a standalone controller blocks a second one of its cluster name, and restarts as standalone despite --bootstrap', async (t) => {
-  const nodeArguments = (id: string, directory: string, ...more: readonly string[]): string[] => [
-    'node',
-    ...['--cluster', cluster.name, '--id', id, '--nats', cluster.natsUrl, '--data-dir', directory],
-    ...more,
-  ];
-  for (const setting of ['--standalone', '--bootstrap']) {
-    const other = await callQuorate(nodeArguments('n2', temporaryDirectory('other'), setting));
-    t.is(other.code, 1);
-    t.regex(other.stderr, /cluster-exists|already exists/);
-    t.regex(other.stderr, new RegExp(`without ${setting}`));
-  }
-  const { dataDirectory } = cluster.node('n1');
-  await cluster.stop('n1');
-  for (const [more, ignored] of [
-    [[], []],
-    [['--bootstrap'], ['bootstrap']],
-  ] as const) {
-    const again = await startQuorate(nodeArguments('n1', dataDirectory, ...more), { name: 'again' });
-    await again.waitForLog('"how":"start-standalone"');
-    const status = await cluster.api.request('status.get', {}, { node: 'n1' });
-    t.is(status.state, 'standalone');
-    t.deepEqual(status.ignoredSettings, ignored);
-    await again.stop();
-  }
-  const both = await callQuorate(nodeArguments('n1', dataDirectory, '--bootstrap', '--standalone'));
-  t.is(both.code, 2);
-  const renamed = await callQuorate(nodeArguments('n9', dataDirectory));
-  t.regex(renamed.stderr, /belongs to another controller/);
-});
+test.serial(
+  'a standalone controller blocks a second one of its cluster name, and restarts as standalone despite --bootstrap',
+  async (t) => {
+    const nodeArguments = (id: string, directory: string, ...more: readonly string[]): string[] => [
+      'node',
+      ...['--cluster', cluster.name, '--id', id, '--nats', cluster.natsUrl, '--data-dir', directory],
+      ...more,
+    ];
+    for (const setting of ['--standalone', '--bootstrap']) {
+      const other = await callQuorate(nodeArguments('n2', temporaryDirectory('other'), setting));
+      t.is(other.code, 1);
+      t.regex(other.stderr, /cluster-exists|already exists/);
+      t.regex(other.stderr, new RegExp(`without ${setting}`));
+    }
+    const { dataDirectory } = cluster.node('n1');
+    await cluster.stop('n1');
+    for (const [more, ignored] of [
+      [[], []],
+      [['--bootstrap'], ['bootstrap']],
+    ] as const) {
+      const again = await startQuorate(nodeArguments('n1', dataDirectory, ...more), { name: 'again' });
+      await again.waitForLog('"how":"start-standalone"');
+      const status = await cluster.api.request('status.get', {}, { node: 'n1' });
+      t.is(status.state, 'standalone');
+      t.deepEqual(status.ignoredSettings, ignored);
+      await again.stop();
+    }
+    const both = await callQuorate(nodeArguments('n1', dataDirectory, '--bootstrap', '--standalone'));
+    t.is(both.code, 2);
+    const renamed = await callQuorate(nodeArguments('n9', dataDirectory));
+    t.regex(renamed.stderr, /belongs to another controller/);
+  },
+);

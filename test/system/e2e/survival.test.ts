@@ -38,25 +38,35 @@ const survives = test.macro(async (t, label: string, fault: (t: ExecutionContext
   await everythingIsThere(t, load);
 });
 
-test.serial('a leader that is stopped gracefully hands over, and no write is lost', survives, 'stop', async (t, load) => {
-  const leader = await cluster.leader();
-  const before = cluster.statuses().get(leader)?.raft?.term ?? 0;
-  await cluster.stop(leader);
-  await load.progress(40);
-  const next = await cluster.leader();
-  t.not(next, leader);
-  t.is(cluster.statuses().get(next)?.raft?.term, before + 1, 'one term further: nobody had to campaign twice');
-  await cluster.restart(leader);
-});
+test.serial(
+  'a leader that is stopped gracefully hands over, and no write is lost',
+  survives,
+  'stop',
+  async (t, load) => {
+    const leader = await cluster.leader();
+    const before = cluster.statuses().get(leader)?.raft?.term ?? 0;
+    await cluster.stop(leader);
+    await load.progress(40);
+    const next = await cluster.leader();
+    t.not(next, leader);
+    t.is(cluster.statuses().get(next)?.raft?.term, before + 1, 'one term further: nobody had to campaign twice');
+    await cluster.restart(leader);
+  },
+);
 
-test.serial('a killed leader catches up after the log was compacted, and no write is lost', survives, 'kill', async (_t, load) => {
-  const leader = await cluster.leader();
-  await cluster.kill(leader);
-  await load.progress(40);
-  const missed = load.acknowledged.at(-1)?.index ?? 0;
-  await cluster.waitUntil(
-    (all) => [...all.values()].every(({ raft }) => (raft?.firstIndex ?? 0) > missed),
-    'the others to compact their logs',
-  );
-  await cluster.restart(leader);
-});
+test.serial(
+  'a killed leader catches up after the log was compacted, and no write is lost',
+  survives,
+  'kill',
+  async (_t, load) => {
+    const leader = await cluster.leader();
+    await cluster.kill(leader);
+    await load.progress(40);
+    const missed = load.acknowledged.at(-1)?.index ?? 0;
+    await cluster.waitUntil(
+      (all) => [...all.values()].every(({ raft }) => (raft?.firstIndex ?? 0) > missed),
+      'the others to compact their logs',
+    );
+    await cluster.restart(leader);
+  },
+);

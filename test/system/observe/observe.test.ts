@@ -90,7 +90,7 @@ test('a controller without a NATS connection is not ready, and readyz gives the 
     healthText('readyz', conditions, false),
     [
       '[-]nats failed: not connected to NATS at nats://a:4222 (bulk); it keeps trying',
-      '[-]state failed: starting: waits for a NATS server',
+      '[-]state failed: starting: waiting for a NATS server',
       'readyz check failed',
       '',
     ].join('\n'),

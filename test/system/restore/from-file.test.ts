@@ -42,7 +42,7 @@ test('restore --from prepares only a blank directory, and prints a command that 
   const intoUsed = () => restore('--from', file, '--id', 'n1', '--data-dir', used);
   await refused(intoUsed(), 1, /\(data-dir-locked\)/);
   await running.kill('n1', 'SIGKILL');
-  await refused(intoUsed(), 1, /belongs to n1 of the cluster burned already \(not-blank\)/);
+  await refused(intoUsed(), 1, /already belongs to n1 of the cluster burned \(not-blank\)/);
 
   const wrong = (name: string, content: string): string => {
     const at = path.join(temporaryDirectory('wrong'), name);

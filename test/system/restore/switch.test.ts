@@ -103,35 +103,32 @@ test.serial(
   },
 );
 
-test.serial(
-  'a follower or leader that lacks the restore file receives the restored model as a snapshot',
-  async (t) => {
-    for (const lacking of ['follower', 'leader'] as const) {
-      const { members, leader } = await started();
-      const file = await fileOf(50);
-      const follower = members.find((each) => each !== leader) ?? leader;
-      const without = lacking === 'leader' ? leader : follower;
-      for (const each of members) if (each !== without) await stageOn(each, file);
-      await propose(leader, put(0, restoreOperation('restore-1', file.sha256, 'running')));
-      void propose(leader, restore(file.sha256));
-      await eventually(() => without.storage.model.meta()?.position.timeline.epoch === 2, {
-        what: `the ${lacking} to stand on the new timeline`,
-        timeoutMs: slowMs,
-      });
-      t.is(without.member.counters.snapshotsInstalled, 1, 'as a snapshot');
-      const next = await leaderOf(members);
-      await propose(next, put(1, restoreOperation('restore-1', file.sha256, 'done')));
-      t.like(await propose(next, create('after')), { ok: true });
-      await agree(members);
-      t.deepEqual(without.storage.model.countsByKind(), { service: 51 });
-      t.deepEqual(
-        members.flatMap(({ failures }) => failures),
-        [],
-      );
-      await endAll(members);
-    }
-  },
-);
+test.serial('a follower or leader that lacks the restore file receives the restored model as a snapshot', async (t) => {
+  for (const lacking of ['follower', 'leader'] as const) {
+    const { members, leader } = await started();
+    const file = await fileOf(50);
+    const follower = members.find((each) => each !== leader) ?? leader;
+    const without = lacking === 'leader' ? leader : follower;
+    for (const each of members) if (each !== without) await stageOn(each, file);
+    await propose(leader, put(0, restoreOperation('restore-1', file.sha256, 'running')));
+    void propose(leader, restore(file.sha256));
+    await eventually(() => without.storage.model.meta()?.position.timeline.epoch === 2, {
+      what: `the ${lacking} to stand on the new timeline`,
+      timeoutMs: slowMs,
+    });
+    t.is(without.member.counters.snapshotsInstalled, 1, 'as a snapshot');
+    const next = await leaderOf(members);
+    await propose(next, put(1, restoreOperation('restore-1', file.sha256, 'done')));
+    t.like(await propose(next, create('after')), { ok: true });
+    await agree(members);
+    t.deepEqual(without.storage.model.countsByKind(), { service: 51 });
+    t.deepEqual(
+      members.flatMap(({ failures }) => failures),
+      [],
+    );
+    await endAll(members);
+  }
+});
 
 test.serial(
   'if no member has the restore file, members keep replicating but stop applying until one of them gets it',
@@ -165,31 +162,28 @@ test.serial(
   },
 );
 
-test.serial(
-  'a restore entry is applied only once, and only while its operation is running',
-  async (t) => {
-    const { members, leader } = await started();
-    const file = await fileOf(20);
-    for (const each of members) await stageOn(each, file);
-    t.like(
-      await propose(leader, restore(file.sha256)),
-      { ok: true, entry: { outcome: { type: 'refused' } } },
-      'no operation',
-    );
-    await propose(leader, put(0, restoreOperation('restore-1', file.sha256, 'running')));
-    const twice = await Promise.all([propose(leader, restore(file.sha256)), propose(leader, restore(file.sha256))]);
-    t.like(twice[0], { ok: true, entry: { outcome: { type: 'restored' } } });
-    t.like(twice[1], { ok: true, entry: { outcome: { type: 'refused' } } });
-    await propose(leader, put(1, restoreOperation('restore-1', file.sha256, 'done')));
-    t.like(
-      await propose(leader, restore(file.sha256, 3)),
-      { ok: true, entry: { outcome: { type: 'refused' } } },
-      'too late',
-    );
-    await agree(members);
-    await endAll(members);
-  },
-);
+test.serial('a restore entry is applied only once, and only while its operation is running', async (t) => {
+  const { members, leader } = await started();
+  const file = await fileOf(20);
+  for (const each of members) await stageOn(each, file);
+  t.like(
+    await propose(leader, restore(file.sha256)),
+    { ok: true, entry: { outcome: { type: 'refused' } } },
+    'no operation',
+  );
+  await propose(leader, put(0, restoreOperation('restore-1', file.sha256, 'running')));
+  const twice = await Promise.all([propose(leader, restore(file.sha256)), propose(leader, restore(file.sha256))]);
+  t.like(twice[0], { ok: true, entry: { outcome: { type: 'restored' } } });
+  t.like(twice[1], { ok: true, entry: { outcome: { type: 'refused' } } });
+  await propose(leader, put(1, restoreOperation('restore-1', file.sha256, 'done')));
+  t.like(
+    await propose(leader, restore(file.sha256, 3)),
+    { ok: true, entry: { outcome: { type: 'refused' } } },
+    'too late',
+  );
+  await agree(members);
+  await endAll(members);
+});
 
 test.serial(
   'a member with a corrupt restore file halts before the entry, and gets the model from a peer after a restart',

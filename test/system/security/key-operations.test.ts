@@ -139,6 +139,7 @@ test('the operation of a suspended command fails, and the command then revokes n
   // The command reads the lock file just before it revokes. Replacing the file with a pipe blocks the process there.
   const lock = path.join(store.directory, 'auth.lock');
   execFileSync('mkfifo', [lock]);
+  t.teardown(() => rmSync(lock, { force: true }));
   const command = await startQuorate(['auth', 'revoke', 'controller', 'ctrl3', '--yes', '--dir', store.directory]);
   const pipe = await eventually(() => openSync(lock, constants.O_WRONLY | constants.O_NONBLOCK), {
     what: 'the command to read the lock',
@@ -147,6 +148,9 @@ test('the operation of a suspended command fails, and the command then revokes n
   });
   await eventually(async () => (await newest())?.state === 'failed', { what: 'its failure', timeoutMs: 60_000 });
   t.regex((await newest())?.error?.message ?? '', /the command has not reported/);
+  // The command reads a stale lock more than once, so put a regular file in place before it continues.
+  rmSync(lock);
+  writeFileSync(lock, `${unusedPid}`);
   writeSync(pipe, `${unusedPid}`);
   closeSync(pipe);
   t.is((await command.waitForExit(60_000)).code, 1);

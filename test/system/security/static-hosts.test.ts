@@ -92,59 +92,65 @@ step('the checks of a revocation work although the NATS servers have the account
   t.regex((await auth('revoke', 'controller', 'ctrl1', '--yes')).stderr, /no quorum[\s\S]*check-failed/);
 });
 
-step('an enrolment says which files to copy if there is no reload command, and needs no copying with one', async (t) => {
-  t.timeout(180_000);
-  const { auth, store, reloadOf } = await world();
-  const copy = async (): Promise<void> => {
+step(
+  'an enrolment says which files to copy if there is no reload command, and needs no copying with one',
+  async (t) => {
+    t.timeout(180_000);
+    const { auth, store, reloadOf } = await world();
+    const copy = async (): Promise<void> => {
+      await auth('set', '--reload-command', reloadOf(2));
+      t.regex((await auth('push')).stdout, /^✔.*\n.*tested on 2 servers/);
+      await auth('set', '--reload-by-signal', '--json');
+    };
+    t.regex((await auth('certificate')).stdout, /^▲.*\n.*copy \S+server\.pem and \S+server\.key to each host/);
+    const registrar = await startQuorate(['auth', 'serve', '--dir', store.directory]);
+    await registrar.waitForLog('cannot reload every NATS server');
+    const made = await auth('enrol', 'router', 'edge-1');
+    t.regex(made.stderr, /must be copied now/);
+    const directory = temporaryDirectory('edge-1');
+    t.regex((await enrol(made.stdout, directory)).stderr, /has not reached the servers/);
+    await copy();
+    t.regex((await enrol(made.stdout, directory)).stderr, /do not have it yet[\s\S]*accounts\.conf/);
+    t.regex((await auth('push')).stdout, /^▲/, 'the registrar has changed the accounts since the last test');
+    await copy();
+    t.is((await enrol(made.stdout, directory)).code, 0);
+
     await auth('set', '--reload-command', reloadOf(2));
-    t.regex((await auth('push')).stdout, /^✔.*\n.*tested on 2 servers/);
-    await auth('set', '--reload-by-signal', '--json');
-  };
-  t.regex((await auth('certificate')).stdout, /^▲.*\n.*copy \S+server\.pem and \S+server\.key to each host/);
-  const registrar = await startQuorate(['auth', 'serve', '--dir', store.directory]);
-  await registrar.waitForLog('cannot reload every NATS server');
-  const made = await auth('enrol', 'router', 'edge-1');
-  t.regex(made.stderr, /must be copied now/);
-  const directory = temporaryDirectory('edge-1');
-  t.regex((await enrol(made.stdout, directory)).stderr, /has not reached the servers/);
-  await copy();
-  t.regex((await enrol(made.stdout, directory)).stderr, /do not have it yet[\s\S]*accounts\.conf/);
-  t.regex((await auth('push')).stdout, /^▲/, 'the registrar has changed the accounts since the last test');
-  await copy();
-  t.is((await enrol(made.stdout, directory)).code, 0);
+    const token = (await auth('enrol', 'router', 'edge-2')).stdout;
+    t.regex((await enrol(token, directory)).stderr, /contains the key of router edge-1/);
+    const second = await enrol(token, temporaryDirectory('edge-2'));
+    t.is(second.code, 0, second.stderr);
+    await registrar.stop();
+  },
+);
 
-  await auth('set', '--reload-command', reloadOf(2));
-  const token = (await auth('enrol', 'router', 'edge-2')).stdout;
-  t.regex((await enrol(token, directory)).stderr, /contains the key of router edge-1/);
-  const second = await enrol(token, temporaryDirectory('edge-2'));
-  t.is(second.code, 0, second.stderr);
-  await registrar.stop();
-});
+step(
+  "a revocation reports no success while the router's key may still work, but disables the router in the model",
+  async (t) => {
+    t.timeout(120_000);
+    const { auth, admin, reloadOf, store } = await world();
+    const isDisabled = async (id: string): Promise<unknown> =>
+      (await admin('model', 'get', 'router', id, '--json')).stdout.includes('"disabled": true');
+    await auth('set', '--reload-by-signal');
+    const byHand = await auth('revoke', 'router', 'edge-1');
+    t.regex(byHand.stdout, /^▲ the key of router edge-1 may still work/);
+    t.true(await isDisabled('edge-1'));
+    const retire = (id: string) => admin('routers', 'retire', id, '--yes', '--dir', store.directory);
+    t.regex((await retire('edge-1')).stdout, /^▲ router edge-1 is disabled, and stays/);
+    execFileSync('/bin/sh', ['-c', reloadOf(2)], { cwd: store.natsFolder });
+    await eventually(async () => (await auth('push')).stdout.includes('copied by hand'), { what: 'the reload' });
+    t.regex((await retire('edge-1')).stdout, /^✔ router edge-1 is retired/);
 
-step("a revocation reports no success while the router's key may still work, but disables the router in the model", async (t) => {
-  t.timeout(120_000);
-  const { auth, admin, reloadOf, store } = await world();
-  const isDisabled = async (id: string): Promise<unknown> =>
-    (await admin('model', 'get', 'router', id, '--json')).stdout.includes('"disabled": true');
-  await auth('set', '--reload-by-signal');
-  const byHand = await auth('revoke', 'router', 'edge-1');
-  t.regex(byHand.stdout, /^▲ the key of router edge-1 may still work/);
-  t.true(await isDisabled('edge-1'));
-  const retire = (id: string) => admin('routers', 'retire', id, '--yes', '--dir', store.directory);
-  t.regex((await retire('edge-1')).stdout, /^▲ router edge-1 is disabled, and stays/);
-  execFileSync('/bin/sh', ['-c', reloadOf(2)], { cwd: store.natsFolder });
-  await eventually(async () => (await auth('push')).stdout.includes('copied by hand'), { what: 'the reload' });
-  t.regex((await retire('edge-1')).stdout, /^✔ router edge-1 is retired/);
+    await auth('set', '--reload-command', reloadOf(1));
+    const half = await auth('revoke', 'router', 'edge-2');
+    t.is(half.code, 1);
+    t.regex(half.stderr, /may still connect; the controllers refuse it[\s\S]*not yet on tls:\/\/127\.0\.0\.2/);
+    t.true(await isDisabled('edge-2'));
 
-  await auth('set', '--reload-command', reloadOf(1));
-  const half = await auth('revoke', 'router', 'edge-2');
-  t.is(half.code, 1);
-  t.regex(half.stderr, /may still connect; the controllers refuse it[\s\S]*not yet on tls:\/\/127\.0\.0\.2/);
-  t.true(await isDisabled('edge-2'));
-
-  await auth('set', '--reload-command', reloadOf(2));
-  t.regex((await retire('edge-2')).stdout, /^✔ router edge-2 is retired/);
-});
+    await auth('set', '--reload-command', reloadOf(2));
+    t.regex((await retire('edge-2')).stdout, /^✔ router edge-2 is retired/);
+  },
+);
 
 step(
   "a controller's key is not revoked while the quorum needs it, and requests still cross servers after a rotation",

@@ -206,46 +206,49 @@ test.serial(
   },
 );
 
-test.serial('check nats names the permissions that a role lacks, and reports a wrong password without printing it', async (t) => {
-  t.timeout(120_000);
-  const nats = await startNatsServer({
-    config: `max_payload: 65536
+test.serial(
+  'check nats names the permissions that a role lacks, and reports a wrong password without printing it',
+  async (t) => {
+    t.timeout(120_000);
+    const nats = await startNatsServer({
+      config: `max_payload: 65536
       authorization { users = [
         { user: all, password: all-of-it }
         { user: edge, password: some-of-it, permissions {
           publish: ["quorate.demo.router.r1.>"], subscribe: ["quorate.demo.endpoints", "quorate.demo.inbox.router.r1.>"] } }
       ] }`,
-  });
-  const as =
-    (user: string, password: string) =>
-    async (...args: readonly string[]) => {
-      const file = path.join(temporaryDirectory('password'), 'password');
-      const { writeFileSync } = await import('node:fs');
-      writeFileSync(file, password);
-      return check(t, '--nats', nats.url, '--cluster', 'demo', '--user', user, '--password-file', file, ...args);
-    };
-  const all = await as('all', 'all-of-it')('--role', 'controller', '--id', 'n1');
-  t.deepEqual(all.outcomes('nats-permissions'), ['ok']);
-  t.deepEqual(all.outcomes('nats-max-payload'), ['fail']);
-  t.true(all.fails);
+    });
+    const as =
+      (user: string, password: string) =>
+      async (...args: readonly string[]) => {
+        const file = path.join(temporaryDirectory('password'), 'password');
+        const { writeFileSync } = await import('node:fs');
+        writeFileSync(file, password);
+        return check(t, '--nats', nats.url, '--cluster', 'demo', '--user', user, '--password-file', file, ...args);
+      };
+    const all = await as('all', 'all-of-it')('--role', 'controller', '--id', 'n1');
+    t.deepEqual(all.outcomes('nats-permissions'), ['ok']);
+    t.deepEqual(all.outcomes('nats-max-payload'), ['fail']);
+    t.true(all.fails);
 
-  const edge = await as('edge', 'some-of-it')('--role', 'router', '--id', 'r1');
-  const refusal = edge.found('nats-permissions')[0];
-  t.is(refusal?.outcome, 'fail');
-  t.true(refusal?.sentence.includes('subscription quorate.demo.to-router.r1'), refusal?.sentence);
-  t.false(refusal?.sentence.includes('router.r1.hello'), 'what is allowed is not named');
-  const other = await as('edge', 'some-of-it')('--role', 'router', '--id', 'r2');
-  t.true(
-    other.found('nats-permissions')[0]?.sentence.includes('publish quorate.demo.router.r2.hello'),
-    'nor is another’s name allowed',
-  );
+    const edge = await as('edge', 'some-of-it')('--role', 'router', '--id', 'r1');
+    const refusal = edge.found('nats-permissions')[0];
+    t.is(refusal?.outcome, 'fail');
+    t.true(refusal?.sentence.includes('subscription quorate.demo.to-router.r1'), refusal?.sentence);
+    t.false(refusal?.sentence.includes('router.r1.hello'), 'what is allowed is not named');
+    const other = await as('edge', 'some-of-it')('--role', 'router', '--id', 'r2');
+    t.true(
+      other.found('nats-permissions')[0]?.sentence.includes('publish quorate.demo.router.r2.hello'),
+      'nor is another’s name allowed',
+    );
 
-  const wrong = await as('all', 'guessed')();
-  t.deepEqual(wrong.outcomes('nats-connection'), ['fail']);
-  t.regex(wrong.found('nats-connection')[0]?.sentence ?? '', /refuses the connection: .*Authorization Violation/);
-  t.false(JSON.stringify(wrong).includes('guessed'));
-  await nats.stop();
-});
+    const wrong = await as('all', 'guessed')();
+    t.deepEqual(wrong.outcomes('nats-connection'), ['fail']);
+    t.regex(wrong.found('nats-connection')[0]?.sentence ?? '', /refuses the connection: .*Authorization Violation/);
+    t.false(JSON.stringify(wrong).includes('guessed'));
+    await nats.stop();
+  },
+);
 
 test.serial(
   'keys from `quorate auth` pass the check for their own role, and fail it for a more privileged role',

@@ -57,15 +57,18 @@ const takeSnapshot = once(async () => {
   };
 });
 
-test.serial('status of a healthy cluster prints a summary and a table, or the documented JSON, and exits with 0', async (t) => {
-  const { code, stdout } = await run('status');
-  t.is(code, 0, stdout);
-  t.regex(stdout, /^● Healthy: 3 of 3 voters, leader n\d, survives 1 failure/);
-  t.regex(stdout, /\nn1\t.*\nn2\t.*\nn3\t/);
-  const shape = json(await run('status', '--json')) as { health: { level: string }; controllers: unknown[] };
-  t.is(shape.health.level, 'ok');
-  t.is(shape.controllers.map((each) => nodeStatusSchema.parse(each)).length, 3);
-});
+test.serial(
+  'status of a healthy cluster prints a summary and a table, or the documented JSON, and exits with 0',
+  async (t) => {
+    const { code, stdout } = await run('status');
+    t.is(code, 0, stdout);
+    t.regex(stdout, /^● Healthy: 3 of 3 voters, leader n\d, survives 1 failure/);
+    t.regex(stdout, /\nn1\t.*\nn2\t.*\nn3\t/);
+    const shape = json(await run('status', '--json')) as { health: { level: string }; controllers: unknown[] };
+    t.is(shape.health.level, 'ok');
+    t.is(shape.controllers.map((each) => nodeStatusSchema.parse(each)).length, 3);
+  },
+);
 
 test.serial('members lists the members, the leader, and the blank controllers that can join', async (t) => {
   await startBlank();
@@ -120,25 +123,31 @@ test.serial('a failed check ends the command with check-failed and exit code 1',
   t.like(JSON.parse(stderr), { error: { code: 'check-failed' } });
 });
 
-test.serial('join, transfer and remove complete, with progress on stderr, the result on stdout and an operation record', async (t) => {
-  t.timeout(120_000);
-  await startBlank();
-  const joined = await run('members', 'join', 'n4', '--role', 'learner', '--yes');
-  t.is(joined.code, 0, joined.stderr);
-  t.regex(joined.stdout, /^✔ n4 is a learner in cluster \S+ \(QUORATE_CLUSTER\), operation /);
-  t.regex(joined.stderr, /✔ Add n4 as a learner/);
-  const target = (await cluster.followers()).find((id) => id !== 'n4') ?? '';
-  const transferred = operationSchema.parse(json(await run('members', 'transfer', target, '--yes', '--json')));
-  t.is(transferred.state, 'done');
-  t.is(await cluster.leader(), target);
-  const removed = await run('members', 'remove', 'n4', '--yes', '--i-understand', 'n4', '--detach');
-  t.is(removed.code, 0, removed.stderr);
-  const watched = await run('operations', 'watch', removed.stdout.trim());
-  t.is(watched.code, 0, watched.stderr);
-  t.regex((await run('operations', 'show', removed.stdout.trim())).stdout, /^Remove n4 {2}done\n.*requested by tester/);
-  t.deepEqual((json(await run('members', '--json')) as { removed: string[] }).removed, ['n4']);
-  await cluster.stop('n4');
-});
+test.serial(
+  'join, transfer and remove complete, with progress on stderr, the result on stdout and an operation record',
+  async (t) => {
+    t.timeout(120_000);
+    await startBlank();
+    const joined = await run('members', 'join', 'n4', '--role', 'learner', '--yes');
+    t.is(joined.code, 0, joined.stderr);
+    t.regex(joined.stdout, /^✔ n4 is a learner in cluster \S+ \(QUORATE_CLUSTER\), operation /);
+    t.regex(joined.stderr, /✔ Add n4 as a learner/);
+    const target = (await cluster.followers()).find((id) => id !== 'n4') ?? '';
+    const transferred = operationSchema.parse(json(await run('members', 'transfer', target, '--yes', '--json')));
+    t.is(transferred.state, 'done');
+    t.is(await cluster.leader(), target);
+    const removed = await run('members', 'remove', 'n4', '--yes', '--i-understand', 'n4', '--detach');
+    t.is(removed.code, 0, removed.stderr);
+    const watched = await run('operations', 'watch', removed.stdout.trim());
+    t.is(watched.code, 0, watched.stderr);
+    t.regex(
+      (await run('operations', 'show', removed.stdout.trim())).stdout,
+      /^Remove n4 {2}done\n.*requested by tester/,
+    );
+    t.deepEqual((json(await run('members', '--json')) as { removed: string[] }).removed, ['n4']);
+    await cluster.stop('n4');
+  },
+);
 
 test.serial('a script has to name the target of an irreversible change, and is asked nothing', async (t) => {
   const follower = (await cluster.followers())[0] ?? '';
@@ -277,27 +286,24 @@ test.serial('an invalid entity and an unknown kind are refused with the cause an
   );
 });
 
-test.serial(
-  'commands that print a table also print JSON of the documented shape with --json',
-  async (t) => {
-    // `run` validates each output against docs/json.md.
-    for (const words of [
-      ['members', 'remove', 'n2', '--dry-run'],
-      ['operations', 'list'],
-      ['routers'],
-      ['model', 'list'],
-      ['model', 'list', 'router'],
-      ['snapshot', 'list'],
-      ['export'],
-      ['verify'],
-      ['log-level', 'n2'],
-      ['check', 'nats'],
-      ['context', 'list'],
-      ['version'],
-    ])
-      t.is((await run(...words, '--json')).code, 0, words.join(' '));
-  },
-);
+test.serial('commands that print a table also print JSON of the documented shape with --json', async (t) => {
+  // `run` validates each output against docs/json.md.
+  for (const words of [
+    ['members', 'remove', 'n2', '--dry-run'],
+    ['operations', 'list'],
+    ['routers'],
+    ['model', 'list'],
+    ['model', 'list', 'router'],
+    ['snapshot', 'list'],
+    ['export'],
+    ['verify'],
+    ['log-level', 'n2'],
+    ['check', 'nats'],
+    ['context', 'list'],
+    ['version'],
+  ])
+    t.is((await run(...words, '--json')).code, 0, words.join(' '));
+});
 
 test.serial('routers reports the known and online routers, as text and as JSON', async (t) => {
   await eventually(
@@ -400,42 +406,48 @@ test.serial('snapshot list names a controller that did not answer, and does not 
   t.regex(stderr, /^No snapshots were found\.\nwarning: the snapshots on n9 could not be listed: \S/);
 });
 
-test.serial('completion offers values from the running cluster, and prints nothing if the cluster is unreachable', async (t) => {
-  await takeSnapshot();
-  const { id } = await cluster.run({ workflow: 'transfer' });
-  // Completion has a time limit, so a slow machine may need a second attempt.
-  const offers = (words: readonly string[], isThere: (names: readonly string[]) => boolean) =>
-    eventually(
-      async () => {
-        const { stdout, stderr } = await run('__complete', ...words);
-        t.is(stderr, '');
-        return isThere(stdout.split('\n').filter((name) => name !== ''));
-      },
-      { what: `completion of ${words.join(' ')}`, timeoutMs: 60_000 },
+test.serial(
+  'completion offers values from the running cluster, and prints nothing if the cluster is unreachable',
+  async (t) => {
+    await takeSnapshot();
+    const { id } = await cluster.run({ workflow: 'transfer' });
+    // Completion has a time limit, so a slow machine may need a second attempt.
+    const offers = (words: readonly string[], isThere: (names: readonly string[]) => boolean) =>
+      eventually(
+        async () => {
+          const { stdout, stderr } = await run('__complete', ...words);
+          t.is(stderr, '');
+          return isThere(stdout.split('\n').filter((name) => name !== ''));
+        },
+        { what: `completion of ${words.join(' ')}`, timeoutMs: 60_000 },
+      );
+    await offers(['members', 'transfer', 'n'], (names) => names.includes('n2') && !names.includes('n4'));
+    await offers(['members', 'remove', 'x'], (names) => names.length === 0);
+    await offers(['operations', 'show', ''], (names) => names.includes(id));
+    await offers(['operations', 'cancel', ''], (names) => names.length === 0);
+    await offers(['restore', '--node', 'n2', ''], (names) => names.includes('a.db'));
+    await offers(['restore', '--node', 'n1', 'a'], (names) => names.length === 0);
+    await offers(
+      ['events', '--router', 'none,'],
+      (names) => names.length === 2 && names[0]?.startsWith('none,') === true,
     );
-  await offers(['members', 'transfer', 'n'], (names) => names.includes('n2') && !names.includes('n4'));
-  await offers(['members', 'remove', 'x'], (names) => names.length === 0);
-  await offers(['operations', 'show', ''], (names) => names.includes(id));
-  await offers(['operations', 'cancel', ''], (names) => names.length === 0);
-  await offers(['restore', '--node', 'n2', ''], (names) => names.includes('a.db'));
-  await offers(['restore', '--node', 'n1', 'a'], (names) => names.length === 0);
-  await offers(
-    ['events', '--router', 'none,'],
-    (names) => names.length === 2 && names[0]?.startsWith('none,') === true,
-  );
-  await run('model', 'create', 'service', '--id', 'svc-1', '--name', 'for-completion');
-  await offers(['model', 'get', 'service', ''], (names) => names.includes('for-completion') && names.includes('svc-1'));
-  const gone = { ...environment(), QUORATE_NATS: 'nats://127.0.0.1:1' };
-  for (const words of [
-    ['members', 'remove', ''],
-    ['operations', 'show', ''],
-    ['members', 'remove', '--nats', 'nonsense://', ''],
-    ['members', 'remove', '--context', 'none-of-this-name', ''],
-  ]) {
-    const { code, stdout, stderr } = await callQuorate(['__complete', ...words], { env: gone });
-    t.deepEqual([code, stdout, stderr], [0, '', ''], words.join(' '));
-  }
-});
+    await run('model', 'create', 'service', '--id', 'svc-1', '--name', 'for-completion');
+    await offers(
+      ['model', 'get', 'service', ''],
+      (names) => names.includes('for-completion') && names.includes('svc-1'),
+    );
+    const gone = { ...environment(), QUORATE_NATS: 'nats://127.0.0.1:1' };
+    for (const words of [
+      ['members', 'remove', ''],
+      ['operations', 'show', ''],
+      ['members', 'remove', '--nats', 'nonsense://', ''],
+      ['members', 'remove', '--context', 'none-of-this-name', ''],
+    ]) {
+      const { code, stdout, stderr } = await callQuorate(['__complete', ...words], { env: gone });
+      t.deepEqual([code, stdout, stderr], [0, '', ''], words.join(' '));
+    }
+  },
+);
 
 test.serial('without a quorum, status and members exit with 1, and incidents shows the open incident', async (t) => {
   const [first = '', second = ''] = await cluster.followers();

@@ -135,25 +135,28 @@ async function startController(connection: readonly string[], mode = '--standalo
 
 const isOldest = execFileSync(toolPath('nats-server'), ['--version'], { encoding: 'utf8' }).includes('v2.9.');
 
-(isOldest ? test.serial.skip : test.serial)('--tls-first connects to a TLS-first server (2.10 and later), and a mismatch is explained', async (t) => {
-  const { url } = await startNatsServer({ config: `tls { ${tls}, handshake_first: true }` });
-  const server = ['--nats', url, ...trusting];
-  await startController([...server, '--tls-first']);
-  t.deepEqual((await check([...server, '--tls-first'])).problems, []);
-  // The server gives up after 2 s, before the check does.
-  t.regex(
-    (await check([...server, '--timeout', '20s'])).problems.join(),
-    /the server expects the TLS handshake first\. Give --tls-first/,
-  );
+(isOldest ? test.serial.skip : test.serial)(
+  '--tls-first connects to a TLS-first server (2.10 and later), and a mismatch is explained',
+  async (t) => {
+    const { url } = await startNatsServer({ config: `tls { ${tls}, handshake_first: true }` });
+    const server = ['--nats', url, ...trusting];
+    await startController([...server, '--tls-first']);
+    t.deepEqual((await check([...server, '--tls-first'])).problems, []);
+    // The server gives up after 2 s, before the check does.
+    t.regex(
+      (await check([...server, '--timeout', '20s'])).problems.join(),
+      /the server expects the TLS handshake first\. Give --tls-first/,
+    );
 
-  const env = { XDG_CONFIG_HOME: temporaryDirectory('config') };
-  await callQuorate(['context', 'add', 'first', ...server, '--tls-first'], { env });
-  t.is((await callQuorate(['model', 'list', 'service'], { env })).code, 0);
+    const env = { XDG_CONFIG_HOME: temporaryDirectory('config') };
+    await callQuorate(['context', 'add', 'first', ...server, '--tls-first'], { env });
+    t.is((await callQuorate(['model', 'list', 'service'], { env })).code, 0);
 
-  const ordinary = ['--nats', (await startNatsServer({ config: `tls { ${tls} }` })).url, ...trusting, '--tls-first'];
-  t.regex((await check(ordinary)).problems.join(), /Leave out --tls-first/);
-  t.regex((await callQuorate(['status', ...ordinary, '--timeout', '2s'])).stderr, /Leave out --tls-first/);
-});
+    const ordinary = ['--nats', (await startNatsServer({ config: `tls { ${tls} }` })).url, ...trusting, '--tls-first'];
+    t.regex((await check(ordinary)).problems.join(), /Leave out --tls-first/);
+    t.regex((await callQuorate(['status', ...ordinary, '--timeout', '2s'])).stderr, /Leave out --tls-first/);
+  },
+);
 
 async function startWebSocketServer(): Promise<NatsServer & { readonly wss: string }> {
   const nats = await startNatsServer({ config: `websocket { listen: "127.0.0.1:-1", tls { ${tls} } }` });

@@ -24,35 +24,38 @@ function home() {
   return { directory, file, run };
 }
 
-test.serial('a context can be added, used, listed and removed, and only the owner can read the contexts file', async (t) => {
-  const { file, run } = home();
-  const added = await run(
-    'context',
-    'add',
-    'prod',
-    '--nats',
-    `${nowhere},nats://127.0.0.1:2`,
-    '--cluster',
-    'prod',
-    '--creds-file',
-    'a.creds',
-  );
-  t.is(added.code, 0, added.stderr);
-  t.is(statSync(file).mode & 0o777, 0o600);
-  t.is((await run('context', 'add', 'prod', '--cluster', 'x')).code, 2);
-  t.is((await run('context', 'add', 'test', '--cluster', 'test', '--nats', nowhere)).code, 0);
-  const contexts = readContexts(file);
-  t.is(contexts.current, 'prod', 'the first is in use at once');
-  t.true(path.isAbsolute(String(contexts.byName['prod']?.credsFile)));
-  t.is((await run('context', 'use', 'test')).code, 0);
-  const { stdout } = await run('context', 'list', '--json');
-  t.is((JSON.parse(stdout) as { current: string }).current, 'test');
-  t.is((await run('context', 'remove', 'test')).code, 0);
-  t.is(readContexts(file).current, null);
-  const unknown = await run('status', '--context', 'prd');
-  t.is(unknown.code, 2);
-  t.regex(unknown.stderr, /Did you mean "prod"/);
-});
+test.serial(
+  'a context can be added, used, listed and removed, and only the owner can read the contexts file',
+  async (t) => {
+    const { file, run } = home();
+    const added = await run(
+      'context',
+      'add',
+      'prod',
+      '--nats',
+      `${nowhere},nats://127.0.0.1:2`,
+      '--cluster',
+      'prod',
+      '--creds-file',
+      'a.creds',
+    );
+    t.is(added.code, 0, added.stderr);
+    t.is(statSync(file).mode & 0o777, 0o600);
+    t.is((await run('context', 'add', 'prod', '--cluster', 'x')).code, 2);
+    t.is((await run('context', 'add', 'test', '--cluster', 'test', '--nats', nowhere)).code, 0);
+    const contexts = readContexts(file);
+    t.is(contexts.current, 'prod', 'the first is in use at once');
+    t.true(path.isAbsolute(String(contexts.byName['prod']?.credsFile)));
+    t.is((await run('context', 'use', 'test')).code, 0);
+    const { stdout } = await run('context', 'list', '--json');
+    t.is((JSON.parse(stdout) as { current: string }).current, 'test');
+    t.is((await run('context', 'remove', 'test')).code, 0);
+    t.is(readContexts(file).current, null);
+    const unknown = await run('status', '--context', 'prd');
+    t.is(unknown.code, 2);
+    t.regex(unknown.stderr, /Did you mean "prod"/);
+  },
+);
 
 test.serial(
   'a flag overrides --context, which overrides the config file, which overrides the current context',
@@ -168,45 +171,48 @@ test('JSON stays valid when its secrets are taken out, also where a log quotes J
   });
 });
 
-test.serial('a support bundle is written without a reachable cluster, lists the missing parts, and contains no secret', async (t) => {
-  const { directory, run } = home();
-  const log = path.join(directory, 'ctrl1.log');
-  writeFileSync(log, 'connected to nats://ann:s3cret@host\n');
-  const finished = await callQuorate(
-    [
-      'support-bundle',
-      '--nats',
-      nowhere,
-      '--user',
-      'ann',
-      '--timeout',
-      '200ms',
-      '--log',
-      log,
-      '-o',
-      'b.tar.gz',
-      '--json',
-    ],
-    { env: { XDG_CONFIG_HOME: directory, QUORATE_PASSWORD: 's3cret' }, cwd: directory },
-  );
-  t.is(finished.code, 0, finished.stderr);
-  const made = JSON.parse(finished.stdout) as { missing: { name: string }[]; path: string };
-  t.deepEqual(
-    made.missing.map(({ name }) => name),
-    ['nats'],
-  );
-  t.is(statSync(made.path).mode & 0o777, 0o600);
-  const text = gunzipSync(readFileSync(made.path)).toString('utf8');
-  t.notRegex(text, /s3cret/);
-  t.regex(text, /connected to/);
-  const configuration = /\{[^{}]*"nats"[\s\S]*?\n\}/.exec(text.slice(text.indexOf('configuration.json')))?.[0] ?? '';
-  t.like(JSON.parse(configuration), { password: '***', token: null });
-  t.is(
-    (await run('support-bundle', '--nats', nowhere, '--timeout', '200ms', '-o', 'b.tar.gz')).code,
-    2,
-    'never written over',
-  );
-});
+test.serial(
+  'a support bundle is written without a reachable cluster, lists the missing parts, and contains no secret',
+  async (t) => {
+    const { directory, run } = home();
+    const log = path.join(directory, 'ctrl1.log');
+    writeFileSync(log, 'connected to nats://ann:s3cret@host\n');
+    const finished = await callQuorate(
+      [
+        'support-bundle',
+        '--nats',
+        nowhere,
+        '--user',
+        'ann',
+        '--timeout',
+        '200ms',
+        '--log',
+        log,
+        '-o',
+        'b.tar.gz',
+        '--json',
+      ],
+      { env: { XDG_CONFIG_HOME: directory, QUORATE_PASSWORD: 's3cret' }, cwd: directory },
+    );
+    t.is(finished.code, 0, finished.stderr);
+    const made = JSON.parse(finished.stdout) as { missing: { name: string }[]; path: string };
+    t.deepEqual(
+      made.missing.map(({ name }) => name),
+      ['nats'],
+    );
+    t.is(statSync(made.path).mode & 0o777, 0o600);
+    const text = gunzipSync(readFileSync(made.path)).toString('utf8');
+    t.notRegex(text, /s3cret/);
+    t.regex(text, /connected to/);
+    const configuration = /\{[^{}]*"nats"[\s\S]*?\n\}/.exec(text.slice(text.indexOf('configuration.json')))?.[0] ?? '';
+    t.like(JSON.parse(configuration), { password: '***', token: null });
+    t.is(
+      (await run('support-bundle', '--nats', nowhere, '--timeout', '200ms', '-o', 'b.tar.gz')).code,
+      2,
+      'never written over',
+    );
+  },
+);
 
 test('the manual page names every command and its options', (t) => {
   const page = renderMan(root, commands);

@@ -68,14 +68,17 @@ test.serial('a command that streams output exits with 0 when its output pipe is 
 
 const withFullDevice = existsSync('/dev/full') ? test.serial : test.serial.skip;
 
-withFullDevice('a command whose output goes to a full disk finishes its changes, and fails with the cause', async (t) => {
-  for (const line of ['export', '--help', 'members --watch', `model create -q -f ${fileOfServices('full', 20)}`]) {
-    const { code, stderr } = await inShell(`quorate ${line} >/dev/full`);
-    t.is(code, 1, line);
-    t.regex(stderr, /^error: standard output cannot be written: .*no space.*\n {2}.*\n$/i, line);
-  }
-  t.true(await exists('full-19'));
-});
+withFullDevice(
+  'a command whose output goes to a full disk finishes its changes, and fails with the cause',
+  async (t) => {
+    for (const line of ['export', '--help', 'members --watch', `model create -q -f ${fileOfServices('full', 20)}`]) {
+      const { code, stderr } = await inShell(`quorate ${line} >/dev/full`);
+      t.is(code, 1, line);
+      t.regex(stderr, /^error: standard output cannot be written: .*no space.*\n {2}.*\n$/i, line);
+    }
+    t.true(await exists('full-19'));
+  },
+);
 
 test.serial('output that is cut off within its last write is a failure', async (t) => {
   const { code, stderr } = await inShell('ulimit -f 1; quorate man >manual');

@@ -65,25 +65,22 @@ withTmux('the computed width of a name matches its width in a real terminal, in 
 
 const rehearse = [process.execPath, fileURLToPath(new URL('rehearse.js', import.meta.url))];
 
-withTmux(
-  'only changed rows are redrawn, and line wrapping is off until the console exits',
-  async (t) => {
-    const terminal = await startTerminal(rehearse);
-    t.teardown(() => terminal.kill());
-    await terminal.waitForText('Healthy');
-    t.false(await terminal.wraps());
-    await terminal.sendKeys('4', 'Tab');
-    await terminal.waitForText('team=money');
-    const file = path.join(temporaryDirectory(), 'written');
-    await terminal.record(file);
-    const written = () => (existsSync(file) ? readFileSync(file, 'utf8') : '');
-    await eventually(() => written().split('\u001b[?2026h').length > 3, { what: 'three frames: the clock goes on' });
-    t.notRegex(written(), /team=money|Healthy|filter/u);
-    await terminal.sendKeys('C-c');
-    t.is(await terminal.waitForExit(), 0);
-    t.true(await terminal.wraps());
-  },
-);
+withTmux('only changed rows are redrawn, and line wrapping is off until the console exits', async (t) => {
+  const terminal = await startTerminal(rehearse);
+  t.teardown(() => terminal.kill());
+  await terminal.waitForText('Healthy');
+  t.false(await terminal.wraps());
+  await terminal.sendKeys('4', 'Tab');
+  await terminal.waitForText('team=money');
+  const file = path.join(temporaryDirectory(), 'written');
+  await terminal.record(file);
+  const written = () => (existsSync(file) ? readFileSync(file, 'utf8') : '');
+  await eventually(() => written().split('\u001b[?2026h').length > 3, { what: 'three frames: the clock goes on' });
+  t.notRegex(written(), /team=money|Healthy|filter/u);
+  await terminal.sendKeys('C-c');
+  t.is(await terminal.waitForExit(), 0);
+  t.true(await terminal.wraps());
+});
 
 withTmux('an external editor gets the terminal in its normal mode, and receives every typed line', async (t) => {
   const editor = `sh -c 'for word in one two three; do echo "say $word"; read line; echo "heard $line"; done; read line'`;

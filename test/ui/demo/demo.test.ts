@@ -59,26 +59,29 @@ async function nothingIsLeft(t: ExecutionContext, pids: readonly number[]): Prom
 }
 
 // The tour of the README (test/project/docs/tour.test.ts) runs the demo in its default size.
-test.serial('a headless demo prints its processes, status and events, and leaves nothing behind after SIGINT', async (t) => {
-  t.timeout(testTimeoutMs);
-  const { demo, ready } = await start('--controllers', '2', '--routers', '1');
-  t.deepEqual(Object.keys(ready.pids), ['nats-server', 'ctrl1', 'ctrl2', 'router1']);
-  const status = await eventually(() => printed<Status>(demo, 'status').find((each) => each.routers?.inSync === 1), {
-    what: 'the router to be in sync',
-  });
-  t.regex(status.health.sentence, /2 of 2 voters, leader ctrl\d/);
-  await eventually(() => printed(demo, 'event').length > 0, { what: 'a change of the model' });
-  // The router really listens on the port in the config, so it rejects the port of its own status page.
-  const data = 'data={listen: 4290, target: {port: 4290}}';
-  const update = ['model', 'update', 'config', 'web-proxy', '--set', data, '--undo-on-reject'];
-  const rejected = await callQuorate([...update, '--config', ready.configFile], { timeoutMs: startMaxMs });
-  t.is(rejected.code, 1);
-  t.regex(rejected.stdout, /1 rejected \(router1: port 4290 is in use\)\n {2}Undone at r\d+@1:\n {2}1 applied\n/);
-  demo.signal('SIGINT');
-  t.is((await demo.waitForExit()).code, 0);
-  await nothingIsLeft(t, Object.values(ready.pids));
-  t.false(existsSync(ready.dataDirectory));
-});
+test.serial(
+  'a headless demo prints its processes, status and events, and leaves nothing behind after SIGINT',
+  async (t) => {
+    t.timeout(testTimeoutMs);
+    const { demo, ready } = await start('--controllers', '2', '--routers', '1');
+    t.deepEqual(Object.keys(ready.pids), ['nats-server', 'ctrl1', 'ctrl2', 'router1']);
+    const status = await eventually(() => printed<Status>(demo, 'status').find((each) => each.routers?.inSync === 1), {
+      what: 'the router to be in sync',
+    });
+    t.regex(status.health.sentence, /2 of 2 voters, leader ctrl\d/);
+    await eventually(() => printed(demo, 'event').length > 0, { what: 'a change of the model' });
+    // The router really listens on the port in the config, so it rejects the port of its own status page.
+    const data = 'data={listen: 4290, target: {port: 4290}}';
+    const update = ['model', 'update', 'config', 'web-proxy', '--set', data, '--undo-on-reject'];
+    const rejected = await callQuorate([...update, '--config', ready.configFile], { timeoutMs: startMaxMs });
+    t.is(rejected.code, 1);
+    t.regex(rejected.stdout, /1 rejected \(router1: port 4290 is in use\)\n {2}Undone at r\d+@1:\n {2}1 applied\n/);
+    demo.signal('SIGINT');
+    t.is((await demo.waitForExit()).code, 0);
+    await nothingIsLeft(t, Object.values(ready.pids));
+    t.false(existsSync(ready.dataDirectory));
+  },
+);
 
 test.serial('a demo that is killed leaves no process, and the next one removes its directory', async (t) => {
   t.timeout(testTimeoutMs);
@@ -141,25 +144,28 @@ test.serial(
   },
 );
 
-test.serial('--standalone starts a blank controller and a standalone controller that the operator can migrate', async (t) => {
-  t.timeout(testTimeoutMs);
-  const { demo, ready, env } = await start('--standalone', '--controllers', '2', '--routers', '0');
-  const statesOf = () =>
-    printed<Status>(demo, 'status')
-      .at(-1)
-      ?.controllers.map(({ node, state }) => `${node} ${state}`)
-      .sort((one, other) => (one < other ? -1 : 1))
-      .join(', ');
-  await eventually(() => statesOf() === 'ctrl1 standalone, ctrl2 blank', { what: 'both to announce themselves' });
-  const { stdout } = await callQuorate(['status', '--config', ready.configFile], { env });
-  t.regex(stdout, /, then join others: quorate migrate\n/, 'a command, and no key of the console');
-  const args = ['migrate', '--yes', '--i-understand', 'ctrl1', '--config', ready.configFile];
-  const migrated = await callQuorate(args, { env, timeoutMs: startMaxMs });
-  t.regex(migrated.stderr, /ctrl2 can join: quorate members join ctrl2/);
-  demo.signal('SIGINT');
-  t.is((await demo.waitForExit()).code, 0);
-  await nothingIsLeft(t, Object.values(ready.pids));
-});
+test.serial(
+  '--standalone starts a blank controller and a standalone controller that the operator can migrate',
+  async (t) => {
+    t.timeout(testTimeoutMs);
+    const { demo, ready, env } = await start('--standalone', '--controllers', '2', '--routers', '0');
+    const statesOf = () =>
+      printed<Status>(demo, 'status')
+        .at(-1)
+        ?.controllers.map(({ node, state }) => `${node} ${state}`)
+        .sort((one, other) => (one < other ? -1 : 1))
+        .join(', ');
+    await eventually(() => statesOf() === 'ctrl1 standalone, ctrl2 blank', { what: 'both to announce themselves' });
+    const { stdout } = await callQuorate(['status', '--config', ready.configFile], { env });
+    t.regex(stdout, /, then join others: quorate migrate\n/, 'a command, and no key of the console');
+    const args = ['migrate', '--yes', '--i-understand', 'ctrl1', '--config', ready.configFile];
+    const migrated = await callQuorate(args, { env, timeoutMs: startMaxMs });
+    t.regex(migrated.stderr, /ctrl2 can join: quorate members join ctrl2/);
+    demo.signal('SIGINT');
+    t.is((await demo.waitForExit()).code, 0);
+    await nothingIsLeft(t, Object.values(ready.pids));
+  },
+);
 
 test.serial(
   'a demo with --data-dir keeps its data across starts, and shows the log of a controller that fails to start',

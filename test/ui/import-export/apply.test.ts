@@ -65,19 +65,22 @@ test.after.always(() => router.close());
 /** Applies the fleet's files. This changes nothing if an earlier test has applied them. */
 const applyFleet = () => run('apply -f fleet --applyset fleet');
 
-test.serial('apply creates the entities of a folder in dependency order, and a second run changes nothing', async (t) => {
-  t.is((await run('diff -f fleet')).code, 1);
-  t.regex((await run('apply -f fleet --dry-run')).stderr, /7 to create, 0 unchanged/);
-  const first = await applyFleet();
-  t.regex(first.stdout, /✔ 7 created, 0 unchanged/, first.stderr);
-  t.like(await json('apply -f fleet --applyset fleet --prune'), { unchanged: 7, position: null });
-  t.like(await run('diff -f fleet'), { code: 0, stdout: '' });
-  await eventually(() => router.config('proxy.v1') !== undefined, { what: 'the config' });
-  t.deepEqual(router.config('proxy.v1'), { listen: 8080, share: 0.5 });
-  t.is(router.config('proxy.v2'), undefined);
-  t.is((await run('model list router -l site=paris -L site -o name')).stdout, 'edge-2\n');
-  t.regex((await run('model list router -l site -L site --limit 1')).stdout, /\tSITE\nedge-1\t.*\tberlin\n$/);
-});
+test.serial(
+  'apply creates the entities of a folder in dependency order, and a second run changes nothing',
+  async (t) => {
+    t.is((await run('diff -f fleet')).code, 1);
+    t.regex((await run('apply -f fleet --dry-run')).stderr, /7 to create, 0 unchanged/);
+    const first = await applyFleet();
+    t.regex(first.stdout, /✔ 7 created, 0 unchanged/, first.stderr);
+    t.like(await json('apply -f fleet --applyset fleet --prune'), { unchanged: 7, position: null });
+    t.like(await run('diff -f fleet'), { code: 0, stdout: '' });
+    await eventually(() => router.config('proxy.v1') !== undefined, { what: 'the config' });
+    t.deepEqual(router.config('proxy.v1'), { listen: 8080, share: 0.5 });
+    t.is(router.config('proxy.v2'), undefined);
+    t.is((await run('model list router -l site=paris -L site -o name')).stdout, 'edge-2\n');
+    t.regex((await run('model list router -l site -L site --limit 1')).stdout, /\tSITE\nedge-1\t.*\tberlin\n$/);
+  },
+);
 
 test.serial(
   'apply shows changed fields and affected routers, --wait awaits the rollout, and one undo reverts everything',
@@ -229,25 +232,22 @@ async function interruptedAt(t: ExecutionContext, text: string, file: string): P
 
 const undoIn = (text: string): string => `${/Undo it with: quorate (.*)/.exec(text)?.[1]} --yes`;
 
-test.serial(
-  'an interrupted apply says so, running it again finishes it, and one undo reverts all runs',
-  async (t) => {
-    const before = await modelHash();
-    write('parts.csv', 'kind,name,type\nrouter,part-1,\nrouter,part-2,\nservice,part-3,\nidentity,part-4,user\n');
-    t.regex(
-      await interruptedAt(t, 'part-3', 'parts.csv'),
-      /stopped after at least 2 of 4 changes: it was interrupted.*\n.*not atomic/,
-    );
-    await run('model create service --name in-between');
-    t.regex(await interruptedAt(t, 'part-4', 'parts.csv'), /interrupted apply after 2 changes[\s\S]*at least 1 of 2/);
-    const last = await run('apply -f parts.csv');
-    t.regex(last.stderr, /interrupted apply after 3 changes/);
-    t.is((await run('diff -f parts.csv')).code, 0);
-    t.is((await run(undoIn(last.stdout))).code, 0);
-    t.is((await run('model delete service in-between --yes')).code, 0);
-    t.is(await modelHash(), before);
-  },
-);
+test.serial('an interrupted apply says so, running it again finishes it, and one undo reverts all runs', async (t) => {
+  const before = await modelHash();
+  write('parts.csv', 'kind,name,type\nrouter,part-1,\nrouter,part-2,\nservice,part-3,\nidentity,part-4,user\n');
+  t.regex(
+    await interruptedAt(t, 'part-3', 'parts.csv'),
+    /stopped after at least 2 of 4 changes: it was interrupted.*\n.*not atomic/,
+  );
+  await run('model create service --name in-between');
+  t.regex(await interruptedAt(t, 'part-4', 'parts.csv'), /interrupted apply after 2 changes[\s\S]*at least 1 of 2/);
+  const last = await run('apply -f parts.csv');
+  t.regex(last.stderr, /interrupted apply after 3 changes/);
+  t.is((await run('diff -f parts.csv')).code, 0);
+  t.is((await run(undoIn(last.stdout))).code, 0);
+  t.is((await run('model delete service in-between --yes')).code, 0);
+  t.is(await modelHash(), before);
+});
 
 test.serial('an apply that was finished or undone is not continued', async (t) => {
   write('drift.csv', 'kind,name\nrouter,drift-1\nservice,drift-2\n');

@@ -137,25 +137,28 @@ test.serial('a repeated import changes nothing, and skips entities that were cha
   t.is((await two.api.request('model.get', { kind: 'service', id: 's9' })).entity.name, 'renamed');
 });
 
-test.serial('a killed import into a standalone controller continues where it stopped when it is run again', async (t) => {
-  await exportOne();
-  const three = await startCluster({ standalone: true, name: 'three', natsUrl: one.natsUrl });
-  await three.waitUntil((all) => [...all.values()].some(({ gates }) => gates.length > 0), 'the gate');
-  const killed = await startQuorate(['import', inDirectory('one.yaml'), '--yes'], { env: environmentOf(three) });
-  const count = async () => (await three.modelOf('n1')).length;
-  await eventually(async () => (await count()) > 20, { what: 'some of it to be there', intervalMs: 1 });
-  await killed.kill();
-  const there = await count();
-  const done = await run(three, 'import', inDirectory('one.yaml'), '--yes', '--json');
-  const { imported, verified } = json<{ imported: number; verified: boolean }>(done);
-  t.log(`${there} were there when it was killed, ${imported} came with the second run`);
-  t.true(verified);
-  t.true(imported <= 449 - there);
-  t.is(await entitiesHashOf(three), await entitiesHashOf(one));
-  const back = json<ExportHead>(await run(three, 'export', '--file', inDirectory('three.json'), '--json'));
-  t.is(back.entitiesSha256, (await entitiesHashOf(one)) ?? '');
-  await three.end();
-});
+test.serial(
+  'a killed import into a standalone controller continues where it stopped when it is run again',
+  async (t) => {
+    await exportOne();
+    const three = await startCluster({ standalone: true, name: 'three', natsUrl: one.natsUrl });
+    await three.waitUntil((all) => [...all.values()].some(({ gates }) => gates.length > 0), 'the gate');
+    const killed = await startQuorate(['import', inDirectory('one.yaml'), '--yes'], { env: environmentOf(three) });
+    const count = async () => (await three.modelOf('n1')).length;
+    await eventually(async () => (await count()) > 20, { what: 'some of it to be there', intervalMs: 1 });
+    await killed.kill();
+    const there = await count();
+    const done = await run(three, 'import', inDirectory('one.yaml'), '--yes', '--json');
+    const { imported, verified } = json<{ imported: number; verified: boolean }>(done);
+    t.log(`${there} were there when it was killed, ${imported} came with the second run`);
+    t.true(verified);
+    t.true(imported <= 449 - there);
+    t.is(await entitiesHashOf(three), await entitiesHashOf(one));
+    const back = json<ExportHead>(await run(three, 'export', '--file', inDirectory('three.json'), '--json'));
+    t.is(back.entitiesSha256, (await entitiesHashOf(one)) ?? '');
+    await three.end();
+  },
+);
 
 test.serial(
   'import refuses a damaged, unrecognised or missing file, and changes nothing without confirmation',

@@ -146,21 +146,24 @@ const modes: Readonly<Record<string, () => Promise<FlagsOf>>> = {
 };
 
 for (const [mode, start] of Object.entries(modes))
-  test.serial(`${mode}: an administrator can save a snapshot, and a read-only operator is refused before any prompt`, async (t) => {
-    const flagsOf = await start();
-    const [controller, olga, rita] = identities;
-    const where = ['--id', 'n1', '--data-dir', temporaryDirectory('n1'), '--bootstrap', '--cluster', 'keys'];
-    await startQuorate(['node', ...where, ...flagsOf(controller)]);
-    const run = (who: (typeof identities)[number], ...args: readonly string[]) =>
-      callQuorate([...args, '--cluster', 'keys', '--as', who.name, ...flagsOf(who)], patience);
-    await eventually(async () => (await run(rita, 'status')).code === 0, { what: 'a leader', ...patience });
-    const path = join(temporaryDirectory('saved'), 'file');
-    t.regex((await run(rita, 'snapshot', 'save', path)).stderr, /rita has read-only access/u);
-    t.false(existsSync(path));
-    t.is((await run(olga, 'snapshot', 'save', path)).code, 0);
-    const refused = await run(rita, 'upgrade', 'n1');
-    t.regex(refused.stderr, /^error: rita has read-only access/u);
-    t.regex((await run(rita, 'upgrade', 'n1', '--dry-run')).stdout, /\d+ checks passed/u);
-    t.notRegex((await run(rita, 'upgrade', 'n1', '--dry-run', '--verbose')).stdout, /checks passed/u);
-    t.notRegex((await run(rita, 'status')).stdout, /Features in use/u);
-  });
+  test.serial(
+    `${mode}: an administrator can save a snapshot, and a read-only operator is refused before any prompt`,
+    async (t) => {
+      const flagsOf = await start();
+      const [controller, olga, rita] = identities;
+      const where = ['--id', 'n1', '--data-dir', temporaryDirectory('n1'), '--bootstrap', '--cluster', 'keys'];
+      await startQuorate(['node', ...where, ...flagsOf(controller)]);
+      const run = (who: (typeof identities)[number], ...args: readonly string[]) =>
+        callQuorate([...args, '--cluster', 'keys', '--as', who.name, ...flagsOf(who)], patience);
+      await eventually(async () => (await run(rita, 'status')).code === 0, { what: 'a leader', ...patience });
+      const path = join(temporaryDirectory('saved'), 'file');
+      t.regex((await run(rita, 'snapshot', 'save', path)).stderr, /rita has read-only access/u);
+      t.false(existsSync(path));
+      t.is((await run(olga, 'snapshot', 'save', path)).code, 0);
+      const refused = await run(rita, 'upgrade', 'n1');
+      t.regex(refused.stderr, /^error: rita has read-only access/u);
+      t.regex((await run(rita, 'upgrade', 'n1', '--dry-run')).stdout, /\d+ checks passed/u);
+      t.notRegex((await run(rita, 'upgrade', 'n1', '--dry-run', '--verbose')).stdout, /checks passed/u);
+      t.notRegex((await run(rita, 'status')).stdout, /Features in use/u);
+    },
+  );

@@ -42,40 +42,45 @@ const quorate = async (...args: readonly string[]) => {
 
 const step = scenario();
 
-step('each member creates a snapshot during writes, and the snapshot matches its stated position exactly', async (t) => {
-  t.timeout(120_000);
-  let isWriting = true;
-  let written = 0;
-  const writing = (async () => {
-    for (; isWriting; written += 1)
-      await cluster.api.request('model.create', {
-        kind: 'service',
-        id: `s${written}`,
-        name: `s${written}`,
-        spec: {},
-      });
-  })();
-  await eventually(() => written > 20, { what: 'some writes' });
-  for (const node of ['n1', 'n2', 'n3']) {
-    const { code, told } = await quorate('snapshot', 'create', '--node', node, '--name', `${node}.snapshot`);
-    t.is(code, 0);
-    t.is(told.node, node);
-    // The snapshot has all changes up to its position, and none after it.
-    const { manifest } = inspectSnapshot(told.path);
-    t.deepEqual(manifest.meta.position, told.position);
-    const copy = join(temporaryDirectory('open'), 'model.db');
-    copyFileSync(told.path, copy);
-    const model = new SqliteModelStore(copy);
-    const upTo = (await cluster.changesOf('n1')).filter(({ position }) => position.index <= told.position.index).length;
-    t.is(model.countsByKind()['service'], upTo);
-    t.is(manifest.countByKind['service'], upTo);
-    t.true(upTo > 0);
-    model.close();
-  }
-  isWriting = false;
-  await writing;
-  t.true(written > 20);
-});
+step(
+  'each member creates a snapshot during writes, and the snapshot matches its stated position exactly',
+  async (t) => {
+    t.timeout(120_000);
+    let isWriting = true;
+    let written = 0;
+    const writing = (async () => {
+      for (; isWriting; written += 1)
+        await cluster.api.request('model.create', {
+          kind: 'service',
+          id: `s${written}`,
+          name: `s${written}`,
+          spec: {},
+        });
+    })();
+    await eventually(() => written > 20, { what: 'some writes' });
+    for (const node of ['n1', 'n2', 'n3']) {
+      const { code, told } = await quorate('snapshot', 'create', '--node', node, '--name', `${node}.snapshot`);
+      t.is(code, 0);
+      t.is(told.node, node);
+      // The snapshot has all changes up to its position, and none after it.
+      const { manifest } = inspectSnapshot(told.path);
+      t.deepEqual(manifest.meta.position, told.position);
+      const copy = join(temporaryDirectory('open'), 'model.db');
+      copyFileSync(told.path, copy);
+      const model = new SqliteModelStore(copy);
+      const upTo = (await cluster.changesOf('n1')).filter(
+        ({ position }) => position.index <= told.position.index,
+      ).length;
+      t.is(model.countsByKind()['service'], upTo);
+      t.is(manifest.countByKind['service'], upTo);
+      t.true(upTo > 0);
+      model.close();
+    }
+    isWriting = false;
+    await writing;
+    t.true(written > 20);
+  },
+);
 
 step(
   'snapshot list shows position, time, size and origin for all controllers, and verify finds a snapshot by name',
@@ -111,35 +116,38 @@ step(
   },
 );
 
-step('a damaged snapshot is reported by snapshot list, and by verify on the controller and on a local file', async (t) => {
-  t.timeout(120_000);
-  const folder = join(cluster.node('n3').dataDirectory, 'backups');
-  const good = join(folder, 'n3.snapshot');
-  copyFileSync(good, join(folder, 'short.snapshot'));
-  truncateSync(join(folder, 'short.snapshot'), 8_192);
-  writeFileSync(join(folder, 'no.snapshot'), 'this is none');
-  const flipped = join(folder, 'flipped.snapshot');
-  copyFileSync(good, flipped);
-  // Change one letter of one entity, which SQLite itself does not detect.
-  const database = new Database(flipped);
-  database.exec(`UPDATE entities SET body = replace(body, '"name":"s1"', '"name":"t1"') WHERE id = 's1'`);
-  database.close();
-  const { code, told } = await quorate('snapshot', 'list', '--node', 'n3');
-  t.is(code, 1);
-  const problems = told.snapshots.filter((each: { problem: string | null }) => each.problem !== null);
-  t.true(
-    problems.some((each: { name: string }) => each.name === 'no.snapshot'),
-    JSON.stringify(problems),
-  );
-  for (const name of ['short.snapshot', 'flipped.snapshot', 'no.snapshot']) {
-    const there = await quorate('snapshot', 'verify', name, '--node', 'n3');
-    t.deepEqual([there.code, there.error?.code], [1, 'snapshot-invalid'], `${name}: ${JSON.stringify(there)}`);
-    const here = await callQuorate(['snapshot', 'verify', join(folder, name)], patience);
-    t.is(here.code, 1, name);
-    t.regex(here.stderr, /snapshot-invalid/);
-  }
-  t.is((await callQuorate(['snapshot', 'verify', good], patience)).code, 0);
-});
+step(
+  'a damaged snapshot is reported by snapshot list, and by verify on the controller and on a local file',
+  async (t) => {
+    t.timeout(120_000);
+    const folder = join(cluster.node('n3').dataDirectory, 'backups');
+    const good = join(folder, 'n3.snapshot');
+    copyFileSync(good, join(folder, 'short.snapshot'));
+    truncateSync(join(folder, 'short.snapshot'), 8_192);
+    writeFileSync(join(folder, 'no.snapshot'), 'this is none');
+    const flipped = join(folder, 'flipped.snapshot');
+    copyFileSync(good, flipped);
+    // Change one letter of one entity, which SQLite itself does not detect.
+    const database = new Database(flipped);
+    database.exec(`UPDATE entities SET body = replace(body, '"name":"s1"', '"name":"t1"') WHERE id = 's1'`);
+    database.close();
+    const { code, told } = await quorate('snapshot', 'list', '--node', 'n3');
+    t.is(code, 1);
+    const problems = told.snapshots.filter((each: { problem: string | null }) => each.problem !== null);
+    t.true(
+      problems.some((each: { name: string }) => each.name === 'no.snapshot'),
+      JSON.stringify(problems),
+    );
+    for (const name of ['short.snapshot', 'flipped.snapshot', 'no.snapshot']) {
+      const there = await quorate('snapshot', 'verify', name, '--node', 'n3');
+      t.deepEqual([there.code, there.error?.code], [1, 'snapshot-invalid'], `${name}: ${JSON.stringify(there)}`);
+      const here = await callQuorate(['snapshot', 'verify', join(folder, name)], patience);
+      t.is(here.code, 1, name);
+      t.regex(here.stderr, /snapshot-invalid/);
+    }
+    t.is((await callQuorate(['snapshot', 'verify', good], patience)).code, 0);
+  },
+);
 
 step('snapshot inspect describes a snapshot file without a cluster', async (t) => {
   const { stdout, code } = await callQuorate(
@@ -158,35 +166,38 @@ step('snapshot inspect describes a snapshot file without a cluster', async (t) =
     t.regex(stdout, line);
 });
 
-test.serial('each controller writes scheduled backups into a shared folder, and reports them in its status', async (t) => {
-  t.timeout(90_000);
-  const lastOf = (id: string): string | undefined => cluster.statuses().get(id)?.backup?.last?.path;
-  const first = ['n1', 'n2', 'n3'].map(lastOf);
-  await cluster.waitUntil(
-    () => ['n1', 'n2', 'n3'].every((id, place) => lastOf(id) !== undefined && lastOf(id) !== first[place]),
-    'a new backup of each',
-    60_000,
-  );
-  const status = cluster.statuses().get('n2')?.backup;
-  t.like(status, { directory: shared, everyMs: 1_000, keep, failure: null });
-  t.true((status?.last?.sizeBytes ?? 0) > 0);
-  // Retry, because the controllers read the folder at different moments. A file that was just written or deleted may be
-  // listed only by a controller that did not write it.
-  const scheduled = await eventually(
-    async () => {
-      const { told } = await quorate('snapshot', 'list');
-      const listed = told.snapshots.filter((each: { origin: string }) => each.origin === 'scheduled');
-      return listed.every((each: { node: string; createdBy: string }) => each.node === each.createdBy) && listed;
-    },
-    { what: 'each backup to be listed for the controller that wrote it' },
-  );
-  for (const id of ['n1', 'n2', 'n3']) {
-    const own = scheduled.filter((each: { createdBy: string }) => each.createdBy === id);
-    // There is one extra backup after a new one is written and before the oldest is deleted.
-    t.true(own.length >= 1 && own.length <= keep + 1, `${id}: ${own.length}`);
-    t.true(own.every((each: { name: string }) => basename(each.name).includes(`-${id}-scheduled-`)));
-  }
-});
+test.serial(
+  'each controller writes scheduled backups into a shared folder, and reports them in its status',
+  async (t) => {
+    t.timeout(90_000);
+    const lastOf = (id: string): string | undefined => cluster.statuses().get(id)?.backup?.last?.path;
+    const first = ['n1', 'n2', 'n3'].map(lastOf);
+    await cluster.waitUntil(
+      () => ['n1', 'n2', 'n3'].every((id, place) => lastOf(id) !== undefined && lastOf(id) !== first[place]),
+      'a new backup of each',
+      60_000,
+    );
+    const status = cluster.statuses().get('n2')?.backup;
+    t.like(status, { directory: shared, everyMs: 1_000, keep, failure: null });
+    t.true((status?.last?.sizeBytes ?? 0) > 0);
+    // Retry, because the controllers read the folder at different moments. A file that was just written or deleted may be
+    // listed only by a controller that did not write it.
+    const scheduled = await eventually(
+      async () => {
+        const { told } = await quorate('snapshot', 'list');
+        const listed = told.snapshots.filter((each: { origin: string }) => each.origin === 'scheduled');
+        return listed.every((each: { node: string; createdBy: string }) => each.node === each.createdBy) && listed;
+      },
+      { what: 'each backup to be listed for the controller that wrote it' },
+    );
+    for (const id of ['n1', 'n2', 'n3']) {
+      const own = scheduled.filter((each: { createdBy: string }) => each.createdBy === id);
+      // There is one extra backup after a new one is written and before the oldest is deleted.
+      t.true(own.length >= 1 && own.length <= keep + 1, `${id}: ${own.length}`);
+      t.true(own.every((each: { name: string }) => basename(each.name).includes(`-${id}-scheduled-`)));
+    }
+  },
+);
 
 test.serial('every event carries the timeline of its publisher', async (t) => {
   await cluster.api.request('model.create', { kind: 'service', name: 'published' });

@@ -62,26 +62,29 @@ test.serial('verify reports one hash for all members when their models agree', a
   t.regex(told.groups[0]?.sha256 ?? '', /^[0-9a-f]{64}$/);
 });
 
-test.serial('verify names a stopped member as missing, and raises and clears the model-differs alarm at once', async (t) => {
-  const [victim = ''] = await cluster.followers();
-  const compare = () => callQuorate(['verify', '--nats', cluster.natsUrl, '--cluster', cluster.name]);
-  await cluster.stop(victim);
-  t.like(await verify(), { code: 0, groups: [{ nodes: { length: 2 } }], missing: [{ node: victim }] });
-  await change(victim, '"entity-7"', '"entity-x"');
-  const { code, stdout, stderr } = await compare();
-  t.is(code, 1);
-  t.regex(stdout, /the models differ at r\d+@1/);
-  t.regex(stderr, new RegExp(`the model of ${victim} differs from that of`));
-  t.regex(stderr, new RegExp(`quorate members replace ${victim} NEW`));
-  await cluster.waitUntil(() => alarms().length > 0, 'the alarm');
-  const backups = join(cluster.node(victim).dataDirectory, 'backups');
-  await eventually(() => readdirSync(backups).some((name) => /^models-differ-.*\.snapshot$/.test(name)), {
-    what: 'the member to save its model',
-  });
-  await change(victim, '"entity-x"', '"entity-7"');
-  t.is((await compare()).code, 0);
-  await cluster.waitUntil(() => alarms().length === 0, 'the end of the alarm');
-});
+test.serial(
+  'verify names a stopped member as missing, and raises and clears the model-differs alarm at once',
+  async (t) => {
+    const [victim = ''] = await cluster.followers();
+    const compare = () => callQuorate(['verify', '--nats', cluster.natsUrl, '--cluster', cluster.name]);
+    await cluster.stop(victim);
+    t.like(await verify(), { code: 0, groups: [{ nodes: { length: 2 } }], missing: [{ node: victim }] });
+    await change(victim, '"entity-7"', '"entity-x"');
+    const { code, stdout, stderr } = await compare();
+    t.is(code, 1);
+    t.regex(stdout, /the models differ at r\d+@1/);
+    t.regex(stderr, new RegExp(`the model of ${victim} differs from that of`));
+    t.regex(stderr, new RegExp(`quorate members replace ${victim} NEW`));
+    await cluster.waitUntil(() => alarms().length > 0, 'the alarm');
+    const backups = join(cluster.node(victim).dataDirectory, 'backups');
+    await eventually(() => readdirSync(backups).some((name) => /^models-differ-.*\.snapshot$/.test(name)), {
+      what: 'the member to save its model',
+    });
+    await change(victim, '"entity-x"', '"entity-7"');
+    t.is((await compare()).code, 0);
+    await cluster.waitUntil(() => alarms().length === 0, 'the end of the alarm');
+  },
+);
 
 test.serial('verify compares the members at one position while writes continue', async (t) => {
   t.timeout(timeoutMs);
