@@ -33,10 +33,7 @@ const refuseAfterMs = 300;
 const renewAfterMs = 700;
 const sayAfterMs = 1_000;
 const yieldAfterMs = 1_500;
-/**
- * On a slow network a commit may take several election timeouts, so a stall is not reported before this many have
- * passed.
- */
+/** Minimum number of election timeouts before a stall is reported. On a slow network, a commit can take several. */
 const periodsMin = 4;
 const againFirstMs = 1_000;
 const againLastMs = 60_000;

@@ -88,9 +88,9 @@ function lacksCommit(s: MemberState, progress: Progress): boolean {
 }
 
 /**
- * Whether an append may carry the previous commit index instead of the current one. Only the first append of each
- * notice period carries a newer commit index, so that followers apply entries in batches. An append with a membership
- * change always carries the current one, because `proposeConfChange` relies on that.
+ * Whether an append may repeat the commit index that was last sent to this follower. Appends advance that index only
+ * once per `commitNoticeTicks`, so that followers apply entries in batches. Commits up to `eagerThrough` are never
+ * delayed. These include forwarded proposals, and the commit that `proposeConfChange` relies on.
  */
 function mayCommitWait({ lead, limits }: MemberState, progress: Progress): boolean {
   return limits.commitNoticeTicks > 0 && progress.appendsSent > 0 && progress.commitSent >= (lead?.eagerThrough ?? 0);

@@ -48,7 +48,10 @@ interface Joined {
   readonly rows: readonly LabelledRouter[];
 }
 
-/** Caches the joined rows. A list is filtered and sorted again whenever its rows are a different array. */
+/**
+ * Caches the joined rows, so that unchanged inputs return the same array. A new array would make the list filter and
+ * sort its rows again.
+ */
 const joined = new WeakMap<readonly RouterView[], Joined>();
 
 export function routerRows({ routers: { views }, routerEntities: { entities } }: State): readonly LabelledRouter[] {

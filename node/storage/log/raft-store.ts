@@ -502,7 +502,10 @@ export class SqliteRaftStore implements RaftStore {
     }
   }
 
-  /** Writes, and advances the write mark in the same transaction if it is due. The mark file is renamed after the sync. */
+  /**
+   * Runs `work` in a transaction, which also increments the write mark if `markEveryMs` has passed. The mark file is
+   * renamed later, after the sync.
+   */
   #writeMarked(work: () => void): void {
     const [mark, at] = [this.#mark, this.#now()];
     if (mark === undefined || Math.abs(at - mark.at) < markEveryMs) return this.#write(work);

@@ -3,7 +3,8 @@
  * of a cluster's only member becomes that of a standalone controller. The decisions in this file are pure functions.
  * `rewriteCopy` applies them to a copy of the file, which then replaces the model as in an install (`install.ts`).
  *
- * The rows of the journal are kept, and moved to indexes of 0 and below, before the new timeline (`node/model/journal.ts`).
+ * The rows of the journal are kept, but renumbered to 0 and below, so that they sort before the rows of the new timeline
+ * (`node/model/journal.ts`).
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import { expiredRows } from '../../model/journal.js';
