@@ -85,16 +85,13 @@ test('no gate is raised during an operation, because a joining controller might 
   t.is(model.apply(raise).type, 'gate');
 });
 
-test('the model hash covers raised gates', (t) => {
-  const model = new Model(undefined, ['a']);
-  model.apply(described('a', newer));
-  const before = modelHash(model.store);
-  model.apply({ type: 'noop' });
-  const after = modelHash(model.store);
-  t.not(after, before, 'the position');
-  const other = new Model(undefined, ['a']);
-  other.apply(described('a', newer), raise);
-  t.not(modelHash(other.store), after);
+test('the model hash differs between models that differ only in a raised gate', (t) => {
+  const [closed, raised] = [new Model(), new Model()];
+  closed.apply(described('a', newer), { type: 'noop' });
+  raised.apply(described('a', newer), raise);
+  t.not(modelHash(raised.store), modelHash(closed.store));
+  raised.store.transaction(() => raised.store.deleteRecord('gate', 'model-import'));
+  t.is(modelHash(raised.store), modelHash(closed.store), 'the gate was the only difference');
 });
 
 test('a controller stops before an entry that raises a gate which it does not support', (t) => {

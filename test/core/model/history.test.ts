@@ -1,10 +1,9 @@
 /** Tests reading the history of an entity from the journal. */
 
 import test from 'ava';
-import { type Command, commandIdOf, contentBefore, modelHash } from '../../../node/model/index.js';
+import { type Command, commandIdOf, contentBefore, modelHash, prepareUpdate } from '../../../node/model/index.js';
 import type { ChangeRow } from '../../../node/model/store.js';
-import { MemoryModelStore } from '../../support/memory-model-store.js';
-import { Model } from './support.js';
+import { Model, stamp } from './support.js';
 
 const upgraded: Command = {
   type: 'member.describe',
@@ -29,17 +28,22 @@ test('an update records the values that it replaced once the model-undo gate is 
   t.is(before?.spec['cost'], 6);
 });
 
-test('two members that apply the same update record the same replaced values', (t) => {
-  const commands = (model: Model): void => {
+test('members record the same replaced values, however they batch the entries', (t) => {
+  const setCost = (cost: number) => prepareUpdate({ kind: 'router', id: 'r1', patch: { spec: { cost } } }, stamp());
+  const commands = [setCost(6), upgraded, raise, setCost(7), setCost(8)];
+  const hashes = new Set<string>();
+  for (let size = 1; size <= commands.length; size += 1) {
+    const model = new Model();
     model.create('router', 'r1', { cost: 5 }, { requestId: 'request-a', at: 1 });
-    model.apply(upgraded, raise);
-    model.update('router', 'r1', { spec: { cost: 6 } }, { requestId: 'request-b', at: 2 });
-  };
-  const [one, other] = [new Model(new MemoryModelStore()), new Model(new MemoryModelStore())];
-  commands(one);
-  commands(other);
-  t.is(modelHash(one.store), modelHash(other.store));
-  t.not(newest(one)?.replaced, undefined);
+    for (let at = 0; at < commands.length; at += size) model.apply(...commands.slice(at, at + size));
+    t.deepEqual(
+      model.store.changesAfter(0, 10).map(({ replaced }) => replaced?.spec?.['cost']),
+      [undefined, undefined, 6, 7],
+      `batches of ${size}`,
+    );
+    hashes.add(modelHash(model.store));
+  }
+  t.is(hashes.size, 1);
 });
 
 test('the changes of one command are grouped by their request ids', (t) => {

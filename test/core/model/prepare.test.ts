@@ -69,13 +69,16 @@ test('a patch is validated field by field', (t) => {
   t.regex(refusal(() => patch('policy', { spec: { type: null } })).message, /policy: type: is required/);
 });
 
-test('create, update and delete refuse an unknown kind', (t) => {
+test('create, update and delete refuse an unknown kind, and list the known kinds', (t) => {
   for (const work of [
     () => create({ kind: 'gateway' }),
     () => patch('gateway', {}),
     () => prepareDelete({ kind: 'gateway', id: 'x' }, stamp()),
   ]) {
-    t.is(refusal(work).code, 'unknown-kind');
+    t.like(t.throws(work), {
+      code: 'unknown-kind',
+      remedy: `The kinds are ${kinds.map(({ kind }) => kind).join(', ')}.`,
+    });
   }
 });
 

@@ -17,7 +17,7 @@ import { SqliteModelStore } from '../../../node/storage/model/model-store.js';
 import { MemoryModelStore } from '../../support/memory-model-store.js';
 import { type Random, seededRandom } from '../../support/random.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { begun, normal } from './support.js';
+import { begun, Model, normal } from './support.js';
 
 const histories = 60;
 const commandsPerHistory = 250;
@@ -200,6 +200,21 @@ test('the model hash changes with every applied entry', (t) => {
     hashes.add(modelHash(store));
   }
   t.is(hashes.size, 60);
+});
+
+test('the model hash differs between models at the same position that differ in one value', (t) => {
+  const hashOf = ({ cost = 5, requestId = 'request-a' }) => {
+    const model = new Model();
+    model.create('router', 'r1', { cost: 5 }, { requestId, at: 1 });
+    const router = model.store.get('router', 'r1');
+    if (router === undefined) throw new Error('the router was not created');
+    // Write to the store directly, because a command would also put the value into the journal.
+    model.store.transaction(() => model.store.replace({ ...router, spec: { ...router.spec, cost } }, []));
+    return modelHash(model.store);
+  };
+  t.is(hashOf({}), hashOf({}));
+  t.not(hashOf({ cost: 6 }), hashOf({}), 'a value of an entity');
+  t.not(hashOf({ requestId: 'request-b' }), hashOf({}), 'a value in the journal');
 });
 
 test('a batch that fails half-way leaves the model unchanged', (t) => {

@@ -314,6 +314,18 @@ test('3.10 preferred leader: leadership is not transferred to an unreachable pre
   t.like(cluster.propose('a', 'y'), { ok: true }, 'no transfer stands in the way');
 });
 
+test('3.10 preferred leader: no transfer begins to a reachable preferred voter until it has caught up', (t) => {
+  const cluster = withPreferred(new Cluster(['a', 'b', 'c']), 'c').elect('a');
+  cluster.deliverOnly(({ type, to }) => type !== 'append' || to !== 'c');
+  cluster.propose('a', 'x');
+  const targets = Array.from({ length: 100 }, () => cluster.tick().status('a').transferTarget);
+  t.false(targets.includes('c'));
+  t.is(cluster.raft('c').leader, 'a', 'c still gets heartbeats');
+  t.deepEqual(cluster.values('c'), []);
+  cluster.heal().tick(60);
+  t.is(cluster.leader, 'c');
+});
+
 test('a failed transfer to the preferred leader is not retried at once', (t) => {
   const cluster = withPreferred(new Cluster(['a', 'b', 'c']), 'c').elect('a');
   cluster.deliverOnly(({ type }) => type !== 'timeoutNow');

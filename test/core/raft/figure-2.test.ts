@@ -54,6 +54,21 @@ test('volatile state: the commit index of a running server never decreases', (t)
   t.is(lone.raft.commit, 3);
 });
 
+test('volatile state: a server that lost its commit index resumes at its applied index, and learns the rest again', (t) => {
+  const lone = new Lone({ log: [1, 1, 1] });
+  const { member } = lone;
+  lone.hear({ type: 'heartbeat', term: 1, commit: 1 });
+  member.durableMachine = member.machine;
+  lone.hear({ type: 'heartbeat', term: 1, commit: 3 });
+  // A commit index is written without a sync, so a power failure can lose it.
+  member.disk.hard = { ...member.disk.hard, commit: 0 };
+  lone.restart();
+  t.is(lone.raft.commit, 1);
+  lone.hear({ type: 'heartbeat', term: 1, commit: 3 });
+  t.is(lone.raft.commit, 3);
+  t.is(member.machine.applied, 3);
+});
+
 // ---------------------------------------------------------------------------------------------------------- AppendEntries
 
 test('AppendEntries 1: an append of an earlier term is rejected with the current term', (t) => {
@@ -220,6 +235,20 @@ test('candidates: an undecided election is followed by a pre-vote for the next t
   t.true(again.some(({ type, term }) => type === 'preVote' && term === 3));
 });
 
+test('candidates: each election gets a new random timeout', (t) => {
+  const lone = new Lone({ log: [1], limits: { electionBackoffTicksMax: 0 } });
+  lone.loseLeader();
+  const waits = new Set<number>();
+  for (let term = 2; term < 12; term++) {
+    lone.hear({ type: 'preVoteReply', term, granted: true, ...hint });
+    let ticks = 0;
+    for (; lone.raft.role === 'candidate' && ticks < 20; ticks++) lone.raft.tick();
+    t.true(ticks >= 10 && ticks < 20, `${ticks}`);
+    waits.add(ticks);
+  }
+  t.true(waits.size > 2, [...waits].join());
+});
+
 test('election timeouts are spread over [T, 2T)', (t) => {
   const waits = new Set<number>();
   const cluster = new Cluster(['a', 'b', 'c', 'd', 'e', 'f', 'g'], { electionTimeoutTicks: 10 }, 3);
@@ -234,6 +263,14 @@ test('election timeouts are spread over [T, 2T)', (t) => {
     waits.add(ticks);
   }
   t.true(waits.size > 2);
+});
+
+test('leaders: a new leader sends an append to every follower at once, before its first tick', (t) => {
+  const { sent } = new Lone({ log: [1] }).lead();
+  t.deepEqual(
+    sent.filter(({ type }) => type === 'append').map(({ to, term }) => `${to} ${term}`),
+    ['b 2', 'c 2'],
+  );
 });
 
 test('leaders: an idle leader sends a heartbeat at each heartbeat interval', (t) => {

@@ -2,6 +2,7 @@
 import test from 'ava';
 import { Cluster } from './harness/cluster.js';
 import { Lone } from './harness/lone.js';
+import { bytes } from './harness/machine.js';
 
 const three = () => new Cluster(['a', 'b', 'c']).elect('a');
 
@@ -201,6 +202,36 @@ test('4.2.2 a leader that removes itself leads until that is committed, then ste
   t.is(cluster.status('a').membership, 'removed');
   t.truthy(cluster.leader, 'without waiting for an election timeout');
   t.true(cluster.conversation(ticks).some((line) => line.endsWith('timeoutNow')));
+});
+
+/** Returns a leader whose log ends with the uncommitted removal of `id` at index 3, and a proposal at index 4. */
+function removing(id: string, voters: readonly string[]): Lone {
+  const lone = new Lone({ voters, log: [1] }).lead();
+  acknowledge(lone, 2);
+  lone.raft.proposeConfChange({ changes: [{ type: 'remove', id }], transition: 'auto' });
+  lone.raft.propose([bytes('x')], 'x');
+  lone.member.work();
+  return lone;
+}
+
+/** Delivers the reply of `b` that it has stored the log up to `index`. */
+function acknowledge(lone: Lone, index: number): void {
+  lone.hear({ type: 'appendReply', term: 2, rejected: false, index, hintIndex: 0, hintTerm: 0 });
+}
+
+test('4.2.2 a removed leader no longer counts its own copy of an entry toward the quorum', (t) => {
+  const lone = removing('a', ['a', 'b', 'c']);
+  acknowledge(lone, 3);
+  acknowledge(lone, 4);
+  t.is(lone.log.length, 4);
+  t.is(lone.raft.commit, 3, 'a and b hold entry 4, but are no majority of b and c');
+});
+
+test('removing a slow voter commits the entry that was waiting for it', (t) => {
+  const lone = removing('b', ['a', 'b']);
+  t.is(lone.raft.commit, 2);
+  acknowledge(lone, 3);
+  t.is(lone.raft.commit, 4, 'b has acknowledged only its removal');
 });
 
 test('4.2.2 a removed voter no longer counts toward the quorum, so the last voter commits alone', (t) => {

@@ -1,5 +1,6 @@
 /** Contract tests for a restore, which run against the file-based and the in-memory storage. */
 import type { SerialFn } from 'ava';
+import type { Operation } from '../../../messaging/index.js';
 import { modelHash } from '../../../node/model/hash.js';
 import type { ModelMeta } from '../../../node/model/store.js';
 import { beginTimeline } from '../../../node/model/timeline.js';
@@ -9,6 +10,24 @@ import { entriesFrom } from './raft-store-contract.js';
 import { begin, type StorageSetting, transfer, views, write } from './storage-contract.js';
 
 export const restoredTimeline = { id: 'timeline-2', epoch: 2 };
+
+const impact = { voters: 1, healthyVoters: 1, quorum: 1, failuresSurvived: 0 };
+const operation: Operation = {
+  id: 'operation-1',
+  parameters: { workflow: 'join', node: 'n1', role: 'voter' },
+  requestedBy: 'olga',
+  state: 'done',
+  startedAt: 1,
+  updatedAt: 2,
+  finishedAt: 2,
+  runner: 'n1',
+  findings: [],
+  before: impact,
+  after: impact,
+  steps: [],
+  verifications: [],
+  error: null,
+};
 
 /** Returns the meta that the model would have if the next entry were a restore. */
 export function metaAfter(storage: Storage): ModelMeta {
@@ -53,7 +72,7 @@ export async function otherModel(storage: Storage, services: number): Promise<Sn
 export function restoreContract(test: SerialFn, name: string, makeSetting: (label: string) => StorageSetting): void {
   const title = (text: string) => `${name}: ${text}`;
 
-  test(title('a restore takes entities from the file, and keeps members, gates and the log'), async (t) => {
+  test(title('a restore takes entities from the file, and keeps members, operations, gates and the log'), async (t) => {
     const source = makeSetting('source').storage();
     const file = await otherModel(source, 40);
     const setting = makeSetting('target');
@@ -64,6 +83,7 @@ export function restoreContract(test: SerialFn, name: string, makeSetting: (labe
     storage.model.transaction(() => {
       storage.model.insert(entity('router', 'stray'), []);
       storage.model.putRecord('member', 'n1', member);
+      storage.model.putRecord('operation', operation.id, { revision: 2, operation });
       storage.model.putRecord('gate', 'g', { version: 2, index: 3, at: 4 });
     });
     const { model } = storage;
@@ -83,6 +103,7 @@ export function restoreContract(test: SerialFn, name: string, makeSetting: (labe
       t.deepEqual(view.model.meta(), meta);
       t.deepEqual(view.model.countsByKind(), { service: 40 });
       t.deepEqual(view.model.record('member', 'n1'), member);
+      t.deepEqual(view.model.record('operation', operation.id), { revision: 2, operation });
       t.deepEqual(view.model.record('gate', 'g'), { version: 2, index: 3, at: 4 });
       t.deepEqual(view.model.journalAfter(0, 10), [], 'history begins anew');
       t.is(view.model.outcomeOf('request-3'), undefined);
