@@ -30,21 +30,18 @@ test('stop sends SIGKILL to a process that ignores SIGTERM', async (t) => {
   t.is((await running.stop(200)).signal, 'SIGKILL');
 });
 
-test('a paused process continues when it is resumed', async (t) => {
-  const running = await startProcess(...node('let n = 0; setInterval(() => console.log(++n), 5)'));
-  const lines = (): number => running.stdout().split('\n').length;
+test('a paused process writes nothing, and continues when it is resumed', async (t) => {
+  const counter = node('let n = 0; setInterval(() => console.log(++n), 5)');
+  const running = await startProcess(...counter);
+  const lines = (of = running): number => of.stdout().split('\n').length;
   await eventually(() => lines() > 3, { what: 'it to count' });
   running.pause();
-  await eventually(
-    () => {
-      const before = lines();
-      const until = performance.now() + 50;
-      while (performance.now() < until); // Busy-wait on purpose, so that nothing else in this process runs.
-      return lines() === before;
-    },
-    { what: 'it to stand still' },
-  );
   const paused = lines();
+  // A second process shows that there was enough time to count.
+  const other = await startProcess(...counter);
+  await eventually(() => lines(other) > 10, { what: 'another process to count' });
+  await other.kill();
+  t.is(lines(), paused);
   running.resume();
   await eventually(() => lines() > paused + 3, { what: 'it to count on' });
   await running.kill();

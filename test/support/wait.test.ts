@@ -48,10 +48,17 @@ test('the same seed gives the same random numbers, and adjacent seeds give diffe
   t.true(both.size > 95);
 });
 
-test('between stays within its bounds, chance matches its probability, and shuffle keeps every element', (t) => {
+test('between is uniform within its bounds, chance matches its probability, and shuffle keeps every element', (t) => {
   const random = seededRandom(1);
   const counts = new Array<number>(10).fill(0);
-  for (let n = 0; n < 10_000; n += 1) counts[random.between(0, 9)] = (counts[random.between(0, 9)] ?? 0) + 1;
+  for (let n = 0; n < 10_000; n += 1) {
+    const drawn = random.between(0, 9);
+    counts[drawn] = (counts[drawn] ?? 0) + 1;
+  }
+  t.true(
+    counts.every((count) => count > 900 && count < 1_100),
+    counts.join(' '),
+  );
   const throws = Array.from({ length: 10_000 }, () => random.between(3, 5));
   t.deepEqual(
     [...new Set(throws)].sort((a, b) => a - b),

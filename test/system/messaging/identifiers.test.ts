@@ -13,3 +13,18 @@ test('request ids are unique UUIDs of version 7 that begin with their creation t
     t.true(requestIdSchema.safeParse(id).success);
   }
 });
+
+test('request ids of different milliseconds sort by their creation time', (t) => {
+  // Each pair is the last time with some number of hexadecimal digits, and the first time with one more.
+  const times = Array.from({ length: 11 }, (_, index) => 16 ** (index + 1)).flatMap((time) => [time - 1, time]);
+  const { now } = Date;
+  try {
+    const ids = times.map((time) => {
+      Date.now = () => time;
+      return newRequestId();
+    });
+    t.deepEqual(ids.toSorted(), ids);
+  } finally {
+    Date.now = now;
+  }
+});

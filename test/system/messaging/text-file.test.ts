@@ -1,7 +1,7 @@
 /**
  * One text, encoded as various editors, shells and spreadsheets save it. It is read correctly, or refused with advice.
  */
-import { writeFileSync } from 'node:fs';
+import { truncateSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
@@ -46,6 +46,9 @@ test('a file over the limit is refused before it is read', (t) => {
   const file = path.join(temporaryDirectory('text'), 'large');
   writeFileSync(file, 'abc');
   t.throws(() => readTextFile(file, { bytesMax: 2 }), { code: 'invalid-config' });
+  // Node cannot read a file of over 2 GiB at once, so an attempt would give another error. The file is sparse.
+  truncateSync(file, 3 * 1024 ** 3);
+  t.throws(() => readTextFile(file), { message: /is larger than the limit of 500 MiB$/ });
 });
 
 test('a stream over the limit is refused before its end', async (t) => {

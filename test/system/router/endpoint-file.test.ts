@@ -1,4 +1,4 @@
-import { chmodSync, mkdirSync, type PathLike, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
+import { mkdirSync, type PathLike, readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import fsPromises from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { basename, dirname, join } from 'node:path';
@@ -95,12 +95,28 @@ test('a missing file, or a folder in its place, is reported without throwing', a
   t.is((await readEndpointFile(path, 'test')).found, 'unreadable');
 });
 
-test('a write to a path that cannot be created fails, and leaves the existing file unchanged', async (t) => {
+// Serial, because another test also replaces `open`.
+test.serial('a write that fails halfway leaves the existing file unchanged, and no temporary file', async (t) => {
   const path = newFile();
   await writeEndpointFile(path, list);
   const before = readFileSync(path, 'utf8');
-  const blocked = join(path, 'x', endpointFileName);
-  await t.throwsAsync(() => writeEndpointFile(blocked, list));
-  chmodSync(path, 0o600);
+  const { open } = fsPromises;
+  fsPromises.open = async (...given: Parameters<typeof open>) => {
+    const handle = await open(...given);
+    handle.writeFile = async (contents) => {
+      await handle.write(String(contents).slice(0, 20));
+      throw Object.assign(new Error('no space left on device'), { code: 'ENOSPC' });
+    };
+    return handle;
+  };
+  syncBuiltinESMExports();
+  try {
+    const newer = { ...list, position: { ...list.position, index: 6 } };
+    await t.throwsAsync(() => writeEndpointFile(path, newer), { code: 'ENOSPC' });
+  } finally {
+    fsPromises.open = open;
+    syncBuiltinESMExports();
+  }
   t.is(readFileSync(path, 'utf8'), before);
+  t.deepEqual(readdirSync(dirname(path)), [endpointFileName]);
 });

@@ -9,6 +9,7 @@ import ava from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { connectRouter } from '../../../messaging/router/client.js';
 import { endpointFileName, readEndpointFile } from '../../../messaging/router/endpoint-file.js';
+import { syncReplySchema } from '../../../messaging/schemas/router.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { serviceLimits } from '../../../node/server/routers/limits.js';
 import { startNatsServer } from '../../support/nats.js';
@@ -210,7 +211,7 @@ test(`${neverWithout}: each committed change of membership reaches the routers, 
 
 // ---- 2. A router never drops a new event as old
 
-test(`${neverDropped}: a router syncs to a new timeline, although its indexes are lower`, async (t) => {
+test(`${neverDropped}: a router reloads the whole model on a new timeline, although its indexes are lower`, async (t) => {
   const cluster = await clusterFor(t);
   for (let index = 0; index < 20; index += 1) cluster.put('service', `s${index}`);
   const { client } = await liveRouter(t, cluster);
@@ -221,6 +222,7 @@ test(`${neverDropped}: a router syncs to a new timeline, although its indexes ar
   await inSync(t, cluster, client);
   t.is(client.model.size, 2);
   t.is(client.model.position?.timeline.epoch, 2);
+  t.like(client.counters, { resyncs: 2, continuations: 0 });
   // The router then follows the new timeline.
   cluster.put('service', 'later');
   await inSync(t, cluster, client);
@@ -396,6 +398,31 @@ test(`${neverMissed}: a router fetches a large model in pages, and ends in sync 
   await inSync(t, cluster, client);
   const pages = [...cluster.controllers.values()].reduce((sum, each) => sum + (each.service?.counters().pages ?? 0), 0);
   t.true(pages > 1, `${pages} pages`);
+});
+
+test(`${neverMissed}: all pages of a model are at one position, although the model changes between them`, async (t) => {
+  const cluster = await clusterFor(t, { controllers: ['n1'] });
+  for (let index = 0; index < 6000; index += 1) cluster.source.put('service', `service-${index}`);
+  cluster.follow();
+  const { position } = cluster.source;
+  const connection = await openConnection({ servers: [cluster.url], name: 'raw' });
+  t.teardown(() => connection.close());
+  let cursor: string | null = null;
+  let pages = 0;
+  let entities = 0;
+  do {
+    const request: string = JSON.stringify({ v: 1, router: 'r1', want: { what: 'model', cursor } });
+    const answer = await connection.request(subjects.routerRequest('r1', 'sync'), request, patiently);
+    const page = syncReplySchema.parse(answer.json());
+    if (page.what !== 'model') throw new Error(answer.string());
+    t.deepEqual(page.position, position);
+    pages += 1;
+    entities += page.entities.length;
+    cursor = page.cursor;
+    cluster.put('service', `written-after-page-${pages}`);
+  } while (cursor !== null);
+  t.true(pages > 1, `${pages} pages`);
+  t.is(entities, 6000);
 });
 
 // ---- 4. Versions

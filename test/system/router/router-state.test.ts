@@ -379,14 +379,19 @@ test('an alert raised while disconnected is queued, and resent until a leader ac
   t.is(router.all('alert').length, 2);
 });
 
-test('the queue of pending alerts is bounded, and a dropped alert is counted', (t) => {
+test('the queue of pending alerts is bounded, and the oldest alert is dropped and counted', (t) => {
   const router = new Router();
   for (let index = 0; index <= routerLimits.alertsPendingMax; index += 1) {
     router.nowMs += routerLimits.alertWindowMs;
     router.give({ input: 'endpoints', list: null });
   }
   t.is(router.state.alerts.pending.length, routerLimits.alertsPendingMax);
-  t.true(router.all('count').some((each) => each.counter === 'alertsDropped'));
+  const raised = router.all('alarm').map((each) => each.alarm.id);
+  t.deepEqual(
+    router.state.alerts.pending.map((each) => each.id),
+    raised.slice(1),
+  );
+  t.is(router.all('count').filter((each) => each.counter === 'alertsDropped').length, 1);
 });
 
 test('a refused router does not apply the changes that it receives', (t) => {
