@@ -151,10 +151,12 @@ test('each problem with a NATS server is reported with a remedy', (t) => {
   ]);
 });
 
-test('a certificate that expires within weeks is a warning, and one that expires within a day is a failure', (t) => {
+test('a certificate that expires in less than 30 days is a warning, and in less than three days a failure', (t) => {
   const own = (expiresAt: number) => judged({ ownCertificates: [{ subject: 'client (--tls-cert)', expiresAt }] });
-  t.deepEqual(own(days(40)), []);
-  t.deepEqual(own(days(20)), ['warn nats-certificates: client (--tls-cert) expires in 20 days, on 2026-12-11']);
+  t.deepEqual(own(days(30)), []);
+  t.deepEqual(own(days(29)), ['warn nats-certificates: client (--tls-cert) expires in 29 days, on 2026-12-20']);
+  t.deepEqual(own(days(3)), ['warn nats-certificates: client (--tls-cert) expires in 3 days, on 2026-11-24']);
+  t.deepEqual(own(days(2)), ['fail nats-certificates: client (--tls-cert) expires in 2 days, on 2026-11-23']);
   t.deepEqual(own(days(1)), ['fail nats-certificates: client (--tls-cert) expires in 1 day, on 2026-11-22']);
   t.deepEqual(own(days(-5)), ['fail nats-certificates: client (--tls-cert) expired on 2026-11-16']);
 });

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
 import { paceFrames } from '../../../console/screens/frames.js';
+import { eventually } from '../../support/wait.js';
 
 const framesPerSecondMax = 30;
 
@@ -20,6 +21,18 @@ for (const keyEveryMs of [1, 34, 40, 48, 55, 70, 100, 1_000]) {
     t.true(drawn.filter(({ why }) => why === 'heard').length > 1);
   });
 }
+
+test('a key is drawn at once while events wait, and a key right after it gets a frame of its own', async (t) => {
+  const drawn: string[] = [];
+  const frames = paceFrames((why) => drawn.push(why));
+  t.teardown(frames.stop);
+  frames.heard();
+  frames.acted();
+  t.deepEqual(drawn, ['heard'], 'one frame shows the key and the events');
+  frames.acted();
+  await eventually(() => drawn.length > 1, { what: 'the frame of the second key' });
+  t.deepEqual(drawn, ['heard', 'acted']);
+});
 
 test('one message draws one frame, and an idle console draws no more', async (t) => {
   let drawn = 0;

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { bindings, contexts, defaultKeymap } from '../../../console/keys.js';
+import { bindings, contexts, defaultKeymap, keymapOf } from '../../../console/keys.js';
 import { type InkKey, keysOf } from '../../../console/screens/ink-keys.js';
 
 const noKey: InkKey = {
@@ -59,4 +59,10 @@ test('a key is resolved only in the active contexts', (t) => {
   t.is(defaultKeymap.actionOf('l', ['list', 'everywhere']), 'enter');
   t.is(defaultKeymap.actionOf('?', ['list', 'everywhere']), 'help');
   t.is(defaultKeymap.actionOf('l', ['line']), null);
+});
+
+test('if a key is bound in two active contexts, the first context decides', (t) => {
+  const keymap = keymapOf(bindings.map((each) => (each.action === 'help' ? { ...each, keys: ['l'] } : each)));
+  t.is(keymap.actionOf('l', ['list', 'everywhere']), 'enter');
+  t.is(keymap.actionOf('l', ['everywhere', 'list']), 'help');
 });

@@ -63,7 +63,15 @@ test('recent metrics are requested from the leader first, and requested again on
     return stateAfter(state, tick(startAt), { type: 'answer', verb: 'metrics.recent', request, outcome });
   };
   t.deepEqual(askedForMetrics(after('nats-refused'), startAt + 1), ['n3']);
-  t.deepEqual(after('timeout').pastMetrics.settled, []);
+  const askedLater = (code: 'timeout' | 'nats-refused', afterMs: number) => {
+    // A new status keeps the leader from counting as silent.
+    const status = statusOf('n1', { protocol, sequence: 1_000 });
+    const waited = stateAfter({ ...after(code), now: startAt + afterMs }, { type: 'status', status });
+    return askedForMetrics(waited, startAt + afterMs);
+  };
+  t.deepEqual(askedLater('timeout', historyRetryMs - 1), []);
+  t.deepEqual(askedLater('timeout', historyRetryMs), ['n1']);
+  t.false(askedLater('nats-refused', historyRetryMs).includes('n1'));
   const older = stateAfter(hearing(), { type: 'status', status: statusOf('n1', { protocol: { min: 1, max: 5 } }) });
   t.deepEqual(askedForMetrics(older, startAt), []);
 });

@@ -3,7 +3,7 @@ import { confirm, dialogOf } from '../../../console/state/actions/workflow.js';
 import { slots } from '../../../console/state/data/series.js';
 import { paletteCommands } from '../../../console/state/input/overlay-input.js';
 import { inputOf } from '../../../console/state/input/text-input.js';
-import { eventsMax, inputLengthMax, operationsMax } from '../../../console/state/limits.js';
+import { eventsMax, inputLengthMax, operationsMax, retryMs } from '../../../console/state/limits.js';
 import { shownRows } from '../../../console/state/lists/rows.js';
 import type { Effect, Message } from '../../../console/state/messages.js';
 import { reduce, reduceAll } from '../../../console/state/reduce.js';
@@ -202,7 +202,7 @@ test('the longer the list of routers, the less often it is read', (t) => {
   t.true(readAgain(4_000));
 });
 
-test('a failed read of the routers keeps the previous list and records the error', (t) => {
+test('a failed read of the routers keeps the previous list, records the error, and is retried after a pause', (t) => {
   const state = healthyState();
   const [asking] = reduce(state, tick(state.now + 1_000));
   const error = { code: 'no-leader', message: 'no leader answered', remedy: 'Wait.' };
@@ -215,6 +215,10 @@ test('a failed read of the routers keeps the previous list and records the error
   t.is(failed.routers.views.length, 5);
   t.is(failed.routers.error?.code, 'no-leader');
   t.is(failed.routers.readAt, state.routers.readAt);
+  const readAgain = (afterMs: number) =>
+    requestsOf(reduce(failed, tick(failed.now + afterMs))[1]).some((each) => each.verb === 'routers.list');
+  t.false(readAgain(retryMs - 1));
+  t.true(readAgain(retryMs));
 });
 
 test('after a reconnect every controller is asked for its status', (t) => {
@@ -379,9 +383,11 @@ test('an operation starts only after its exact confirmation is typed', (t) => {
   t.regex(start?.verb === 'operation.start' ? start.requestId : '', /^[A-Za-z0-9_-]{8,64}$/);
 });
 
-test('a pasted name confirms nothing', (t) => {
-  const [, effects] = press(planned('join n4'), { type: 'paste', text: 'n4' }, ...keys('enter'));
-  t.deepEqual(startsIn(effects), []);
+test('pasting the exact confirmation starts nothing, and the console asks for it to be typed', (t) => {
+  const [pasted, onPaste] = press(planned('join n4'), { type: 'paste', text: 'join n4' });
+  t.deepEqual(startsIn([...onPaste, ...press(pasted, ...keys('enter'))[1]]), []);
+  t.is(pasted.view.flash?.sentence, 'Type the confirmation: pasting does not confirm.');
+  t.is(startsIn(press(pasted, ...typing('join n4'), ...keys('enter'))[1]).length, 1, 'the same text confirms if typed');
 });
 
 test('after a failed check, the dialog accepts no confirmation', (t) => {

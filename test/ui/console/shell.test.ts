@@ -14,6 +14,7 @@ import {
   runningJoin,
   statusOf,
 } from './fixtures.js';
+import { frameOf } from './frame.js';
 
 function shellOn(answer: Answerer, collected = () => [statusOf('n1'), statusOf('n2'), statusOf('n3')]) {
   const cluster = fakeCluster(answer, collected);
@@ -92,7 +93,7 @@ test('a key press is drawn at once, and key presses faster than the frame rate s
   t.true(draws <= most, `${draws} frames, of ${most} that may be`);
 });
 
-test('a refused plan puts its error into the dialog', async (t) => {
+test('the dialog of a refused plan shows the error and its remedy', async (t) => {
   const { shell, press } = shellOn((verb, ...rest) => {
     if (verb === 'operation.plan') throw new QuorateError('operation-running');
     return routersOnly(verb, ...rest);
@@ -111,7 +112,9 @@ test('a refused plan puts its error into the dialog', async (t) => {
     },
     { what: 'the dialog' },
   );
-  t.pass();
+  const frame = frameOf(shell.state());
+  t.regex(frame, /Another operation is running\. \(operation-running\)/);
+  t.regex(frame, /→ Wait for it: `quorate operations watch ID`/);
 });
 
 test('the request id of a start is the one that the reducer made', async (t) => {

@@ -111,6 +111,17 @@ test('doctor names a committed entry that does not match its checksum', async (t
   t.regex(told.findings.find((each) => each.outcome === 'fail')?.remedy ?? '', /quorate members remove n1/);
 });
 
+test('doctor names a committed entry whose term was changed', async (t) => {
+  const directory = copyOf(killed);
+  const database = new Database(join(directory, 'raft.db'));
+  const index = database.prepare('SELECT min(idx) FROM entries').pluck().get();
+  database.close();
+  const told = await examine(damaged(directory, 'raft.db', `UPDATE entries SET term = term + 1 WHERE idx = ${index}`));
+  t.is(told.code, 1);
+  t.deepEqual(told.named('fail'), ['raft.db']);
+  t.regex(told.sentenceOf('raft.db'), new RegExp(`do not match their checksum: ${index}\\.`));
+});
+
 test('doctor only warns of damaged entries that are not known to be committed, and the next start drops them', async (t) => {
   const directory = copyOf(stopped);
   const about = { directory, clusterName: cluster.name, nodeId: 'n2', softwareVersion: 'test', now: Date.now };

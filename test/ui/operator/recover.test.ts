@@ -8,6 +8,7 @@ import { callQuorate } from '../../support/cli.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { quorateMain } from '../../support/process.js';
 import { once, scenario } from '../../support/shared-setup.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { findTool, startTerminal } from '../../support/tmux.js';
 import { eventually } from '../../support/wait.js';
 import { bytesOf, copyOf, writeEntities } from './directories.js';
@@ -183,15 +184,26 @@ step(
   },
 );
 
-step('recover refuses the directory of a removed controller, and a directory that does not exist', async (t) => {
-  t.timeout(120_000);
-  await cluster.restart('n1');
-  await cluster.waitUntil((all) => all.get('n1')?.state === 'removed', 'n1 to know that it is removed', 60_000);
-  await cluster.stop('n1');
-  const { error } = await recover('--data-dir', cluster.node('n1').dataDirectory, '--dry-run');
-  t.is(error.code, 'removed');
-  t.is((await recover('--data-dir', '/does/not/exist', '--dry-run')).error.code, 'invalid-config');
-});
+step(
+  'recover refuses a directory that was left behind, has no model or does not exist, each with a remedy',
+  async (t) => {
+    t.timeout(120_000);
+    await cluster.restart('n1');
+    await cluster.waitUntil((all) => all.get('n1')?.state === 'removed', 'n1 to know that it is removed', 60_000);
+    await cluster.stop('n1');
+    const { error } = await recover('--data-dir', cluster.node('n1').dataDirectory, '--dry-run');
+    t.is(error.code, 'removed');
+    t.regex(error.message, /A recovery left n1 behind/);
+    t.regex(error.remedy, /make it blank with `quorate reset --data-dir .+`, and join it again/);
+    const { error: noModel } = await recover('--data-dir', temporaryDirectory(), '--dry-run');
+    t.is(noModel.code, 'ambiguous-state');
+    t.regex(noModel.message, /contains no model to recover/);
+    t.regex(noModel.remedy, /^Recover on a surviving member\./);
+    const { error: missing } = await recover('--data-dir', '/does/not/exist', '--dry-run');
+    t.is(missing.code, 'invalid-config');
+    t.is(missing.remedy, 'Name the data directory of a controller with --data-dir.');
+  },
+);
 
 withTerminal('on a terminal, recover asks for the id to be typed, and any other answer changes nothing', async (t) => {
   t.timeout(120_000);
