@@ -8,8 +8,10 @@
  * incident.
  */
 import type { AlertEvent, ClusterEvent, QuorateEvent } from '../schemas/events.js';
-import { formatDuration, listed } from '../text/words.js';
+import { type Clause, describeCause, inSeconds } from './incident-cause.js';
 import { eventKeyOf } from './kinds.js';
+
+export { inSeconds } from './incident-cause.js';
 
 export interface Incident {
   /** A stable id. It is the same for any range of the history that includes the beginning of the incident. */
@@ -40,8 +42,8 @@ interface Trouble {
   readonly weight: number;
   readonly startedAt: number;
   endedAt: number | null;
-  /** The clauses of the description, each with its time. Subjects with the same predicate are combined into one clause. */
-  readonly told: (readonly [subject: string, words: string, at: number])[];
+  /** The trouble's contribution to the cause of the incident. */
+  readonly clauses: Clause[];
   /** For a missing leader, the members that reported having no leader. */
   readonly witnesses?: Set<string>;
 }
@@ -88,7 +90,7 @@ class Groups {
   }
 
   /** Ends the trouble with this key; does nothing if there is none. */
-  close(event: QuorateEvent, at: number, key: string, ...told: Trouble['told']): void {
+  close(event: QuorateEvent, at: number, key: string, ...clauses: Clause[]): void {
     const held = this.find(key);
     if (held === undefined) {
       // The trouble has already ended, but several events can report the same end. Add this one to the incident too.
@@ -97,7 +99,7 @@ class Groups {
       return;
     }
     held.trouble.endedAt = at;
-    held.trouble.told.push(...told);
+    held.trouble.clauses.push(...clauses);
     this.#note(held.group, event, at);
   }
 
@@ -149,7 +151,7 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
       for (const id of ids) readStart(groups, event, at, id);
       return;
     case 'peer.connected':
-      for (const id of ids) groups.close(event, at, away(id), [id, 'came back', at]);
+      for (const id of ids) groups.close(event, at, away(id), [id, 'returned', at]);
       // Only a leader publishes this event, so end any `no leader` trouble. The member that opened it may have
       // restarted, and would then never report its end.
       groups.close(event, at, noLeader);
@@ -157,13 +159,13 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
     case 'member.removed':
     case 'cluster.recovered':
       for (const id of ids) {
-        groups.close(event, at, away(id), [id, 'was removed', at]);
+        groups.close(event, at, away(id), [id, 'removed', at]);
         endAlarms(groups, event, at, id);
       }
       return;
     case 'quorum.regained':
       // No `leadership.gained` follows if the leader only paused, or if just one member lost contact with it.
-      groups.close(event, at, noLeader, [event.leaderId ?? 'the leader', 'was reachable again', at]);
+      groups.close(event, at, noLeader, [event.leaderId ?? 'the leader', 'reachable', at]);
       return;
     case 'members.changed':
       groups.close(event, at, noLeader);
@@ -179,8 +181,8 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
     case 'leadership.gained': {
       const leader = event.leaderId ?? event.event_src_id;
       // A leader publishes `peer.connected` for every member except itself, so its own absence ends here.
-      groups.close(event, at, away(leader), [leader, 'came back', at]);
-      groups.close(event, at, noLeader, [leader, 'was elected', at]);
+      groups.close(event, at, away(leader), [leader, 'returned', at]);
+      groups.close(event, at, noLeader, [leader, 'elected', at]);
       return;
     }
     case 'operation.finished':
@@ -195,15 +197,22 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
  */
 function readLeaderless(groups: Groups, event: ClusterEvent, at: number): void {
   const { event_src_id: id, eventType } = event;
-  const words = eventType === 'quorum.lost' ? 'lost its quorum' : 'had no leader';
+  const fact = eventType === 'quorum.lost' ? 'lost-quorum' : 'leaderless';
   const absence = eventType === 'quorum.lost' ? undefined : groups.find(away(id));
   if (absence !== undefined) {
     absence.group.events.add(event);
-    absence.trouble.told.push([id, words, at]);
+    absence.trouble.clauses.push([id, fact, at]);
     return;
   }
-  const told: Trouble['told'] = [[id, words, at]];
-  const trouble = { key: noLeader, title: 'no leader', weight: 4, startedAt: at, told, witnesses: new Set<string>() };
+  const clauses: Clause[] = [[id, fact, at]];
+  const trouble = {
+    key: noLeader,
+    title: 'no leader',
+    weight: 4,
+    startedAt: at,
+    clauses,
+    witnesses: new Set<string>(),
+  };
   groups.open(event, at, trouble).witnesses?.add(id);
 }
 
@@ -216,7 +225,7 @@ function dismissWitness(groups: Groups, id: string): void {
   const witnesses = held?.trouble.witnesses;
   if (held === undefined || witnesses?.delete(id) !== true || witnesses.size > 0) return;
   held.group.troubles.splice(held.group.troubles.indexOf(held.trouble), 1);
-  groups.find(away(id))?.trouble.told.push(...held.trouble.told);
+  groups.find(away(id))?.trouble.clauses.push(...held.trouble.clauses);
 }
 
 /**
@@ -226,7 +235,7 @@ function dismissWitness(groups: Groups, id: string): void {
 function readStart(groups: Groups, event: ClusterEvent, at: number, id: string): void {
   if (groups.find(away(id)) === undefined && event.downMs !== undefined)
     openAway(groups, event, at, id, at - event.downMs);
-  groups.close(event, at, away(id), [id, 'came back', at]);
+  groups.close(event, at, away(id), [id, 'returned', at]);
   endAlarms(groups, event, at, id);
 }
 
@@ -246,7 +255,7 @@ function openAway(groups: Groups, event: ClusterEvent, at: number, id: string, s
     title: `${id} away`,
     weight: 2,
     startedAt,
-    told: [[id, wasStopped ? 'was stopped' : 'did not answer', silentSince]],
+    clauses: [[id, wasStopped ? 'stopped' : 'silent', silentSince]],
   });
 }
 
@@ -255,11 +264,10 @@ function readResumed(groups: Groups, event: ClusterEvent, at: number): void {
   const leader = leaderId ?? event.event_src_id;
   // A leadership transfer is planned, and does not disturb clients, so it is not a trouble.
   if (event.handedOver === true) return;
-  const told: Trouble['told'] =
+  const clauses: Clause[] =
     previousLeaderId === undefined
       ? []
-      : [[previousLeaderId, previousLeaderId === leader ? 'lost leadership' : 'did not answer', at - waitedMs]];
-  const isElected: Trouble['told'][number] = [leader, 'was elected', at];
+      : [[previousLeaderId, previousLeaderId === leader ? 'deposed' : 'silent', at - waitedMs]];
   const held =
     recentElection(groups, at) ??
     groups.open(event, at, {
@@ -267,10 +275,11 @@ function readResumed(groups: Groups, event: ClusterEvent, at: number): void {
       title: 'leader lost',
       weight: 3,
       startedAt: at - waitedMs,
-      told,
+      clauses,
     });
-  if (!held.told.some(([subject, words]) => subject === leader && words === isElected[1])) held.told.push(isElected);
-  held.told.push(['writes', 'waited', at]);
+  if (!held.clauses.some(([subject, fact]) => subject === leader && fact === 'elected'))
+    held.clauses.push([leader, 'elected', at]);
+  held.clauses.push(['writes', 'waited', at]);
   held.endedAt ??= at;
   const group = groups.all.find(({ troubles }) => troubles.includes(held));
   if (group === undefined) return;
@@ -297,7 +306,7 @@ function readAlarm(groups: Groups, event: AlertEvent, at: number): void {
     title: `${id}: ${alarm.code}`,
     weight: event.severity === 'error' ? 5 : 1,
     startedAt: at,
-    told: [[event.message, '', at]],
+    clauses: [[event.message, 'message', at]],
   });
 }
 
@@ -316,7 +325,7 @@ function readFailure(groups: Groups, event: ClusterEvent, at: number): void {
     title: 'operation failed',
     weight: 2,
     startedAt: at,
-    told: [[`operation ${event.message ?? 'failed'}`, '', at]],
+    clauses: [[`operation ${event.message ?? 'failed'}`, 'message', at]],
   });
   groups.close(event, at, key);
 }
@@ -332,39 +341,15 @@ function asIncident({ troubles, events, writesWaitedMs }: Group): Incident {
   return {
     id: first === undefined ? '' : eventKeyOf(first),
     title: gone.size > 1 && gone.has(heaviest.key) ? `${gone.size} controllers away` : heaviest.title,
-    cause: inWords(troubles, writesWaitedMs ?? 0),
+    cause: describeCause(
+      troubles.flatMap(({ clauses }) => clauses),
+      writesWaitedMs ?? 0,
+    ),
     startedAt: Math.min(...troubles.map(({ startedAt }) => startedAt)),
     endedAt: ends.includes(null) ? null : Math.max(...ends.map((each) => each ?? 0)),
     writesWaitedMs,
     events: [...events],
   };
-}
-
-/** The plural forms of predicates, for clauses with several subjects. */
-const ofSeveral: Readonly<Record<string, string>> = {
-  'was stopped': 'were stopped',
-  'was removed': 'were removed',
-  'was reachable again': 'were reachable again',
-  'was elected': 'were elected in turn',
-  'lost its quorum': 'lost their quorum',
-};
-
-/** `ctrl1 and ctrl2 did not answer; ctrl3 was elected; writes waited 0.4 s` */
-function inWords(troubles: readonly Trouble[], writesWaitedMs: number): string {
-  const subjects = new Map<string, Set<string>>();
-  for (const [subject, words] of troubles.flatMap(({ told }) => told).sort((a, b) => a[2] - b[2])) {
-    // The total wait is mentioned once, at the place where the last wait ended.
-    if (words === 'waited') subjects.delete(words);
-    if (words === '') subjects.set(subject, new Set());
-    else subjects.set(words, (subjects.get(words) ?? new Set()).add(subject));
-  }
-  return [...subjects]
-    .map(([words, names]) => {
-      if (names.size === 0) return words;
-      if (words === 'waited') return `writes waited ${inSeconds(writesWaitedMs)}`;
-      return `${listed([...names])} ${names.size > 1 ? (ofSeveral[words] ?? words) : words}`;
-    })
-    .join('; ');
 }
 
 const threatsToWrites: ReadonlySet<string> = new Set([
@@ -405,9 +390,4 @@ const outageMs = 2_000;
 /** Whether the whole cluster accepted no writes for longer than an election takes. Such an incident is an error, not a warning. */
 export function isOutage({ writesWaitedMs, events }: Incident): boolean {
   return writesWaitedMs === null ? mayHaveStoppedWrites(events) : writesWaitedMs >= outageMs;
-}
-
-/** `0.4 s`, `12 s`, `3 min` */
-export function inSeconds(ms: number): string {
-  return ms < 10_000 ? `${(ms / 1_000).toFixed(1)} s` : formatDuration(ms);
 }
