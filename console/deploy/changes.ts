@@ -24,6 +24,8 @@ import type { HostFile, Ownership, Service } from './services.js';
 import { idOf, outputOf, run, stopped, unitState } from './system.js';
 
 export interface Change {
+  /** Identifies the change, so that it is made only once. */
+  readonly key: string;
   /** Describes the change in the imperative, such as `create the user quorate`. */
   readonly title: string;
   /** True if the change affects one file or folder. */
@@ -46,14 +48,14 @@ export function changesFor(services: readonly Service[]): readonly Change[] {
   });
   const changes = [...all.flatMap(({ prepare }) => prepare), ...all.flatMap(({ start }) => start)];
   // Remove duplicate changes, because the services share the configuration folder.
-  return [...new Map(changes.map((change) => [change.title, change])).values()];
+  return [...new Map(changes.map((change) => [change.key, change])).values()];
 }
 
 export function userChanges({ user, home }: Pick<Service, 'user' | 'home'>): readonly Change[] {
   if (idOf('passwd', user) !== null) return [];
   const group = idOf('group', user) === null ? ['--user-group'] : ['--gid', user];
   const options = ['--system', ...group, '--no-create-home', '--home-dir', home, '--shell', '/usr/sbin/nologin'];
-  return [{ title: `create the user ${user}`, apply: () => run('useradd', ...options, user) }];
+  return [{ key: `user:${user}`, title: `create the user ${user}`, apply: () => run('useradd', ...options, user) }];
 }
 
 /**
@@ -91,7 +93,7 @@ function folderChanges(folder: Ownership): readonly Change[] {
     lchownSync(folder.path, ...idsOf(folder));
     chmodSync(folder.path, folder.mode);
   };
-  return [onFiles(`${found === undefined ? 'create' : 'protect'} ${described(folder)}`, apply)];
+  return [onFiles(folder, `${found === undefined ? 'create' : 'protect'} ${described(folder)}`, apply)];
 }
 
 export function fileChanges(file: HostFile): readonly Change[] {
@@ -99,7 +101,7 @@ export function fileChanges(file: HostFile): readonly Change[] {
   const present = found === undefined ? null : readFileSync(file.path, 'utf8');
   const text = file.content(present);
   if (found !== undefined && text === present && isOwnedAs(found, file)) return [];
-  return [onFiles(`${text === present ? 'protect' : 'write'} ${described(file)}`, () => replaceFile(file, text))];
+  return [onFiles(file, `${text === present ? 'protect' : 'write'} ${described(file)}`, () => replaceFile(file, text))];
 }
 
 /** Replaces a file atomically. The owner and mode are set before the new file is renamed into place. */
@@ -118,7 +120,7 @@ function replaceFile(file: Ownership, text: string): void {
   renameSync(beside, file.path);
 }
 
-function onFiles(title: string, work: () => void): Change {
+function onFiles({ path }: Ownership, title: string, work: () => void): Change {
   const apply = (): void => {
     try {
       work();
@@ -129,7 +131,7 @@ function onFiles(title: string, work: () => void): Change {
       });
     }
   };
-  return { title, isOfPath: true, apply };
+  return { key: `path:${path}`, title, isOfPath: true, apply };
 }
 
 function unitChanges({ unit, files }: Service, isChanged: boolean): readonly Change[] {
@@ -138,8 +140,9 @@ function unitChanges({ unit, files }: Service, isChanged: boolean): readonly Cha
   // may have changed it. Files owned by the service are ignored, because the service rewrites them itself.
   const isNewer = ({ path, owner }: HostFile): boolean =>
     owner === undefined && (statOf(path, 'file')?.mtimeMs ?? 0) > startedAt;
-  const enable = { title: `enable ${unit}`, apply: () => run('systemctl', 'enable', unit) };
+  const enable = { key: `enable:${unit}`, title: `enable ${unit}`, apply: () => run('systemctl', 'enable', unit) };
   const start = {
+    key: `start:${unit}`,
     title: `${isActive ? 'restart' : 'start'} ${unit}`,
     apply(): void {
       run('systemctl', 'daemon-reload');

@@ -67,15 +67,20 @@ function withoutLineEnd(raw: unknown): unknown {
   return typeof raw === 'string' ? raw.replace(/[\r\n]+$/, '') : raw;
 }
 
-/**
- * Source of a setting's value, for messages: `--cluster`, `QUORATE_CLUSTER`, `./quorate.yaml`, `context prod`; undefined for a
- * default.
- */
-export function sourceOf(setting: Setting<unknown>, { flags, env, file, fallback }: Sources): string | undefined {
-  if (setting.flag !== undefined && flags[setting.flag] !== undefined) return `--${setting.flag}`;
-  if (setting.env !== undefined && (env[setting.env] ?? '') !== '') return setting.env;
-  if (setting.key !== undefined && file?.get(setting.key) !== undefined) return file.title;
-  return fallback?.get(setting.env ?? '')?.source;
+interface Source {
+  /** Names the source in messages: `--cluster`, `QUORATE_CLUSTER`, `./quorate.yaml`, `context prod`. */
+  readonly label: string;
+  /** Set if the value comes from the config file or a context. */
+  readonly file?: ConfigFile;
+}
+
+/** Returns the source of a setting's value, or undefined if the setting has its default. */
+export function sourceOf(setting: Setting<unknown>, { flags, env, file, fallback }: Sources): Source | undefined {
+  if (setting.flag !== undefined && flags[setting.flag] !== undefined) return { label: `--${setting.flag}` };
+  if (setting.env !== undefined && (env[setting.env] ?? '') !== '') return { label: setting.env };
+  if (setting.key !== undefined && file?.get(setting.key) !== undefined) return { label: file.title, file };
+  const label = fallback?.get(setting.env ?? '')?.source;
+  return label === undefined ? undefined : { label };
 }
 
 interface Issue {

@@ -30,10 +30,10 @@ const named = { cluster: connectionSettings.cluster, nats: connectionSettings.na
 
 export function targetOf(sources: Sources): Target {
   const { cluster, nats } = resolveSettings(named, sources);
-  const from = sourceOf(named.cluster, sources) ?? sourceOf(named.nats, sources) ?? 'no other is configured';
-  const { file } = sources;
+  const source = sourceOf(named.cluster, sources) ?? sourceOf(named.nats, sources);
+  const from = source?.label ?? 'no other is configured';
   const { namedFile } = resolveSettings({ namedFile: configSetting }, sources);
-  const context = file !== null && file.title === from ? file.context : null;
+  const context = source?.file?.context ?? null;
   return { cluster, servers: nats, from, context, namedFile, flags: connectionFlagsIn(sources) };
 }
 

@@ -128,7 +128,7 @@ export const deployRouterCommand = defineCommand({
         host.run('chown', '--recursive', '--no-dereference', `${user}:${user}`, at.routerFolder);
     };
     if (!given.dryRun) await out.during('Enrolling', enrol(token, at.routerFolder, Date.now())).finally(handOver);
-    report.apply([{ title: `enrol ${token.router} in ${at.routerFolder}`, apply: () => undefined }]);
+    report.apply([{ key: 'enrolment', title: `enrol ${token.router} in ${at.routerFolder}`, apply: () => undefined }]);
     report.apply(host.changesFor([host.routerService(token)]));
     const patience = { timeoutMs: given.timeoutMs, signal };
     await report.end(() => out.during(`Waiting for ${token.router}`, host.awaitRouter(token.router, patience)));
@@ -162,7 +162,8 @@ class Report {
   readonly #dryRun: boolean;
   readonly #verbose: boolean;
   readonly #findings: Finding[] = [];
-  readonly #changes = new Set<string>();
+  /** The titles of the changes that were made, by key. */
+  readonly #changes = new Map<string, string>();
 
   constructor(out: Output, id: string, { dryRun, verbose }: { readonly dryRun: boolean; readonly verbose: boolean }) {
     this.#out = out;
@@ -198,10 +199,10 @@ class Report {
 
   apply(changes: readonly Change[]): void {
     const out = this.#out;
-    const due = changes.filter(({ title }) => !this.#changes.has(title));
+    const due = changes.filter(({ key }) => !this.#changes.has(key));
     const paths = due.filter(({ isOfPath }) => isOfPath === true);
     for (const change of due) {
-      this.#changes.add(change.title);
+      this.#changes.set(change.key, change.title);
       if (this.#dryRun) {
         if (!out.json) out.print(`  would ${change.title}`);
         continue;
@@ -217,7 +218,7 @@ class Report {
     if (this.#changes.size === 0) out.note('Nothing needs to change.');
     const seen = this.#dryRun ? [] : [await verify()];
     const findings = [...this.#findings, ...seen];
-    if (out.json) out.printJson({ id: this.#id, dryRun: this.#dryRun, findings, changes: [...this.#changes] });
+    if (out.json) out.printJson({ id: this.#id, dryRun: this.#dryRun, findings, changes: [...this.#changes.values()] });
     else if (this.#dryRun) out.print('Nothing was changed (--dry-run).');
     else out.print(findingLines(out, seen).join('\n').trimStart());
   }
