@@ -154,7 +154,7 @@ test('the error for an unanswered write says that it may have succeeded, and nam
   t.true(stderr.includes('`quorate model get service perhaps`'), stderr);
   t.true(stderr.includes(`--request-id ${id}`), stderr);
   const read = await runQuorate(['model', 'get', 'service', 'perhaps', ...reach]);
-  t.notRegex(read.stderr, /may have been/);
+  t.notRegex(read.stderr, /may still have been carried out/);
   await leader.close();
   await server.stop();
 });
