@@ -7,11 +7,13 @@ const child = fileURLToPath(new URL('./full-disk-child.js', import.meta.url));
 const timeoutMs = 240_000;
 
 const titles = {
-  leader: "the leader's disk is full, then only its model's: another member leads, and no writer notices",
-  all: 'one disk after the other is full: writes are refused at once, with the reason, and reads are served to the last',
+  leader:
+    "if the leader's disk is full, or only the disk of its model, another member takes over and clients keep writing without errors",
+  all: 'if most disks are full, writes are refused at once with storage-full, and reads are served even when all disks are full',
   restore:
-    'there is no room for the model that is restored: the member ends, says why, and goes on with the restore when there is',
-  standalone: 'standalone: writes are refused with storage-full, reads are served, and with room it goes on',
+    'a member without space for the restored model exits with the reason, and continues the restore when restarted with free space',
+  standalone:
+    'a standalone controller with a full disk refuses writes with storage-full, serves reads, and accepts writes again when space is freed',
 };
 
 const withMounts = ownMounts() === undefined ? test.serial.skip : test.serial;

@@ -75,6 +75,23 @@ test('the metrics text has types and escaped labels, and omits metrics whose val
   t.false(said.includes('quorate_raft_term'), 'a term is not made up where there is none');
 });
 
+test('the metrics text describes each metric once, and every sample is unique and has the common labels', (t) => {
+  const lines = exposition(noController, { cluster: 'c', node: 'n1' }).trimEnd().split('\n');
+  const namesAfter = (prefix: string) =>
+    lines.filter((line) => line.startsWith(prefix)).map((line) => line.split(' ')[2]);
+  const samples = lines.filter((line) => !line.startsWith('#')).map((line) => line.slice(0, line.lastIndexOf(' ')));
+  const names = metrics
+    .filter(({ name, type }) =>
+      samples.some((sample) => sample.startsWith(type === 'histogram' ? `${name}_count{` : `${name}{`)),
+    )
+    .map(({ name }) => name);
+  t.true(names.length > 1);
+  t.deepEqual(namesAfter('# HELP '), names);
+  t.deepEqual(namesAfter('# TYPE '), names);
+  t.deepEqual(samples, [...new Set(samples)]);
+  for (const sample of samples) t.regex(sample, /^\w+\{cluster="c",node="n1"(,\w+="[^"]*")*\}$/);
+});
+
 test('each metric has a unique name that follows the Prometheus conventions', (t) => {
   t.is(new Set(metrics.map(({ name }) => name)).size, metrics.length);
   for (const { name, type, help } of metrics) {
@@ -188,6 +205,25 @@ test('the HTTP server closes connections over its limit, and refuses oversized h
     timeoutMs: waitMs,
   });
   await server.close();
+});
+
+test('the HTTP server closes the connection of a client that sends nothing, or only part of a request', async (t) => {
+  t.timeout(60_000);
+  const server = await anyPort();
+  t.teardown(() => server.close());
+  const [host, port] = server.address.split(':');
+  const answerTo = async (sent: string): Promise<string> => {
+    const socket = connect(Number(port), host).setEncoding('utf8');
+    let received = '';
+    socket.on('data', (chunk: string) => {
+      received += chunk;
+    });
+    if (sent !== '') socket.write(sent);
+    await eventually(() => socket.closed, { what: 'the server to close the connection', timeoutMs: waitMs });
+    return received;
+  };
+  for (const answer of await Promise.all(['', 'GET /fine HTTP/1.1\r\nHost: x\r\n'].map(answerTo)))
+    t.regex(answer, /^HTTP\/1\.1 408/);
 });
 
 test('metrics are cached for 100 ms', async (t) => {

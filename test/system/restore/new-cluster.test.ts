@@ -1,5 +1,5 @@
 /** Starts a new cluster from a snapshot alone, and tests `--restore-from` on unexpected directories. Real processes. */
-import { copyFileSync, existsSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
@@ -141,7 +141,7 @@ test('mission failure 1: --restore-from is ignored by a member, and refused with
   }
 });
 
-test('--restore-from refuses a missing, empty or unrelated file and an empty model, and a valid file works afterwards', async (t) => {
+test('--restore-from refuses a missing, empty, unrelated, truncated or altered file and an empty model, and a valid file works afterwards', async (t) => {
   t.timeout(180_000);
   const { start, startInVain, leads, services } = await surroundings();
   const folder = temporaryDirectory('files');
@@ -151,11 +151,19 @@ test('--restore-from refuses a missing, empty or unrelated file and an empty mod
   const database = new Database(stray);
   database.exec('CREATE TABLE entities (kind, id, name, body)');
   database.close();
+  const whole = readFileSync(file);
+  const truncated = path.join(folder, 'truncated');
+  writeFileSync(truncated, whole.subarray(0, whole.length / 2));
+  // An id is changed in the table and in its indexes alike, so only the checksum of the contents reveals the damage.
+  const altered = path.join(folder, 'altered');
+  writeFileSync(altered, whole.toString('latin1').replaceAll('kept4', 'kept5'), 'latin1');
   const directory = temporaryDirectory('n1');
   for (const [wrong, because] of [
     [path.join(folder, 'nowhere'), /there is no such file/],
     [empty, /not a snapshot of a controller|not a whole, undamaged snapshot/],
     [stray, /not a snapshot of a controller/],
+    [truncated, /not a whole, undamaged snapshot/],
+    [altered, /its contents do not match their checksum/],
     [nothing, /contains no entities/],
   ] as const) {
     const refused = await startInVain('n1', directory, '--restore-from', wrong);

@@ -158,33 +158,43 @@ const running = (async () => {
   return { secured, store, client, controller, auth: ['--dir', store.directory, '--nats', url], common, seed };
 })();
 
-test.serial('a new operator can read but not write, and is disconnected when the key is revoked', async (t) => {
-  t.timeout(120_000);
-  const { auth, common, seed, secured, store } = await running;
-  const added = await run('auth', 'add', 'operator', 'carol', ...auth, '--json');
-  t.is(added.code, 0, added.stderr);
-  t.like(JSON.parse(added.stdout), { access: 'read-only', seen: true, reload: { done: true } });
-  const as = ['--as', 'carol', ...common, ...seed('operator', 'carol')];
-  t.is((await run('members', ...as)).code, 0);
-  const written = await run('model', 'create', 'service', '--name', 'web', ...as);
-  t.is(written.code, 1);
-  t.regex(written.stderr, /nats-refused/);
-  // Carol's key cannot be used under another operator's name.
-  t.is((await run('members', '--as', 'alice', ...common, ...seed('operator', 'carol'), '--timeout', '2s')).code, 1);
+test.serial(
+  "a new operator can read but not write, and revoking the key closes only that operator's connection",
+  async (t) => {
+    t.timeout(120_000);
+    const { auth, common, seed, secured, store } = await running;
+    const added = await run('auth', 'add', 'operator', 'carol', ...auth, '--json');
+    t.is(added.code, 0, added.stderr);
+    t.like(JSON.parse(added.stdout), { access: 'read-only', seen: true, reload: { done: true } });
+    const as = ['--as', 'carol', ...common, ...seed('operator', 'carol')];
+    t.is((await run('members', ...as)).code, 0);
+    const written = await run('model', 'create', 'service', '--name', 'web', ...as);
+    t.is(written.code, 1);
+    t.regex(written.stderr, /nats-refused/);
+    // Carol's key cannot be used under another operator's name.
+    t.is((await run('members', '--as', 'alice', ...common, ...seed('operator', 'carol'), '--timeout', '2s')).code, 1);
 
-  const connection = await secured.connect({ role: 'operator', name: 'carol' });
-  // Connections with valid keys stay open when another key is revoked.
-  const stays = await secured.connect({ role: 'operator', name: 'bob' });
-  const closed = connection.closed();
-  const seedFile = store.seedFile({ role: 'operator', name: 'carol' });
-  const revoked = await run('auth', 'revoke', 'operator', 'carol', ...auth, '--json');
-  t.like(JSON.parse(revoked.stdout), { seen: true, model: null }, revoked.stderr);
-  await closed;
-  t.false(existsSync(seedFile));
-  t.is(stays.stats().inMsgs >= 0 && !stays.isClosed(), true);
-  await stays.flush();
-  await stays.close();
-});
+    const connection = await secured.connect({ role: 'operator', name: 'carol' });
+    // Connections with valid keys stay open when another key is revoked.
+    const stays = await secured.connect({ role: 'operator', name: 'bob' });
+    const clientId = stays.info?.client_id;
+    t.truthy(clientId);
+    const closed = connection.closed();
+    const seedFile = store.seedFile({ role: 'operator', name: 'carol' });
+    const revoked = await run('auth', 'revoke', 'operator', 'carol', ...auth, '--json');
+    t.like(JSON.parse(revoked.stdout), { seen: true, model: null }, revoked.stderr);
+    await closed;
+    t.false(existsSync(seedFile));
+    const bob = createApiClient({ connection: stays, cluster: 'demo', from: 'bob' });
+    const { members } = await bob.request('members.list', {}, { timeoutMs: 30_000 });
+    t.deepEqual(
+      members.map(({ id }) => id),
+      ['ctrl1'],
+    );
+    t.is(stays.info?.client_id, clientId, 'after a reconnect, the server would have assigned a new id');
+    await stays.close();
+  },
+);
 
 test.serial('the author of a change is the owner of the key, whatever the message claims', async (t) => {
   t.timeout(120_000);

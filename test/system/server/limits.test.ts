@@ -169,9 +169,10 @@ const subjects = subjectsOf('test');
 
 async function serverWith(requestsPerSecondMax: number) {
   const nats = await startNatsServer();
-  const [connection, client] = await Promise.all([
+  const [connection, client, other] = await Promise.all([
     openConnection({ servers: [nats.url], name: 'controller' }),
     openConnection({ servers: [nats.url], name: 'client', inbox: subjects.inbox('operator', 'flood') }),
+    openConnection({ servers: [nats.url], name: 'other', inbox: subjects.inbox('operator', 'other') }),
   ]);
   const log = createLog({ clock: systemClock, write: () => undefined });
   const handlers = {
@@ -182,20 +183,21 @@ async function serverWith(requestsPerSecondMax: number) {
   const server = new ApiServer(fakeContext({ connection, subjects, log, config: { requestsPerSecondMax } }));
   server.start(handlers);
   await connection.flush();
-  const ask = async (from: string): Promise<ApiResponse> => {
+  const ask = async (from: 'flood' | 'other'): Promise<ApiResponse> => {
+    const sender = from === 'flood' ? client : other;
     const body = JSON.stringify({ v: 1, requestId: 'request-1', params: {} });
     return apiResponseSchema.parse(
-      (await client.request(subjects.api('n1', from, 'operation.list'), body, patiently)).json(),
+      (await sender.request(subjects.api('n1', from, 'operation.list'), body, patiently)).json(),
     );
   };
   const end = async (): Promise<void> => {
-    await Promise.all([connection.close(), client.close()]);
+    await Promise.all([connection.close(), client.close(), other.close()]);
     await nats.stop();
   };
   return { server, client, connection, ask, end };
 }
 
-test('requests over the rate limit are refused as overloaded, with a time to retry after', async (t) => {
+test('requests over the rate limit are refused as overloaded with a time to retry after, while other senders are answered', async (t) => {
   const { ask, end } = await serverWith(20);
   const answers = await Promise.all(Array.from({ length: 30 }, () => ask('flood')));
   const refused = answers.flatMap((answer) => (answer.ok ? [] : [answer.error]));
@@ -204,6 +206,8 @@ test('requests over the rate limit are refused as overloaded, with a time to ret
     t.is(code, 'overloaded');
     t.true(Number(details?.['retryAfterMs']) >= 50);
   }
+  t.like(await ask('other'), { ok: true });
+  t.like(await ask('flood'), { ok: false, error: { code: 'overloaded' } }, 'the first sender is still over its limit');
   await end();
 });
 
