@@ -185,7 +185,7 @@ async function printCompletions(words: readonly string[], io: Io, tree: Tree): P
   return 0;
 }
 
-/** Completes a value with the same settings that the command itself would use. */
+/** Looks up shell completions in the contexts or the cluster, using the settings of the command that is being typed. */
 async function askFor(question: Question, io: Io, { root, commands }: Tree): Promise<Completion> {
   try {
     const { completeByAsking } = await import('./commands/help/complete-values.js');

@@ -220,7 +220,7 @@ export type ScreenName = Place['screen'];
 export interface View {
   /** The path of open screens; the last one is shown. */
   readonly places: readonly [Place, ...Place[]];
-  /** The path to the previous screen, for `-`. */
+  /** The value of `places` before the last navigation. The key `-` (`last-screen`) returns there. */
   readonly last: readonly [Place, ...Place[]] | null;
   readonly lists: Readonly<Record<ListName, ListView>>;
   /** First visible line of a text screen. */

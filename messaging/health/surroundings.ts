@@ -55,7 +55,7 @@ function natsReasons(facts: ClusterFacts): readonly Reason[] {
       sentence:
         servers === 1
           ? 'There is only one NATS server: if it fails, the cluster stops.'
-          : `There are only ${servers} NATS servers: if all of them fail, the cluster stops.`,
+          : `There are only ${servers} NATS servers: the voters would survive ${servers} failures, but NATS would not.`,
       remedy: `Run NATS as a cluster of ${2 * survives + 1} servers, one beside each controller.`,
       node: null,
     },

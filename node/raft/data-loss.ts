@@ -161,9 +161,10 @@ function missingEnds(s: MemberState): readonly NodeId[] {
 
 /**
  * The other members that appear in this member's configuration or in any record that it has received. The configuration
- * alone may be outdated or empty after a start. A member is excluded only once its removal is applied locally, because
- * a removed leader may have committed entries after its removal, under the old configuration and with this member's
- * acknowledgement.
+ * alone may be outdated or empty after a start.
+ *
+ * A peer stays in the list until this member has applied its removal. A leader keeps leading until it applies its own
+ * removal, so it may have committed later entries under the old configuration, counting this member's acknowledgement.
  */
 function othersHeardOf(s: MemberState): readonly NodeId[] {
   const { id: own, configuration, pasts } = s;

@@ -31,8 +31,8 @@ export function withRequestIds(client: ApiClient, given: string = newRequestId()
 }
 
 /**
- * Adds advice on how to check the result to the error of a change whose outcome is unknown. `given` is the id of the
- * whole command, which may have made other changes before this one.
+ * If the outcome of a change is unknown, returns its error with advice on how to check the result. `given` is the id of
+ * the whole command, which may have made other changes before this one.
  */
 function explained(
   error: unknown,

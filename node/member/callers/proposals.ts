@@ -87,8 +87,8 @@ export class PendingProposals {
       this.await(index, term, (outcome) => this.#settle(proposalId, outcome));
       return;
     }
-    // Either the index is already applied, or the leader of that term has been deposed. `leadershipChanged` has already
-    // run in that case, so nothing would end the wait.
+    // Settle now, because waiting could hang: either the index is already applied, or the term has changed and
+    // `leadershipChanged` has already run.
     const entry = this.#remembered.get(index);
     this.#settle(proposalId, entry?.term === term ? { ok: true, entry } : leadershipLost());
   }

@@ -20,7 +20,7 @@ export interface ModelCopy {
 
 /**
  * Copies the model. Returns null if the timeline or the index type changed during the copy, or if the journal no longer
- * reaches back to the first slice.
+ * holds all changes since the copy began.
  * @param yieldTurn yields to the event loop
  * @throws QuorateError `behind`
  */

@@ -41,7 +41,9 @@ interface Seen {
   /** The online state that was last published in an event. Null if this member knows of no such event. */
   published: boolean | null;
   heardAt: number;
-  /** `heardAt` on the listening clock. */
+  /**
+   * When the router was last heard, on the listening clock, which runs only while this member can receive heartbeats.
+   */
   silentSince: number;
   incarnation: number;
   version: string;

@@ -115,7 +115,7 @@ export class EarlierCluster {
         severity: 'error',
         message: `${nodeId} does not begin a new cluster, because it cannot check for backups of an earlier one named ${cluster}: ${this.#backupsProblem}`,
         remedy:
-          'Make the backup directory and its files readable; the controller retries automatically. To begin an empty cluster without this check: `quorate bootstrap`.',
+          'Make the backup directory and its files readable, or move a damaged file out of it; the controller retries automatically. To begin an empty cluster without this check: `quorate bootstrap`.',
       });
     if (this.sign === undefined || clock.monotonicMs() - this.#memberHeardAtMs < silentAfterMs)
       return alarms.clear(alarm);

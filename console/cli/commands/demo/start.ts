@@ -156,7 +156,7 @@ async function routersOnline(processes: ClusterProcesses, wanted: number, signal
   const isOver = async (): Promise<boolean> =>
     signal.aborted || (await processes.onlineRouters()).filter(({ position }) => position !== null).length >= wanted;
   await eventually(isOver, { what: 'the routers', timeoutMs: routersMaxMs }).catch(() => {
-    throw new QuorateError('timeout', `not all routers came online within ${routersMaxMs / 1000} s`, {
+    throw new QuorateError('timeout', `fewer than ${wanted} routers came online within ${routersMaxMs / 1000} s`, {
       remedy: 'Start it again with --data-dir DIR, and see the logs in DIR/logs.',
     });
   });
