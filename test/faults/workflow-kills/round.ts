@@ -109,7 +109,12 @@ class Terminal {
 
   async start(): Promise<void> {
     const { natsUrl, name } = this.world.cluster;
-    const env = { QUORATE_NATS: natsUrl, QUORATE_CLUSTER: name, QUORATE_AS: 'terminal' };
+    const env = {
+      QUORATE_NATS: natsUrl,
+      QUORATE_CLUSTER: name,
+      QUORATE_AS: 'terminal',
+      QUORATE_TIMEOUT: `${patienceMs}ms`,
+    };
     this.#process = await startQuorate([...this.prepared.args, '--json'], { name: 'terminal', env });
   }
 
