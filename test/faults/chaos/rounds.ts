@@ -230,15 +230,25 @@ async function comesToRest(
     ...(await attempt('writes go on', writesGoOn)),
     ...(await attempt('one joins and one is removed', () => ended)),
     ...(await attempt('writes go on with the new members', writesGoOn)),
-    ...(await attempt('who was removed knows it', () => {
-      const what = `${leaving} to know that it was removed`;
-      const known = cluster.waitUntil((all) => all.get(leaving)?.state === 'removed', what, wallMaxMs);
-      return machine.within(known, what, knowsTimeoutMs);
-    })),
+    ...(await attempt('who was removed knows it', () => untilItKnows(world, leaving))),
   ];
   // If the removal failed, the controller is still a member. Keep it running, so that it is checked like the others.
   if (!world.controllers.has(leaving)) await cluster.stop(leaving);
   return problems;
+}
+
+/** Waits until the removed controller reports its removal. A failure includes its state, status and log. */
+async function untilItKnows(world: World, id: string): Promise<void> {
+  const { cluster } = world;
+  const what = `${id} to know that it was removed`;
+  const known = cluster.waitUntil((all) => all.get(id)?.state === 'removed', what, wallMaxMs);
+  try {
+    await machineOf(world).within(known, what, knowsTimeoutMs);
+  } catch (error) {
+    const state = cluster.node(id).isRunning() ? 'is running' : 'has exited';
+    const status = JSON.stringify(cluster.statuses().get(id));
+    throw new Error(`${firstLine(error)}\n${id} ${state} at ${Date.now()}: ${status}\n${lastLinesOf(world, id)}`);
+  }
 }
 
 const lastLinesOf = ({ cluster }: World, id: string): string =>
