@@ -35,6 +35,7 @@ import { finishReset } from './directory/reset.js';
 import { dropDamagedTail, markCopyAsRecovering } from './log/data-loss.js';
 import { type InstallCommit, type PendingInstall, SqliteRaftStore } from './log/raft-store.js';
 import { type PreparedHash, prepareInThread } from './model/hash-model.js';
+import { HashQueue } from './model/hash-queue.js';
 import { SqliteModelStore } from './model/model-store.js';
 import {
   checkInstalled,
@@ -200,13 +201,9 @@ class FileStorage implements DirectoryStorage {
   readonly #directory: string;
   readonly #lock: DirectoryLock;
   readonly #worker: StorageWorker;
-  readonly #prepareHash: () => Promise<PreparedHash>;
-  readonly #hashing = new AbortController();
-  #lastHash = Promise.resolve();
+  readonly #hashes: HashQueue;
   readonly #shelf: SnapshotShelf;
   readonly #openFiles = new OpenFiles();
-  /** Serialises the operations that replace the model or the log. */
-  #exchanges: Promise<unknown> = Promise.resolve();
   #closed = false;
 
   constructor(options: StorageOptions, lock: DirectoryLock, raft: SqliteRaftStore, model: SqliteModelStore) {
@@ -217,8 +214,9 @@ class FileStorage implements DirectoryStorage {
     this.#lock = lock;
     const { background } = options;
     this.#worker = new StorageWorker(background?.runJob);
-    this.#prepareHash = () =>
-      background?.prepareHash(model) ?? prepareInThread(join(options.directory, modelFileName), this.#hashing.signal);
+    this.#hashes = new HashQueue(
+      () => background?.prepareHash(model) ?? prepareInThread(join(options.directory, modelFileName)),
+    );
     this.#shelf = new SnapshotShelf(
       options,
       this.#worker,
@@ -285,20 +283,13 @@ class FileStorage implements DirectoryStorage {
     return openStaging(this.#stagingFolder, meta, (path, name) => this.inspectSnapshot(path, name));
   }
 
-  prepareHash(): Promise<PreparedHash> {
-    return new Promise((resolve, reject) => {
-      const work = async (): Promise<void> => {
-        const prepared = await this.#prepareHash();
-        resolve({ ...prepared, begin: () => this.#beginHash(prepared) });
-        await prepared.result.catch(() => undefined);
-      };
-      this.#worker.inTurn(() => (this.#lastHash = work().catch(reject))).catch(reject);
-    });
+  async prepareHash(): Promise<PreparedHash> {
+    const prepared = await this.#hashes.prepare();
+    return { ...prepared, begin: () => this.#beginHash(prepared) };
   }
 
   endHashing(): Promise<void> {
-    this.#hashing.abort();
-    return this.#lastHash;
+    return this.#hashes.end();
   }
 
   #beginHash(prepared: PreparedHash): boolean {
@@ -386,14 +377,12 @@ class FileStorage implements DirectoryStorage {
     const path = join(this.#stagingFolder, modeName);
     await this.#worker.run({ job: 'copy-for-mode', modelPath, path, change, nodeId: identity.nodeId });
     syncFolder(this.#stagingFolder);
-    // Wait for the worker: a snapshot that is being written opens the model by its file name.
-    await this.#worker.idle();
     onStep?.('copy');
-    return { commit: (tell) => this.#commitMode(change, meta.position, identity, tell) };
+    const exclusively = await this.#excludeReaders();
+    return { commit: (tell) => exclusively(() => this.#commitMode(change, meta.position, identity, tell)) };
   }
 
   #commitMode(change: ModeChange, copied: Position, identity: Identity, onStep?: (step: ModeChangeStep) => void): void {
-    if (this.#closed) throw new QuorateError('stopping');
     const index = this.#model.meta()?.position.index;
     if (index !== copied.index)
       throw new QuorateError('behind', `The model is at index ${index}, but its copy is at ${copied.index}.`);
@@ -486,13 +475,13 @@ class FileStorage implements DirectoryStorage {
 
   /** Replaces the model and keeps the log, because the new model contains the log's entries up to `index`. */
   async #exchangeModel(file: string, index: Index, term: Term): Promise<void> {
-    // Wait for the worker: it opens the old model by its file name.
-    await this.#worker.idle();
-    if (this.#closed) throw new QuorateError('stopping');
-    this.raft.commitExchange({ file, index, term });
-    this.#swapModelFile(file);
-    checkInstalled({ index, term }, this.#model.meta());
-    this.raft.finishInstall();
+    const exclusively = await this.#excludeReaders();
+    exclusively(() => {
+      this.raft.commitExchange({ file, index, term });
+      this.#swapModelFile(file);
+      checkInstalled({ index, term }, this.#model.meta());
+      this.raft.finishInstall();
+    });
   }
 
   async compactLog(throughIndex: Index): Promise<Index> {
@@ -533,27 +522,30 @@ class FileStorage implements DirectoryStorage {
     identity: Identity | undefined,
     onStep?: (step: RecoverStep) => void,
   ): Promise<void> {
-    const before = this.#exchanges;
-    const done = before.then(() => this.#exchangeNow(file, point, batch, identity, onStep));
-    this.#exchanges = done.catch(() => undefined);
-    await done;
+    const pending = { file, index: point.index, term: point.term };
+    const exclusively = await this.#excludeReaders();
+    exclusively(() => {
+      this.raft.commitInstall({ ...batch, point, identity, pending });
+      onStep?.('commit');
+      this.#replace(pending, onStep);
+    });
   }
 
-  async #exchangeNow(
-    file: string,
-    point: CompactionPoint,
-    batch: Pick<InstallCommit, keyof PersistBatch | 'endsRemoval'>,
-    identity: Identity | undefined,
-    onStep?: (step: RecoverStep) => void,
-  ): Promise<void> {
-    // Wait for the worker: a snapshot that is being written opens the old model by its file name.
-    await this.#worker.idle();
-    if (this.#closed) throw new QuorateError('stopping');
-    const { index, term } = point;
-    const pending = { file, index, term };
-    this.raft.commitInstall({ ...batch, point, identity, pending });
-    onStep?.('commit');
-    this.#replace(pending, onStep);
+  /**
+   * Waits until no thread has the model file open, so that the file can be replaced. Running hashes are cancelled, and
+   * snapshots that were already requested are finished. Resolves to a function that runs the replacement. The caller
+   * must call it, because later hashes and snapshots wait until then.
+   */
+  async #excludeReaders(): Promise<(replacement: () => void) => void> {
+    const resumes = await Promise.all([this.#hashes.pause(), this.#worker.pause()]);
+    return (replacement) => {
+      try {
+        if (this.#closed) throw new QuorateError('stopping');
+        replacement();
+      } finally {
+        for (const resume of resumes) resume();
+      }
+    };
   }
 
   /** Replaces the files after the commit in raft.db. */

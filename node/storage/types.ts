@@ -344,15 +344,15 @@ export interface Storage {
   /** Starts receiving a snapshot, or resumes the transfer if part of the same file is already staged. */
   beginStaging(meta: StagingMeta): Staging;
   /**
-   * Prepares a thread that hashes the model while writes continue. Resolves when the thread is ready for `begin`. Jobs on whole
-   * files wait until the hash is finished.
+   * Prepares a thread that hashes the model while writes continue. Resolves when the thread is ready for `begin`. The hash
+   * is cancelled if the model is replaced.
    */
   prepareHash(): Promise<PreparedHash>;
   /**
    * Replaces the model and the log with the staged snapshot, and resolves when that is durable. It first waits for the
-   * jobs of the worker thread, such as a snapshot that is being written. The commit point is one transaction in
-   * `raft.db`. A crash before it changes nothing. After a later crash, the install is finished when the directory is
-   * next opened.
+   * jobs that the worker thread has already been given, such as a snapshot that is being written. The commit point is one
+   * transaction in `raft.db`. A crash before it changes nothing. After a later crash, the install is finished when the
+   * directory is next opened.
    */
   install(request: InstallRequest): Promise<void>;
   /**
@@ -403,7 +403,10 @@ export interface SelfDurableModelStore extends DurableModelStore {
   syncCommits(on: boolean): void;
 }
 
-/** A change of mode that is prepared but not committed. Only a copy of the model has been written so far. */
+/**
+ * A change of mode that is prepared but not committed. Only a copy of the model has been written so far. Snapshots and
+ * hashes wait until `commit` has been called.
+ */
 export interface PreparedModeChange {
   /**
    * Replaces the model with the copy. It is synchronous, so no write can intervene. Like `install`, it is atomic, with

@@ -40,6 +40,7 @@ export class ModelHashes {
     if (index === undefined || index === applied) return Promise.resolve(prepared.begin());
     return new Promise((resolve) => {
       const miss = (): void => {
+        cancelTimer();
         stopWatching();
         prepared.abandon();
         resolve('missed');
@@ -49,6 +50,8 @@ export class ModelHashes {
         cancelTimer();
         resolve(prepared.begin());
       });
+      // Storage cancels the hash if it replaces the model, for example with a snapshot.
+      prepared.result.catch(miss);
     });
   }
 

@@ -23,6 +23,7 @@ export interface PreparedHash {
    * hash.
    */
   begin(): boolean;
+  /** Ends the thread. If it is already hashing, it stops before it reads the next page. */
   abandon(): void;
   /** Rejects with `timeout` if hashing was not begun. */
   readonly result: Promise<ModelHash>;
@@ -46,15 +47,10 @@ export type HashMessage =
   | { readonly type: 'hashed'; readonly hash: ModelHash }
   | { readonly type: 'failed'; readonly error: WireError };
 
-/**
- * Starts the hashing thread, and resolves when it has opened the model. If `signal` is aborted, the thread stops before
- * it reads the next page.
- */
-export function prepareInThread(modelPath: string, signal: AbortSignal): Promise<PreparedHash> {
-  if (signal.aborted) return Promise.reject(new QuorateError('timeout', 'The controller is stopping.'));
+/** Starts the hashing thread, and resolves when it has opened the model. */
+export function prepareInThread(modelPath: string): Promise<PreparedHash> {
   const shared = new Int32Array(new SharedArrayBuffer(8));
   const abandon = (): void => tell(shared, 'abandon');
-  signal.addEventListener('abort', abandon);
   const job: HashJob = { modelPath, shared };
   const worker = new Worker(new URL('./hash-model-thread.js', import.meta.url), { workerData: job });
   return new Promise((resolve, reject) => {
@@ -62,13 +58,13 @@ export function prepareInThread(modelPath: string, signal: AbortSignal): Promise
       worker.on('message', (message: HashMessage) => {
         if (message.type === 'hashed') settle(message.hash);
         if (message.type === 'failed') fail(QuorateError.fromWire(message.error));
-        if (message.type === 'ready') resolve({ begin: () => !signal.aborted && begin(shared), abandon, result });
+        if (message.type === 'ready') resolve({ begin: () => begin(shared), abandon, result });
       });
       worker.once('error', fail);
       // This has no effect if the thread has already sent its result.
       worker.once('exit', (code) => fail(new QuorateError('internal', `the hashing thread ended with code ${code}`)));
     });
-    void result.catch(reject).then(() => signal.removeEventListener('abort', abandon));
+    result.catch(reject);
   });
 }
 

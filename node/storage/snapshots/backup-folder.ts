@@ -5,8 +5,8 @@
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { QuorateError } from '../../../messaging/errors.js';
+import { JobQueue } from '../job-queue.js';
 import type { FolderJobs, FolderMessage } from './folder-jobs.js';
-import { StorageWorker } from './worker.js';
 
 type Job = keyof FolderJobs;
 type Given<J extends Job> = Parameters<FolderJobs[J]> extends [string, ...infer Rest] ? Rest : never;
@@ -30,7 +30,7 @@ const idleMaxMs = 10_000;
 export class BackupFolder {
   readonly directory: string;
   readonly #patienceMs: number;
-  readonly #turns = new StorageWorker();
+  readonly #jobs = new JobQueue('Too many snapshots are being written, checked or compared.');
   #child: ChildProcess | undefined;
   #idle: NodeJS.Timeout | undefined;
   /** The last process that hung. No other process is started until the kernel has terminated it. */
@@ -44,7 +44,7 @@ export class BackupFolder {
   /** Runs the jobs one after the other. Rejects with the job's error, or with `disk-failed` if the folder hangs. */
   run<J extends Job>(job: J, ...given: Given<J>): Promise<Result<J>> {
     // The cast is safe, because the child process answers each job with that job's result type.
-    return this.#turns.inTurn(() => this.#run([job, this.directory, ...given])) as Promise<Result<J>>;
+    return this.#jobs.run(() => this.#run([job, this.directory, ...given])) as Promise<Result<J>>;
   }
 
   /** Ends the process; a later job starts another. */

@@ -6,6 +6,7 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { QuorateError, type WireError } from '../../../messaging/errors.js';
+import { JobQueue } from '../job-queue.js';
 import type { RestoredModel } from '../model-swap/restored-model.js';
 import type { KindDifference, ModeChange, SnapshotFile } from '../types.js';
 import type { SnapshotAuthor } from './write-snapshot.js';
@@ -43,8 +44,6 @@ export type JobOutcome =
   | { readonly ok: true; readonly result: JobResult[Job['job']] }
   | { readonly ok: false; readonly error: WireError };
 
-/** Bound on waiting jobs; more are refused with `overloaded`. */
-const jobsMax = 8;
 /**
  * How long an idle thread is kept for reuse. A restore runs several jobs in a row, and starting a thread takes longer
  * than most of them.
@@ -55,8 +54,7 @@ export type JobRunner = (job: Job) => Promise<JobResult[Job['job']]>;
 
 export class StorageWorker {
   readonly #runJob: JobRunner;
-  #last: Promise<unknown> = Promise.resolve();
-  #waiting = 0;
+  readonly #jobs = new JobQueue('Too many snapshots are being written, checked or compared.');
 
   constructor(runJob: JobRunner = runInThread) {
     this.#runJob = runJob;
@@ -65,34 +63,12 @@ export class StorageWorker {
   /** Runs a job. Rejects with the job's error. */
   run<J extends Job>(job: J): Promise<JobResult[J['job']]> {
     // The cast is safe, because the thread answers each job with that job's result type.
-    return this.inTurn(() => this.#runJob(job)) as Promise<JobResult[J['job']]>;
+    return this.#jobs.run(() => this.#runJob(job)) as Promise<JobResult[J['job']]>;
   }
 
-  /**
-   * Adds `work` to the job queue, so that it never runs at the same time as a job. Used for work that has its own
-   * thread.
-   */
-  inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
-    if (this.#waiting >= jobsMax)
-      return Promise.reject(
-        new QuorateError('overloaded', 'Too many snapshots are being written, checked or compared.'),
-      );
-    this.#waiting += 1;
-    const outcome = this.#last.then(work);
-    this.#last = outcome.then(
-      () => this.#done(),
-      () => this.#done(),
-    );
-    return outcome;
-  }
-
-  /** Resolves when no job runs or waits. */
-  async idle(): Promise<void> {
-    while (this.#waiting > 0) await this.#last;
-  }
-
-  #done(): void {
-    this.#waiting -= 1;
+  /** See `JobQueue.pause`. */
+  pause(): Promise<() => void> {
+    return this.#jobs.pause();
   }
 }
 

@@ -128,15 +128,20 @@ test('an opening that is interrupted while it finishes an install is finished by
   storage.close();
 });
 
-test('an install waits for a snapshot that is being written, which keeps the old position', async (t) => {
+test('an install waits for a snapshot that was requested before it, and not for a later one', async (t) => {
   const prepared = await prepare();
   const leader = openStorage({ ...about, directory: temporaryDirectory('leader2') });
   await begin(leader);
   write(leader, 60);
   const storage = openStorage({ ...about, directory: prepared.directory });
   const staged = await transfer(leader, await leader.createSnapshot(), storage);
-  const [file] = await Promise.all([storage.createSnapshot(), storage.install({ staged })]);
-  t.is(file.manifest.meta.position.index, 6);
+  const [earlier, , later] = await Promise.all([
+    storage.createSnapshot(),
+    storage.install({ staged }),
+    storage.createSnapshot(join(temporaryDirectory('later'), 'later.snapshot')),
+  ]);
+  t.is(earlier.manifest.meta.position.index, 6);
+  t.is(later.manifest.meta.position.index, 61);
   t.is(storage.model.meta()?.position.index, 61);
   t.deepEqual(readdirSync(join(prepared.directory, 'staging')), []);
   storage.close();

@@ -1,0 +1,38 @@
+/** Runs asynchronous jobs one at a time, in the order in which they were added. */
+import { QuorateError } from '../../messaging/errors.js';
+
+/** Maximum number of jobs in a queue, including the one that is running. */
+const jobsMax = 8;
+
+export class JobQueue {
+  readonly #refusal: string;
+  #last: Promise<unknown> = Promise.resolve();
+  #length = 0;
+
+  /** `refusal` is the message of the `overloaded` error with which a full queue rejects a job. */
+  constructor(refusal: string) {
+    this.#refusal = refusal;
+  }
+
+  /** Runs the job after all earlier ones, and settles like it. */
+  run<Result>(job: () => Promise<Result>): Promise<Result> {
+    if (this.#length >= jobsMax) return Promise.reject(new QuorateError('overloaded', this.#refusal));
+    this.#length += 1;
+    const outcome = this.#last.then(job);
+    const done = (): void => {
+      this.#length -= 1;
+    };
+    this.#last = outcome.then(done, done);
+    return outcome;
+  }
+
+  /**
+   * Waits for the jobs that were added before this call, and resolves to a function that resumes the queue. Later jobs
+   * wait until then, so a steady stream of jobs cannot delay the caller indefinitely.
+   */
+  pause(): Promise<() => void> {
+    return new Promise((paused) => {
+      this.#last = this.#last.then(() => new Promise<void>((resume) => paused(resume)));
+    });
+  }
+}
