@@ -280,7 +280,9 @@ class FileStorage implements DirectoryStorage {
   }
 
   beginStaging(meta: StagingMeta): Staging {
-    return openStaging(this.#stagingFolder, meta, (path, name) => this.inspectSnapshot(path, name));
+    return openStaging(this.#stagingFolder, meta, (path, name) =>
+      this.#worker.run({ job: 'inspect-snapshot', path, name }, { isEssential: true }),
+    );
   }
 
   async prepareHash(): Promise<PreparedHash> {
@@ -446,7 +448,7 @@ class FileStorage implements DirectoryStorage {
     const records = this.#model.recordRows();
     const model = { source: staged.path, sha256, target, meta, records, replaces: this.#replacedModel() };
     try {
-      await this.#worker.run({ job: 'make-restored-model', ...model });
+      await this.#worker.run({ job: 'make-restored-model', ...model }, { isEssential: true });
     } catch (error) {
       if (error instanceof QuorateError && error.code === 'snapshot-invalid') this.discardRestore();
       throw error;

@@ -1,8 +1,16 @@
 /** Runs asynchronous jobs one at a time, in the order in which they were added. */
 import { QuorateError } from '../../messaging/errors.js';
 
-/** Maximum number of jobs in a queue, including the one that is running. */
+/** A queue is full when it has this many jobs, including the one that is running. */
 const jobsMax = 8;
+
+export interface JobOptions {
+  /**
+   * Accepts the job even if the queue is full. This is for work that replication depends on, which requests from
+   * clients must not crowd out. The caller must limit the number of such jobs itself.
+   */
+  readonly isEssential?: boolean;
+}
 
 export class JobQueue {
   readonly #refusal: string;
@@ -15,8 +23,8 @@ export class JobQueue {
   }
 
   /** Runs the job after all earlier ones, and settles like it. */
-  run<Result>(job: () => Promise<Result>): Promise<Result> {
-    if (this.#length >= jobsMax) return Promise.reject(new QuorateError('overloaded', this.#refusal));
+  run<Result>(job: () => Promise<Result>, { isEssential = false }: JobOptions = {}): Promise<Result> {
+    if (this.#length >= jobsMax && !isEssential) return Promise.reject(new QuorateError('overloaded', this.#refusal));
     this.#length += 1;
     const outcome = this.#last.then(job);
     const done = (): void => {

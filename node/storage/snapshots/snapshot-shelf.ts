@@ -71,7 +71,10 @@ export class SnapshotShelf {
     if (copyTo !== undefined) makeFolder(dirname(target));
     const file =
       copyTo === undefined
-        ? await this.#worker.run({ job: 'write-snapshot', modelPath: this.#modelPath, path: target, author })
+        ? await this.#worker.run(
+            { job: 'write-snapshot', modelPath: this.#modelPath, path: target, author },
+            { isEssential: origin === 'transfer' },
+          )
         : writeSnapshot(copyTo, target, author);
     this.written += 1;
     return file;

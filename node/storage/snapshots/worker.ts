@@ -6,7 +6,7 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { QuorateError, type WireError } from '../../../messaging/errors.js';
-import { JobQueue } from '../job-queue.js';
+import { type JobOptions, JobQueue } from '../job-queue.js';
 import type { RestoredModel } from '../model-swap/restored-model.js';
 import type { KindDifference, ModeChange, SnapshotFile } from '../types.js';
 import type { SnapshotAuthor } from './write-snapshot.js';
@@ -61,9 +61,9 @@ export class StorageWorker {
   }
 
   /** Runs a job. Rejects with the job's error. */
-  run<J extends Job>(job: J): Promise<JobResult[J['job']]> {
+  run<J extends Job>(job: J, options?: JobOptions): Promise<JobResult[J['job']]> {
     // The cast is safe, because the thread answers each job with that job's result type.
-    return this.#jobs.run(() => this.#runJob(job)) as Promise<JobResult[J['job']]>;
+    return this.#jobs.run(() => this.#runJob(job), options) as Promise<JobResult[J['job']]>;
   }
 
   /** See `JobQueue.pause`. */

@@ -5,8 +5,8 @@ import { eventually } from '../../support/wait.js';
 
 const patienceMs = 60_000;
 const compaction = ['--compact-every', '10', '--compact-keep', '1'];
-/** With several clients, the next request always arrives before the previous one is answered. */
-const clients = 3;
+/** More clients than the member's queues have room for, so that the queues are always full. */
+const clients = 10;
 const behind = 'n3';
 const others = ['n1', 'n2'];
 

@@ -1,5 +1,6 @@
-/** Tests that hashes end when the controller stops or its model is replaced, and that they delay nothing else. */
-import ava from 'ava';
+/** Tests that requests for hashes and snapshots cannot keep a controller from stopping, catching up or restoring. */
+import { join } from 'node:path';
+import ava, { type ExecutionContext } from 'ava';
 import { type DirectoryStorage, openStorage } from '../../../node/storage/index.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { commitEntry, metaAfter, otherModel, stageRestore } from './restore-contract.js';
@@ -9,7 +10,7 @@ import { begin, transfer, write } from './storage-contract.js';
 const test = ava.serial;
 
 function open(): DirectoryStorage {
-  const directory = temporaryDirectory('hashing');
+  const directory = temporaryDirectory('queues');
   return openStorage({ clusterName: 'c', nodeId: 'n1', softwareVersion: 'test', now: () => 1, directory });
 }
 
@@ -71,3 +72,33 @@ for (const [name, stage] of Object.entries(replacements))
     await storage.endHashing();
     storage.close();
   });
+
+/** Requests snapshots until one is refused. Resolves when the accepted ones have been written. */
+async function fillQueue(t: ExecutionContext, storage: DirectoryStorage): Promise<void> {
+  const folder = temporaryDirectory('snapshots');
+  const request = (number: number) => storage.createSnapshot(join(folder, `${number}.snapshot`));
+  const accepted = Array.from({ length: 8 }, (_, number) => request(number));
+  await t.throwsAsync(request(accepted.length), { code: 'overloaded' });
+  await Promise.all(accepted);
+}
+
+for (const [name, stage] of Object.entries(replacements))
+  test(`${name} is not refused while the queue of snapshots is full`, async (t) => {
+    const storage = open();
+    await begin(storage);
+    const replace = await stage(storage);
+    await Promise.all([fillQueue(t, storage), replace()]);
+    t.deepEqual(storage.model.countsByKind(), { service: 40 });
+    storage.close();
+  });
+
+test('a snapshot for a follower is written and verified while the queues on both sides are full', async (t) => {
+  const [leader, follower] = [open(), open()];
+  await Promise.all([begin(leader), begin(follower)]);
+  write(leader, 40);
+  const [, file] = await Promise.all([fillQueue(t, leader), leader.snapshotForFollowers(41)]);
+  const [, staged] = await Promise.all([fillQueue(t, follower), transfer(leader, file, follower)]);
+  t.is(staged.snapshot.index, 41);
+  leader.close();
+  follower.close();
+});
