@@ -6,7 +6,7 @@ const jobsMax = 8;
 
 export interface JobOptions {
   /**
-   * Accepts the job even if the queue is full. This is for work that replication depends on, which requests from
+   * Accepts the job even if the queue is full. This is for the controller's own work, which requests from
    * clients must not crowd out. The caller must limit the number of such jobs itself.
    */
   readonly isEssential?: boolean;

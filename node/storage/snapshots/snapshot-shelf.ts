@@ -21,6 +21,8 @@ export interface ShelfOptions {
 
 /** Number of snapshots that are kept for followers. One may still be in transfer while the next is written. */
 const transfersKept = 2;
+/** Snapshots that are written even if the queue is full: for a follower, and to save a model before it is replaced. */
+const essentialOrigins: ReadonlySet<SnapshotOrigin> = new Set(['transfer', 'automatic']);
 
 export class SnapshotShelf {
   readonly #options: ShelfOptions;
@@ -73,7 +75,7 @@ export class SnapshotShelf {
       copyTo === undefined
         ? await this.#worker.run(
             { job: 'write-snapshot', modelPath: this.#modelPath, path: target, author },
-            { isEssential: origin === 'transfer' },
+            { isEssential: essentialOrigins.has(origin) },
           )
         : writeSnapshot(copyTo, target, author);
     this.written += 1;

@@ -92,6 +92,14 @@ for (const [name, stage] of Object.entries(replacements))
     storage.close();
   });
 
+test('a snapshot that the controller takes to save its model is written while the queue is full', async (t) => {
+  const storage = open();
+  await begin(storage);
+  const [, file] = await Promise.all([fillQueue(t, storage), storage.createSnapshot(undefined, 'automatic')]);
+  t.is(file.manifest.origin, 'automatic');
+  storage.close();
+});
+
 test('a snapshot for a follower is written and verified while the queues on both sides are full', async (t) => {
   const [leader, follower] = [open(), open()];
   await Promise.all([begin(leader), begin(follower)]);
