@@ -77,7 +77,8 @@ export const diskRolledBack: Episode = async (fleet) => {
     site.violate('status silent', `no alarm says that ${holder.id} holds other data`);
   await holder.kill();
   holder.erase();
-  await fleet.wait(5, 8);
+  // The others may still elect a leader. A member that has yielded its leadership campaigns only after about 8 s.
+  await fleet.wait(12, 15);
   // If the rolled-back member has detected its loss meanwhile, only one member can still vote.
   if (rolledBack.hasAlarm('past-lost')) await recover(fleet, [rolledBack, behind], clients.acknowledged);
   await clients.api.request('loss.acknowledge', {}, { node: rolledBack.id });
