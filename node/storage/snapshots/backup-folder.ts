@@ -30,7 +30,7 @@ const idleMaxMs = 10_000;
 export class BackupFolder {
   readonly directory: string;
   readonly #patienceMs: number;
-  readonly #jobs = new JobQueue('Too many snapshots are being written, checked or compared.');
+  readonly #jobs = new JobQueue('Too many requests are waiting for the backup directory.');
   #child: ChildProcess | undefined;
   #idle: NodeJS.Timeout | undefined;
   /** The last process that hung. No other process is started until the kernel has terminated it. */
