@@ -540,6 +540,11 @@ class FileStorage implements DirectoryStorage {
    */
   async #excludeReaders(): Promise<(replacement: () => void) => void> {
     const resumes = await Promise.all([this.#hashes.pause(), this.#worker.pause()]);
+    if (this.#shelf.isSavingModel) {
+      // The snapshot was requested during the wait. It may be the only copy of the old model, so it must come first.
+      for (const resume of resumes) resume();
+      return this.#excludeReaders();
+    }
     return (replacement) => {
       try {
         if (this.#closed) throw new QuorateError('stopping');

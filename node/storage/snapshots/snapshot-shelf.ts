@@ -9,7 +9,7 @@ import { emptyFolder, makeFolder, removeDatabase } from '../directory/files.js';
 import { snapshotsFolderName, transferFolderName } from '../directory/names.js';
 import type { SnapshotFile, SnapshotOrigin } from '../types.js';
 import type { StorageWorker } from './worker.js';
-import { writeSnapshot } from './write-snapshot.js';
+import { type SnapshotAuthor, writeSnapshot } from './write-snapshot.js';
 
 export interface ShelfOptions {
   readonly directory: string;
@@ -21,8 +21,6 @@ export interface ShelfOptions {
 
 /** Number of snapshots that are kept for followers. One may still be in transfer while the next is written. */
 const transfersKept = 2;
-/** Snapshots that are written even if the queue is full: for a follower, and to save a model before it is replaced. */
-const essentialOrigins: ReadonlySet<SnapshotOrigin> = new Set(['transfer', 'automatic']);
 
 export class SnapshotShelf {
   readonly #options: ShelfOptions;
@@ -34,6 +32,7 @@ export class SnapshotShelf {
   #last: Promise<SnapshotFile> | undefined;
   #next: Promise<SnapshotFile> | undefined;
   #made = 0;
+  #automaticPending = 0;
   /** Snapshots written since this directory was opened. */
   written = 0;
 
@@ -72,14 +71,28 @@ export class SnapshotShelf {
     // If the data directory was deleted, this recreates it. `makeFolder` makes it accessible only to its owner.
     if (copyTo !== undefined) makeFolder(dirname(target));
     const file =
-      copyTo === undefined
-        ? await this.#worker.run(
-            { job: 'write-snapshot', modelPath: this.#modelPath, path: target, author },
-            { isEssential: essentialOrigins.has(origin) },
-          )
-        : writeSnapshot(copyTo, target, author);
+      copyTo === undefined ? await this.#writeInWorker(target, author) : writeSnapshot(copyTo, target, author);
     this.written += 1;
     return file;
+  }
+
+  /** Whether a snapshot that saves the model before its replacement is queued or being written. */
+  get isSavingModel(): boolean {
+    return this.#automaticPending > 0;
+  }
+
+  /** A snapshot for a follower, or one that saves the model, is written even if the queue is full. */
+  async #writeInWorker(path: string, author: SnapshotAuthor): Promise<SnapshotFile> {
+    const isAutomatic = author.origin === 'automatic';
+    if (isAutomatic) this.#automaticPending += 1;
+    try {
+      return await this.#worker.run(
+        { job: 'write-snapshot', modelPath: this.#modelPath, path, author },
+        { isEssential: isAutomatic || author.origin === 'transfer' },
+      );
+    } finally {
+      if (isAutomatic) this.#automaticPending -= 1;
+    }
   }
 
   /** See `Storage.snapshotForFollowers`. `spoilt` is the checksum of a snapshot that must not be used again. */

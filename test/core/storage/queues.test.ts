@@ -37,14 +37,16 @@ test('a snapshot is written while a hash is waiting to begin', async (t) => {
   storage.close();
 });
 
+async function stageInstall(storage: DirectoryStorage): Promise<() => Promise<void>> {
+  const leader = open();
+  const staged = await transfer(leader, await otherModel(leader, 40), storage);
+  leader.close();
+  return () => storage.install({ staged });
+}
+
 /** Each function stages a model of 40 services, and returns the call that puts it in place of the current model. */
 const replacements: Record<string, (storage: DirectoryStorage) => Promise<() => Promise<void>>> = {
-  async 'an install'(storage) {
-    const leader = open();
-    const staged = await transfer(leader, await otherModel(leader, 40), storage);
-    leader.close();
-    return () => storage.install({ staged });
-  },
+  'an install': stageInstall,
   async 'a restore'(storage) {
     const other = open();
     const file = await otherModel(other, 40);
@@ -91,6 +93,35 @@ for (const [name, stage] of Object.entries(replacements))
     t.deepEqual(storage.model.countsByKind(), { service: 40 });
     storage.close();
   });
+
+test('an install that is already waiting lets the controller save its model first', async (t) => {
+  const storage = open();
+  await begin(storage);
+  write(storage, 5);
+  const install = await stageInstall(storage);
+  const folder = temporaryDirectory('snapshots');
+  const earlier = storage.createSnapshot(join(folder, 'earlier.snapshot'));
+  const installed = install();
+  const saved = storage.createSnapshot(join(folder, 'saved.snapshot'), 'automatic');
+  const later = saved.then(() => storage.createSnapshot(join(folder, 'later.snapshot')));
+  await Promise.all([earlier, installed]);
+  t.deepEqual((await saved).manifest.countByKind, { service: 5 });
+  t.deepEqual((await later).manifest.countByKind, { service: 40 });
+  storage.close();
+});
+
+test('a failed attempt to save the model does not keep an install waiting', async (t) => {
+  const storage = open();
+  await begin(storage);
+  const install = await stageInstall(storage);
+  const { path } = await storage.createSnapshot();
+  await Promise.all([
+    install(),
+    t.throwsAsync(storage.createSnapshot(path, 'automatic'), { message: /exists already/ }),
+  ]);
+  t.deepEqual(storage.model.countsByKind(), { service: 40 });
+  storage.close();
+});
 
 test('a snapshot that the controller takes to save its model is written while the queue is full', async (t) => {
   const storage = open();
