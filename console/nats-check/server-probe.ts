@@ -69,7 +69,7 @@ export async function probeServer(url: string, tls: TlsGiven | undefined, timeou
     // Client and server may disagree on whether the TLS handshake comes first, so try the other order. If only the
     // server expects TLS first, each side waits for the other until one gives up.
     const mayBeOrder = isFirst
-      ? error instanceof Error && /wrong version/.test(error.message)
+      ? error instanceof Error && 'code' in error && error.code === 'ERR_SSL_WRONG_VERSION_NUMBER'
       : error instanceof Silence;
     const other =
       mayBeOrder && (await probeSocket(url, { ...tls, handshakeFirst: !isFirst }, timeoutMs).catch(() => false));
