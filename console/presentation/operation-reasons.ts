@@ -17,7 +17,7 @@ export function withOperation(
 ): readonly Reason[] {
   const own = newest === undefined ? null : reasonOf(newest, now);
   if (newest === undefined || own === null) return reasons;
-  const others = newest.finishedAt === null ? reasons.map((each) => during(newest, own, each)) : reasons;
+  const others = newest.finishedAt === null ? reasons.map((each) => during(newest, each)) : reasons;
   return worstFirst([...others, own]);
 }
 
@@ -26,20 +26,22 @@ function reasonOf(operation: OperationView, now: number): Reason | null {
   const about = { node: null, operation: id };
   const title = capital(operationTitle(operation));
   if (finishedAt === null) {
-    const step = [...operation.steps, ...operation.verifications].find(({ state: at }) => at === 'running');
     const sentence = `${title}, requested by ${requestedBy}, is running.`;
     // Show what the operation is waiting for, because it may be waiting for the operator.
-    const waitsFor = step === undefined ? 'Watch it.' : step.detail === '' ? step.title : step.detail;
-    const beginsWithId = [...controllersOf(operation), operation.runner].some((node) =>
-      waitsFor.startsWith(`${node} `),
-    );
-    const remedy = beginsWithId ? waitsFor : capital(waitsFor);
+    const activity = activityOf(operation);
+    const remedy = activity === null ? 'Watch it.' : `Current step: ${activity}`;
     return { ...about, code: 'operation-running', level: 'info', sentence, remedy };
   }
   if (operation.state !== 'failed' || now - finishedAt > operationFailedMs) return null;
   const sentence = `${title} failed${error === null ? '.' : `: ${error.message}`}`;
   const remedy = error?.remedy ?? 'See its record.';
   return { ...about, code: 'operation-failed', level: 'warn', sentence, remedy, resumable: isResumable(operation) };
+}
+
+/** Describes the running step; null between two steps. The text may begin with an id, so its case must not be changed. */
+function activityOf({ steps, verifications }: OperationView): string | null {
+  const step = [...steps, ...verifications].find(({ state }) => state === 'running');
+  return step === undefined ? null : step.detail || step.title;
 }
 
 /** Reasons that an operation can cause on the controllers that it affects, and that clear when it ends. */
@@ -59,12 +61,15 @@ function controllersOf({ parameters }: OperationView): readonly unknown[] {
  * Replaces the remedy of a reason that the running operation has caused. For example, a member is silent while it is
  * upgraded, and the operator must not be advised to remove it.
  */
-function during(operation: OperationView, own: Reason, reason: Reason): Reason {
+function during(operation: OperationView, reason: Reason): Reason {
   const { parameters } = operation;
   const concerns = reason.node !== null && controllersOf(operation).includes(reason.node);
   const isItsWork =
     (concerns && passing.has(reason.code)) ||
     (aboutTheNumber.has(reason.code) && changesTheNumber.has(parameters.workflow));
   if (!isItsWork) return reason;
-  return { ...reason, remedy: `${capital(operationTitle(operation))} is running: ${own.remedy}` };
+  return {
+    ...reason,
+    remedy: `${capital(operationTitle(operation))} is running: ${activityOf(operation) ?? 'watch it.'}`,
+  };
 }

@@ -46,11 +46,14 @@ function upgradeOf(node: string, more: Partial<OperationView> = {}, detail = `st
 test('health advises removing a silent member, unless that member is being upgraded', (t) => {
   const reasons = withOperation([silent('n2'), silent('n3')], upgradeOf('n2'), now);
   const remedies = new Map(reasons.map(({ node, remedy }) => [node, remedy]));
-  t.is(remedies.get('n2'), 'Upgrade n2 is running: Start n2 again');
+  t.is(remedies.get('n2'), 'Upgrade n2 is running: start n2 again');
   t.regex(remedies.get('n3') ?? '', /:remove n3/);
-  t.like(reasons.at(-1), { code: 'operation-running', operation: 'upgrade-1', remedy: 'Start n2 again' });
-  const [away] = withOperation([], upgradeOf('n2', {}, 'n2 is away'), now);
-  t.is(away?.remedy, 'n2 is away', 'an id keeps its first letter');
+  t.like(reasons.at(-1), { code: 'operation-running', operation: 'upgrade-1', remedy: 'Current step: start n2 again' });
+});
+
+test('a step that begins with an id or a file name keeps its first letter', (t) => {
+  for (const detail of ['n2 is away', 'n3 has not applied it', 'n2, n3 are behind', 'edge-1: offline', 'old.snapshot'])
+    t.is(withOperation([], upgradeOf('n2', {}, detail), now)[0]?.remedy, `Current step: ${detail}`);
 });
 
 test('a failed operation is reported with its remedy for a limited time', (t) => {
