@@ -233,6 +233,8 @@ export const bindings: readonly Binding[] = [
   bind('progress', 'back', 'esc q enter', 'Close; a running operation continues', 'close'),
   bind('help', 'down', 'j down', 'One line down'),
   bind('help', 'up', 'k up', 'One line up'),
+  later(bind('help', 'first', 'g home', 'To the beginning')),
+  later(bind('help', 'last', 'G end', 'To the end')),
   bind('help', 'page-down', 'pagedown ctrl-f ctrl-d', 'One page down'),
   bind('help', 'page-up', 'pageup ctrl-b ctrl-u', 'One page up'),
   bind('help', 'back', 'esc ? q enter h left', 'Close', 'close'),

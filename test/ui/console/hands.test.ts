@@ -168,6 +168,18 @@ test('a key bindings file replaces the default keys of the actions that it lists
   t.is(remapped(null, 'keys.yaml').actionOf('j', ['list']), 'down', 'an empty file changes nothing');
 });
 
+test('the help scrolls to its end and back, unless a key bindings file uses those keys', (t) => {
+  const help = stateAfter(healthyState({ columns: 80, rows: 24 }), ...keys('?'));
+  for (const [last, first] of [
+    ['G', 'g'],
+    ['end', 'home'],
+  ] as const) {
+    t.regex(frameOf(stateAfter(help, ...keys(last))), /lines \d+ to (\d+) of \1/u);
+    t.regex(frameOf(stateAfter(help, ...keys(last, first))), /lines 1 to /u);
+  }
+  t.is(remapped({ help: { back: 'g' } }, 'keys.yaml').actionOf('g', ['help']), 'back');
+});
+
 test('in a terminal that is too small, the key that the screen names quits', (t) => {
   const keymap = remapped({ everywhere: { quit: 'x' } }, 'keys.yaml');
   const state = { ...healthyState(), keymap, size: { columns: 39, rows: 11 } };
