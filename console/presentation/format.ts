@@ -1,4 +1,6 @@
 /** Formats numbers, durations and times for operators. Pure: the caller passes the time. */
+import { formatPosition, type Position } from '../../messaging/position.js';
+import type { Phrase } from '../../messaging/text/phrase.js';
 import { formatClock, formatCount, formatDuration } from '../../messaging/text/words.js';
 
 export {
@@ -21,6 +23,11 @@ export function formatRate(value: number): string {
 /** Age of a value. Below a second the text is constant, so that the screen does not flicker. */
 export function formatAge(ageMs: number): string {
   return ageMs < 1_000 ? '<1 s' : formatDuration(ageMs);
+}
+
+/** A position that advances with every write. Only its index is volatile, so a screen reader reports a new timeline. */
+export function positionPhrase(position: Position | null): Phrase {
+  return { text: formatPosition(position), stableText: formatPosition(position && { ...position, index: 0 }) };
 }
 
 /** `0.84 ms`, `12 ms`, or `-` without a measurement. */

@@ -3,6 +3,7 @@
  * Everything on the screen passes through here, so that no line is wider than planned.
  */
 import { eastAsianWidth } from 'get-east-asian-width';
+import { asPhrase, type Phrase } from '../../messaging/text/phrase.js';
 
 const ascii = /^[\x20-\x7e]*$/;
 /**
@@ -146,4 +147,17 @@ function segmentsOf(text: string): Intl.Segments {
 export function graphemes(text: string): readonly string[] {
   if (ascii.test(text)) return [...text];
   return Array.from(segmentsOf(text), (part) => part.segment);
+}
+
+/**
+ * Wraps a phrase. A volatile value can move the line breaks, so all lines share one stable text, and a screen reader
+ * gets either all of the old lines or all of the new ones.
+ */
+export function wrapPhrase(phrase: string | Phrase, width: number): readonly Phrase[] {
+  const { text, stableText } = asPhrase(phrase);
+  const lines = wrap(text, width);
+  return lines.map((line, index) => ({
+    text: line,
+    stableText: stableText === undefined ? undefined : `${index}/${lines.length} ${stableText}`,
+  }));
 }

@@ -1,4 +1,7 @@
 /** Everything that needs attention, worst first, with the remedies and their keys. */
+
+import { phraseOf } from '../../messaging/health/reason.js';
+import { volatile } from '../../messaging/text/phrase.js';
 import { formatAge } from '../presentation/format.js';
 import type { QuickFix } from '../state/actions/quick-fixes.js';
 import { glyphs } from '../theme.js';
@@ -21,13 +24,13 @@ export function Attention({ quickFixes }: { readonly quickFixes: readonly QuickF
 function quickFixLines(viewport: Viewport, { reason, number }: QuickFix): readonly Spans[] {
   const { width, now } = viewport;
   const tone = reason.level === 'info' ? 'plain' : reason.level;
-  const [first = [], ...rest] = sentenceLines(glyphs[reason.level], reason.sentence, width - 4, tone, reason.level);
+  const [first = [], ...rest] = sentenceLines(glyphs[reason.level], phraseOf(reason), width - 4, tone, reason.level);
   const since = reason.since == null ? '' : `, raised ${formatAge(Math.max(0, now - reason.since))} ago`;
   return [
     justify(first, quickFixSpans(viewport, number), width),
     ...rest,
     ...remedyLines(reason.remedy === '' ? 'Nothing needs to be done.' : reason.remedy, width),
-    [{ text: `   ${reason.code}${since}`, tone: 'dim' }],
+    [{ ...volatile(since, (age) => `   ${reason.code}${age}`), tone: 'dim' }],
     [],
   ];
 }

@@ -1,12 +1,12 @@
 import { entityYaml, type FieldChange, fieldChanges, inDetail } from '../presentation/entity-document.js';
-import { formatAge, plural } from '../presentation/format.js';
+import { plural } from '../presentation/format.js';
 import { textLines } from '../presentation/yaml.js';
 import { confirmationOf, nameOf } from '../state/actions/change.js';
 import type { ChangeOverlay } from '../state/overlays.js';
 import { glyphs } from '../theme.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
 import { Dialog } from './components/dialog.js';
-import { headingSpans } from './components/heading.js';
+import { headingSpans, waitingSpan } from './components/heading.js';
 import type { Spans } from './components/line.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { errorLines } from './details.js';
@@ -58,7 +58,7 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
       ];
     case 'writing':
       return [
-        title([{ text: `saving it on the leader, ${formatAge(viewport.now - phase.since)}`, tone: 'info' }]),
+        title([waitingSpan('saving it on the leader', viewport.now - phase.since)]),
         ...fieldLinesOf(dialog, width),
       ];
     case 'refused':

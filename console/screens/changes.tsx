@@ -1,5 +1,6 @@
 import { formatPosition } from '../../messaging/position.js';
 import type { PastChange, UndoObstacle, UndoPlan } from '../../messaging/schemas/changes.js';
+import { volatile } from '../../messaging/text/phrase.js';
 import { formatAge, formatCount, formatTime } from '../presentation/format.js';
 import { changeText, countsText, fieldsOf, fieldsOfStep, undoPartsText } from '../presentation/past-changes.js';
 import { mayOverwrite, mayTypeUndo } from '../state/actions/undo.js';
@@ -8,7 +9,7 @@ import { glyphs } from '../theme.js';
 import { changeOfField } from './change.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
 import { Dialog } from './components/dialog.js';
-import { headingSpans } from './components/heading.js';
+import { headingSpans, waitingSpan } from './components/heading.js';
 import type { Spans } from './components/line.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { errorLines } from './details.js';
@@ -23,7 +24,10 @@ export function pastChangeLines(viewport: Viewport, change: PastChange): readonl
   const { position, by, at, requestId, entity } = change;
   const about: readonly Field[] = [
     { name: 'By', value: by },
-    { name: 'At', value: `${formatTime(at)}, ${formatAge(Math.max(0, viewport.now - at))} ago` },
+    {
+      name: 'At',
+      value: volatile(formatAge(Math.max(0, viewport.now - at)), (age) => `${formatTime(at)}, ${age} ago`),
+    },
     { name: 'Request', value: requestId },
   ];
   const isOne = change.counts.reduce((sum, { count }) => sum + count, 0) === 1;
@@ -82,7 +86,7 @@ function undoLines(viewport: Viewport, dialog: UndoOverlay): readonly Spans[] {
       ];
     case 'undoing':
       return [
-        title([{ text: `the leader is undoing it, ${formatAge(viewport.now - phase.since)}`, tone: 'info' }]),
+        title([waitingSpan('the leader is undoing it', viewport.now - phase.since)]),
         ...planLines(viewport, phase.plan),
       ];
     case 'refused':

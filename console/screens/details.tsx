@@ -4,10 +4,11 @@ import { leaderOf, membersOf } from '../../messaging/health/members.js';
 import { formatPosition } from '../../messaging/position.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { RouterView } from '../../messaging/schemas/router.js';
+import { joinPhrases, volatile } from '../../messaging/text/phrase.js';
 import { memberState } from '../presentation/columns/members.js';
 import { newestChange, routerBehind, routerState, routerSync } from '../presentation/columns/routers.js';
 import { entityYaml } from '../presentation/entity-document.js';
-import { formatAge, formatBytes, formatCount, formatTime } from '../presentation/format.js';
+import { formatAge, formatBytes, formatCount, formatTime, positionPhrase } from '../presentation/format.js';
 import { textLines, yamlLines } from '../presentation/yaml.js';
 import { type SnapshotRow, snapshotRows } from '../state/data/snapshots.js';
 import type { EntityData, EventRow, Facts, RouterData, SnapshotData } from '../state/state.js';
@@ -122,11 +123,16 @@ function routerFields(facts: Facts, routers: RouterData, view: RouterView): read
     {
       name: 'Applied',
       value:
-        view.applied === undefined ? 'not reported by the router' : `up to ${formatPosition(view.applied.position)}`,
+        view.applied === undefined
+          ? 'not reported by the router'
+          : joinPhrases(['up to ', positionPhrase(view.applied.position)]),
     },
     {
       name: 'Position',
-      value: `${formatPosition(position)}${behind === null ? '' : `, ${formatCount(behind)} behind the newest change`}`,
+      value: joinPhrases([
+        positionPhrase(position),
+        behind === null ? '' : `, ${formatCount(behind)} behind the newest change`,
+      ]),
     },
     { name: 'Scope', value: view.scope === 'own' ? 'its own part of the model' : 'the whole model' },
     {
@@ -140,7 +146,7 @@ function routerFields(facts: Facts, routers: RouterData, view: RouterView): read
     },
     { name: 'Version', value: `${view.version}, protocol ${view.protocolVersion ?? 'not agreed'}` },
     { name: 'Hello answered by', value: view.connectedTo ?? '-' },
-    { name: 'Last contact', value: `${formatAge(since)} ago` },
+    { name: 'Last contact', value: volatile(`${formatAge(since)} ago`) },
   ];
 }
 
@@ -166,7 +172,7 @@ export function EntityScreen({
     return <TextScreen lines={problem.length > 0 ? problem : [[{ text: ' Reading ...', tone: 'dim' }]]} />;
   }
   const info: Spans = [
-    { text: `at ${formatPosition(entity.position)}`, tone: 'dim' },
+    { ...joinPhrases(['at ', positionPhrase(entity.position)]), tone: 'dim' },
     ...ageSpans(viewport, readAt ?? viewport.now, entityError?.message ?? null),
   ];
   const title = headingSpans({ title: `${kind} ${entity.entity.name}`, info, width });

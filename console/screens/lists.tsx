@@ -1,8 +1,16 @@
 /** Screens that consist of one list: controllers, routers, the model by kind, events, operations. */
 import { Box } from 'ink';
 import { configurationOf } from '../../messaging/health/members.js';
-import { formatPosition } from '../../messaging/position.js';
-import { formatAge, formatCount, formatDuration, formatTime, listed, plural } from '../presentation/format.js';
+import { joinPhrases, volatile } from '../../messaging/text/phrase.js';
+import {
+  formatAge,
+  formatCount,
+  formatDuration,
+  formatTime,
+  listed,
+  plural,
+  positionPhrase,
+} from '../presentation/format.js';
 import type { Origin } from '../state/clusters.js';
 import { knownIncidents } from '../state/data/history.js';
 import type { KindCount } from '../state/data/model-data.js';
@@ -50,8 +58,8 @@ export function Changes({ pane, changes }: Props<{ changes: ChangeList }>) {
 function changesInfo(viewport: Viewport, { readAt, error, more, forgotten }: ChangeList): Spans {
   if (readAt === null)
     return error === null ? [] : [{ text: `${glyphs.bad} ${error.message} ${error.remedy}`, tone: 'bad' }];
-  const reach = more ? 'only the newest' : `all after ${formatPosition(forgotten)}`;
-  return [{ text: reach, tone: 'dim' }, ...(error === null ? [] : ageSpans(viewport, readAt, error.message))];
+  const reach = more ? { text: 'only the newest' } : joinPhrases(['all after ', positionPhrase(forgotten)]);
+  return [{ ...reach, tone: 'dim' }, ...(error === null ? [] : ageSpans(viewport, readAt, error.message))];
 }
 
 export function Events({ pane, events }: Props<{ events: EventData }>) {
@@ -88,8 +96,8 @@ export function Operations({ pane, operations, connected }: Props<{ operations: 
   // Show the age only after an error or a disconnect. Otherwise the console receives every step of an operation, so the
   // list is always current.
   if (error !== null || !connected) {
-    const age = readAt === null ? 'never read' : `read ${formatDuration(now - readAt)} ago`;
-    info.push({ text: `  ${glyphs.warn} ${age}${error === null ? '' : `: ${error.message}`}`, tone: 'warn' });
+    const age = readAt === null ? 'never read' : volatile(`read ${formatDuration(now - readAt)} ago`);
+    info.push({ ...joinPhrases([`  ${glyphs.warn} `, age, error === null ? '' : `: ${error.message}`]), tone: 'warn' });
   }
   return <ListScreen pane={pane} title="Operations" info={info} />;
 }
@@ -129,7 +137,8 @@ function snapshotsInfo({ byNode, readAt }: SnapshotData, now: number): Spans {
   // This list is read only every few seconds, so its age is always shown instead of appearing and disappearing.
   const age = readAt === null ? '' : `, read ${formatAge(now - readAt)} ago`;
   return [
-    { text: `on ${plural(byNode.size, 'controller')}${age}`, tone: 'dim' },
+    { text: `on ${plural(byNode.size, 'controller')}`, tone: 'dim' },
+    { ...volatile(age), tone: 'dim' },
     ...(silent.length > 0
       ? [{ text: `  ${glyphs.warn} no answer from ${listed(silent)}`, tone: 'warn' as const }]
       : []),
@@ -159,7 +168,7 @@ function modelInfo(viewport: Viewport, { readAt, error, position, more }: ModelD
     return error === null ? [] : [{ text: `${glyphs.bad} ${error.message} ${error.remedy}`, tone: 'bad' }];
   const cut = `  ${glyphs.warn} only the first ${formatCount(entitiesMax)}; narrow with ${viewport.keyOf('filter')}`;
   return [
-    { text: `at ${formatPosition(position)}`, tone: 'dim' },
+    { ...joinPhrases(['at ', positionPhrase(position)]), tone: 'dim' },
     ...(more ? [{ text: cut, tone: 'warn' as const }] : []),
     ...ageSpans(viewport, readAt, error?.message ?? null),
   ];

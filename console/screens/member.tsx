@@ -1,9 +1,11 @@
 /** The details of one controller: its own status, and the leader's view of it. */
 
 import { lagOf, leaderOf, type MemberRow, membersOf, type RaftView } from '../../messaging/health/members.js';
+import { phraseOf } from '../../messaging/health/reason.js';
 import { gateText } from '../../messaging/health/version-reasons.js';
 import { formatPosition } from '../../messaging/position.js';
 import type { NodeStatus, ProgressView } from '../../messaging/schemas/status.js';
+import { joinPhrases, volatile } from '../../messaging/text/phrase.js';
 import { shellOption } from '../../messaging/text/shell-word.js';
 import { memberRole, memberState } from '../presentation/columns/members.js';
 import {
@@ -16,6 +18,7 @@ import {
   formatRate,
   formatTime,
   inOrder,
+  positionPhrase,
 } from '../presentation/format.js';
 import { fitted } from '../presentation/text.js';
 import { newest, slots } from '../state/data/series.js';
@@ -53,7 +56,7 @@ export function memberLines(viewport: Viewport, facts: Facts, row: MemberRow): r
   const attention = reasons.flatMap((reason) => [
     ...sentenceLines(
       glyphs[reason.level],
-      reason.sentence,
+      phraseOf(reason),
       width,
       reason.level === 'info' ? 'plain' : reason.level,
       reason.level,
@@ -121,10 +124,10 @@ function identityFields(status: NodeStatus, now: number): readonly Field[] {
     { name: 'Version', value: `${status.version}, protocol ${min === max ? max : `${min} to ${max}`}` },
     {
       name: 'Started',
-      value: `${formatTime(status.startedAt)}, ${formatDuration(now - status.startedAt)} ago`,
+      value: volatile(formatDuration(now - status.startedAt), (age) => `${formatTime(status.startedAt)}, ${age} ago`),
     },
     { name: 'Cluster id', value: status.clusterId ?? '-' },
-    { name: 'Position', value: formatPosition(status.position) },
+    { name: 'Position', value: positionPhrase(status.position) },
     { name: 'Reached at', value: status.addresses.join(', ') || '-' },
     ...(status.http === null ? [] : [{ name: 'Health at', value: `http://${status.http}/readyz, /metrics` }]),
     { name: 'Feature gates', value: gateText(status.gates) || 'none enabled' },
@@ -160,8 +163,13 @@ function progressField(progress: ProgressView): Field {
   const { state, match, lastContactMs, active } = progress;
   const lag = lagOf(progress);
   const held = lag === null ? 'its log is unknown' : `match ${formatCount(match)}, ${formatCount(lag)} behind`;
-  const contact = lastContactMs === null ? 'no contact in this term' : `last contact ${formatAge(lastContactMs)} ago`;
-  return { name: 'Seen by the leader', value: `${state}, ${held}, ${contact}`, tone: active ? undefined : 'bad' };
+  const contact =
+    lastContactMs === null ? 'no contact in this term' : volatile(`last contact ${formatAge(lastContactMs)} ago`);
+  return {
+    name: 'Seen by the leader',
+    value: joinPhrases([state, held, contact], ', '),
+    tone: active ? undefined : 'bad',
+  };
 }
 
 function progressLines(raft: RaftView): readonly Spans[] {
@@ -181,7 +189,7 @@ function progressLines(raft: RaftView): readonly Spans[] {
         const behind = lag === null ? '-' : formatCount(lag);
         return [
           {
-            text: row(each.id, state, match, formatCount(each.next), behind, contact),
+            ...volatile(contact, (age) => row(each.id, state, match, formatCount(each.next), behind, age)),
             tone,
           },
         ];
@@ -226,7 +234,10 @@ function backupFields({ backup, counters }: NodeStatus, now: number): readonly F
       value:
         last === null
           ? 'none yet'
-          : `${formatAge(Math.max(0, now - last.at))} ago, ${formatBytes(last.sizeBytes)} at ${formatPosition(last.position)}: ${last.path}`,
+          : volatile(
+              formatAge(Math.max(0, now - last.at)),
+              (age) => `${age} ago, ${formatBytes(last.sizeBytes)} at ${formatPosition(last.position)}: ${last.path}`,
+            ),
     },
     { name: 'Next', value: formatTime(backup.nextAt) },
   );

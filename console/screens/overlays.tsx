@@ -159,7 +159,7 @@ function paletteTitleWidth(columns: number): number {
 function commandSpans(command: Command, selected: boolean, titleWidth: number): Spans {
   const { blocked } = command;
   return [
-    { text: selected ? '▸ ' : '  ', tone: 'accent' },
+    { text: selected ? '▸ ' : '  ', tone: 'accent', isDecoration: true },
     { text: fitted(shownTitle(command), titleWidth), tone: blocked === null ? 'plain' : 'dim' },
     blocked === null ? { text: `  ${command.id}`, tone: 'dim' } : { text: `  ${glyphs.warn} ${blocked}`, tone: 'warn' },
   ];

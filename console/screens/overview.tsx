@@ -1,6 +1,7 @@
 /** The overview of the cluster: reasons for attention, controllers, rates, routers and recent events. */
 import { Box, useIsScreenReaderEnabled } from 'ink';
 import { configurationOf, lastLeaderOf, leaderOf, membersOf } from '../../messaging/health/members.js';
+import { joinPhrases, volatile } from '../../messaging/text/phrase.js';
 import { isRejecting } from '../presentation/columns/routers.js';
 import { formatCount, formatDuration, formatLatency, formatRate, plural } from '../presentation/format.js';
 import type { QuickFix } from '../state/actions/quick-fixes.js';
@@ -74,7 +75,7 @@ export function Overview({ facts, data }: { readonly facts: Facts; readonly data
         <Lines lines={[ratesSpans(rates, latencySpans(facts), columns), []]} width={columns} height={2} />
       )}
       {layout.beside ? (
-        <Box gap={gapColumns}>
+        <Box gap={gapColumns} flexDirection={spoken ? 'column' : 'row'}>
           {panel('routers', Math.floor((columns - gapColumns) / 2), layout.routers)}
           {panel('events', Math.ceil((columns - gapColumns) / 2), layout.events)}
         </Box>
@@ -150,11 +151,11 @@ function reasonLines(viewport: Viewport, { reason, number }: QuickFix, width: nu
   const { sentence, remedy } = reasonTexts(reason, width);
   const tone = reason.level === 'info' ? 'plain' : reason.level;
   return [
-    ...sentence.map((text, index): Spans => {
-      if (index > 0) return [{ text: `   ${text}`, tone }];
+    ...sentence.map((line, index): Spans => {
+      if (index > 0) return [{ ...joinPhrases(['   ', line]), tone }];
       const first: Spans = [
         { text: ` ${glyphs[reason.level]} `, tone: reason.level },
-        { text, tone },
+        { ...line, tone },
       ];
       return justify(first, quickFixSpans(viewport, number), width);
     }),
@@ -172,7 +173,7 @@ function incidentSpans({ keyOf }: Viewport, last: LastIncident | null): Spans {
     { text: key, tone: 'key' },
     { text: ')', tone },
   ];
-  return [{ text: ` ${last.text}`, tone }, ...(key === '' ? [] : hint)];
+  return [{ ...joinPhrases([' ', last]), tone }, ...(key === '' ? [] : hint)];
 }
 
 function membersInfo(facts: Facts): Spans {
@@ -248,7 +249,8 @@ function countRouters(views: RouterData['views']): RouterCounts {
 export function ageSpans({ now }: { readonly now: number }, readAt: number, problem: string | null): Spans {
   const age = now - readAt;
   if (age <= staleAfterMs) return [];
-  return [{ text: `  ${formatDuration(age)} old${problem === null ? '' : `: ${problem}`}`, tone: 'warn' }];
+  const cause = problem === null ? '' : `: ${problem}`;
+  return [{ ...volatile(formatDuration(age), (time) => `  ${time} old${cause}`), tone: 'warn' }];
 }
 
 function eventsInfo({ rows }: EventData): Spans {

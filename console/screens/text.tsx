@@ -1,8 +1,9 @@
 /** Screens that consist of text. Functions produce the lines, which scroll together. */
 import { Box } from 'ink';
 import { createContext, useContext, useLayoutEffect } from 'react';
+import type { Phrase } from '../../messaging/text/phrase.js';
 import { formatCount } from '../presentation/format.js';
-import { fitted, wrap } from '../presentation/text.js';
+import { fitted, wrapPhrase } from '../presentation/text.js';
 import { countersInWords } from '../state/data/counters.js';
 import type { Tone } from '../theme.js';
 import { Line, type Spans } from './components/line.js';
@@ -50,7 +51,7 @@ export function TextScreen(props: TextScreenProps) {
 
 export interface Field {
   readonly name: string;
-  readonly value: string;
+  readonly value: string | Phrase;
   readonly tone?: Tone | undefined;
 }
 
@@ -58,10 +59,10 @@ export interface Field {
 export function fieldLines(fields: readonly Field[], width: number): readonly Spans[] {
   const nameWidth = 20;
   return fields.flatMap(({ name, value, tone }) =>
-    wrap(value, Math.max(10, width - nameWidth - 4)).map(
+    wrapPhrase(value, Math.max(10, width - nameWidth - 4)).map(
       (line, index): Spans => [
         { text: `  ${fitted(index === 0 ? name : '', nameWidth)} `, tone: 'dim' },
-        { text: line, tone },
+        { ...line, tone },
       ],
     ),
   );
@@ -70,15 +71,15 @@ export function fieldLines(fields: readonly Field[], width: number): readonly Sp
 /** A sentence wrapped to several rows, with a mark on the first one. */
 export function sentenceLines(
   mark: string,
-  text: string,
+  text: string | Phrase,
   width: number,
   tone: Tone,
   markTone: Tone = tone,
 ): readonly Spans[] {
-  return wrap(text, Math.max(10, width - 4)).map(
+  return wrapPhrase(text, Math.max(10, width - 4)).map(
     (line, index): Spans => [
       { text: index === 0 ? ` ${mark} ` : '   ', tone: markTone },
-      { text: line, tone },
+      { ...line, tone },
     ],
   );
 }

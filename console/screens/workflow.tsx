@@ -1,5 +1,6 @@
 import type { OperationPlan, OperationView } from '../../messaging/index.js';
 import { isResumable } from '../../messaging/schemas/operations.js';
+import { volatile } from '../../messaging/text/phrase.js';
 import { capital, formatAge, formatDuration, plural } from '../presentation/format.js';
 import { knownUntil, operationState, resumptionSentences, titleOf } from '../presentation/operation.js';
 import { entityTexts } from '../presentation/restored-entities.js';
@@ -12,7 +13,7 @@ import type { State } from '../state/state.js';
 import { glyphs } from '../theme.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
 import { Dialog } from './components/dialog.js';
-import { headingSpans } from './components/heading.js';
+import { headingSpans, waitingSpan } from './components/heading.js';
 import type { Spans } from './components/line.js';
 import {
   findingLines,
@@ -55,7 +56,7 @@ export function Preparing({ dialog }: { readonly dialog: PreparingOverlay }) {
     title: `Restore ${dialog.name}`,
     info:
       dialog.error === null
-        ? [{ text: `${dialog.progress}, ${waited}; nothing was changed yet`, tone: 'info' }]
+        ? [{ ...volatile(waited, (time) => `${dialog.progress}, ${time}; nothing was changed yet`), tone: 'info' }]
         : [{ text: 'the file could not be prepared; nothing was changed', tone: 'bad' }],
     width,
   });
@@ -90,21 +91,22 @@ function dialogLines(viewport: Viewport, records: Records, dialog: WorkflowOverl
   const title = (info: Spans): Spans => headingSpans({ title: capital(what), info, width });
   switch (phase.step) {
     case 'planning':
-      return [
-        title([{ text: `the leader is running the checks, ${formatAge(viewport.now - phase.since)}`, tone: 'info' }]),
-      ];
+      return [title([waitingSpan('the leader is running the checks', viewport.now - phase.since)])];
     case 'asking':
       return dialog.aim.type === 'cancel' ? cancelLines(viewport, records, title, dialog.aim.operation) : [];
     case 'starting':
       return [
-        title([{ text: `requesting it, ${formatAge(viewport.now - phase.since)}`, tone: 'info' }]),
+        title([waitingSpan('requesting it', viewport.now - phase.since)]),
         ...(phase.plan === null ? [] : planLines(phase.plan, width)),
       ];
     case 'planned': {
       const age = viewport.now - phase.at;
       return [
         title([
-          { text: `nothing was changed yet; checked ${formatAge(age)} ago`, tone: age > 30_000 ? 'warn' : 'dim' },
+          {
+            ...volatile(formatAge(age), (time) => `nothing was changed yet; checked ${time} ago`),
+            tone: age > 30_000 ? 'warn' : 'dim',
+          },
         ]),
         ...(phase.how === null
           ? []
@@ -187,17 +189,10 @@ function recordLines(
   const held = records.operations.byId.get(id);
   if (held === undefined) return [...problem, [{ text: ' Reading the record of the operation ...', tone: 'dim' }]];
   const silent = viewport.now - held.heardAt;
-  const stale: Spans[] =
-    held.operation.finishedAt === null && silent > operationSilentMs
-      ? [
-          [
-            {
-              text: ` ${glyphs.warn} No update for ${formatDuration(silent)}${records.connection.up ? '; requesting its record' : ''}.`,
-              tone: 'warn',
-            },
-          ],
-        ]
-      : [];
+  const request = records.connection.up ? '; requesting its record' : '';
+  const warning = volatile(formatDuration(silent), (time) => ` ${glyphs.warn} No update for ${time}${request}.`);
+  const isStale = held.operation.finishedAt === null && silent > operationSilentMs;
+  const stale: Spans[] = isStale ? [[{ ...warning, tone: 'warn' }]] : [];
   return [...operationLines(viewport, records, held.operation, next(held.operation)), ...stale, ...problem];
 }
 
@@ -226,7 +221,7 @@ function operationLines(
     title: titleOf(operation),
     info: [
       { text, tone },
-      { text: `  ${took}`, tone: 'dim' },
+      { ...volatile(`  ${took}`), tone: 'dim' },
     ],
     width,
   });

@@ -1,8 +1,10 @@
 /** Divides the rows of the screen. The reducer needs the sizes for paging and scrolling, the screens for drawing. */
 
 import { keepersOf, membersOf } from '../../messaging/health/members.js';
+import { phraseOf } from '../../messaging/health/reason.js';
 import type { Reason } from '../../messaging/health/reasons.js';
-import { wrap } from '../presentation/text.js';
+import type { Phrase } from '../../messaging/text/phrase.js';
+import { wrap, wrapPhrase } from '../presentation/text.js';
 import { reasonsOf } from './actions/quick-fixes.js';
 import { columnsMin, rowsMin } from './limits.js';
 import { shownRows } from './lists/rows.js';
@@ -125,9 +127,13 @@ function schedulesRows(state: State): number {
 }
 
 /** A reason on the overview, wrapped like the flash message. */
-export function reasonTexts({ sentence, remedy }: Reason, columns: number): FlashLines {
+export function reasonTexts(
+  reason: Reason,
+  columns: number,
+): { readonly sentence: readonly Phrase[]; readonly remedy: readonly string[] } {
+  const { remedy } = reason;
   return {
-    sentence: wrap(sentence, columns - flashIndent - quickFixKeyWidth),
+    sentence: wrapPhrase(phraseOf(reason), columns - flashIndent - quickFixKeyWidth),
     remedy: wrap(remedy === '' ? 'Nothing needs to be done.' : `→ ${remedy}`, columns - flashIndent - 1),
   };
 }

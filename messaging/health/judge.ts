@@ -4,6 +4,7 @@
  * counts as healthy.
  */
 import type { ConfigurationView, NodeStatus } from '../schemas/status.js';
+import { joinPhrases, type Phrase, volatile } from '../text/phrase.js';
 import { formatClock, formatCount, formatDuration, inOrder, listed, plural } from '../text/words.js';
 import { type RemedyCommands, shellCommands } from './commands.js';
 import { insecureReasons } from './insecurity.js';
@@ -20,6 +21,7 @@ import {
   membersOf,
   withoutSilent,
 } from './members.js';
+import { type Statement, statementOf } from './reason.js';
 import {
   alarmReasons,
   configurationReasons,
@@ -41,9 +43,8 @@ import {
   spareVoters,
 } from './voters.js';
 
-export interface Health {
+export interface Health extends Statement {
   readonly level: Level;
-  readonly sentence: string;
   /** The sentence without the name of the leader, for narrow screens; absent if it has no shorter form. */
   readonly brief?: string;
   /** Worst first. */
@@ -100,12 +101,12 @@ const noWrites: Writes = { ableVoters: [], takesWrites: false };
 
 function result(
   level: Level,
-  sentence: string,
+  sentence: string | Phrase,
   reasons: readonly Reason[],
   failuresSurvived: number | null,
   writes = writesUnknown,
 ): Health {
-  return { level, sentence, reasons: worstFirst(reasons), failuresSurvived, ...writes };
+  return { level, ...statementOf(sentence), reasons: worstFirst(reasons), failuresSurvived, ...writes };
 }
 
 function cutOff(facts: ClusterFacts): Health {
@@ -120,7 +121,8 @@ function cutOff(facts: ClusterFacts): Health {
     remedy: `It reconnects automatically. Check ${server ?? 'the NATS server'} and the network to it.`,
     node: null,
   };
-  return result('bad', `Console disconnected from NATS for ${forText}; ${seen}`, [reason], null);
+  const sentence = volatile(forText, (time) => `Console disconnected from NATS for ${time}; ${seen}`);
+  return result('bad', sentence, [reason], null);
 }
 
 function nobodyHeard(facts: ClusterFacts): Health {
@@ -135,7 +137,8 @@ function nobodyHeard(facts: ClusterFacts): Health {
     node: null,
   };
   const forText = waited === null ? '' : ` for ${formatDuration(waited)}`;
-  return result('bad', `NO CONTROLLER of cluster ${facts.cluster} seen${forText}`, [reason], null, noWrites);
+  const sentence = volatile(forText, (time) => `NO CONTROLLER of cluster ${facts.cluster} seen${time}`);
+  return result('bad', sentence, [reason], null, noWrites);
 }
 
 function allSilent(facts: ClusterFacts): Health {
@@ -150,7 +153,7 @@ function allSilent(facts: ClusterFacts): Health {
   };
   return result(
     'bad',
-    `NO CONTROLLER seen for ${silentFor}; the data shown is from ${formatClock(heardLast)}`,
+    volatile(silentFor, (time) => `NO CONTROLLER seen for ${time}; the data shown is from ${formatClock(heardLast)}`),
     [reason],
     null,
     noWrites,
@@ -314,7 +317,7 @@ function withoutLeader(
   };
   return result(
     'bad',
-    `NO LEADER${forText}: ${up} of ${voters.length} voters reachable, an election is due`,
+    volatile(forText, (time) => `NO LEADER${time}: ${up} of ${voters.length} voters reachable, an election is due`),
     [reason, ...reasons],
     null,
     noWrites,
@@ -347,21 +350,7 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
       noWrites,
     );
   }
-  if (age > staleAfterMs) {
-    const reason: Reason = {
-      code: 'leader-silent',
-      level: 'bad',
-      sentence: `Leader ${id} has sent no status for ${formatDuration(age)}, and there is no new leader.`,
-      remedy: `${electionTakes} If this continues, check the other members.`,
-      node: id,
-    };
-    return result(
-      'bad',
-      `UNCERTAIN: leader ${id} silent for ${formatDuration(age)}; its last status is from ${formatClock(record.heardAt)}`,
-      [reason, ...reasons],
-      null,
-    );
-  }
+  if (age > staleAfterMs) return withSilentLeader(facts, leader, reasons);
   const spare = spareVoters(configuration, isAble);
   const mayYetAnswer = (voter: string): boolean => isAble(voter) || inabilities.get(voter) === 'unheard';
   if (spare < 0 && spareVoters(configuration, mayYetAnswer) >= 0)
@@ -371,7 +360,7 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
     const { sentence, reason } = stopped;
     // The leader may already report the same problem as an alarm. Do not list it twice.
     const isSaid = reasons.some(({ code }) => code === reason.code);
-    return result('bad', `NO WRITES: ${sentence}`, isSaid ? reasons : [reason, ...reasons], 0, {
+    return result('bad', joinPhrases(['NO WRITES: ', sentence]), isSaid ? reasons : [reason, ...reasons], 0, {
       ableVoters,
       takesWrites: false,
     });
@@ -400,6 +389,24 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
   return serving(level, reserveOnly ? 'NO RESERVE' : 'DEGRADED');
 }
 
+function withSilentLeader(facts: ClusterFacts, { record }: Leader, reasons: readonly Reason[]): Health {
+  const id = record.status.node;
+  const age = formatDuration(ageOf(facts, record));
+  const reason: Reason = {
+    code: 'leader-silent',
+    level: 'bad',
+    ...statementOf(volatile(age, (time) => `Leader ${id} has sent no status for ${time}, and there is no new leader.`)),
+    remedy: `${electionTakes} If this continues, check the other members.`,
+    node: id,
+  };
+  const last = formatClock(record.heardAt);
+  const sentence = volatile(
+    age,
+    (time) => `UNCERTAIN: leader ${id} silent for ${time}; its last status is from ${last}`,
+  );
+  return result('bad', sentence, [reason, ...reasons], null);
+}
+
 /**
  * Returns the reason why a voter does not count, or null if it counts. Uses both the leader's view of the voter and the
  * voter's own status.
@@ -421,7 +428,7 @@ function stoppedWrites(
   { record, raft }: Leader,
   spare: number,
   inabilities: ReadonlyMap<string, Inability | null>,
-): { readonly sentence: string; readonly reason: Reason } | null {
+): { readonly sentence: string | Phrase; readonly reason: Reason } | null {
   const id = record.status.node;
   if (spare < 0) {
     const full = [...inabilities].flatMap(([voter, found]) => (found === 'full' ? [voter] : []));
@@ -443,7 +450,10 @@ function stoppedWrites(
   const stalledMs = raft.stalledMs ?? 0;
   if (stalledMs < (raft.stalledMsMax ?? commitMsMax)) return null;
   return {
-    sentence: `leader ${id} is running, but has committed nothing for ${formatDuration(stalledMs)} while writes wait`,
+    sentence: volatile(
+      formatDuration(stalledMs),
+      (time) => `leader ${id} is running, but has committed nothing for ${time} while writes wait`,
+    ),
     reason: {
       code: 'writes-stalled',
       level: 'bad',

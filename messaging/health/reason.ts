@@ -1,11 +1,27 @@
+import { asPhrase, type Phrase } from '../text/phrase.js';
 import type { Level } from './level.js';
 
+/** A sentence about the health of a cluster. */
+export interface Statement {
+  readonly sentence: string;
+  /** The sentence without its volatile value (see `Phrase`); absent if it has none. */
+  readonly stableSentence?: string | undefined;
+}
+
+export function statementOf(given: string | Phrase): Statement {
+  const { text, stableText } = asPhrase(given);
+  return stableText === undefined ? { sentence: text } : { sentence: text, stableSentence: stableText };
+}
+
+export function phraseOf({ sentence, stableSentence }: Statement): Phrase {
+  return { text: sentence, stableText: stableSentence };
+}
+
 /** One thing that affects the health of a cluster. */
-export interface Reason {
+export interface Reason extends Statement {
   /** Stable name, e.g. `member-silent`. */
   readonly code: string;
   readonly level: Level;
-  readonly sentence: string;
   /** Remedy; empty where nothing needs to be done. */
   readonly remedy: string;
   /** The controller concerned. */

@@ -3,6 +3,7 @@
  * themselves and each other.
  */
 import type { ConfigurationView } from '../schemas/status.js';
+import { joinPhrases, type Phrase, volatile } from '../text/phrase.js';
 import { formatCount, formatDuration, inOrder, listed, plural } from '../text/words.js';
 import type { RemedyCommands } from './commands.js';
 import type { Level } from './level.js';
@@ -17,7 +18,7 @@ import {
   type MemberRow,
   mayJoin,
 } from './members.js';
-import type { Reason } from './reason.js';
+import { type Reason, statementOf } from './reason.js';
 import { versionReasons } from './version-reasons.js';
 import { isStalled, isUnheard } from './voters.js';
 
@@ -218,14 +219,14 @@ function contactReason(row: MemberRow, leader: Leader | null, commandIfLost: str
           row,
           'status-missing',
           'warn',
-          `${how}, but the leader is in contact with it.`,
+          joinPhrases([how, ', but the leader is in contact with it.']),
           'Check its NATS connection: its status does not arrive.',
         )
       : about(
           row,
           'member-silent',
           grave,
-          `(${row.membership}) ${how}.`,
+          joinPhrases([`(${row.membership}) `, how, '.']),
           leader === null
             ? 'Start it, or fix its network. It cannot be removed while there is no leader.'
             : `Start it, or fix its network. If it will not return: ${commandIfLost}`,
@@ -264,12 +265,18 @@ function contactReason(row: MemberRow, leader: Leader | null, commandIfLost: str
       row,
       'not-acknowledging',
       grave,
-      `answers heartbeats, but has acknowledged no entries for ${formatDuration(progress.stalledMs ?? 0)}.`,
+      volatile(
+        formatDuration(progress.stalledMs ?? 0),
+        (time) => `answers heartbeats, but has acknowledged no entries for ${time}.`,
+      ),
       'Check its disk (sync latency), and its connections at its NATS server.',
     );
   }
   if (progress.lastContactMs === null || progress.lastContactMs <= (progress.stalledMsMax ?? contactMsMax)) return null;
-  const sentence = `was last in contact with the leader ${formatDuration(progress.lastContactMs)} ago.`;
+  const sentence = volatile(
+    formatDuration(progress.lastContactMs),
+    (age) => `was last in contact with the leader ${age} ago.`,
+  );
   return about(row, 'contact-slow', 'warn', sentence, 'Check its load, its disk and the network between them.');
 }
 
@@ -277,11 +284,11 @@ function contactReason(row: MemberRow, leader: Leader | null, commandIfLost: str
  * Describes how long the member has been silent. If this process never received its status, the duration comes from the
  * leader.
  */
-function silenceOf({ ageMs, progress }: MemberRow): string {
-  if (ageMs !== null) return `has been silent for ${formatDuration(ageMs)}`;
+function silenceOf({ ageMs, progress }: MemberRow): string | Phrase {
+  if (ageMs !== null) return volatile(formatDuration(ageMs), (time) => `has been silent for ${time}`);
   return progress === null || progress.lastContactMs === null || progress.active
     ? 'does not answer'
-    : `has not answered the leader for ${formatDuration(progress.lastContactMs)}`;
+    : volatile(formatDuration(progress.lastContactMs), (time) => `has not answered the leader for ${time}`);
 }
 
 function catchUpReason(row: MemberRow): Reason | null {
@@ -303,14 +310,14 @@ function catchUpReason(row: MemberRow): Reason | null {
     row,
     'lags',
     'warn',
-    `is ${formatCount(lag)} entries behind the leader.`,
+    volatile(formatCount(lag), (count) => `is ${count} entries behind the leader.`),
     'If the lag does not decrease, check its disk (sync latency) and its network.',
   );
 }
 
 /** A reason whose sentence begins with the controller's name. */
-function about(row: MemberRow, code: string, level: Level, sentence: string, remedy: string): Reason {
-  return { code, level, sentence: `${row.id} ${sentence}`, remedy, node: row.id };
+function about(row: MemberRow, code: string, level: Level, sentence: string | Phrase, remedy: string): Reason {
+  return { code, level, ...statementOf(joinPhrases([row.id, sentence], ' ')), remedy, node: row.id };
 }
 
 export function alarmReasons(facts: ClusterFacts): readonly Reason[] {

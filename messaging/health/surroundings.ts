@@ -2,10 +2,12 @@
  * Findings about the cluster's environment that need the statuses of several controllers: clock skew, and too few NATS
  * servers.
  */
+
+import { volatile } from '../text/phrase.js';
 import { formatDuration } from '../text/words.js';
 import { clockOffsetMsMax } from './limits.js';
 import { type ClusterFacts, configurationOf, isFresh } from './members.js';
-import type { Reason } from './reasons.js';
+import { type Reason, statementOf } from './reason.js';
 import { majority } from './voters.js';
 
 export function surroundingReasons(facts: ClusterFacts): readonly Reason[] {
@@ -28,12 +30,13 @@ function clockReasons(facts: ClusterFacts): readonly Reason[] {
   return aheads.flatMap(({ node, aheadMs }): readonly Reason[] => {
     const offsetMs = aheadMs - middle;
     if (Math.abs(offsetMs) <= clockOffsetMsMax) return [];
-    const how = `${formatDuration(Math.abs(offsetMs))} ${offsetMs < 0 ? 'behind' : 'ahead of'}`;
-    const sentence =
+    const direction = offsetMs < 0 ? 'behind' : 'ahead of';
+    const sentence = volatile(formatDuration(Math.abs(offsetMs)), (offset) =>
       aheads.length === 2
-        ? `The clock of ${node} is ${how} that of ${aheads[0]?.node}; one of the two is wrong.`
-        : `The clock of ${node} is ${how} those of the other controllers.`;
-    return [{ code: 'clock-differs', level: 'warn', sentence, remedy, node }];
+        ? `The clock of ${node} is ${offset} ${direction} that of ${aheads[0]?.node}; one of the two is wrong.`
+        : `The clock of ${node} is ${offset} ${direction} those of the other controllers.`,
+    );
+    return [{ code: 'clock-differs', level: 'warn', ...statementOf(sentence), remedy, node }];
   });
 }
 

@@ -2,13 +2,13 @@
  * A column of a table, as data. Each column is defined once in this folder; the command line and the console choose the columns
  * that they show, and lay them out.
  */
-import { formatPosition, type Position } from '../../../messaging/position.js';
+import type { Position } from '../../../messaging/position.js';
+import type { Phrase } from '../../../messaging/text/phrase.js';
 import { glyphs, type Level, type Tone } from '../../theme.js';
 import type { ColumnHead } from '../fit-columns.js';
-import { formatCount } from '../format.js';
+import { formatCount, positionPhrase } from '../format.js';
 
-export interface Cell {
-  readonly text: string;
+export interface Cell extends Phrase {
   readonly tone?: Tone;
   /** The text for the command line, which scripts read: without a glyph or grouped digits. Default: `text`. */
   readonly plain?: string;
@@ -48,7 +48,7 @@ export const positionColumn: Column<{ readonly position: Position | null }> = {
   width: 10,
   widthMax: 16,
   align: 'right',
-  cell: (row) => ({ text: formatPosition(row.position) }),
+  cell: (row) => positionPhrase(row.position),
   by: (row) => row.position?.index ?? -1,
 };
 

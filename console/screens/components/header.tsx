@@ -57,11 +57,11 @@ function crumbSpans(crumbs: readonly string[]): Spans {
   ]);
 }
 
-function healthSpans({ level, sentence, brief = sentence }: Health, width: number): Spans {
+function healthSpans({ level, sentence, stableSentence, brief = sentence }: Health, width: number): Spans {
   const whole = ` ${glyphs[level]} ${sentence} `;
   // On a narrow screen, the number of failures that the cluster survives matters more than the name of its leader.
   const text = cells(whole) < width ? whole : ` ${glyphs[level]} ${brief} `;
-  return [{ text: ' ' }, { text, tone: badgeTone(level) }];
+  return [{ text: ' ' }, { text, stableText: stableSentence, tone: badgeTone(level) }];
 }
 
 /**

@@ -1,6 +1,9 @@
 /** The heading of a section: its title, summary information, and a rule that extends to the right edge. */
+
+import { volatile } from '../../../messaging/text/phrase.js';
+import { formatAge } from '../../presentation/format.js';
 import { cells, cutMiddle } from '../../presentation/text.js';
-import { Line, type Spans, widthOf } from './line.js';
+import { Line, type Span, type Spans, widthOf } from './line.js';
 
 interface HeadingProps {
   readonly title: string;
@@ -27,6 +30,11 @@ export function headingSpans({ title, info = [], width, active = false }: Headin
   ];
   const rule = Math.max(0, width - widthOf(left) - 1);
   return rule < 2 ? left : [...left, { text: ' ' }, { text: '─'.repeat(rule), tone: 'rule' }];
+}
+
+/** Information for the heading of a dialog: the activity that it waits for, and for how long it has waited. */
+export function waitingSpan(activity: string, waitedMs: number): Span {
+  return { ...volatile(formatAge(waitedMs), (time) => `${activity}, ${time}`), tone: 'info' };
 }
 
 /** Width of a title with its information. */

@@ -1,14 +1,17 @@
 /** One row of the screen, made of pieces of text with tones. It is drawn as one text node, and only when it has changed. */
 import { Text, useIsScreenReaderEnabled } from 'ink';
 import { createContext, memo, useContext, useRef } from 'react';
+import type { Phrase } from '../../../messaging/text/phrase.js';
 import { cells, clean, cut } from '../../presentation/text.js';
 import type { Theme, Tone } from '../../theme.js';
 import { paint } from './paint.js';
 import { useTheme } from './theme-context.js';
+import { useViewport } from './viewport.js';
 
-export interface Span {
-  readonly text: string;
+export interface Span extends Phrase {
   readonly tone?: Tone | undefined;
+  /** Whether screen readers get a space instead of the text. */
+  readonly isDecoration?: boolean;
 }
 export type Spans = readonly Span[];
 
@@ -53,7 +56,7 @@ export function spokenText(spans: Spans): string {
   return clean(
     spans
       .filter(({ tone }) => tone !== 'rule' && tone !== 'chart')
-      .map(({ text }) => text)
+      .map(({ text, isDecoration }) => (isDecoration === true ? ' ' : text))
       .join(''),
   )
     .replaceAll(/\s+/gu, ' ')
@@ -66,27 +69,26 @@ export function spokenText(spans: Spans): string {
  */
 export const SpokenFor = createContext<unknown>(null);
 
-/** Matches ages and positions, which change constantly without any action of the operator. */
-const passing = /<?\b\d+ (?:s|min|h|d)\b|\b[lr]\d+@\d+/gu;
-const saidAgainMs = 30_000;
+/** How often volatile values are updated. All lines use the same periods, so that the screen is read again only once. */
+const refreshEveryMs = 30_000;
 
-/** The text for screen readers. A line in which only the time has changed is not read again each second. */
-function useSaid(text: string): string {
-  const spokenFor = useContext(SpokenFor);
-  const at = performance.now();
-  const said = useRef({ text, spokenFor, at });
-  const { current } = said;
-  const holds =
-    current.spokenFor === spokenFor &&
-    at - current.at < saidAgainMs &&
-    current.text.replaceAll(passing, '') === text.replaceAll(passing, '');
-  if (!holds) said.current = { text, spokenFor, at };
-  return said.current.text;
+/** The text for screen readers. A line in which only volatile values have changed is not read again each second. */
+function useSpokenText(spans: Spans): string {
+  const next = {
+    text: spokenText(spans),
+    stableText: spokenText(spans.map((span) => ({ ...span, text: span.stableText ?? span.text }))),
+    spokenFor: useContext(SpokenFor),
+    period: Math.floor(useViewport().now / refreshEveryMs),
+  };
+  const held = useRef(next);
+  const { stableText, spokenFor, period } = held.current;
+  if (period !== next.period || spokenFor !== next.spokenFor || stableText !== next.stableText) held.current = next;
+  return held.current.text;
 }
 
 function SpokenLine({ spans, selected = false }: LineProps) {
-  const text = useSaid(spokenText(spans));
-  return text === '' ? null : <Text>{selected ? `selected: ${text.replace(/^▸ ?/u, '')}` : text}</Text>;
+  const text = useSpokenText(spans);
+  return text === '' ? null : <Text>{selected ? `selected: ${text}` : text}</Text>;
 }
 
 /** Spaces look the same in every tone without a background. */
@@ -124,5 +126,8 @@ function paintedLine(theme: Theme, spans: Spans, width: number, selected: boolea
 
 function sameLine(a: LineProps, b: LineProps): boolean {
   if (a.width !== b.width || a.selected !== b.selected || a.spans.length !== b.spans.length) return false;
-  return a.spans.every((span, index) => span.text === b.spans[index]?.text && span.tone === b.spans[index]?.tone);
+  return a.spans.every((span, index) => {
+    const other = b.spans[index];
+    return span.text === other?.text && span.tone === other.tone && span.stableText === other.stableText;
+  });
 }

@@ -1,5 +1,6 @@
 /** Lays out plans and operations for the screens. The texts come from presentation/operation.ts. */
 import type { Finding, Impact, OperationPlan, OperationView, StepRecord } from '../../../messaging/index.js';
+import { volatile } from '../../../messaging/text/phrase.js';
 import { capital } from '../../presentation/format.js';
 import { impactRows, shownFindings, shownStep, trailOf, verdictOf } from '../../presentation/operation.js';
 import { fitted } from '../../presentation/text.js';
@@ -76,7 +77,7 @@ export function stepLines(title: string, steps: readonly StepRecord[], now: numb
     return sentenceLines(' ', text, width - 22, tone === 'dim' ? 'dim' : 'plain').map(
       (line, index): Spans => [
         { text: index === 0 ? `   ${glyph} ${step.state.padEnd(7)} ` : ' '.repeat(13), tone },
-        { text: fitted(index === 0 ? took : '', 7, 'right'), tone: 'dim' },
+        { ...volatile(fitted(index === 0 ? took : '', 7, 'right')), tone: 'dim' },
         { text: '  ' },
         ...line.slice(1),
       ],

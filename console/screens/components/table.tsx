@@ -1,5 +1,6 @@
 /** Draws a list as a table. Only the visible rows are drawn, whatever the length of the list. */
 import { Box, useIsScreenReaderEnabled } from 'ink';
+import { joinPhrases } from '../../../messaging/text/phrase.js';
 import type { ColumnLayout } from '../../presentation/columns/column.js';
 import { type FittedColumn, fitColumns } from '../../presentation/fit-columns.js';
 import { capital, formatCount } from '../../presentation/format.js';
@@ -120,11 +121,11 @@ function rowSpans(row: ShownRow, placed: readonly Placed[], look: RowLook): Span
 /** A row for screen readers: all columns with their titles, except those that change constantly. */
 function spokenRow(row: ShownRow, columns: readonly ColumnLayout[], marked: boolean): Spans {
   const said = columns.flatMap((column, index) => {
-    const { text } = row.cell(index);
-    if (column.restless === true || text === '-') return [];
-    return [index === 0 ? text : `${column.title} ${text}`];
+    const cell = row.cell(index);
+    if (column.restless === true || cell.text === '-') return [];
+    return [index === 0 ? cell : joinPhrases([column.title, cell], ' ')];
   });
-  return [{ text: `${marked ? 'marked: ' : ''}${said.join(', ')}` }];
+  return [{ text: marked ? 'marked: ' : '' }, joinPhrases(said, ', ')];
 }
 
 /** Describes the filter, sort order and marks in the heading of a list. */

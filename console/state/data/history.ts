@@ -5,6 +5,7 @@
 import { type Incident, incidentsOf, inSeconds, isOutage } from '../../../messaging/history/incidents.js';
 import { historyKindOf, historyKinds } from '../../../messaging/history/kinds.js';
 import { incidentKinds, isWithoutHistory, withoutHistory } from '../../../messaging/history/read.js';
+import { type Phrase, volatile } from '../../../messaging/text/phrase.js';
 import { formatAge } from '../../presentation/format.js';
 import { historyPollMs, historyRetryMs, historyRowsMax } from '../limits.js';
 import { eventRowOf } from '../lists/event-row.js';
@@ -110,9 +111,8 @@ export function rowOfIncident(incident: Incident): IncidentRow {
   };
 }
 
-export interface LastIncident {
-  /** For example `Last incident: 2 h ago, leader lost, 1.2 s, ended`. */
-  readonly text: string;
+/** For example `Last incident: 2 h ago, leader lost, 1.2 s, ended`. */
+export interface LastIncident extends Phrase {
   readonly lasts: boolean;
 }
 
@@ -124,6 +124,9 @@ export function lastIncidentOf(state: State): LastIncident | null {
   const { title, startedAt, endedAt } = incident;
   const ago = formatAge(Math.max(0, now - startedAt));
   return endedAt === null
-    ? { text: `Incident for ${ago}: ${title}`, lasts: true }
-    : { text: `Last incident: ${ago} ago, ${title}, ${inSeconds(endedAt - startedAt)}, ended`, lasts: false };
+    ? { ...volatile(ago, (age) => `Incident for ${age}: ${title}`), lasts: true }
+    : {
+        ...volatile(ago, (age) => `Last incident: ${age} ago, ${title}, ${inSeconds(endedAt - startedAt)}, ended`),
+        lasts: false,
+      };
 }

@@ -139,6 +139,8 @@ test.serial('a command exits with 1 and a remedy if no controller answers', asyn
   const { code, stdout } = await runHere('status', '--nats', nats.url);
   t.is(code, 1);
   t.regex(stdout, /NO CONTROLLER of cluster default seen {2}/, 'and since when is not made up');
+  const { health } = JSON.parse((await runHere('status', '--nats', nats.url, '--json')).stdout);
+  t.deepEqual(Object.keys(health), ['level', 'sentence', 'reasons', 'failuresSurvived', 'ableVoters', 'takesWrites']);
   const listed = await runHere('model', 'list', 'service', '--nats', nats.url, '--timeout', '2s');
   t.is(listed.code, 1);
   t.regex(listed.stderr, /\(no-responders\)\n {2}Check that the controllers are running/);

@@ -123,5 +123,10 @@ export async function followCluster(
 }
 
 function viewOf(facts: ClusterFacts): ClusterView {
-  return { facts, health: judgeHealth(facts), rows: membersOf(facts) };
+  return { facts, health: withoutStableSentences(judgeHealth(facts)), rows: membersOf(facts) };
+}
+
+/** Commands print the health as JSON, which does not include the forms that only the screens compare. */
+function withoutStableSentences({ stableSentence: _, ...health }: Health): Health {
+  return { ...health, reasons: health.reasons.map(({ stableSentence: _stable, ...reason }) => reason) };
 }
