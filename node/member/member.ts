@@ -614,12 +614,16 @@ export class Member implements Replica {
   // --------------------------------------------------------------------------------------------- snapshots and compaction
 
   #fetchSnapshot({ leader, generation = 0, index }: NonNullable<Ready['snapshotOffer']>): void {
-    this.#options.snapshots.fetch(leader, index, (staged) => {
+    const { snapshots, storage } = this.#options;
+    const offeredInTerm = this.core.term;
+    snapshots.fetch(leader, index, (staged) => {
       this.#guard(() => {
         // Snapshot requests reach every directory that uses the leader's id, and a blank member cannot tell their logs
         // apart. Check that the snapshot is from the leader's generation.
         const isLeaders = generationOf(staged.snapshot.configuration, leader) === generation;
-        if (!isLeaders || !this.core.installSnapshot(staged.snapshot)) this.#options.snapshots.discard();
+        // The leader may have been recovered since its offer. That begins another log, always in a later term.
+        const mayBeOtherLog = storage.model.meta() === undefined && staged.snapshot.term > offeredInTerm;
+        if (!isLeaders || mayBeOtherLog || !this.core.installSnapshot(staged.snapshot)) snapshots.discard();
       });
     });
   }
