@@ -4,10 +4,10 @@
 import { mkdirSync, rmSync, statSync } from 'node:fs';
 import module from 'node:module';
 import path from 'node:path';
-import { restartWithHeapOptions } from './heap-options.js';
-import { importsLargeExport } from './import-export/large-export.js';
-import { isSupported } from './runtime.js';
-import { userFolder } from './user-folders.js';
+import { restartWithHeapOptions } from './local/heap-options.js';
+import { isSupported } from './local/runtime.js';
+import { userFolder } from './local/user-folders.js';
+import { importsLargeExport } from './model-files/large-export.js';
 
 const compiledCodeKeptMs = 30 * 24 * 3_600_000;
 

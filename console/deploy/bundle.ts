@@ -5,7 +5,7 @@
 import * as z from 'zod';
 import { QuorateError } from '../../messaging/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../messaging/identifiers.js';
-import { hostSchema } from '../auth/host.js';
+import { hostSchema } from '../admin/auth/host.js';
 
 const fileSchema = (name: RegExp) => z.object({ name: z.string().regex(name), text: z.string(), secret: z.boolean() });
 const plainName = /^\w[\w.-]*$/;

@@ -11,11 +11,11 @@ import { isLoopback } from '../../messaging/nats/security.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
 import { shellOption } from '../../messaging/text/shell-word.js';
 import { readTextFile } from '../../messaging/text/text-file.js';
-import { hostConfigPaths } from '../cli/config/file.js';
-import { oldVersionFindings } from '../nats-check/judge.js';
+import { oldVersionFindings } from '../admin/nats-check/judge.js';
 import { program } from '../place.js';
 import type { Bundle } from './bundle.js';
 import * as at from './layout.js';
+import { hostConfigPaths } from './layout.js';
 import type { HostFile } from './services.js';
 import { outputOf, systemFolders, unitState } from './system.js';
 

@@ -22,3 +22,6 @@ export const units = {
   router: 'quorate-router.service',
 } as const;
 export const users = { nats: 'quorate-nats', quorate: 'quorate' } as const;
+
+/** Config files of the services on a host, as `quorate deploy` and the shipped units name them. */
+export const hostConfigPaths = { controller: '/etc/quorate/quorate.yaml', router: '/etc/quorate/router.yaml' } as const;

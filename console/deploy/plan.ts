@@ -10,9 +10,9 @@ import { QuorateError, validate } from '../../messaging/errors.js';
 import { nodeIdSchema } from '../../messaging/identifiers.js';
 import { shellOperands, shellOption } from '../../messaging/text/shell-word.js';
 import { readTextFile, reasonOf } from '../../messaging/text/text-file.js';
-import type { Deployment } from '../auth/deployment.js';
-import { FolderError, folderFlags } from '../auth/folder-flags.js';
-import type { AuthStore } from '../auth/store.js';
+import type { Deployment } from '../admin/auth/deployment.js';
+import { FolderError, folderFlags } from '../admin/auth/folder-flags.js';
+import type { AuthStore } from '../admin/auth/store.js';
 
 const hostSchema = z.object({
   id: nodeIdSchema,

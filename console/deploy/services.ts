@@ -2,13 +2,13 @@
 import { join } from 'node:path';
 import { userClaimsOf } from '../../messaging/nats/creds.js';
 import { readTextFile } from '../../messaging/text/text-file.js';
-import { routerConfig } from '../auth/router-config.js';
-import type { EnrolmentToken } from '../auth/token.js';
-import { withSettings } from '../cli/config/edit.js';
-import { hostConfigPaths } from '../cli/config/file.js';
+import { routerConfig } from '../admin/auth/router-config.js';
+import type { EnrolmentToken } from '../admin/auth/token.js';
+import { withSettings } from '../admin/config-edit.js';
 import { packageRoot, program } from '../place.js';
 import type { Bundle } from './bundle.js';
 import * as at from './layout.js';
+import { hostConfigPaths } from './layout.js';
 
 export interface Ownership {
   readonly path: string;

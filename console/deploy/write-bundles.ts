@@ -2,9 +2,9 @@
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTextFile } from '../../messaging/text/text-file.js';
-import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../auth/deployment.js';
-import { addIdentity, controllerFiles, natsHostFiles, setHosts } from '../auth/operator/index.js';
-import type { AuthStore } from '../auth/store.js';
+import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../admin/auth/deployment.js';
+import { addIdentity, controllerFiles, natsHostFiles, setHosts } from '../admin/auth/operator/index.js';
+import type { AuthStore } from '../admin/auth/store.js';
 import { encodeBundle } from './bundle.js';
 import { natsFolder, natsLocalFile, natsStateFolder } from './layout.js';
 import { type HostsPlan, type PlannedHost, stayingHosts, writePlan } from './plan.js';

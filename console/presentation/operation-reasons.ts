@@ -5,9 +5,11 @@
 import { worstFirst } from '../../messaging/health/judge.js';
 import type { Reason } from '../../messaging/health/reasons.js';
 import { isResumable, type OperationView } from '../../messaging/schemas/operations.js';
-import { operationFailedMs } from '../state/limits.js';
 import { capital } from './format.js';
 import { operationTitle } from './workflow-names.js';
+
+/** How long a failed operation stays among the reasons. */
+export const operationFailedMs = 3_600_000;
 
 /** Only the `newest` operation is considered, so a failed operation is reported only if no later one was started. */
 export function withOperation(

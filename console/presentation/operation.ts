@@ -4,9 +4,9 @@
  */
 import type { ClusterFacts } from '../../messaging/health/members.js';
 import type { Finding, Impact, OperationView, StepRecord } from '../../messaging/schemas/operations.js';
-import { glyphs, type Level } from '../theme.js';
 import { capital, formatCount, formatDuration, formatTime, plural } from './format.js';
 import { ofName } from './of-name.js';
+import { glyphs, type Level } from './tones.js';
 import { operationTitle } from './workflow-names.js';
 
 /** A level, or `dim` for text that needs no attention. */

@@ -1,6 +1,6 @@
 /** Past changes of the model in words, for the command line and the console. */
 import type { ChangeCount, Content, PastChange, UndoStep } from '../../messaging/schemas/changes.js';
-import { cutToDifference, type FieldChange, fieldChanges, inDetail } from './entity-document.js';
+import { cutToDifference, type FieldChange, fieldChanges, inDetail } from './field-changes.js';
 import { plural } from './format.js';
 
 /** Formats counts as `240 routers, 1 service`. */

@@ -1,7 +1,7 @@
 /** Formats values as YAML, with different colours for keys and values. */
 import { stringify } from 'yaml';
-import type { Tone } from '../theme.js';
 import { clean, cut } from './text.js';
+import type { Tone } from './tones.js';
 
 interface Piece {
   readonly text: string;

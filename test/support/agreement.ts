@@ -4,7 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { factsOf } from '../../console/cli/commands/cluster/cluster-view.js';
-import { takeStatus } from '../../console/state/data/store.js';
+import { takeStatus } from '../../console/tui/state/data/store.js';
 import { type Health, judgeHealth } from '../../messaging/health/judge.js';
 import { silentAfterMs } from '../../messaging/health/limits.js';
 import type { NodeStatus } from '../../messaging/index.js';

@@ -1,6 +1,6 @@
 /** `quorate console`: the interactive console. */
 import { softwareVersion } from '../../../messaging/version.js';
-import type { Clusters, Origin } from '../../state/clusters.js';
+import type { Clusters, Origin } from '../../tui/state/clusters.js';
 import { clientSettings, setting } from '../config/common.js';
 import { choice, onOff, path, type SettingTable } from '../config/setting.js';
 import { type CommandContext, defineCommand, usageError } from './command.js';
@@ -71,7 +71,7 @@ export const consoleCommand = defineCommand({
       );
     }
     // Load the screens while the connection is made: both take about the same time.
-    import('../../screens/app.js').catch(() => undefined);
+    import('../../tui/screens/app.js').catch(() => undefined);
     const { clustersOf, settingsOf, originOf } = await import('./cluster/clusters.js');
     const clusters = clustersOf(context, given.insecure);
     const terminalGone = aborted(out.whileRead(context.signal)).then(() => null);
@@ -109,9 +109,9 @@ export async function showConsole(
   look: ConsoleLook,
 ): Promise<string | null> {
   const [{ runConsole }, { historyPath, readKeys }, { themeOfTerminal }] = await Promise.all([
-    import('../../screens/app.js'),
-    import('../../files.js'),
-    import('../../theme.js'),
+    import('../../tui/screens/app.js'),
+    import('../../tui/files.js'),
+    import('../../tui/theme.js'),
   ]);
   const keymap = await readKeys(look.keys, env);
   const theme = (env['NO_COLOR'] ?? '') === '' ? (look.theme ?? themeOfTerminal(env['COLORFGBG'])) : 'none';

@@ -4,15 +4,14 @@ import { resolve } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import { shellOption } from '../../../messaging/text/shell-word.js';
+import { type ContextMark, markColors } from '../../presentation/context-mark.js';
 import { clientSettings, setting, watchSetting, yesSetting } from '../config/common.js';
 import {
   type Context,
   type ContextKey,
-  type ContextMark,
   contextNameSchema,
   contextsPath,
   labelSchema,
-  markColors,
   readContexts,
   storeContext,
   writeContexts,

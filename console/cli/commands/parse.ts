@@ -1,7 +1,7 @@
 /** Parses the command line into a command, flags and words. Unknown words and flags are refused, never guessed. */
 import { Parser } from 'yargs/helpers';
+import { didYouMean, nearest } from '../../presentation/suggest.js';
 import type { Setting } from '../config/setting.js';
-import { didYouMean, nearest } from '../output/suggest.js';
 import { type Command, commandLine, usageError } from './command.js';
 import { allSettings, childrenOf } from './help/help.js';
 

@@ -2,16 +2,18 @@
  * Contexts: named clusters, each with an address and an identity. A context refers to files with credentials and never contains
  * any itself. All contexts are in one file, which is replaced as a whole.
  */
+
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import { firstProblem, plainWords } from '../../../messaging/text/schema-problem.js';
 import { readTextFile } from '../../../messaging/text/text-file.js';
-import { toYaml } from '../../presentation/serialize.js';
-import { invisibleCause, parseYaml } from '../../typed-yaml.js';
-import { userFolder } from '../../user-folders.js';
-import { didYouMean } from '../output/suggest.js';
+import { userFolder } from '../../local/user-folders.js';
+import { toYaml } from '../../model-files/serialize.js';
+import { invisibleCause, parseYaml } from '../../model-files/typed-yaml.js';
+import { type ContextMark, markColors } from '../../presentation/context-mark.js';
+import { didYouMean } from '../../presentation/suggest.js';
 import type { ConfigFile } from './file.js';
 
 export const contextNameSchema = z
@@ -36,13 +38,6 @@ export const contextKeys = [
 ] as const;
 export type ContextKey = (typeof contextKeys)[number];
 
-/** Colours that mark a cluster in the console, so that production is not mistaken for a test. */
-export const markColors = ['red', 'yellow', 'green', 'blue'] as const;
-export type MarkColor = (typeof markColors)[number];
-export interface ContextMark {
-  readonly label?: string | undefined;
-  readonly color?: MarkColor | undefined;
-}
 export const labelSchema = z.string().regex(/^[^\p{C}]{1,24}$/u, 'must be 1 to 24 printable characters');
 
 /** The settings of a context, with the same keys and values as in a config file. */

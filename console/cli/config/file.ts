@@ -3,9 +3,9 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import { readTextFile } from '../../../messaging/text/text-file.js';
-import { singleYaml, yamlError } from '../../typed-yaml.js';
-import { userFolder } from '../../user-folders.js';
-import { didYouMean } from '../output/suggest.js';
+import { userFolder } from '../../local/user-folders.js';
+import { singleYaml, yamlError } from '../../model-files/typed-yaml.js';
+import { didYouMean } from '../../presentation/suggest.js';
 
 export interface ConfigFile {
   readonly path: string;
@@ -26,9 +26,6 @@ export interface ConfigFile {
 export function defaultConfigPaths(env: NodeJS.ProcessEnv): readonly string[] {
   return ['quorate.yaml', join(userFolder('config', env), 'config.yaml')];
 }
-
-/** Config files of the services on a host, as `quorate deploy` and the shipped units name them. */
-export const hostConfigPaths = { controller: '/etc/quorate/quorate.yaml', router: '/etc/quorate/router.yaml' } as const;
 
 /** Returns the path that the user named, even if no such file exists, or else the first default path that exists. */
 export function configFilePath(given: string | undefined, env: NodeJS.ProcessEnv): string | undefined {

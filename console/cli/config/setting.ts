@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import * as z from 'zod';
-import { homeFolder } from '../../user-folders.js';
+import { homeFolder } from '../../local/user-folders.js';
 
 export interface Setting<T> {
   /** Name of the flag without dashes. A secret has no flag, because every user of the machine can read command lines. */

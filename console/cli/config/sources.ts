@@ -1,9 +1,10 @@
 /** Collects the sources of a command's settings: flags, environment, a config file or a context, and the NATS tools. */
 import { existsSync } from 'node:fs';
+import { hostConfigPaths } from '../../deploy/layout.js';
 import type { Command } from '../commands/command.js';
 import { clientSettings, configSetting, connectionSettings } from './common.js';
 import { chooseContext, contextsPath, withContext } from './contexts.js';
-import { type ConfigFile, configFilePath, hostConfigPaths, loadConfigFile } from './file.js';
+import { type ConfigFile, configFilePath, loadConfigFile } from './file.js';
 import { withNatsTools } from './nats-tools.js';
 import { resolveSettings, type Sources, sourceOf } from './resolve.js';
 import { type Rivals, rivalsOf, saysWhere } from './target.js';

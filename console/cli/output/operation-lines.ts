@@ -17,7 +17,7 @@ import {
 } from '../../presentation/operation.js';
 import { entityTexts } from '../../presentation/restored-entities.js';
 import { cells, wrap } from '../../presentation/text.js';
-import { glyphs } from '../../theme.js';
+import { glyphs } from '../../presentation/tones.js';
 import { type Output, styleOf } from './output.js';
 
 /** The mark for success, here and in all other messages of the command line. */

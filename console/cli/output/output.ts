@@ -4,8 +4,8 @@
  */
 import { styleText } from 'node:util';
 import { type QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { toJson, toYaml } from '../../model-files/serialize.js';
 import type { Emphasis } from '../../presentation/operation.js';
-import { toJson, toYaml } from '../../presentation/serialize.js';
 import { clean, harmless, harmlessLines, wrap } from '../../presentation/text.js';
 
 export interface Stream {

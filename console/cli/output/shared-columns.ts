@@ -1,6 +1,6 @@
 /** Turns the columns of `presentation/columns` into those of a printed table. */
 import type { Column as SharedColumn } from '../../presentation/columns/column.js';
-import type { Tone } from '../../theme.js';
+import type { Tone } from '../../presentation/tones.js';
 import type { Output, Style } from './output.js';
 import type { Column } from './table.js';
 

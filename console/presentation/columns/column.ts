@@ -4,9 +4,9 @@
  */
 import type { Position } from '../../../messaging/position.js';
 import type { Phrase } from '../../../messaging/text/phrase.js';
-import { glyphs, type Level, type Tone } from '../../theme.js';
 import type { ColumnHead } from '../fit-columns.js';
 import { formatCount, positionPhrase } from '../format.js';
+import { glyphs, type Level, type Tone } from '../tones.js';
 
 export interface Cell extends Phrase {
   readonly tone?: Tone;

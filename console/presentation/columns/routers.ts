@@ -4,8 +4,8 @@ import { type ClusterFacts, leaderOf } from '../../../messaging/health/members.j
 import { comparable, type Position } from '../../../messaging/position.js';
 import { type ApplyState, applyStateOf } from '../../../messaging/rollout.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
-import type { Level } from '../../theme.js';
 import { formatAge, formatDuration } from '../format.js';
+import type { Level } from '../tones.js';
 import { type Cell, type Column, type Columns, none, numberCell, positionColumn, stateCell } from './column.js';
 
 /** The present time, and the time at which the list of routers was read. */

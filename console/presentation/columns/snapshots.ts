@@ -1,7 +1,8 @@
 /** Columns of the table of snapshots. */
-import { glyphs } from '../../theme.js';
+
 import { formatBytes, formatTime } from '../format.js';
 import type { ListedSnapshot } from '../snapshots.js';
+import { glyphs } from '../tones.js';
 import { type Columns, none, positionColumn } from './column.js';
 
 export const snapshotColumns = {

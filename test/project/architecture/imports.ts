@@ -23,6 +23,11 @@ const serverRooms = [
 ].map((room) => `node/server/${room}`);
 const belowServer = ['messaging', 'node/raft', 'node/storage', 'node/model', 'node/member', 'node/workflows'];
 
+/** The folders of `console` below the command line, from the lowest layer up. Each may import those before it. */
+const consoleRooms = ['place', 'local', 'presentation', 'model-files', 'admin', 'deploy', 'tui'].map(
+  (room) => `console/${room}`,
+);
+
 export const directions: readonly Direction[] = [
   { folder: 'messaging', ours: [], packages: true },
   { folder: 'node/raft', ours: [], packages: false },
@@ -35,9 +40,12 @@ export const directions: readonly Direction[] = [
     packages: true,
   },
   ...serverRooms.map((folder, at) => ({ folder, ours: [...belowServer, ...serverRooms.slice(0, at)], packages: true })),
+  ...consoleRooms.map((folder, at) => ({ folder, ours: ['messaging', ...consoleRooms.slice(0, at)], packages: true })),
+  { folder: 'console/main', ours: ['console'], packages: true },
+  { folder: 'console/files', ours: ['console/tui'], packages: false },
   {
-    folder: 'console',
-    ours: ['messaging'],
+    folder: 'console/cli',
+    ours: ['messaging', ...consoleRooms],
     packages: true,
     lazily: {
       files: [

@@ -6,7 +6,7 @@ import test from 'ava';
 import * as z from 'zod';
 import { allSettings } from '../../../console/cli/commands/help/help.js';
 import { commands } from '../../../console/cli/commands/index.js';
-import { isSupported } from '../../../console/runtime.js';
+import { isSupported } from '../../../console/local/runtime.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { callQuorate } from '../../support/cli.js';
 import { runProcess } from '../../support/process.js';

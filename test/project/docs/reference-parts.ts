@@ -4,7 +4,7 @@ import { statusCommand } from '../../../console/cli/commands/cluster/status.js';
 import { nodeCommand } from '../../../console/cli/commands/controller/node.js';
 import { allSettings } from '../../../console/cli/commands/help/help.js';
 import { commands } from '../../../console/cli/commands/index.js';
-import { bindings, contexts, keyLabel } from '../../../console/keys.js';
+import { bindings, contexts, keyLabel } from '../../../console/tui/key-bindings.js';
 import { errorTable } from '../../../messaging/errors.js';
 import { routerLogCodes } from '../../../messaging/router/log-codes.js';
 import { logCodes } from '../../../node/server/log/codes.js';

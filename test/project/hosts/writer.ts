@@ -1,7 +1,7 @@
 /** `writer.js AUTH_FOLDER`: creates services as the operator `writer` until it is ended, and prints each acknowledged name. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { serversOf } from '../../../console/auth/deployment.js';
-import { AuthStore } from '../../../console/auth/store.js';
+import { serversOf } from '../../../console/admin/auth/deployment.js';
+import { AuthStore } from '../../../console/admin/auth/store.js';
 import { createApiClient } from '../../../messaging/api-client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { subjectsOf } from '../../../messaging/subjects.js';

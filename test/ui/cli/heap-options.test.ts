@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import test from 'ava';
-import { heapOptions, namesDescriptor } from '../../../console/heap-options.js';
+import { heapOptions, namesDescriptor } from '../../../console/local/heap-options.js';
 import { startCluster } from '../../support/cluster.js';
 
 const gibibyte = 2 ** 30;

@@ -1,9 +1,9 @@
 /** The pure parts of the output: tables, suggestions and typed confirmations. */
 import test from 'ava';
 import { parseSets, parseTags } from '../../../console/cli/commands/model/model-input.js';
-import { editDistance, nearest } from '../../../console/cli/output/suggest.js';
 import { type Column, renderTable } from '../../../console/cli/output/table.js';
-import { parseDocuments } from '../../../console/presentation/entity-document.js';
+import { parseDocuments } from '../../../console/model-files/entity-document.js';
+import { editDistance, nearest } from '../../../console/presentation/suggest.js';
 import { cells } from '../../../console/presentation/text.js';
 
 interface Row {

@@ -1,9 +1,9 @@
 /** Editing one entity: nothing is saved without confirmation, and no edit is lost on the way. */
 import test from 'ava';
-import { changeOf } from '../../../console/state/actions/change.js';
-import type { Effect, Message, Request } from '../../../console/state/messages.js';
-import { reduceAll } from '../../../console/state/reduce.js';
-import type { State } from '../../../console/state/state.js';
+import { changeOf } from '../../../console/tui/state/actions/change.js';
+import type { Effect, Message, Request } from '../../../console/tui/state/messages.js';
+import { reduceAll } from '../../../console/tui/state/reduce.js';
+import type { State } from '../../../console/tui/state/state.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Entity } from '../../../messaging/index.js';
 import { answerOf, at, entityOf, healthyState, keys, services, stateAfter, typing, withModel } from './fixtures.js';

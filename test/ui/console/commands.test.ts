@@ -2,7 +2,7 @@
 import test from 'ava';
 import { commands, root } from '../../../console/cli/commands/index.js';
 import { parseLine } from '../../../console/cli/commands/parse.js';
-import { commandsOf } from '../../../console/state/commands/index.js';
+import { commandsOf } from '../../../console/tui/state/commands/index.js';
 import { size } from './fixtures.js';
 import { frameOf } from './frame.js';
 import { scenes } from './scenes.js';

@@ -1,7 +1,7 @@
 /** The list of other clusters: their health, and switching to one of them. */
 import test from 'ava';
-import { selectedRow } from '../../../console/state/lists/rows.js';
-import { reduceAll } from '../../../console/state/reduce.js';
+import { selectedRow } from '../../../console/tui/state/lists/rows.js';
+import { reduceAll } from '../../../console/tui/state/reduce.js';
 import { healthyState, keys, stateAfter, tick, typing } from './fixtures.js';
 import { frameOf } from './frame.js';
 

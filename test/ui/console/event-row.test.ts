@@ -1,5 +1,5 @@
 import test from 'ava';
-import { eventRowOf } from '../../../console/state/lists/event-row.js';
+import { eventRowOf } from '../../../console/presentation/event-row.js';
 import { eventSchema } from '../../../messaging/schemas/events.js';
 
 test('the end of an operation is shown as ok only if it is done', (t) => {

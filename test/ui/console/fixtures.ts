@@ -1,8 +1,8 @@
 /** The messages that a console receives in the important situations. The time is fixed at 2026-11-21 10:32:11 UTC. */
 
-import type { Answer, Message, RequestVerb } from '../../../console/state/messages.js';
-import { reduceAll } from '../../../console/state/reduce.js';
-import { initialState, type State } from '../../../console/state/state.js';
+import type { Answer, Message, RequestVerb } from '../../../console/tui/state/messages.js';
+import { reduceAll } from '../../../console/tui/state/reduce.js';
+import { initialState, type State } from '../../../console/tui/state/state.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { PastChange, Position, UndoPlan } from '../../../messaging/index.js';
 import {

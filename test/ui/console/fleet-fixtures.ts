@@ -1,5 +1,5 @@
 /** A fleet in which one change is applied, received, rejected, pending and missed. */
-import type { State } from '../../../console/state/state.js';
+import type { State } from '../../../console/tui/state/state.js';
 import type { Rejections, Rollout } from '../../../messaging/schemas/rollout.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import { answerOf, at, healthyState, keys, routerOf, type size, stateAfter, statusOf, tick } from './fixtures.js';

@@ -1,10 +1,10 @@
 /** Every key that the footer names works as the footer says. */
 import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
-import { bindings, keyLabel, keymapOf } from '../../../console/keys.js';
-import { contextsOf } from '../../../console/state/input/keys.js';
-import { reduceAll } from '../../../console/state/reduce.js';
-import type { State } from '../../../console/state/state.js';
+import { bindings, keyLabel, keymapOf } from '../../../console/tui/key-bindings.js';
+import { contextsOf } from '../../../console/tui/state/input/keys.js';
+import { reduceAll } from '../../../console/tui/state/reduce.js';
+import type { State } from '../../../console/tui/state/state.js';
 import { healthyState, keys, size, stateAfter } from './fixtures.js';
 import { frameOf } from './frame.js';
 import { scenes } from './scenes.js';

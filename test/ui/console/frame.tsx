@@ -2,8 +2,8 @@
 import { stripVTControlCharacters } from 'node:util';
 import { renderToString } from 'ink';
 import { cells } from '../../../console/presentation/text.js';
-import { Screens } from '../../../console/screens/index.js';
-import type { State } from '../../../console/state/state.js';
+import { Screens } from '../../../console/tui/screens/index.js';
+import type { State } from '../../../console/tui/state/state.js';
 
 export function frameOf(state: State): string {
   return stripVTControlCharacters(renderToString(<Screens state={state} />, { columns: state.size.columns }));

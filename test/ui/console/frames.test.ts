@@ -1,7 +1,7 @@
 /** The console draws at most thirty frames in any second, whatever messages and keys arrive. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
-import { paceFrames } from '../../../console/screens/frames.js';
+import { paceFrames } from '../../../console/tui/screens/frames.js';
 import { eventually } from '../../support/wait.js';
 
 const framesPerSecondMax = 30;

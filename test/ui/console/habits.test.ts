@@ -1,10 +1,10 @@
 /** The console does not let a habit, or missing permissions, lead an operator into the wrong change. */
 import test from 'ava';
-import { dialogOf } from '../../../console/state/actions/workflow.js';
-import { commandsOf } from '../../../console/state/commands/index.js';
-import { healthOf } from '../../../console/state/health.js';
-import { reduceAll } from '../../../console/state/reduce.js';
-import type { State } from '../../../console/state/state.js';
+import { dialogOf } from '../../../console/tui/state/actions/workflow.js';
+import { commandsOf } from '../../../console/tui/state/commands/index.js';
+import { healthOf } from '../../../console/tui/state/health.js';
+import { reduceAll } from '../../../console/tui/state/reduce.js';
+import type { State } from '../../../console/tui/state/state.js';
 import { judgeHealth } from '../../../messaging/health/judge.js';
 import {
   answerOf,

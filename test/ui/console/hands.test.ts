@@ -3,16 +3,17 @@
  * file.
  */
 import test from 'ava';
-import { remapped } from '../../../console/keys-file.js';
+import { operationFailedMs } from '../../../console/presentation/operation-reasons.js';
 import { operationTitle } from '../../../console/presentation/workflow-names.js';
-import { offersOf } from '../../../console/state/actions/offers.js';
-import { quickFixesOf } from '../../../console/state/actions/quick-fixes.js';
-import { dialogOf } from '../../../console/state/actions/workflow.js';
-import { inColumns } from '../../../console/state/data/metrics.js';
-import { marksMax, operationFailedMs } from '../../../console/state/limits.js';
-import { selectedRow } from '../../../console/state/lists/rows.js';
-import { reduceAll } from '../../../console/state/reduce.js';
-import { placeOf } from '../../../console/state/state.js';
+import { remapped } from '../../../console/tui/key-bindings-file.js';
+import { offersOf } from '../../../console/tui/state/actions/offers.js';
+import { quickFixesOf } from '../../../console/tui/state/actions/quick-fixes.js';
+import { dialogOf } from '../../../console/tui/state/actions/workflow.js';
+import { inColumns } from '../../../console/tui/state/data/metrics.js';
+import { marksMax } from '../../../console/tui/state/limits.js';
+import { selectedRow } from '../../../console/tui/state/lists/rows.js';
+import { reduceAll } from '../../../console/tui/state/reduce.js';
+import { placeOf } from '../../../console/tui/state/state.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Operation } from '../../../messaging/index.js';
 import { workflowParametersSchema } from '../../../messaging/schemas/operations.js';

@@ -1,7 +1,7 @@
 import test from 'ava';
 import { memberRole } from '../../../console/presentation/columns/members.js';
-import type { Message } from '../../../console/state/messages.js';
-import type { State } from '../../../console/state/state.js';
+import type { Message } from '../../../console/tui/state/messages.js';
+import type { State } from '../../../console/tui/state/state.js';
 import { featureGateNames } from '../../../messaging/feature-gates.js';
 import { insecurityOf } from '../../../messaging/health/insecurity.js';
 import { judgeHealth } from '../../../messaging/health/judge.js';

@@ -1,9 +1,9 @@
 /** A console stays open for days, so its state must not grow with the messages that it hears. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
-import type { Answer, Effect, Message, Request } from '../../../console/state/messages.js';
-import { reduceAll } from '../../../console/state/reduce.js';
-import type { State } from '../../../console/state/state.js';
+import type { Answer, Effect, Message, Request } from '../../../console/tui/state/messages.js';
+import { reduceAll } from '../../../console/tui/state/reduce.js';
+import type { State } from '../../../console/tui/state/state.js';
 import {
   at,
   changeEvent,

@@ -1,6 +1,6 @@
 import test from 'ava';
-import { bindings, contexts, defaultKeymap, keymapOf } from '../../../console/keys.js';
-import { type InkKey, keysOf } from '../../../console/screens/ink-keys.js';
+import { bindings, contexts, defaultKeymap, keymapOf } from '../../../console/tui/key-bindings.js';
+import { type InkKey, keysOf } from '../../../console/tui/screens/ink-keys.js';
 
 const noKey: InkKey = {
   upArrow: false,

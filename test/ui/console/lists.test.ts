@@ -3,11 +3,11 @@
  * three.
  */
 import test from 'ava';
-import { bindings, keymapOf } from '../../../console/keys.js';
 import { byText } from '../../../console/presentation/format.js';
-import { headingSpans } from '../../../console/screens/components/heading.js';
-import { cursorOf, selectedRow } from '../../../console/state/lists/rows.js';
-import { placeOf, type State } from '../../../console/state/state.js';
+import { bindings, keymapOf } from '../../../console/tui/key-bindings.js';
+import { headingSpans } from '../../../console/tui/screens/components/heading.js';
+import { cursorOf, selectedRow } from '../../../console/tui/state/lists/rows.js';
+import { placeOf, type State } from '../../../console/tui/state/state.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import {
   answerOf,

@@ -3,8 +3,8 @@
  * where FORCE_COLOR is 1 for 16 colours, 2 for 256, 3 for all.
  */
 import { renderToString } from 'ink';
-import { Screens } from '../../../console/screens/index.js';
-import { type ColorDepth, colorDepths, type ThemeName, themeNames } from '../../../console/theme.js';
+import { Screens } from '../../../console/tui/screens/index.js';
+import { type ColorDepth, colorDepths, type ThemeName, themeNames } from '../../../console/tui/theme.js';
 import { scenes } from './scenes.js';
 
 process.env.TZ = 'UTC';

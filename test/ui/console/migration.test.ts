@@ -1,6 +1,6 @@
 /** The console's offers for a standalone controller. */
 import test from 'ava';
-import { offersOf } from '../../../console/state/actions/offers.js';
+import { offersOf } from '../../../console/tui/state/actions/offers.js';
 import { freshState, healthyState, startAt, stateAfter, statusOf, tick } from './fixtures.js';
 
 test('a standalone controller can be migrated from the palette, although nobody leads; a member cannot', (t) => {

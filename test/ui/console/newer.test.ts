@@ -4,7 +4,7 @@
  */
 import test from 'ava';
 import { titleOf } from '../../../console/presentation/operation.js';
-import type { State } from '../../../console/state/state.js';
+import type { State } from '../../../console/tui/state/state.js';
 import { createApiClient } from '../../../messaging/api-client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { type OperationView, operationViewSchema } from '../../../messaging/schemas/operations.js';

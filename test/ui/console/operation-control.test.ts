@@ -1,9 +1,9 @@
 /** The dialogs that cancel a running operation and resume a failed one, with each possible answer. */
 import test from 'ava';
-import { dialogOf } from '../../../console/state/actions/workflow.js';
-import type { Message, Request } from '../../../console/state/messages.js';
-import { reduceAll } from '../../../console/state/reduce.js';
-import type { State } from '../../../console/state/state.js';
+import { dialogOf } from '../../../console/tui/state/actions/workflow.js';
+import type { Message, Request } from '../../../console/tui/state/messages.js';
+import { reduceAll } from '../../../console/tui/state/reduce.js';
+import type { State } from '../../../console/tui/state/state.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import {
   answerOf,

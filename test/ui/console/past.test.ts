@@ -1,10 +1,10 @@
 /** A console that has just started shows the last minutes, which it gets from the controllers. */
 import test from 'ava';
-import { slots } from '../../../console/state/data/series.js';
-import { historyRetryMs } from '../../../console/state/limits.js';
-import { shownRows } from '../../../console/state/lists/rows.js';
-import { reduceAll } from '../../../console/state/reduce.js';
-import { initialState, type State } from '../../../console/state/state.js';
+import { slots } from '../../../console/tui/state/data/series.js';
+import { historyRetryMs } from '../../../console/tui/state/limits.js';
+import { shownRows } from '../../../console/tui/state/lists/rows.js';
+import { reduceAll } from '../../../console/tui/state/reduce.js';
+import { initialState, type State } from '../../../console/tui/state/state.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { QuorateEvent } from '../../../messaging/schemas/events.js';
 import { RecentMetrics } from '../../../node/server/history/recent-metrics.js';

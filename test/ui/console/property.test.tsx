@@ -1,16 +1,16 @@
 /** After any sequence of messages and keys, the console draws a screen that fits. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
-import { bindings } from '../../../console/keys.js';
-import { confirmationOf } from '../../../console/state/actions/change.js';
-import { mayTypeUndo } from '../../../console/state/actions/undo.js';
-import { wordsToConfirm } from '../../../console/state/actions/workflow.js';
-import { commandsOf } from '../../../console/state/commands/index.js';
-import { screenTitles } from '../../../console/state/input/navigation.js';
-import type { Answer, Effect, Message, Request } from '../../../console/state/messages.js';
-import { reduceAll } from '../../../console/state/reduce.js';
-import type { State } from '../../../console/state/state.js';
-import { colorDepths, themeNames } from '../../../console/theme.js';
+import { bindings } from '../../../console/tui/key-bindings.js';
+import { confirmationOf } from '../../../console/tui/state/actions/change.js';
+import { mayTypeUndo } from '../../../console/tui/state/actions/undo.js';
+import { wordsToConfirm } from '../../../console/tui/state/actions/workflow.js';
+import { commandsOf } from '../../../console/tui/state/commands/index.js';
+import { screenTitles } from '../../../console/tui/state/input/navigation.js';
+import type { Answer, Effect, Message, Request } from '../../../console/tui/state/messages.js';
+import { reduceAll } from '../../../console/tui/state/reduce.js';
+import type { State } from '../../../console/tui/state/state.js';
+import { colorDepths, themeNames } from '../../../console/tui/theme.js';
 import type { NodeStatus, WireError } from '../../../messaging/index.js';
 import { scenario } from '../../support/shared-setup.js';
 import {

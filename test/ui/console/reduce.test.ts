@@ -1,13 +1,13 @@
 import test from 'ava';
-import { confirm, dialogOf } from '../../../console/state/actions/workflow.js';
-import { slots } from '../../../console/state/data/series.js';
-import { paletteCommands } from '../../../console/state/input/overlay-input.js';
-import { inputOf } from '../../../console/state/input/text-input.js';
-import { eventsMax, inputLengthMax, operationsMax, retryMs } from '../../../console/state/limits.js';
-import { shownRows } from '../../../console/state/lists/rows.js';
-import type { Effect, Message } from '../../../console/state/messages.js';
-import { reduce, reduceAll } from '../../../console/state/reduce.js';
-import { placeOf, type State } from '../../../console/state/state.js';
+import { confirm, dialogOf } from '../../../console/tui/state/actions/workflow.js';
+import { slots } from '../../../console/tui/state/data/series.js';
+import { paletteCommands } from '../../../console/tui/state/input/overlay-input.js';
+import { inputOf } from '../../../console/tui/state/input/text-input.js';
+import { eventsMax, inputLengthMax, operationsMax, retryMs } from '../../../console/tui/state/limits.js';
+import { shownRows } from '../../../console/tui/state/lists/rows.js';
+import type { Effect, Message } from '../../../console/tui/state/messages.js';
+import { reduce, reduceAll } from '../../../console/tui/state/reduce.js';
+import { placeOf, type State } from '../../../console/tui/state/state.js';
 import {
   answerOf,
   at,

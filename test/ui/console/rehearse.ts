@@ -3,7 +3,7 @@
  * [ROUTERS] [EVENTS_PER_SECOND]`. n4 is waiting to be joined, and its join runs through all steps.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { runConsole } from '../../../console/screens/app.js';
+import { runConsole } from '../../../console/tui/screens/app.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Operation } from '../../../messaging/index.js';
 import { fakeCluster } from './fake-cluster.js';

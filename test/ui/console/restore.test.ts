@@ -1,10 +1,10 @@
 /** The dialog from choosing a snapshot to the checks of a restore, with each possible answer. */
 import test from 'ava';
-import { dialogOf } from '../../../console/state/actions/workflow.js';
-import { preparingOf, snapshotRows } from '../../../console/state/data/snapshots.js';
-import type { Message, Request } from '../../../console/state/messages.js';
-import { reduceAll } from '../../../console/state/reduce.js';
-import type { State } from '../../../console/state/state.js';
+import { dialogOf } from '../../../console/tui/state/actions/workflow.js';
+import { preparingOf, snapshotRows } from '../../../console/tui/state/data/snapshots.js';
+import type { Message, Request } from '../../../console/tui/state/messages.js';
+import { reduceAll } from '../../../console/tui/state/reduce.js';
+import type { State } from '../../../console/tui/state/state.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import { answerOf, at, healthyState, keys, startAt, stateAfter, tick } from './fixtures.js';
 

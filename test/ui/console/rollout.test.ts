@@ -1,11 +1,11 @@
 /** How the screens show the rollout of a change to the routers, and how entities are selected by their tags. */
 import test from 'ava';
-import { quickFixesOf } from '../../../console/state/actions/quick-fixes.js';
-import { rolloutRows } from '../../../console/state/lists/rollout-rows.js';
-import { shownRows } from '../../../console/state/lists/rows.js';
-import type { Message } from '../../../console/state/messages.js';
-import { reduceAll } from '../../../console/state/reduce.js';
-import type { State } from '../../../console/state/state.js';
+import { quickFixesOf } from '../../../console/tui/state/actions/quick-fixes.js';
+import { rolloutRows } from '../../../console/tui/state/lists/rollout-rows.js';
+import { shownRows } from '../../../console/tui/state/lists/rows.js';
+import type { Message } from '../../../console/tui/state/messages.js';
+import { reduceAll } from '../../../console/tui/state/reduce.js';
+import type { State } from '../../../console/tui/state/state.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import {
   answerOf,

@@ -1,9 +1,9 @@
 /** Every screen in the situations that its golden frame, its picture and the property tests show. */
 
-import { changeOf } from '../../../console/state/actions/change.js';
-import { dialogOf } from '../../../console/state/actions/workflow.js';
-import { preparingOf } from '../../../console/state/data/snapshots.js';
-import type { State } from '../../../console/state/state.js';
+import { changeOf } from '../../../console/tui/state/actions/change.js';
+import { dialogOf } from '../../../console/tui/state/actions/workflow.js';
+import { preparingOf } from '../../../console/tui/state/data/snapshots.js';
+import type { State } from '../../../console/tui/state/state.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Operation, OperationPlan, SnapshotView, UndoPlan } from '../../../messaging/index.js';
 import {

@@ -4,8 +4,8 @@ import { stripVTControlCharacters } from 'node:util';
 import test from 'ava';
 import { render } from 'ink';
 import { wrap } from '../../../console/presentation/text.js';
-import { Screens } from '../../../console/screens/index.js';
-import type { State } from '../../../console/state/state.js';
+import { Screens } from '../../../console/tui/screens/index.js';
+import type { State } from '../../../console/tui/state/state.js';
 import {
   at,
   cutOffState,

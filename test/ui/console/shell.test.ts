@@ -1,6 +1,6 @@
 import test from 'ava';
-import { startShell } from '../../../console/screens/shell.js';
-import { keyFrameMs } from '../../../console/state/limits.js';
+import { startShell } from '../../../console/tui/screens/shell.js';
+import { keyFrameMs } from '../../../console/tui/state/limits.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import { eventually } from '../../support/wait.js';
 import { type Answerer, fakeCluster } from './fake-cluster.js';

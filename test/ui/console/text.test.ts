@@ -1,11 +1,11 @@
 import test from 'ava';
 import { formatAge, formatBytes, formatCount, formatDuration, listed } from '../../../console/presentation/format.js';
 import { cells, clean, cut, cutMiddle, fitted, wrap } from '../../../console/presentation/text.js';
-import { joinedSpans } from '../../../console/screens/components/line.js';
-import { chart, sparkline } from '../../../console/screens/components/spark.js';
-import { rateBetween } from '../../../console/state/data/series.js';
-import { edit, emptyInput, inputOf, insert } from '../../../console/state/input/text-input.js';
-import { fuzzyScore, matcher, rank } from '../../../console/state/lists/search.js';
+import { joinedSpans } from '../../../console/tui/screens/components/line.js';
+import { chart, sparkline } from '../../../console/tui/screens/components/spark.js';
+import { rateBetween } from '../../../console/tui/state/data/series.js';
+import { edit, emptyInput, inputOf, insert } from '../../../console/tui/state/input/text-input.js';
+import { fuzzyScore, matcher, rank } from '../../../console/tui/state/lists/search.js';
 
 test('text is cut and filled to an exact width, wide characters included', (t) => {
   t.is(fitted('abc', 5), 'abc  ');

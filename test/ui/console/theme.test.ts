@@ -1,7 +1,7 @@
 /** Themes, and the colours that each kind of terminal gets. */
 import test from 'ava';
-import { nearestIndexed } from '../../../console/indexed-colors.js';
-import { colorDepths, type Looks, themeFor, themeNames, themeOfTerminal } from '../../../console/theme.js';
+import { nearestIndexed } from '../../../console/tui/indexed-colors.js';
+import { colorDepths, type Looks, themeFor, themeNames, themeOfTerminal } from '../../../console/tui/theme.js';
 
 const all = themeNames.flatMap((name) => colorDepths.map((depth) => ({ name, depth, theme: themeFor(name, depth) })));
 

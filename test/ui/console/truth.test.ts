@@ -1,8 +1,8 @@
 /** Screens show only data that the console has received, and show the age of outdated data. */
 import test from 'ava';
 import { routerBehind } from '../../../console/presentation/columns/routers.js';
-import type { Message } from '../../../console/state/messages.js';
-import type { State } from '../../../console/state/state.js';
+import type { Message } from '../../../console/tui/state/messages.js';
+import type { State } from '../../../console/tui/state/state.js';
 import {
   answerOf,
   at,

@@ -1,8 +1,8 @@
 /** Undoing a change in the console: nothing happens before the name of the cluster is typed. */
 import test from 'ava';
-import type { Request } from '../../../console/state/messages.js';
-import { reduceAll } from '../../../console/state/reduce.js';
-import type { State } from '../../../console/state/state.js';
+import type { Request } from '../../../console/tui/state/messages.js';
+import { reduceAll } from '../../../console/tui/state/reduce.js';
+import type { State } from '../../../console/tui/state/state.js';
 import { answerOf, at, keys, size, typing, undoPlan, undoPlanThatFails } from './fixtures.js';
 import { scenes } from './scenes.js';
 

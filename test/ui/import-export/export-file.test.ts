@@ -3,15 +3,9 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { parse } from 'yaml';
-import {
-  isExport,
-  makeExport,
-  parseFile,
-  readExport,
-  writeExport,
-} from '../../../console/import-export/export-file.js';
-import { linesOfFile, linesOfText } from '../../../console/import-export/export-stream.js';
-import { streamSource } from '../../../console/import-export/read-source.js';
+import { isExport, makeExport, parseFile, readExport, writeExport } from '../../../console/model-files/export-file.js';
+import { linesOfFile, linesOfText } from '../../../console/model-files/export-stream.js';
+import { streamSource } from '../../../console/model-files/read-source.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Entity } from '../../../messaging/index.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

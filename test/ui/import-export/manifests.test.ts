@@ -1,7 +1,7 @@
 /** Files for `quorate apply` and `quorate import` after a person has edited them. */
 import test from 'ava';
-import { parseFile } from '../../../console/import-export/export-file.js';
-import { readManifests } from '../../../console/import-export/manifests.js';
+import { parseFile } from '../../../console/model-files/export-file.js';
+import { readManifests } from '../../../console/model-files/manifests.js';
 
 const entityIn = (text: string) => readManifests(text, 'f', undefined).entities[0];
 

@@ -4,11 +4,11 @@
  */
 import test from 'ava';
 import { parse, stringify } from 'yaml';
-import { entityRules } from '../../../console/import-export/entity-rules.js';
-import { parseFile } from '../../../console/import-export/export-file.js';
-import { isOpenZiti, readOpenZiti } from '../../../console/import-export/openziti.js';
-import { phasesOf, planImport } from '../../../console/import-export/plan.js';
-import { type Source, withoutConfigs } from '../../../console/import-export/source.js';
+import { entityRules } from '../../../console/model-files/entity-rules.js';
+import { parseFile } from '../../../console/model-files/export-file.js';
+import { isOpenZiti, readOpenZiti } from '../../../console/model-files/openziti.js';
+import { phasesOf, planImport } from '../../../console/model-files/plan.js';
+import { type Source, withoutConfigs } from '../../../console/model-files/source.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import { SchemaChecker } from '../../../messaging/kinds/json-schema.js';
 import { entityDraftSchema } from '../../../messaging/schemas/model.js';

@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import { shellOperands, shellOption } from '../../../../messaging/text/shell-word.js';
-import { type Access, accessTo, flagsOf, keyPathOf } from '../../../auth/access.js';
+import { type Access, accessTo, flagsOf, keyPathOf } from '../../../admin/auth/access.js';
 import {
   type Identity,
   isOperatorMode,
@@ -10,11 +10,11 @@ import {
   managedRoles,
   nameSchemaOf,
   serversOf,
-} from '../../../auth/deployment.js';
-import { type Applied, leafLabel, serversIn, testedSentence } from '../../../auth/effect.js';
-import { defaultFolder, type Folder, FolderError } from '../../../auth/folder-flags.js';
-import { signingKeyFile } from '../../../auth/operator/signing-keys.js';
-import { AuthStore } from '../../../auth/store.js';
+} from '../../../admin/auth/deployment.js';
+import { type Applied, leafLabel, serversIn, testedSentence } from '../../../admin/auth/effect.js';
+import { defaultFolder, type Folder, FolderError } from '../../../admin/auth/folder-flags.js';
+import { signingKeyFile } from '../../../admin/auth/operator/signing-keys.js';
+import { AuthStore } from '../../../admin/auth/store.js';
 import { connectionSettings, setting } from '../../config/common.js';
 import { choice, onOff, path, type SettingTable, text } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';

@@ -1,4 +1,4 @@
-import { defaultFolder, type Folder, FolderError, folderFlags } from '../../../auth/folder-flags.js';
+import { defaultFolder, type Folder, FolderError, folderFlags } from '../../../admin/auth/folder-flags.js';
 import { defineCommand } from '../command.js';
 
 /** Defines a command that uses the folder of keys, so that the remedies of its errors name the same folder and servers. */

@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { shellOperands } from '../../../../messaging/text/shell-word.js';
 import { plural } from '../../../../messaging/text/words.js';
-import { type Access, flagsOf } from '../../../auth/access.js';
+import { type Access, flagsOf } from '../../../admin/auth/access.js';
 import {
   type Deployment,
   hasToken,
@@ -13,9 +13,9 @@ import {
   managedRoles,
   wasRevoked,
   withRevocation,
-} from '../../../auth/deployment.js';
-import { operatorMode, type Revoked, revokeKeys } from '../../../auth/keys.js';
-import { changeAndReload } from '../../../auth/reload.js';
+} from '../../../admin/auth/deployment.js';
+import { operatorMode, type Revoked, revokeKeys } from '../../../admin/auth/keys.js';
+import { changeAndReload } from '../../../admin/auth/reload.js';
 import { yesSetting } from '../../config/common.js';
 import { choice } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';

@@ -11,12 +11,12 @@ import { userClaimsOf } from '../../../../messaging/nats/creds.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { shellOperands } from '../../../../messaging/text/shell-word.js';
 import { readTextFile } from '../../../../messaging/text/text-file.js';
-import { type Access, flagsOf, keyPathOf } from '../../../auth/access.js';
-import { keyLossFindings, reloadFindings } from '../../../auth/controller-checks.js';
-import { askControllers, type ControllerFacts, createKeyOn, switchKeyOn } from '../../../auth/controllers.js';
-import { inOperatorMode, isOperatorMode, known } from '../../../auth/deployment.js';
-import type { Applied } from '../../../auth/effect.js';
-import { addNextKey, dropOldKey, operatorMode, type Who } from '../../../auth/keys.js';
+import { type Access, flagsOf, keyPathOf } from '../../../admin/auth/access.js';
+import { keyLossFindings, reloadFindings } from '../../../admin/auth/controller-checks.js';
+import { askControllers, type ControllerFacts, createKeyOn, switchKeyOn } from '../../../admin/auth/controllers.js';
+import { inOperatorMode, isOperatorMode, known } from '../../../admin/auth/deployment.js';
+import type { Applied } from '../../../admin/auth/effect.js';
+import { addNextKey, dropOldKey, operatorMode, type Who } from '../../../admin/auth/keys.js';
 import type { CommandContext } from '../command.js';
 import { refuseWithoutEffect } from './common.js';
 import {

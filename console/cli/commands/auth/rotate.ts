@@ -3,10 +3,10 @@
 import { existsSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { shellOperands } from '../../../../messaging/text/shell-word.js';
-import { type Access, flagsOf, keyPathOf } from '../../../auth/access.js';
-import { identityOf, isOperatorMode, known } from '../../../auth/deployment.js';
-import type { Applied } from '../../../auth/effect.js';
-import { addNextKey, dropOldKey } from '../../../auth/keys.js';
+import { type Access, flagsOf, keyPathOf } from '../../../admin/auth/access.js';
+import { identityOf, isOperatorMode, known } from '../../../admin/auth/deployment.js';
+import type { Applied } from '../../../admin/auth/effect.js';
+import { addNextKey, dropOldKey } from '../../../admin/auth/keys.js';
 import { setting } from '../../config/common.js';
 import { onOff } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';

@@ -2,7 +2,7 @@
 
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { holderOfCreds } from '../../../../messaging/nats/creds.js';
-import type { Role } from '../../../nats-check/facts.js';
+import type { Role } from '../../../admin/nats-check/facts.js';
 import { plural } from '../../../presentation/format.js';
 import { clientSettings, connectionSettings, controllerIdFlag, setting } from '../../config/common.js';
 import { choice, durationMs, text } from '../../config/setting.js';
@@ -112,8 +112,8 @@ export const checkNatsCommand = defineCommand({
   ],
   async run({ out, target }, given) {
     const [{ gatherNats }, { judgeNats }] = await Promise.all([
-      import('../../../nats-check/gather.js'),
-      import('../../../nats-check/judge.js'),
+      import('../../../admin/nats-check/gather.js'),
+      import('../../../admin/nats-check/judge.js'),
     ]);
     const { role, name } = holderOf(given, (target?.context ?? null) !== null);
     const connection = connectionOptions(given);

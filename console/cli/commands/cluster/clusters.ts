@@ -3,7 +3,7 @@
  * provides the settings for connecting to it.
  */
 import { toQuorateError } from '../../../../messaging/errors.js';
-import type { Clusters, Origin } from '../../../state/clusters.js';
+import type { Clusters, Origin } from '../../../tui/state/clusters.js';
 import { clientSettings } from '../../config/common.js';
 import { contextsPath, readContexts, withContext } from '../../config/contexts.js';
 import { resolveSettings } from '../../config/resolve.js';

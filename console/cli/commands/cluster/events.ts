@@ -8,9 +8,9 @@ import { formatPosition, type Position } from '../../../../messaging/position.js
 import { protocolVersion } from '../../../../messaging/protocol.js';
 import type { EntityChangeEvent, QuorateEvent } from '../../../../messaging/schemas/events.js';
 import { entityTypeOfKind, type ModelChange } from '../../../../messaging/schemas/model.js';
+import { eventRowOf } from '../../../presentation/event-row.js';
 import { formatCount, formatTime } from '../../../presentation/format.js';
 import { fitted } from '../../../presentation/text.js';
-import { eventRowOf } from '../../../state/lists/event-row.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { anyText, choice, integer, list, onOff, pastTime } from '../../config/setting.js';
 import { type Output, styleOf } from '../../output/output.js';

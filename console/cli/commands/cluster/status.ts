@@ -9,7 +9,7 @@ import type { Rejections } from '../../../../messaging/schemas/rollout.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';
 import { rejectingRouters, withRejections } from '../../../presentation/rejections.js';
 import { cells, wrap } from '../../../presentation/text.js';
-import { glyphs } from '../../../theme.js';
+import { glyphs } from '../../../presentation/tones.js';
 import { clientSettings, watchSetting } from '../../config/common.js';
 import { type Output, styleOf } from '../../output/output.js';
 import { watch } from '../../output/watch.js';

@@ -9,8 +9,8 @@ import { formatPosition } from '../../../../messaging/position.js';
 import { isMoreUpToDate, type RecoveryView, type Survivor, viewOfRecovery } from '../../../../messaging/recovery.js';
 import { isKnown } from '../../../../messaging/schemas/operations.js';
 import { shellOperands, shellOption } from '../../../../messaging/text/shell-word.js';
+import { refuseReadOnly } from '../../../admin/read-only.js';
 import { listed } from '../../../presentation/format.js';
-import { refuseReadOnly } from '../../../read-only.js';
 import {
   clientSettings,
   dataDirectorySetting,

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { endOf } from '../../../../messaging/testing/process.js';
 import { formatClock } from '../../../presentation/format.js';
-import { glyphs } from '../../../theme.js';
+import { glyphs } from '../../../presentation/tones.js';
 import type { Output } from '../../output/output.js';
 import { followCluster } from '../cluster/cluster-view.js';
 import { eventLine } from '../cluster/events.js';

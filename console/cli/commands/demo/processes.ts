@@ -1,10 +1,3 @@
-/**
- * Starts and stops the processes of a demo, using the launcher of `quorate/testing`. Each process has its own session,
- * so that Ctrl-C in the terminal reaches only the demo, which then stops them in order. Unless the demo is to be kept,
- * the launcher's watchdog stops them even if the demo is killed with SIGKILL.
- */
-import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { isAlive, signalIfThere } from '../../../../messaging/testing/children.js';
@@ -51,16 +44,4 @@ export async function stopPids(pids: readonly number[], isOurs: (pid: number) =>
   while (left().length > 0 && performance.now() < deadline) await sleep(20);
   for (const pid of left()) signalIfThere(pid, 'SIGKILL');
   while (left().length > 0) await sleep(20);
-}
-
-/**
- * Returns the command line of a process, or an empty string if there is no such process. Callers use it to detect that
- * a process id has been reused.
- */
-export function commandLineOf(pid: number): string {
-  try {
-    return readFileSync(`/proc/${pid}/cmdline`, 'utf8').replaceAll('\0', ' ');
-  } catch {
-    return spawnSync('ps', ['-o', 'args=', '-p', String(pid)], { encoding: 'utf8' }).stdout ?? '';
-  }
 }

@@ -5,9 +5,10 @@ import { join, resolve } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
-import { toYaml } from '../../../presentation/serialize.js';
-import { userFolder } from '../../../user-folders.js';
-import { commandLineOf, isAlive } from './processes.js';
+import { commandLineOf } from '../../../local/command-line.js';
+import { userFolder } from '../../../local/user-folders.js';
+import { toYaml } from '../../../model-files/serialize.js';
+import { isAlive } from './processes.js';
 
 const recordSchema = z.object({
   /** Process id of the demo itself. */

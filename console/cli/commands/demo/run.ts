@@ -100,7 +100,7 @@ async function bringUp(plan: DemoPlan, withScreens: boolean): Promise<RunningDem
     const controllers = new Map<string, Child>();
     const options = launchOptions(plan, operatorName(), controllers);
     const processes = new ClusterProcesses(demoCluster, nats.url, undefined, connection, options);
-    await Promise.all([startControllers(plan, processes), withScreens && import('../../../screens/app.js')]);
+    await Promise.all([startControllers(plan, processes), withScreens && import('../../../tui/screens/app.js')]);
     const [firstId = ''] = plan.controllers;
     const status = processes.statuses().get(firstId);
     plan.say(isAlone(status) ? `${firstId} is standalone until it is migrated` : `${status?.raft?.leader} leads`);

@@ -7,9 +7,9 @@ import { basename, relative } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { isLoopback } from '../../../../messaging/nats/security.js';
 import { shellOperands, shellOption, shellWord } from '../../../../messaging/text/shell-word.js';
-import { folderFlags } from '../../../auth/folder-flags.js';
-import { isUnicast } from '../../../auth/host.js';
-import type { AuthStore } from '../../../auth/store.js';
+import { folderFlags } from '../../../admin/auth/folder-flags.js';
+import { isUnicast } from '../../../admin/auth/host.js';
+import type { AuthStore } from '../../../admin/auth/store.js';
 import { type Context, contextsPath, readContexts, storeContext } from '../../config/contexts.js';
 import { type CommandContext, usageError } from '../command.js';
 

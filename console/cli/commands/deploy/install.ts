@@ -3,11 +3,11 @@ import { existsSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { fail } from '../../../../messaging/finding.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
-import { configuredRouter } from '../../../auth/router-config.js';
+import { configuredRouter } from '../../../admin/auth/router-config.js';
 import type { Change } from '../../../deploy/changes.js';
 import * as at from '../../../deploy/layout.js';
+import { hostConfigPaths } from '../../../deploy/layout.js';
 import { dryRunSetting, setting, yesSetting } from '../../config/common.js';
-import { hostConfigPaths } from '../../config/file.js';
 import { durationMs, onOff, path } from '../../config/setting.js';
 import { checkLines, findingLines } from '../../output/operation-lines.js';
 import type { Output } from '../../output/output.js';
@@ -115,7 +115,7 @@ export const deployRouterCommand = defineCommand({
   examples: [{ comment: 'On the router, as root', line: 'quorate deploy router --token TOKEN' }],
   async run({ out, signal }, given) {
     const token = await givenToken(given);
-    const { enrol } = await import('../../../auth/enrol.js');
+    const { enrol } = await import('../../../admin/auth/enrol.js');
     const host = await installer();
     const report = new Report(out, token.router, given);
     report.check([...host.systemFindings(), ...otherRouterFindings(token)]);

@@ -8,10 +8,10 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { refuseUnwritable } from '../../../../messaging/text/new-folder.js';
 import { shellOperands, shellWord } from '../../../../messaging/text/shell-word.js';
-import { identityOf, serversOf, wasRevoked } from '../../../auth/deployment.js';
-import { FolderError, folderFlags } from '../../../auth/folder-flags.js';
-import { hostSchema } from '../../../auth/host.js';
-import type { AuthStore } from '../../../auth/store.js';
+import { identityOf, serversOf, wasRevoked } from '../../../admin/auth/deployment.js';
+import { FolderError, folderFlags } from '../../../admin/auth/folder-flags.js';
+import { hostSchema } from '../../../admin/auth/host.js';
+import type { AuthStore } from '../../../admin/auth/store.js';
 import {
   firstPlan,
   type HostsPlan,
@@ -256,7 +256,7 @@ const defaultPort = 4222;
  * that an interrupted run can be repeated.
  */
 async function createKeys(store: AuthStore, cluster: string, plan: Plan, hosts: readonly string[]): Promise<void> {
-  const { addIdentity, createOperatorDeployment } = await import('../../../auth/operator/index.js');
+  const { addIdentity, createOperatorDeployment } = await import('../../../admin/auth/operator/index.js');
   const now = Date.now();
   writePlan(store, plan);
   if (!store.exists()) await createOperatorDeployment(store, { cluster, hosts, port: defaultPort, now });

@@ -1,8 +1,8 @@
 /** Shows the plan of `quorate apply` and `quorate diff`, as lines and as JSON. */
 import type { Entity } from '../../../../messaging/schemas/model.js';
-import type { ApplyPlan, Step } from '../../../import-export/apply-plan.js';
-import { Concerned } from '../../../import-export/concerned.js';
-import { cutToDifference, type FieldChange, inDetail } from '../../../presentation/entity-document.js';
+import type { ApplyPlan, Step } from '../../../model-files/apply-plan.js';
+import { Concerned } from '../../../model-files/concerned.js';
+import { cutToDifference, type FieldChange, inDetail } from '../../../presentation/field-changes.js';
 import { formatCount, plural } from '../../../presentation/format.js';
 import { valueText } from '../../../presentation/past-changes.js';
 import { clean } from '../../../presentation/text.js';

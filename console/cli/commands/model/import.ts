@@ -4,8 +4,9 @@ import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
-import { closedGate, entityRules } from '../../../import-export/entity-rules.js';
-import { linesOfFile, linesOfText } from '../../../import-export/export-stream.js';
+import { refuseReadOnly } from '../../../admin/read-only.js';
+import { closedGate, entityRules } from '../../../model-files/entity-rules.js';
+import { linesOfFile, linesOfText } from '../../../model-files/export-stream.js';
 import {
   entitiesByKind,
   type ImportPlan,
@@ -13,14 +14,13 @@ import {
   phasesOf,
   planImport,
   type ReadKind,
-} from '../../../import-export/plan.js';
-import { later, pagesOf } from '../../../import-export/read-model.js';
-import { readSource, streamSource } from '../../../import-export/read-source.js';
-import { type ImportOutcome, runImport } from '../../../import-export/run-import.js';
-import { type Remark, type AnySource as Source, withoutConfigs } from '../../../import-export/source.js';
+} from '../../../model-files/plan.js';
+import { later, pagesOf } from '../../../model-files/read-model.js';
+import { readSource, streamSource } from '../../../model-files/read-source.js';
+import { type ImportOutcome, runImport } from '../../../model-files/run-import.js';
+import { type Remark, type AnySource as Source, withoutConfigs } from '../../../model-files/source.js';
 import { countsInWords, formatCount, formatDuration, plural } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
-import { refuseReadOnly } from '../../../read-only.js';
 import { clientSettings, dryRunSetting, setting, understoodSetting, yesSetting } from '../../config/common.js';
 import { anyText, choice } from '../../config/setting.js';
 import { confirm, namedInScript, refuseUnnamed, refuseWrongName } from '../../output/confirm.js';

@@ -3,9 +3,9 @@ import { Lexer } from 'yaml';
 import * as z from 'zod';
 import { isJsonMap } from '../../../../messaging/kinds/document.js';
 import { documentFields } from '../../../../messaging/schemas/model.js';
-import { type EntityDocument, parseDocuments } from '../../../presentation/entity-document.js';
-import { specValue, typeOfField } from '../../../presentation/spec-values.js';
-import { parseYaml } from '../../../typed-yaml.js';
+import { type EntityDocument, parseDocuments } from '../../../model-files/entity-document.js';
+import { specValue, typeOfField } from '../../../model-files/spec-values.js';
+import { parseYaml } from '../../../model-files/typed-yaml.js';
 import { usageError } from '../command.js';
 import { nameOfGiven, readGiven } from '../given-file.js';
 

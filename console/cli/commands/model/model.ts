@@ -9,15 +9,15 @@ import {
   entityKindSchema,
   entityNameSchema,
 } from '../../../../messaging/schemas/model.js';
+import { entityYaml } from '../../../model-files/entity-document.js';
 import { entityFieldColumns, labelColumn } from '../../../presentation/columns/entities.js';
-import { entityYaml } from '../../../presentation/entity-document.js';
 import { byText, formatCount } from '../../../presentation/format.js';
 import { parseSelector, type Selector } from '../../../presentation/selector.js';
+import { didYouMean } from '../../../presentation/suggest.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { anyText, integer, onOff, repeated } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { printedColumns } from '../../output/shared-columns.js';
-import { didYouMean } from '../../output/suggest.js';
 import { type Column, tableLines } from '../../output/table.js';
 import { printList, type Shown } from '../../output/watch.js';
 import { readCluster } from '../cluster/cluster-view.js';

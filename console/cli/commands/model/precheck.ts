@@ -14,8 +14,8 @@ import {
   type EntityRules,
   entityRules,
   referencesOf,
-} from '../../../import-export/entity-rules.js';
-import { Planner } from '../../../import-export/planner.js';
+} from '../../../model-files/entity-rules.js';
+import { Planner } from '../../../model-files/planner.js';
 
 export interface Update {
   readonly kind: string;

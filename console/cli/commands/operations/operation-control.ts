@@ -1,8 +1,8 @@
 /** `quorate operations cancel` and `resume`: control an operation that was started. */
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
+import { refuseReadOnly } from '../../../admin/read-only.js';
 import { resumptionSentences, titleOf } from '../../../presentation/operation.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
-import { refuseReadOnly } from '../../../read-only.js';
 import { clientSettings } from '../../config/common.js';
 import { confirm } from '../../output/confirm.js';
 import { planLines } from '../../output/operation-lines.js';

@@ -8,10 +8,10 @@ import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import type { OperationPlan, OperationView, WorkflowParameters } from '../../../../messaging/schemas/operations.js';
 import { shellOperands, shellOption } from '../../../../messaging/text/shell-word.js';
+import { refuseReadOnly } from '../../../admin/read-only.js';
 import { plural } from '../../../presentation/format.js';
 import { titleOf } from '../../../presentation/operation.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
-import { refuseReadOnly } from '../../../read-only.js';
 import { dryRunSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { type Asked, onOff, type SettingTable, type SettingValues } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';

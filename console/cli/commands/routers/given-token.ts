@@ -1,5 +1,5 @@
 /** The two ways to give an enrolment token to a command. */
-import type { EnrolmentToken } from '../../../auth/token.js';
+import type { EnrolmentToken } from '../../../admin/auth/token.js';
 import { setting } from '../../config/common.js';
 import { anyText, path, type SettingValues } from '../../config/setting.js';
 import { usageError } from '../command.js';
@@ -32,6 +32,6 @@ export async function givenToken({ token, tokenFrom }: SettingValues<typeof toke
       'exactly one of --token and --token-from is needed',
       'Give the token that `quorate auth enrol` printed.',
     );
-  const { decodeToken } = await import('../../../auth/token.js');
+  const { decodeToken } = await import('../../../admin/auth/token.js');
   return decodeToken(token ?? (await readGiven(tokenFrom ?? '')));
 }

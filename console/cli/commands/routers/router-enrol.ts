@@ -2,7 +2,7 @@
 
 import { resolve } from 'node:path';
 import { shellWord } from '../../../../messaging/text/shell-word.js';
-import { enrol } from '../../../auth/enrol.js';
+import { enrol } from '../../../admin/auth/enrol.js';
 import { routerDirectorySetting, yesSetting } from '../../config/common.js';
 import { defineCommand } from '../command.js';
 import { givenToken, tokenSettings } from './given-token.js';

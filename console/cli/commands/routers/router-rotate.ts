@@ -5,7 +5,7 @@ import { openConnection } from '../../../../messaging/nats/connection.js';
 import { readCreds } from '../../../../messaging/nats/credential-files.js';
 import { parseCreds, userClaimsOf } from '../../../../messaging/nats/creds.js';
 import { subjectsOf } from '../../../../messaging/subjects.js';
-import { obtainCreds } from '../../../auth/key-request.js';
+import { obtainCreds } from '../../../admin/auth/key-request.js';
 import { connectionSettings, yesSetting } from '../../config/common.js';
 import { defineCommand } from '../command.js';
 import { connectionOptions } from '../session.js';

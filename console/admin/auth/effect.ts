@@ -1,0 +1,58 @@
+/** The observed effect of a change of keys on the NATS servers. */
+import { listed, plural } from '../../../messaging/text/words.js';
+
+export interface ServerEffect {
+  /** The server's address; for a leaf node, its {@link leafLabel}. */
+  readonly server: string;
+  /**
+   * - `applied`: a test showed that the server has the change.
+   * - `outdated`: the server does not have the change.
+   * - `untested`: the server reports that it has the change, but cannot be reached for a test.
+   * - `away`: the server does not answer.
+   */
+  readonly state: 'applied' | 'outdated' | 'untested' | 'away';
+}
+
+export const leafLabel = (name: string): string => `leaf ${name}`;
+
+/** Minimum number of failed tests before a server counts as `away`. */
+export const awayAttemptsMin = 3;
+
+export interface Reload {
+  /** Whether the change was delivered to the servers. */
+  readonly done: boolean;
+  /** The result, or the steps left to do by hand. */
+  readonly sentence: string;
+}
+
+export interface Applied {
+  readonly reload: Reload;
+  /**
+   * Whether the change is in effect. True if every server was tested and has the change, except for untested servers
+   * that the operator chose to accept. False if the change was delivered but a server has not applied it. Null if not
+   * all servers could be tested.
+   */
+  readonly seen: boolean | null;
+  readonly servers: readonly ServerEffect[];
+}
+
+export function serversIn({ servers }: Pick<Applied, 'servers'>, state: ServerEffect['state']): readonly string[] {
+  return servers.filter((each) => each.state === state).map(({ server }) => server);
+}
+
+/**
+ * Summarises the tests, as in `in effect on 2 of 3 servers; no answer from …`. Returns an empty string if no server was tested.
+ */
+export function testedSentence(applied: Pick<Applied, 'servers'>): string {
+  const all = applied.servers.length;
+  if (all === 0) return '';
+  const good = serversIn(applied, 'applied').length;
+  const [outdated, away] = [serversIn(applied, 'outdated'), serversIn(applied, 'away')];
+  const untested = serversIn(applied, 'untested');
+  return [
+    good === all ? `tested on ${plural(all, 'server')}` : `in effect on ${good} of ${plural(all, 'server')}`,
+    ...(outdated.length === 0 ? [] : [`not yet on ${listed(outdated)}`]),
+    ...(untested.length === 0 ? [] : [`confirmed by ${listed(untested)}, but not tested there`]),
+    ...(away.length === 0 ? [] : [`no answer from ${listed(away)}`]),
+  ].join('; ');
+}

@@ -1,0 +1,92 @@
+/** The router's side of a key request in operator mode: the router creates a key, and asks the leader to sign it. */
+import { existsSync, rmSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isRetryable, QuorateError, validate } from '../../../messaging/errors.js';
+import {
+  asRequestError,
+  type ConnectionOptions,
+  type NatsConnection,
+  openConnection,
+} from '../../../messaging/nats/connection.js';
+import { readSeed } from '../../../messaging/nats/credential-files.js';
+import { formatCreds, writeSecretFile } from '../../../messaging/nats/creds.js';
+import { createKeyPair, publicKeyOf, signText } from '../../../messaging/nats/nkeys.js';
+import { protocolVersion } from '../../../messaging/protocol.js';
+import { type EnrolmentRequest, enrolmentReplySchema, provenText } from '../../../messaging/schemas/enrolment.js';
+import { subjectsOf } from '../../../messaging/subjects.js';
+
+export interface KeyExchange {
+  readonly cluster: string;
+  readonly router: string;
+  /** A connection that is authenticated with the token's key or with the router's current key. */
+  readonly connection: NatsConnection;
+  /** The seed of the key that `connection` uses. */
+  readonly seed: string;
+  /** The router's own connection options. The file `credsFile` is replaced with the new creds. */
+  readonly own: ConnectionOptions & { readonly credsFile: string };
+}
+
+/** Total time to wait for an answer. It is long enough for an election, and for many routers that enrol at once. */
+const answerMaxMs = 15_000;
+const attemptMaxMs = 2_000;
+const retryAfterMs = 500;
+
+/**
+ * Obtains creds for a new key, and returns the new public key. It is safe to repeat after an interruption, because the
+ * new seed is written to disk before the request is sent.
+ * @throws QuorateError `enrolment-refused`, `no-responders`, `nats-refused`
+ */
+export async function obtainCreds({ cluster, router, connection, seed, own }: KeyExchange): Promise<string> {
+  const seedFile = `${own.credsFile}.seed`;
+  if (!existsSync(seedFile) || readSeed(seedFile) === seed) writeSecretFile(seedFile, `${createKeyPair().seed}\n`);
+  const next = readSeed(seedFile);
+  const publicKey = publicKeyOf(next) ?? '';
+  const text = provenText(cluster, router, publicKey);
+  const proof = { by: publicKeyOf(seed) ?? '', signature: signText(seed, text), possession: signText(next, text) };
+  const jwt = await ask(connection, subjectsOf(cluster).enrolment(router), {
+    v: protocolVersion,
+    publicKey,
+    proof,
+  }).catch((error: unknown) => {
+    // The key was not recorded, or has since been revoked. Delete the seed, so that the next attempt creates a new key.
+    if (error instanceof QuorateError && error.code === 'enrolment-refused') rmSync(seedFile);
+    throw error;
+  });
+  const creds = formatCreds({ jwt, seed: next });
+  const trialFile = `${own.credsFile}.next`;
+  try {
+    writeSecretFile(trialFile, creds);
+    await (await openConnection({ ...own, credsFile: trialFile })).close();
+  } finally {
+    rmSync(trialFile, { force: true });
+  }
+  writeSecretFile(own.credsFile, creds);
+  rmSync(seedFile);
+  return publicKey;
+}
+
+async function ask(connection: NatsConnection, subject: string, request: EnrolmentRequest): Promise<string> {
+  const deadline = performance.now() + answerMaxMs;
+  for (;;) {
+    try {
+      const answer = await connection.request(subject, JSON.stringify(request), { timeout: attemptMaxMs });
+      const reply = validate(enrolmentReplySchema, answer.json(), 'internal', 'the answer is not understood');
+      if (!reply.ok) throw QuorateError.fromWire(reply.error);
+      return reply.jwt ?? '';
+    } catch (error) {
+      const failure = asRequestError(error, 'the new key');
+      // Also retry on `version-mismatch`, which means that the router's entity was changed concurrently.
+      if (!isRetryable(failure) && failure.code !== 'version-mismatch') throw failure;
+      if (performance.now() > deadline)
+        throw ['timeout', 'no-responders'].includes(failure.code) ? unanswered() : failure;
+    }
+    await sleep(retryAfterMs);
+  }
+}
+
+function unanswered(): QuorateError {
+  return new QuorateError('no-responders', 'no controller answers with a JWT for the new key', {
+    remedy:
+      'Check that the cluster has a leader (`quorate status`), that its controllers run with --router-signing-key-file, and that a leaf node in between has its link and lists this router. Then run the same command again.',
+  });
+}

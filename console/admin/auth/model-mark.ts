@@ -1,0 +1,60 @@
+/**
+ * Records in the model that a router was revoked or enrolled again. Controllers reject a revoked router and show the
+ * reason, even if a NATS server has not loaded the revocation yet.
+ */
+import type { ApiClient } from '../../../messaging/api-client.js';
+import { toQuorateError } from '../../../messaging/errors.js';
+import { revokedTag, tokenTag } from '../../../messaging/revocation.js';
+import type { Entity } from '../../../messaging/schemas/model.js';
+
+export interface Marked {
+  readonly outcome: 'disabled' | 'was-disabled';
+  /** The router's entity after the change. From then on, the controllers sign no further keys for the router. */
+  readonly entity: Entity;
+}
+
+/** Disables the router in the model, and invalidates its token. */
+export async function markRevoked(client: ApiClient, router: string, now: number): Promise<Marked> {
+  const tags = { [revokedTag]: new Date(now).toISOString() };
+  const [kind, id, spec] = ['router', router, { disabled: true }] as const;
+  const before = await routerEntity(client, router);
+  if (before === null) {
+    const { entity } = await client.request('model.create', { kind, id, name: router, spec, tags });
+    return { outcome: 'disabled', entity };
+  }
+  const wasDisabled = before.spec['disabled'] === true;
+  if (wasDisabled && !(tokenTag in before.tags)) return { outcome: 'was-disabled', entity: before };
+  // A router that an operator had disabled does not get the tag, so that it stays disabled if it enrols again.
+  const patch = wasDisabled ? { tags: { [tokenTag]: null } } : { spec, tags: { ...tags, [tokenTag]: null } };
+  const { entity } = await client.request('model.update', { kind, id, patch });
+  return { outcome: wasDisabled ? 'was-disabled' : 'disabled', entity };
+}
+
+/** Enables a router that gets a new key, if it was disabled only by the revocation. */
+export async function markEnrolled(client: ApiClient, router: string): Promise<void> {
+  const entity = await routerEntity(client, router).catch(() => null);
+  if (entity?.tags[revokedTag] === undefined) return;
+  await client.request('model.update', {
+    kind: 'router',
+    id: router,
+    patch: { spec: { disabled: false }, tags: { [revokedTag]: null } },
+  });
+}
+
+export async function routerEntity(client: ApiClient, router: string): Promise<Entity | null> {
+  try {
+    return (await client.request('model.get', { kind: 'router', id: router })).entity;
+  } catch (error) {
+    if (toQuorateError(error).code === 'not-found') return null;
+    throw error;
+  }
+}
+
+export async function allOfKind(client: ApiClient, kind: string): Promise<readonly Entity[]> {
+  const all: Entity[] = [];
+  for (;;) {
+    const { entities, more } = await client.request('model.list', { kind, after: all.at(-1)?.id, limit: 1_000 });
+    all.push(...entities);
+    if (!more) return all;
+  }
+}

@@ -1,0 +1,130 @@
+/**
+ * Leaf nodes. The cluster's NATS servers cannot see the clients of a leaf, only its link. The link's JWT therefore
+ * allows only the subjects of the leaf's routers, regardless of the leaf's own configuration. The leaf verifies the
+ * routers' JWTs itself, and receives revocations through a second link that has no other permissions.
+ */
+import { join } from 'node:path';
+import { encodeUser } from '@nats-io/jwt';
+import { QuorateError } from '../../../../messaging/errors.js';
+import { formatCreds } from '../../../../messaging/nats/creds.js';
+import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
+import { linkPermissionsOf, type Permissions } from '../../../../messaging/nats/permissions.js';
+import { type Deployment, inOperatorMode, type Leaf, type OperatorDeployment } from '../deployment.js';
+import { notInFolder } from '../folder-flags.js';
+import { hostAndPort } from '../host.js';
+import { fileNames, limitLines, tlsLines } from '../nats-config.js';
+import type { AuthStore } from '../store.js';
+import { certificateFiles, controlLineBytesMax, indented, listenLine, trustLines, writeFiles } from './server-files.js';
+import { signingSeed } from './signing-keys.js';
+import { leafServerName, pushInbox, updateSubject } from './system.js';
+
+/**
+ * The number of routers is limited because the link's JWT must fit into one line of the NATS protocol. See
+ * `max_control_line` of the cluster's servers.
+ */
+export const leafRoutersMax = 32;
+
+export interface NewLeaf extends Pick<Leaf, 'name' | 'host' | 'port' | 'routers'> {
+  /** The path at which the leaf's folder will be installed on its host. */
+  readonly folder: string;
+  readonly stateFolder: string;
+}
+
+export function leafFolder(store: AuthStore, name: string): string {
+  return join(store.directory, 'leaves', name);
+}
+
+export function leafOf({ leaves = [] }: Deployment, name: string): Leaf | undefined {
+  return leaves.find((each) => each.name === name);
+}
+
+/** @throws QuorateError `not-found` */
+export function knownLeaf(deployment: Deployment, name: string): Leaf {
+  const leaf = leafOf(deployment, name);
+  if (leaf !== undefined) return leaf;
+  throw notInFolder(`leaf node ${name}`);
+}
+
+export function withLeaf(deployment: Deployment, name: string, leaf: Leaf | null): Deployment {
+  const others = (deployment.leaves ?? []).filter((each) => each.name !== name);
+  return { ...deployment, leaves: leaf === null ? others : [...others, leaf] };
+}
+
+/** Writes the folder of a leaf, with a new link. An earlier link stays valid until it is revoked. */
+export async function createLeaf(store: AuthStore, given: NewLeaf, now: number): Promise<Leaf> {
+  const { name, host, routers } = given;
+  if (routers.length > leafRoutersMax)
+    throw new QuorateError(
+      'too-large',
+      `a leaf node carries at most ${leafRoutersMax} routers, not ${routers.length}`,
+      {
+        remedy: 'Divide them among several leaf nodes.',
+      },
+    );
+  const changed = await store.change(now, async (held) => {
+    const deployment = inOperatorMode(held, 'a leaf node');
+    const { cluster, trust } = deployment;
+    const link = await linkCreds(name, trust.account, signingSeed(store, 'leaf'), linkPermissionsOf(cluster, routers));
+    const hearing = { publish: [`${pushInbox(cluster)}.>`], subscribe: [updateSubject] };
+    const system = await linkCreds(name, trust.systemAccount, signingSeed(store, 'system'), hearing);
+    writeFiles(store, leafFolder(store, name), [
+      { name: fileNames.server, text: leafConfiguration(deployment, given), secret: false },
+      { name: linkFile, text: link.text, secret: true },
+      { name: systemLinkFile, text: system.text, secret: true },
+      ...certificateFiles(store, cluster, { names: [host], server: 'leaf', now }),
+    ]);
+    const before = leafOf(held, name);
+    const previousKeys = before === undefined ? [] : [...before.previousKeys, before.linkKey];
+    return withLeaf(held, name, { ...given, linkKey: link.publicKey, previousKeys, createdAt: now });
+  });
+  return knownLeaf(changed, name);
+}
+
+const linkFile = 'link.creds';
+const systemLinkFile = 'revocations.creds';
+
+async function linkCreds(name: string, account: string, signer: string, { publish, subscribe }: Permissions) {
+  const { publicKey, seed } = createKeyPair();
+  const user = {
+    pub: { allow: [...publish] },
+    sub: { allow: [...subscribe] },
+    allowed_connection_types: ['LEAFNODE' as const],
+  };
+  const jwt = await encodeUser(leafServerName(name), publicKey, account, user, { signer });
+  return { publicKey, text: formatCreds({ jwt, seed }) };
+}
+
+function leafConfiguration({ cluster, hosts, trust }: OperatorDeployment, leaf: NewLeaf): string {
+  const at = (name: string): string => JSON.stringify(`${leaf.folder}/${name}`);
+  const urls = hosts.map((host) => `"tls://${hostAndPort(host, trust.leafPort)}"`).join(', ');
+  const remote = (account: string, file: string): readonly string[] => [
+    '{',
+    `  urls: [${urls}]`,
+    `  account: ${account}`,
+    `  credentials: ${at(file)}`,
+    `  tls { ca_file: ${at(fileNames.authority)}, timeout: 5 }`,
+    '}',
+  ];
+  return [
+    `# The leaf node ${leaf.name} of the Quorate cluster ${cluster}, made by \`quorate auth leaf\`.`,
+    `# Its link carries the subjects of these routers, and no others: ${leaf.routers.join(', ')}.`,
+    `server_name: ${JSON.stringify(leafServerName(leaf.name))}`,
+    listenLine(leaf.host, leaf.port),
+    ...limitLines,
+    `max_control_line: ${controlLineBytesMax}`,
+    '# With the default of two minutes, a link would stay that long on a server that hangs, and cut the routers off.',
+    'ping_interval: "2s"',
+    'ping_max: 3',
+    '',
+    ...tlsLines(leaf.folder),
+    '',
+    ...trustLines(trust, leaf.stateFolder, true),
+    '',
+    'leafnodes {',
+    '  remotes: [',
+    ...indented(indented([...remote(trust.account, linkFile), ...remote(trust.systemAccount, systemLinkFile)])),
+    '  ]',
+    '}',
+    '',
+  ].join('\n');
+}

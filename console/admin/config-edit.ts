@@ -1,0 +1,28 @@
+/** Changes some settings of a config file that the operator may have edited. */
+import { parseDocument } from 'yaml';
+import { QuorateError } from '../../messaging/errors.js';
+
+/**
+ * Returns the text of a config file with `settings` applied. Other settings and comments are kept, and the text is
+ * unchanged if nothing differs. Keys are dotted paths; null deletes a setting, and undefined leaves it as it is.
+ * @throws QuorateError `invalid-config`
+ */
+export function withSettings(text: string, path: string, settings: Readonly<Record<string, unknown>>): string {
+  const document = parseDocument(text);
+  try {
+    const before = document.toString();
+    for (const [key, value] of Object.entries(settings)) {
+      const names = key.split('.');
+      const held = names.reduce((inside, name) => inside?.[name], document.toJS()) ?? null;
+      if (value === undefined || JSON.stringify(held) === JSON.stringify(value)) continue;
+      if (value === null) document.deleteIn(names);
+      else document.setIn(names, value);
+    }
+    return document.toString() === before ? text : document.toString();
+  } catch (error) {
+    throw new QuorateError('invalid-config', `${path} is not a YAML mapping of settings`, {
+      remedy: 'Correct it, or remove it to have it written again.',
+      cause: error,
+    });
+  }
+}

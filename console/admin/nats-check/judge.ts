@@ -1,0 +1,276 @@
+/**
+ * Evaluates the gathered facts against the needs of a deployment, and returns findings in the same form as all other
+ * checks. This module is pure.
+ */
+import { fail, ok, warn } from '../../../messaging/finding.js';
+import {
+  connectionsPerController,
+  maxPayloadNeededBytes,
+  natsRoundTripFailMs,
+  natsRoundTripWarnMs,
+  natsServerVersionAdvised,
+  natsServerVersionMin,
+} from '../../../messaging/nats/needs.js';
+import type { Finding } from '../../../messaging/schemas/operations.js';
+import { formatBytes, listed, plural } from '../../presentation/format.js';
+import type { NatsFacts, ServerFacts } from './facts.js';
+import { needsOf } from './limits.js';
+import type { ServerProbe } from './server-probe.js';
+
+export const certificateWarnDays = 30;
+export const certificateFailDays = 3;
+const dayMs = 86_400_000;
+const deniedShownMax = 5;
+
+export function judgeNats(facts: NatsFacts): readonly Finding[] {
+  const { servers } = facts;
+  return [
+    ...servers.map(connectionFinding),
+    ...versionFindings(servers),
+    countFinding(servers),
+    ...routeFindings(facts),
+    ...servers.flatMap(payloadFinding),
+    ...servers.flatMap((server) => limitFindings(server, facts)),
+    ...servers.flatMap((server) => permissionFinding(server, facts)),
+    ...servers.flatMap(roundTripFinding),
+    ...servers.flatMap(tlsFinding),
+    ...certificateFindings(facts),
+  ];
+}
+
+const heard = (servers: readonly ServerFacts[]): readonly { readonly url: string; readonly probe: ServerProbe }[] =>
+  servers.flatMap(({ url, probe }) => (probe.ok ? [{ url, probe: probe.value }] : []));
+
+function connectionFinding({ url, probe, connection }: ServerFacts): Finding {
+  const check = 'nats-connection';
+  if (!probe.ok)
+    return fail(
+      check,
+      `${url} does not answer: ${probe.reason}`,
+      probe.remedy ?? 'Check the address, the server, and the network and firewalls on the way.',
+    );
+  const { version, server_name: name, server_id: id } = probe.value.info;
+  // A server without a configured name uses its id as its name.
+  const server = `nats-server ${version}${name === '' || name === id ? '' : ` (${name})`}`;
+  if (connection?.ok === false)
+    return fail(check, `${url}, ${server}, refuses the connection: ${connection.reason}`, connection.remedy);
+  return ok(check, `${url} accepts the connection: ${server}`);
+}
+
+function isBefore(version: string, [majorMin, minorMin]: readonly [number, number]): boolean {
+  const [major = 0, minor = 0] = version.split('.').map(Number);
+  return major < majorMin || (major === majorMin && minor < minorMin);
+}
+
+/** Returns a finding if this version of nats-server is too old or not recommended, and no finding otherwise. */
+export function oldVersionFindings(where: string, version: string): readonly Finding[] {
+  const check = 'nats-version';
+  const said = `${where} runs nats-server ${version}`;
+  if (isBefore(version, natsServerVersionMin))
+    return [fail(check, said, `Quorate needs ${natsServerVersionMin.join('.')} or later.`)];
+  if (!isBefore(version, natsServerVersionAdvised)) return [];
+  return [
+    warn(
+      check,
+      `${said}, on which rotating a controller's key can cut that controller off until its NATS server restarts`,
+      `Upgrade to nats-server ${natsServerVersionAdvised.join('.')} or later.`,
+    ),
+  ];
+}
+
+function versionFindings(servers: readonly ServerFacts[]): readonly Finding[] {
+  const check = 'nats-version';
+  const all = heard(servers);
+  const oldFindings = all.flatMap(({ url, probe }) => oldVersionFindings(url, probe.info.version));
+  const versions = [...new Set(all.map(({ probe }) => probe.info.version))];
+  if (versions.length > 1)
+    return [
+      ...oldFindings,
+      warn(check, `the servers run different versions: ${listed(versions)}`, 'Finish the upgrade of the NATS servers.'),
+    ];
+  return oldFindings.length > 0 || versions.length === 0
+    ? oldFindings
+    : [ok(check, `nats-server ${versions[0]} on ${plural(all.length, 'server')}`)];
+}
+
+function countFinding(servers: readonly ServerFacts[]): Finding {
+  const check = 'nats-servers';
+  const given = servers.length;
+  const known = new Set(heard(servers).flatMap(({ probe }) => probe.info.connect_urls));
+  if (given === 1 && known.size < 2)
+    return warn(
+      check,
+      'there is only one NATS server: if it fails, Quorate stops',
+      'Run three as a NATS cluster, and name all of them with --nats.',
+    );
+  if (given === 1)
+    return warn(
+      check,
+      `only one server is given, but its NATS cluster has ${known.size}`,
+      `Name all of them, so that clients can connect while one is down: ${[...known].join(', ')}.`,
+    );
+  return ok(check, `${given} servers are given`);
+}
+
+function routeFindings({ servers, routes }: NatsFacts): readonly Finding[] {
+  const check = 'nats-routes';
+  const all = heard(servers);
+  if (all.length < 2) return [];
+  const ids = new Set(all.map(({ probe }) => probe.info.server_id));
+  if (ids.size < all.length)
+    return [warn(check, 'two of the addresses lead to the same server', 'Name each server once.')];
+  if (routes === null) return [gossipFinding(all)];
+  const broken = routes.filter(({ ms }) => ms === null);
+  const slowest = Math.max(...routes.map(({ ms }) => ms ?? 0));
+  if (broken.length === 0)
+    return [ok(check, `messages pass between all servers, in ${slowest.toFixed(1)} ms at most (tested)`)];
+  return broken.map(({ from, to }) =>
+    fail(
+      check,
+      `messages sent to ${from} do not arrive at ${to}`,
+      'Put both into one NATS cluster: check `cluster { routes }` of their configurations, and the account of the user on each.',
+    ),
+  );
+}
+
+/**
+ * Infers the routes from the peers that each server advertises, if they cannot be tested. Servers know of each other
+ * only if there is a route between them.
+ */
+function gossipFinding(all: readonly { readonly url: string; readonly probe: ServerProbe }[]): Finding {
+  const check = 'nats-routes';
+  const alone = all.filter(({ probe }) => probe.info.connect_urls.length < all.length);
+  return alone.length === 0
+    ? ok(check, 'each server knows the others (not tested: the credentials do not allow it)')
+    : warn(
+        check,
+        `${listed(alone.map(({ url }) => url))} ${alone.length === 1 ? 'knows' : 'know'} fewer servers than were given`,
+        'Put all into one NATS cluster: check `cluster { routes }` of their configurations.',
+      );
+}
+
+function payloadFinding({ url, probe, connection }: ServerFacts): readonly Finding[] {
+  if (!probe.ok) return [];
+  const ofServer = probe.value.info.max_payload;
+  const bytes = Math.min(ofServer, connection?.ok === true ? connection.limits.payloadBytes : ofServer);
+  const whose = bytes < ofServer ? 'the payload limit of the NATS account and user' : 'max_payload of that server';
+  const said = `${url} accepts messages of up to ${formatBytes(bytes)}`;
+  return [
+    bytes < maxPayloadNeededBytes
+      ? fail(
+          'nats-max-payload',
+          `${said}; ${formatBytes(maxPayloadNeededBytes)} are needed`,
+          `Set ${whose} to at least ${maxPayloadNeededBytes} bytes (the default is 1 MiB).`,
+        )
+      : ok('nats-max-payload', said),
+  ];
+}
+
+function limitFindings({ url, connection }: ServerFacts, { role }: NatsFacts): readonly Finding[] {
+  if (connection === null || !connection.ok) return [];
+  const check = 'nats-limits';
+  const { subscriptions, connections } = connection.limits;
+  const needs = needsOf(role);
+  const findings: Finding[] = [];
+  if (subscriptions < needs.subscriptions)
+    findings.push(
+      fail(
+        check,
+        `${url} allows ${plural(subscriptions, 'subscription')} per connection; ${needs.who} needs ${needs.subscriptions}`,
+        `Raise the limit of subscriptions of the NATS server, account and user to at least ${needs.subscriptions}.`,
+      ),
+    );
+  const room = `${url} has room for only ${plural(connections, 'more connection')}`;
+  const raise = `Raise the limit of connections of the NATS server and account. Allow ${connectionsPerController + 1} for each controller, and 1 for each router and operator.`;
+  if (connections < needs.connections)
+    findings.push(fail(check, `${room}; ${needs.who} needs ${needs.connections}`, raise));
+  else if (connections < needs.connectionsWished)
+    findings.push(warn(check, `${room}; three controllers and an operator need ${needs.connectionsWished}`, raise));
+  const enough = `${url} allows ${plural(subscriptions, 'subscription')} and ${plural(connections, 'more connection')} (tested)`;
+  return findings.length > 0 ? findings : [ok(check, enough)];
+}
+
+function permissionFinding({ url, connection }: ServerFacts, { role, name }: NatsFacts): readonly Finding[] {
+  if (connection === null || !connection.ok) return [];
+  const { denied, notTried } = connection;
+  const but =
+    notTried.length === 0
+      ? ''
+      : `, except ${listed(notTried)}, where a real controller or router would receive the message`;
+  const shown = denied.slice(0, deniedShownMax).join(', ');
+  const more = denied.length > deniedShownMax ? `, and ${denied.length - deniedShownMax} more` : '';
+  return [
+    denied.length === 0
+      ? ok('nats-permissions', `${url} allows what ${role} ${name} needs (tested${but})`)
+      : fail(
+          'nats-permissions',
+          `${url} denied permissions that ${role} ${name} needs: ${shown}${more}`,
+          `If the credentials are not those of ${role} ${name}, name their owner with --role and --id. Otherwise grant the NATS user these subjects; docs/protocol.md lists all that each role needs.`,
+        ),
+  ];
+}
+
+function roundTripFinding({ url, connection }: ServerFacts): readonly Finding[] {
+  if (connection === null || !connection.ok) return [];
+  const said = `a round trip to ${url} takes ${connection.roundTripMs.toFixed(1)} ms`;
+  const remedy = 'Use a closer NATS server, or raise --election-timeout on all controllers.';
+  if (connection.roundTripMs > natsRoundTripFailMs)
+    return [fail('nats-round-trip', `${said}: too long for the default election timeout`, remedy)];
+  if (connection.roundTripMs > natsRoundTripWarnMs)
+    return [warn('nats-round-trip', `${said}: this slows down every commit`, remedy)];
+  return [ok('nats-round-trip', said)];
+}
+
+function tlsFinding({ url, probe, isLoopback }: ServerFacts): readonly Finding[] {
+  if (!probe.ok) return [];
+  const { tls } = probe.value;
+  if (tls === null)
+    return isLoopback
+      ? [ok('nats-tls', `${url} has no TLS, on loopback`)]
+      : [
+          warn(
+            'nats-tls',
+            `${url} has no TLS: others on the network can read and change messages`,
+            'Give the server a certificate (`tls { ... }` in its configuration), and give the clients --tls-ca.',
+          ),
+        ];
+  return [
+    tls.problem === null
+      ? ok('nats-tls', `${url} has TLS, and its certificate is trusted`)
+      : fail(
+          'nats-tls',
+          `the certificate of ${url} is not trusted: ${tls.problem}`,
+          'Give the certificate of its authority with --tls-ca, and check that the certificate is for this host name.',
+        ),
+  ];
+}
+
+function certificateFindings({ servers, ownCertificates, now }: NatsFacts): readonly Finding[] {
+  const check = 'nats-certificates';
+  const ofServers = heard(servers).flatMap(({ url, probe }) =>
+    (probe.tls?.certificates ?? []).map(({ subject, expiresAt }) => ({ subject: `${subject} (of ${url})`, expiresAt })),
+  );
+  const all = [...ownCertificates, ...ofServers];
+  const [first] = all.toSorted((one, other) => one.expiresAt - other.expiresAt);
+  if (first === undefined) return [];
+  const due = all.filter(({ expiresAt }) => expiresAt - now < certificateWarnDays * dayMs);
+  if (due.length === 0)
+    return [
+      ok(
+        check,
+        `nothing expires before ${dateOf(first.expiresAt)}: ${plural(daysUntil(first.expiresAt, now), 'day')} (${first.subject})`,
+      ),
+    ];
+  return due.map(({ subject, expiresAt }) => {
+    const days = daysUntil(expiresAt, now);
+    const said =
+      days < 0
+        ? `${subject} expired on ${dateOf(expiresAt)}`
+        : `${subject} expires in ${plural(days, 'day')}, on ${dateOf(expiresAt)}`;
+    const judge = days < certificateFailDays ? fail : warn;
+    return judge(check, said, 'Renew it, and reload the server or client.');
+  });
+}
+
+const daysUntil = (at: number, now: number): number => Math.floor((at - now) / dayMs);
+const dateOf = (at: number): string => new Date(at).toISOString().slice(0, 10);

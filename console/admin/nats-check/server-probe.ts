@@ -1,0 +1,203 @@
+/**
+ * Reads what a nats-server reveals before login: its first line, and its certificate if it uses TLS. This needs a plain socket,
+ * because the client library exposes neither.
+ */
+import { once } from 'node:events';
+import { connect, isIP, type Socket } from 'node:net';
+import { type DetailedPeerCertificate, connect as secure, TLSSocket } from 'node:tls';
+import * as z from 'zod';
+import { QuorateError } from '../../../messaging/errors.js';
+import { isWebSocket } from '../../../messaging/nats/websocket.js';
+
+const infoSchema = z.object({
+  server_id: z.string(),
+  server_name: z.string().default(''),
+  version: z.string(),
+  max_payload: z.number(),
+  auth_required: z.boolean().default(false),
+  tls_required: z.boolean().default(false),
+  tls_available: z.boolean().default(false),
+  /** Name of the server's NATS cluster. */
+  cluster: z.string().default(''),
+  /** Addresses of all servers in that cluster, including this one. */
+  connect_urls: z.array(z.string()).default([]),
+});
+export type ServerInfo = z.infer<typeof infoSchema>;
+
+export interface Certificate {
+  /** Owner of the certificate, for the operator. */
+  readonly subject: string;
+  /** Milliseconds since 1970. */
+  readonly expiresAt: number;
+}
+
+export interface ServerProbe {
+  readonly info: ServerInfo;
+  readonly roundTripMs: number;
+  /** Null without TLS. The server's own certificate comes first, then those of the authorities that signed it. */
+  readonly tls: {
+    readonly certificates: readonly Certificate[];
+    /** Why the certificate is not trusted; null if it is. */
+    readonly problem: string | null;
+  } | null;
+}
+
+/** Contents of the given certificate files. */
+export interface TlsGiven {
+  readonly ca?: string;
+  readonly cert?: string;
+  readonly key?: string;
+  readonly handshakeFirst?: boolean | undefined;
+}
+
+/** Maximum number of bytes to read for the INFO line. No server sends a longer one. */
+const infoBytesMax = 64 * 1024;
+const chainMax = 8;
+
+class Silence extends Error {}
+
+/**
+ * Reads the INFO line and the certificates of a server.
+ * @throws Error with the reason if they cannot be read, or a QuorateError if the remedy is known.
+ */
+export async function probeServer(url: string, tls: TlsGiven | undefined, timeoutMs: number): Promise<ServerProbe> {
+  if (isWebSocket(url)) return probeWebSocket(url, tls, timeoutMs);
+  try {
+    return await probeSocket(url, tls, timeoutMs);
+  } catch (error) {
+    const isFirst = tls?.handshakeFirst === true;
+    // Client and server may disagree on whether the TLS handshake comes first, so try the other order. If only the
+    // server expects TLS first, each side waits for the other until one gives up.
+    const mayBeOrder = isFirst
+      ? error instanceof Error && 'code' in error && error.code === 'ERR_SSL_WRONG_VERSION_NUMBER'
+      : error instanceof Silence;
+    const other =
+      mayBeOrder && (await probeSocket(url, { ...tls, handshakeFirst: !isFirst }, timeoutMs).catch(() => false));
+    if (other === false) throw error;
+    throw new QuorateError(
+      'nats-unreachable',
+      `the server ${isFirst ? 'does not expect' : 'expects'} the TLS handshake first`,
+      {
+        remedy: isFirst ? 'Leave out --tls-first.' : 'Give --tls-first.',
+      },
+    );
+  }
+}
+
+async function probeSocket(url: string, tls: TlsGiven | undefined, timeoutMs: number): Promise<ServerProbe> {
+  const { hostname, port, protocol } = addressOf(url);
+  const began = performance.now();
+  const socket = connect({ host: hostname, port });
+  const sockets = [socket];
+  const timer = setTimeout(() => sockets.at(-1)?.destroy(new Silence(`no answer within ${timeoutMs} ms`)), timeoutMs);
+  const secured = async (): Promise<TLSSocket> => {
+    const made = secureSocket(socket, hostname, tls);
+    sockets.push(made);
+    await once(made, 'secureConnect');
+    return made;
+  };
+  try {
+    await once(socket, 'connect');
+    const first = tls?.handshakeFirst === true ? await secured() : null;
+    const info = await infoFrom(first ?? socket);
+    // This is the time until the INFO line arrived. It includes the TCP handshake, so it is at least one round trip.
+    const roundTripMs = performance.now() - began;
+    const speaksTls: boolean = info.tls_required || (info.tls_available && (tls !== undefined || protocol === 'tls:'));
+    const examined = first ?? (speaksTls ? await secured() : null);
+    return { info, roundTripMs, tls: examined && tlsOf(examined) };
+  } finally {
+    clearTimeout(timer);
+    // Destroy the TLS socket first, because Node crashes if the underlying socket is destroyed while the TLS socket is
+    // still reading.
+    for (const each of sockets.toReversed()) each.destroy();
+  }
+}
+
+async function probeWebSocket(url: string, tls: TlsGiven | undefined, timeoutMs: number): Promise<ServerProbe> {
+  const { WebSocket } = await import('ws');
+  const began = performance.now();
+  const socket = new WebSocket(url, { ...examining(tls), maxPayload: infoBytesMax });
+  socket.on('error', () => undefined);
+  let found: ServerProbe['tls'] = null;
+  socket.once('upgrade', (response) => {
+    if (response.socket instanceof TLSSocket) found = tlsOf(response.socket);
+  });
+  const signal = AbortSignal.timeout(timeoutMs);
+  try {
+    const [greeting] = await once(socket, 'message', { signal });
+    return { info: infoIn(String(greeting)), roundTripMs: performance.now() - began, tls: found };
+  } catch (error) {
+    throw signal.aborted ? new Silence(`no answer within ${timeoutMs} ms`) : error;
+  } finally {
+    socket.terminate();
+  }
+}
+
+export function addressOf(url: string): {
+  readonly hostname: string;
+  readonly port: number;
+  readonly protocol: string;
+} {
+  const { hostname, port, protocol } = new URL(url.includes('://') ? url : `nats://${url}`);
+  return { hostname: hostname.replace(/^\[|\]$/g, ''), port: port === '' ? 4222 : Number(port), protocol };
+}
+
+async function infoFrom(socket: Socket): Promise<ServerInfo> {
+  const greeting = await new Promise<string>((resolve, reject) => {
+    let heard = '';
+    const onData = (chunk: Buffer): void => {
+      heard += chunk.toString('utf8');
+      if (!heard.includes('\r\n') && heard.length < infoBytesMax) return;
+      socket.off('data', onData);
+      resolve(heard);
+    };
+    socket.on('data', onData);
+    socket.once('error', reject);
+    socket.once('close', () => reject(new Silence('it closed the connection without an answer')));
+  });
+  return infoIn(greeting);
+}
+
+function infoIn(greeting: string): ServerInfo {
+  const parsed = infoSchema.safeParse(parsedOrNothing(/^INFO (\{.*\})\s*\r\n/.exec(greeting)?.[1] ?? ''));
+  if (parsed.success) return parsed.data;
+  throw new Error('the answer is not from a nats-server');
+}
+
+function parsedOrNothing(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * TLS options that accept an untrusted certificate. This is safe, because the certificate is only examined, and no data
+ * is sent over the connection.
+ */
+const examining = ({ ca, cert, key }: TlsGiven = {}) => ({ ca, cert, key, rejectUnauthorized: false });
+
+function secureSocket(socket: Socket, hostname: string, given: TlsGiven | undefined): TLSSocket {
+  const servername = isIP(hostname) === 0 ? hostname : undefined;
+  return secure({ socket, servername, host: hostname, ...examining(given) });
+}
+
+function tlsOf(socket: TLSSocket): NonNullable<ServerProbe['tls']> {
+  return {
+    certificates: chainOf(socket.getPeerCertificate(true)),
+    problem: socket.authorized ? null : String(socket.authorizationError),
+  };
+}
+
+function chainOf(first: DetailedPeerCertificate): readonly Certificate[] {
+  const chain: Certificate[] = [];
+  const seen = new Set<string>();
+  for (let each = first; chain.length < chainMax && !seen.has(each.fingerprint256); each = each.issuerCertificate) {
+    if (each.valid_to === undefined) break;
+    seen.add(each.fingerprint256);
+    chain.push({ subject: String(each.subject?.CN ?? 'without a name'), expiresAt: Date.parse(each.valid_to) });
+    if (each.issuerCertificate === undefined) break;
+  }
+  return chain;
+}

@@ -1,0 +1,52 @@
+/**
+ * Subjects for testing the permissions of a role without side effects. They are derived from the table of permissions.
+ * If a rule has a wildcard, the test fills in an unused name, so that no client receives its messages. If a rule allows
+ * a single subject, another client may be subscribed to it and misread an empty message, so such subjects are reported
+ * as not tested.
+ */
+import { type Permissions, type Principal, permissionsOf } from '../../../messaging/nats/permissions.js';
+import type { Role } from './facts.js';
+
+export interface Tried {
+  readonly publish: readonly string[];
+  readonly subscribe: readonly { readonly subject: string; readonly queue?: string }[];
+  readonly notTried: readonly string[];
+}
+
+const nobody = 'quorate-check';
+
+export function principalOf(role: Role, name: string): Principal {
+  switch (role) {
+    case 'operator':
+      return { role: 'operator', name, access: 'admin' };
+    case 'read-only':
+      return { role: 'operator', name, access: 'read-only' };
+    case 'controller':
+    case 'router':
+      return { role, name };
+  }
+}
+
+export function subjectsTriedOf(role: Role, cluster: string, name: string): Tried {
+  const needed = permissionsOf(cluster, principalOf(role, name));
+  return { ...publishingTried(needed), subscribe: needed.subscribe.map(subscriptionOf) };
+}
+
+function publishingTried({ publish }: Permissions): Pick<Tried, 'publish' | 'notTried'> {
+  const isOpen = (pattern: string): boolean => pattern.split('.').some((token) => token === '*' || token === '>');
+  const named = (pattern: string): string =>
+    pattern
+      .split('.')
+      .map((token) => (token === '*' || token === '>' ? nobody : token))
+      .join('.');
+  return {
+    publish: publish.filter(isOpen).map(named),
+    notTried: publish.filter((pattern) => !isOpen(pattern)),
+  };
+}
+
+/** A space separates the subject from its queue group. */
+function subscriptionOf(pattern: string): Tried['subscribe'][number] {
+  const [subject = '', queue] = pattern.split(' ');
+  return queue === undefined ? { subject } : { subject, queue };
+}

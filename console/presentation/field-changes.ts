@@ -1,0 +1,76 @@
+/** The differences between two versions of an entity, field by field. Pure. */
+import { canonicalJson } from '../../messaging/entity-hash.js';
+import { isJsonMap, shortened } from '../../messaging/kinds/document.js';
+import type { Entity } from '../../messaging/schemas/model.js';
+
+/** The fields of an entity that an operator writes. */
+interface WrittenFields {
+  readonly name?: string;
+  readonly tags?: Readonly<Record<string, string | null>>;
+  readonly spec?: Readonly<Record<string, unknown>>;
+}
+
+/** One field that a change affects; a missing value is undefined. */
+export interface FieldChange {
+  readonly field: string;
+  readonly before: unknown;
+  readonly after: unknown;
+}
+
+/** The differences between an entity and its edited document: name, tags and spec fields, by key. */
+export function fieldChanges(
+  base: Pick<Entity, 'name' | 'tags' | 'spec'> | null,
+  document: WrittenFields,
+): readonly FieldChange[] {
+  const before = { name: base?.name, tags: base?.tags ?? {}, spec: base?.spec ?? {} };
+  const named: readonly FieldChange[] = [{ field: 'name', before: before.name, after: document.name ?? before.name }];
+  const all = [
+    ...named,
+    ...keyed('tags', before.tags, document.tags ?? {}),
+    ...keyed('spec', before.spec, document.spec ?? {}),
+  ];
+  return all.filter(differs);
+}
+
+function differs({ before, after }: FieldChange): boolean {
+  return (before === undefined) !== (after === undefined) || canonicalJson(before) !== canonicalJson(after);
+}
+
+const shownLengthMax = 160;
+const shownBeforeDifference = 20;
+
+/**
+ * Truncates the old and the new text to one line each, so that their first difference stays visible. A config's value
+ * may be up to 64 KiB long.
+ */
+export function cutToDifference(before: string, after: string): readonly [string, string] {
+  let same = 0;
+  while (same < before.length && before[same] === after[same]) same += 1;
+  const from = same > shownLengthMax - shownBeforeDifference ? same - shownBeforeDifference : 0;
+  const cut = (text: string): string =>
+    `${from === 0 ? '' : '…'}${shortened(text.slice(from).toWellFormed(), shownLengthMax)}`;
+  return [cut(before), cut(after)];
+}
+
+/** Expands changes of nested data for display, into one change per path, such as `spec.data.targets.0.port`. */
+export function inDetail(changes: readonly FieldChange[]): readonly FieldChange[] {
+  return changes.flatMap((change) => {
+    const { field, before, after } = change;
+    const isSameList = Array.isArray(before) && Array.isArray(after) && before.length === after.length;
+    if (!(isJsonMap(before) && isJsonMap(after)) && !(isSameList && before.some(isJsonMap))) return [change];
+    const [was, is] = [new Map(Object.entries(before)), new Map(Object.entries(after))];
+    const keys = [...new Set([...was.keys(), ...is.keys()])];
+    return inDetail(
+      keys.map((key) => ({ field: `${field}.${key}`, before: was.get(key), after: is.get(key) })).filter(differs),
+    );
+  });
+}
+
+function keyed(
+  part: string,
+  before: Readonly<Record<string, unknown>>,
+  after: Readonly<Record<string, unknown>>,
+): readonly FieldChange[] {
+  const keys = [...new Set([...Object.keys(before), ...Object.keys(after)])];
+  return keys.map((key) => ({ field: `${part}.${key}`, before: before[key], after: after[key] ?? undefined }));
+}

@@ -1,0 +1,41 @@
+/** Everything that needs attention, worst first, with the remedies and their keys. */
+
+import { phraseOf } from '../../../messaging/health/reason.js';
+import { volatile } from '../../../messaging/text/phrase.js';
+import { formatAge } from '../../presentation/format.js';
+import { glyphs } from '../../presentation/tones.js';
+import type { QuickFix } from '../state/actions/quick-fixes.js';
+import { headingSpans } from './components/heading.js';
+import { justify, type Spans } from './components/line.js';
+import { useViewport, type Viewport } from './components/viewport.js';
+import { remedyLines, sentenceLines, TextScreen } from './text.js';
+
+export function Attention({ quickFixes }: { readonly quickFixes: readonly QuickFix[] }) {
+  const viewport = useViewport();
+  const count =
+    quickFixes.length === 0
+      ? 'no problems'
+      : `${quickFixes.length}, worst first; ${viewport.keyOf('mend')} shows fixes`;
+  const title = headingSpans({ title: 'Attention', info: [{ text: count, tone: 'dim' }], width: viewport.width });
+  return <TextScreen lines={[title, ...quickFixes.flatMap((quickFix) => quickFixLines(viewport, quickFix))]} />;
+}
+
+/** A reason with its code and age, the remedy, and the keys for it. */
+function quickFixLines(viewport: Viewport, { reason, number }: QuickFix): readonly Spans[] {
+  const { width, now } = viewport;
+  const tone = reason.level === 'info' ? 'plain' : reason.level;
+  const [first = [], ...rest] = sentenceLines(glyphs[reason.level], phraseOf(reason), width - 4, tone, reason.level);
+  const since = reason.since == null ? '' : `, raised ${formatAge(Math.max(0, now - reason.since))} ago`;
+  return [
+    justify(first, quickFixSpans(viewport, number), width),
+    ...rest,
+    ...remedyLines(reason.remedy === '' ? 'Nothing needs to be done.' : reason.remedy, width),
+    [{ ...volatile(since, (age) => `   ${reason.code}${age}`), tone: 'dim' }],
+    [],
+  ];
+}
+
+/** The keys that run a quick fix: the key that opens the menu, followed by the fix's number. */
+export function quickFixSpans({ keyOf }: Viewport, number: number | null): Spans {
+  return number === null ? [] : [{ text: ` ${keyOf('mend')}${number} `, tone: 'key' }];
+}

@@ -1,0 +1,114 @@
+import { entityYaml } from '../../model-files/entity-document.js';
+import { type FieldChange, fieldChanges, inDetail } from '../../presentation/field-changes.js';
+import { plural } from '../../presentation/format.js';
+import { glyphs } from '../../presentation/tones.js';
+import { textLines } from '../../presentation/yaml.js';
+import { confirmationOf, nameOf } from '../state/actions/change.js';
+import type { ChangeOverlay } from '../state/overlays.js';
+import { confirmationSpans, type Target } from './components/confirmation.js';
+import { Dialog } from './components/dialog.js';
+import { headingSpans, waitingSpan } from './components/heading.js';
+import type { Spans } from './components/line.js';
+import { useViewport, type Viewport } from './components/viewport.js';
+import { errorLines } from './details.js';
+import { keyLine, sentenceLines } from './text.js';
+
+export function Change({ dialog, target }: { readonly dialog: ChangeOverlay; readonly target: Target }) {
+  const viewport = useViewport();
+  return (
+    <Dialog lines={changeLines(viewport, dialog)} top={dialog.top} prompt={promptSpans(viewport, target, dialog)} />
+  );
+}
+
+const purposes = { create: 'create it', update: 'change it', delete: 'confirm' } as const;
+
+function promptSpans(viewport: Viewport, target: Target, dialog: ChangeOverlay): Spans | null {
+  if (dialog.phase.step !== 'shown') return null;
+  const { barred } = target;
+  if (barred !== null) return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${barred}`, tone: 'warn' }];
+  return confirmationSpans(viewport, target, confirmationOf(dialog), purposes[dialog.aim], dialog.input);
+}
+
+const titles = { create: 'Create', update: 'Change', delete: 'Delete' } as const;
+
+function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[] {
+  const { width } = viewport;
+  const { phase, base } = dialog;
+  const what = `${titles[dialog.aim]} ${dialog.entityKind} ${nameOf(dialog)}`.trimEnd();
+  const title = (info: Spans): Spans => headingSpans({ title: what, info, width });
+  switch (phase.step) {
+    case 'editing':
+      return [title([{ text: 'in your editor', tone: 'info' }])];
+    case 'invalid':
+      return [
+        title([{ text: 'this cannot be saved', tone: 'bad' }]),
+        ...errorLines(phase.error, width),
+        keyLine(viewport.keyOf('edit'), 'open the editor again; your text is kept'),
+      ];
+    case 'reading':
+      return [title([{ text: 'reading the current version', tone: 'info' }]), ...fieldLinesOf(dialog, width)];
+    case 'shown':
+      return [
+        title([
+          {
+            text: base === null ? 'nothing is saved yet' : `version ${base.version}; nothing is saved yet`,
+            tone: 'dim',
+          },
+        ]),
+        ...fieldLinesOf(dialog, width),
+      ];
+    case 'writing':
+      return [
+        title([waitingSpan('saving it on the leader', viewport.now - phase.since)]),
+        ...fieldLinesOf(dialog, width),
+      ];
+    case 'refused':
+      return [
+        title([
+          {
+            text: phase.requestId === null ? 'was not saved' : 'no answer: the change may or may not be saved',
+            tone: 'bad',
+          },
+        ]),
+        ...errorLines(phase.error, width),
+        keyLine(
+          viewport.keyOf('again'),
+          phase.requestId !== null
+            ? 'send the same request again: it is saved only once'
+            : base === null
+              ? 'open the editor again; your text is kept'
+              : 'apply your change to the current version',
+        ),
+      ];
+  }
+}
+
+function fieldLinesOf({ aim, base, document }: ChangeOverlay, width: number): readonly Spans[] {
+  if (aim === 'delete') {
+    return [
+      ...sentenceLines(glyphs.warn, 'All of this will be deleted.', width, 'warn'),
+      [],
+      ...(base === null ? [] : textLines(entityYaml(base), width)),
+    ];
+  }
+  if (document === null) return [];
+  const changes = inDetail(fieldChanges(base, document));
+  return [
+    [
+      { text: ` ${plural(changes.length, 'field')}`, tone: 'strong' },
+      { text: base === null ? '' : ' would change', tone: 'dim' },
+    ],
+    ...changes.flatMap((change) => changeOfField(change, width)),
+  ];
+}
+
+/** Shows the old value above the new one, marked with `-` and `+` so that they can be told apart without colour. */
+export function changeOfField({ field, before, after }: FieldChange, width: number): readonly Spans[] {
+  const shown = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value));
+  return [
+    [],
+    [{ text: `   ${field}`, tone: 'accent' }],
+    ...(before === undefined ? [] : sentenceLines('  -', shown(before), width, 'bad')),
+    ...(after === undefined ? [] : sentenceLines('  +', shown(after), width, 'ok')),
+  ];
+}

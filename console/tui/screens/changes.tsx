@@ -1,0 +1,153 @@
+import { formatPosition } from '../../../messaging/position.js';
+import type { PastChange, UndoObstacle, UndoPlan } from '../../../messaging/schemas/changes.js';
+import { volatile } from '../../../messaging/text/phrase.js';
+import { formatAge, formatCount, formatTime } from '../../presentation/format.js';
+import { changeText, countsText, fieldsOf, fieldsOfStep, undoPartsText } from '../../presentation/past-changes.js';
+import { glyphs } from '../../presentation/tones.js';
+import { mayOverwrite, mayTypeUndo } from '../state/actions/undo.js';
+import type { UndoOverlay } from '../state/overlays.js';
+import { changeOfField } from './change.js';
+import { confirmationSpans, type Target } from './components/confirmation.js';
+import { Dialog } from './components/dialog.js';
+import { headingSpans, waitingSpan } from './components/heading.js';
+import type { Spans } from './components/line.js';
+import { useViewport, type Viewport } from './components/viewport.js';
+import { errorLines } from './details.js';
+import { type Field, fieldLines, keyLine, sentenceLines, TextScreen } from './text.js';
+
+export function PastChangeScreen({ change }: { readonly change: PastChange }) {
+  return <TextScreen lines={pastChangeLines(useViewport(), change)} />;
+}
+
+export function pastChangeLines(viewport: Viewport, change: PastChange): readonly Spans[] {
+  const { width } = viewport;
+  const { position, by, at, requestId, entity } = change;
+  const about: readonly Field[] = [
+    { name: 'By', value: by },
+    {
+      name: 'At',
+      value: volatile(formatAge(Math.max(0, viewport.now - at)), (age) => `${formatTime(at)}, ${age} ago`),
+    },
+    { name: 'Request', value: requestId },
+  ];
+  const isOne = change.counts.reduce((sum, { count }) => sum + count, 0) === 1;
+  const fields = fieldsOf(change);
+  const details: readonly Spans[] = !isOne
+    ? sentenceLines(' ', `The last of them is the ${entity.kind} ${entity.name}.`, width, 'dim')
+    : fields === null
+      ? sentenceLines(glyphs.warn, 'The previous version of the entity is not kept.', width, 'warn')
+      : fields.flatMap((field) => changeOfField(field, width));
+  return [
+    headingSpans({ title: formatPosition(position), info: [{ text: changeTitle(change) }], width }),
+    ...fieldLines(about, width),
+    ...details,
+    [],
+    keyLine(viewport.keyOf('undo'), 'undo it, after a preview'),
+    keyLine(viewport.keyOf('rollout'), 'see which routers have applied it'),
+  ];
+}
+
+/** The title of a change. It omits the changed fields, which are shown below it. */
+function changeTitle(change: PastChange): string {
+  const { counts, type, entity } = change;
+  return counts.reduce((sum, { count }) => sum + count, 0) > 1
+    ? countsText(counts)
+    : `${type} ${entity.kind} ${entity.name}`;
+}
+
+export function Undo({ dialog, target }: { readonly dialog: UndoOverlay; readonly target: Target }) {
+  const viewport = useViewport();
+  const prompt = mayTypeUndo(dialog) ? promptSpans(viewport, target, dialog) : null;
+  return <Dialog lines={undoLines(viewport, dialog)} top={dialog.top} prompt={prompt} />;
+}
+
+function promptSpans(viewport: Viewport, target: Target, { input }: UndoOverlay): Spans {
+  const { barred } = target;
+  if (barred !== null) return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${barred}`, tone: 'warn' }];
+  return confirmationSpans(viewport, target, target.cluster, 'undo it', input);
+}
+
+function undoLines(viewport: Viewport, dialog: UndoOverlay): readonly Spans[] {
+  const { width } = viewport;
+  const { phase, change } = dialog;
+  const title = (info: Spans): Spans => headingSpans({ title: `Undo ${change}`, info, width });
+  switch (phase.step) {
+    case 'planning':
+      return [title([{ text: 'asking the leader for a preview', tone: 'info' }])];
+    case 'planned':
+      return [
+        title([
+          {
+            text: phase.plan.mayRun ? 'nothing was changed yet' : 'cannot be undone now',
+            tone: phase.plan.mayRun ? 'dim' : 'bad',
+          },
+        ]),
+        ...planLines(viewport, phase.plan, mayOverwrite(dialog)),
+      ];
+    case 'undoing':
+      return [
+        title([waitingSpan('the leader is undoing it', viewport.now - phase.since)]),
+        ...planLines(viewport, phase.plan),
+      ];
+    case 'refused':
+      return [
+        title([
+          {
+            text: phase.retry === null ? 'was not undone' : 'no answer: it may or may not have been undone',
+            tone: 'bad',
+          },
+        ]),
+        ...errorLines(phase.error, width),
+        keyLine(
+          viewport.keyOf('again'),
+          phase.retry === null ? 'ask again' : 'send the same request again: it runs only once',
+        ),
+      ];
+  }
+}
+
+const verbs = { created: 'create', updated: 'update', deleted: 'delete' } as const;
+
+function planLines(
+  viewport: Viewport,
+  { change, counts, steps, obstacles }: UndoPlan,
+  overwritable = false,
+): readonly Spans[] {
+  const { width } = viewport;
+  const total = counts.reduce((sum, { count }) => sum + count, 0);
+  return [
+    ...sentenceLines(' ', `${changeText(change)}; by ${change.by}, ${formatTime(change.at)}`, width, 'dim'),
+    [],
+    ...obstacles.flatMap((each) => obstacleLines(each, width)),
+    ...(overwritable ? [keyLine(viewport.keyOf('overwrite'), 'undo it anyway: only the fields below change'), []] : []),
+    ...(steps.length === 0 && obstacles.length === 0
+      ? sentenceLines(glyphs.ok, 'Nothing would change: the entities already have their earlier values.', width, 'ok')
+      : []),
+    ...(total > 1
+      ? [
+          [{ text: ` In all: ${countsText(counts, verbs)}`, tone: 'strong' as const }],
+          ...sentenceLines(' ', undoPartsText(total), width, 'dim'),
+        ]
+      : []),
+    ...steps.flatMap((step): readonly Spans[] => [
+      [{ text: ` ${verbs[step.type]} ${step.kind} ${(step.before ?? step.after)?.name ?? step.id}`, tone: 'strong' }],
+      ...(total === 1 || step.type === 'updated'
+        ? fieldsOfStep(step).flatMap((field) => changeOfField(field, width))
+        : []),
+    ]),
+    ...(total > steps.length && steps.length > 0
+      ? [[{ text: ` … and ${formatCount(total - steps.length)} more`, tone: 'dim' as const }]]
+      : []),
+    [],
+  ];
+}
+
+function obstacleLines({ error, later }: UndoObstacle, width: number): readonly Spans[] {
+  return [
+    ...sentenceLines(glyphs.bad, error.message, width, 'bad'),
+    ...(later === undefined
+      ? sentenceLines(' ', `→ ${error.remedy}`, width, 'dim')
+      : sentenceLines(' ', `${formatPosition(later.position)} by ${later.by}: ${changeText(later)}`, width, 'dim')),
+    [],
+  ];
+}

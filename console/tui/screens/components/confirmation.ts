@@ -1,0 +1,46 @@
+/** The line that asks for a name before a change. */
+
+import { quotedConfirmation } from '../../../presentation/confirmation.js';
+import { cells, cutMiddle } from '../../../presentation/text.js';
+import { clusterText } from '../../state/data/contexts.js';
+import type { TextInput } from '../../state/input/text-input.js';
+import type { State } from '../../state/state.js';
+import { inputSpans } from './input.js';
+import type { Spans } from './line.js';
+import type { Viewport } from './viewport.js';
+
+/** The cluster that a dialog would change. */
+export interface Target extends Pick<State, 'cluster' | 'origin'> {
+  /** Why this operator may not make changes, regardless of the cluster's state; null if the operator may. */
+  readonly withheld: string | null;
+  /** Why nothing can be changed now; null if changes are possible. */
+  readonly barred: string | null;
+}
+
+/** Minimum width for the origin of the cluster's name. A shorter fragment of a path would be meaningless. */
+const sourceWidthMin = 12;
+
+/** The confirmation prompt. It is shortened on a narrow screen, so that the operator's input stays visible. */
+export function confirmationSpans(
+  { width }: Viewport,
+  target: Target,
+  word: string,
+  purpose: string,
+  input: TextInput,
+): Spans {
+  const room = width - cells(` Type ${quotedConfirmation(word)}: ▏`) - Math.max(cells(word), cells(input.text));
+  const inCluster = ` to ${purpose} in cluster ${target.cluster}`;
+  const source = cutMiddle(target.origin.from, Math.max(sourceWidthMin, room - cells(`${inCluster} ()`)));
+  const questions = [
+    ` to ${purpose} in ${clusterText(target)}`,
+    `${inCluster} (${source})`,
+    inCluster,
+    ` to ${purpose}`,
+  ];
+  return [
+    { text: ' Type ' },
+    { text: quotedConfirmation(word), tone: 'key' },
+    { text: `${questions.find((each) => cells(each) <= room) ?? ''}: ` },
+    ...inputSpans(input),
+  ];
+}

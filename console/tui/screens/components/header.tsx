@@ -1,0 +1,74 @@
+/** The three lines above every screen: the path and the clock, the cluster's health, and a warning about insecure connections. */
+import { useIsScreenReaderEnabled } from 'ink';
+import type { Health } from '../../../../messaging/health/judge.js';
+import type { ContextMark } from '../../../presentation/context-mark.js';
+import { formatClock } from '../../../presentation/format.js';
+import { cells } from '../../../presentation/text.js';
+import { glyphs } from '../../../presentation/tones.js';
+import { toneOfMark } from '../../state/data/contexts.js';
+import { badgeTone } from '../../theme.js';
+import { justify, Line, type Span, type Spans } from './line.js';
+import { useViewport } from './viewport.js';
+
+export interface HeaderProps {
+  readonly cluster: string;
+  readonly mark: ContextMark;
+  /** Titles of the screens that lead to the current screen, followed by its own title. */
+  readonly crumbs: readonly string[];
+  readonly operator: string;
+  readonly restriction: 'read-only' | 'locked' | null;
+  readonly health: Health;
+  /** Why the connection is insecure; null if it is not. */
+  readonly insecurity: string | null;
+}
+
+export function Header({ cluster, mark, crumbs, operator, restriction, health, insecurity }: HeaderProps) {
+  const { width, now } = useViewport();
+  // Hide the clock from screen readers, because reading it every second would drown out everything else.
+  const clock = useIsScreenReaderEnabled() ? '' : `  ${formatClock(now)} `;
+  const left: Spans = [{ text: ' Quorate ', tone: 'heading' }, ...clusterSpans(cluster, mark), ...crumbSpans(crumbs)];
+  const right: Spans = [
+    { text: operator, tone: 'dim' },
+    { text: restriction === null ? '' : `  ${restriction}`, tone: 'warn' },
+    { text: clock, tone: 'dim' },
+  ];
+  return (
+    <>
+      <Line spans={justify(left, right, width)} width={width} />
+      <Line spans={healthSpans(health, width)} width={width} />
+      <Line spans={insecuritySpans(insecurity, width)} width={width} />
+    </>
+  );
+}
+
+/** The cluster's name with its label and colour, so that it is not mistaken for another one. */
+function clusterSpans(cluster: string, mark: ContextMark): Spans {
+  const tone = toneOfMark(mark);
+  if (mark.label === undefined) return [{ text: mark.color === undefined ? cluster : ` ${cluster} `, tone }];
+  return [
+    { text: ` ${mark.label} `, tone },
+    { text: ` ${cluster}`, tone: 'strong' },
+  ];
+}
+
+function crumbSpans(crumbs: readonly string[]): Spans {
+  return crumbs.flatMap((text, index): Span[] => [
+    { text: ' › ', tone: 'dim' },
+    { text, tone: index === crumbs.length - 1 ? 'strong' : 'dim' },
+  ]);
+}
+
+function healthSpans({ level, sentence, stableSentence, brief = sentence }: Health, width: number): Spans {
+  const whole = ` ${glyphs[level]} ${sentence} `;
+  // On a narrow screen, the number of failures that the cluster survives matters more than the name of its leader.
+  const text = cells(whole) < width ? whole : ` ${glyphs[level]} ${brief} `;
+  return [{ text: ' ' }, { text, stableText: stableSentence, tone: badgeTone(level) }];
+}
+
+/**
+ * The warning about an insecure connection. It replaces an empty line, so the layout does not shift. It cannot be
+ * dismissed.
+ */
+function insecuritySpans(sentence: string | null, width: number): Spans {
+  return sentence === null ? [] : [{ text: ` ${glyphs.bad} ${sentence} `.padEnd(width), tone: 'badge-bad' }];
+}

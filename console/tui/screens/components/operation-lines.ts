@@ -1,0 +1,87 @@
+/** Lays out plans and operations for the screens. The texts come from presentation/operation.ts. */
+import type { Finding, Impact, OperationPlan, OperationView, StepRecord } from '../../../../messaging/index.js';
+import { volatile } from '../../../../messaging/text/phrase.js';
+import { capital } from '../../../presentation/format.js';
+import { impactRows, shownFindings, shownStep, trailOf, verdictOf } from '../../../presentation/operation.js';
+import { fitted } from '../../../presentation/text.js';
+import { glyphs, type Level, type Tone } from '../../../presentation/tones.js';
+import { remedyLines, sentenceLines } from '../text.js';
+import type { Span, Spans } from './line.js';
+
+export function planLines(plan: OperationPlan, width: number): readonly Spans[] {
+  const passed = plan.findings.filter((finding) => finding.outcome === 'ok');
+  const others = plan.findings.filter((finding) => finding.outcome !== 'ok');
+  return [
+    verdictLine(plan.findings),
+    ...findingLines(others, width),
+    [],
+    ...impactLines(plan.before, plan.after),
+    [],
+    [{ text: ' Steps', tone: 'strong' }],
+    ...plan.steps.map((step, index): Spans => [{ text: `   ${index + 1}. `, tone: 'dim' }, { text: step.title }]),
+    // Passed checks come last, because they need no attention and would fill a small terminal.
+    ...(passed.length === 0 ? [] : [[], [{ text: ' Checks that passed', tone: 'strong' as const }]]),
+    ...findingLines(passed, width),
+  ];
+}
+
+export function verdictLine(findings: readonly Finding[]): Spans {
+  return [{ text: ' Checks  ', tone: 'strong' }, verdictOf(findings)];
+}
+
+const worstFirst: readonly Level[] = ['bad', 'warn', 'info', 'ok'];
+
+/** Failures come first, because the operator must read those. */
+export function findingLines(findings: readonly Finding[], width: number): readonly Spans[] {
+  const sorted = shownFindings(findings).toSorted((a, b) => worstFirst.indexOf(a.level) - worstFirst.indexOf(b.level));
+  return sorted.flatMap(({ outcome, level, sentence, remedy }) => {
+    const [first = [], ...rest] = sentenceLines(' ', sentence, width - 8, level === 'ok' ? 'plain' : level);
+    const mark: Span = { text: `   ${glyphs[level]} ${outcome.padEnd(4)} `, tone: level };
+    const below = [...rest, ...remedyLines(remedy, width - 8)];
+    return [[mark, ...first.slice(1)], ...below.map((line): Spans => [{ text: '       ' }, ...line])];
+  });
+}
+
+/** Voters and quorum before and after the operation, side by side; anything that gets worse is marked. */
+export function impactLines(before: Impact, after: Impact): readonly Spans[] {
+  return [
+    [
+      { text: ` ${fitted('The cluster', 22)}`, tone: 'strong' },
+      { text: `${fitted('now', 4, 'right')}   after`, tone: 'dim' },
+    ],
+    ...impactRows(before, after).map(({ name, before: from, after: to, trend }): Spans => {
+      const tone: Tone = trend === 'worse' ? 'warn' : trend === 'better' ? 'ok' : to === from ? 'dim' : 'plain';
+      return [
+        { text: `   ${fitted(capital(name), 20)}`, tone: 'dim' },
+        { text: fitted(String(from), 4, 'right') },
+        { text: ' → ', tone: 'dim' },
+        { text: to < 0 ? 'no quorum' : String(to), tone },
+        { text: trend === 'worse' ? `  ${glyphs.warn} fewer` : trend === 'better' ? '  more' : '', tone },
+      ];
+    }),
+  ];
+}
+
+export function trailLines(operation: OperationView, width: number): readonly Spans[] {
+  return trailOf(operation).flatMap(({ text, level }) =>
+    sentenceLines(level === null ? ' ' : glyphs[level], text, width, level === 'warn' ? 'warn' : 'dim'),
+  );
+}
+
+/** The duration of a running step is measured up to `now`. */
+export function stepLines(title: string, steps: readonly StepRecord[], now: number, width: number): readonly Spans[] {
+  if (steps.length === 0) return [];
+  const linesOf = (step: StepRecord): readonly Spans[] => {
+    const { glyph, tone, took } = shownStep(step, now);
+    const text = step.detail === '' ? step.title : `${step.title}: ${step.detail}`;
+    return sentenceLines(' ', text, width - 22, tone === 'dim' ? 'dim' : 'plain').map(
+      (line, index): Spans => [
+        { text: index === 0 ? `   ${glyph} ${step.state.padEnd(7)} ` : ' '.repeat(13), tone },
+        { ...volatile(fitted(index === 0 ? took : '', 7, 'right')), tone: 'dim' },
+        { text: '  ' },
+        ...line.slice(1),
+      ],
+    );
+  };
+  return [[{ text: ` ${title}`, tone: 'strong' }], ...steps.flatMap(linesOf), []];
+}

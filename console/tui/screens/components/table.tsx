@@ -1,0 +1,162 @@
+/** Draws a list as a table. Only the visible rows are drawn, whatever the length of the list. */
+import { Box, useIsScreenReaderEnabled } from 'ink';
+import { joinPhrases } from '../../../../messaging/text/phrase.js';
+import type { ColumnLayout } from '../../../presentation/columns/column.js';
+import { type FittedColumn, fitColumns } from '../../../presentation/fit-columns.js';
+import { capital, formatCount } from '../../../presentation/format.js';
+import { cells, cut, cutMiddle, fitted, wrap } from '../../../presentation/text.js';
+import { topOf } from '../../state/lists/rows.js';
+import type { ShownList, ShownRow } from '../../state/lists/shown-list.js';
+import type { ListView } from '../../state/state.js';
+import { Line, type Span, type Spans, spokenText } from './line.js';
+import { useViewport } from './viewport.js';
+
+/** A column with its index in the list's full set of columns, which does not change when other columns are dropped. */
+type Placed = FittedColumn<ColumnLayout & { readonly index: number }>;
+
+const markWidth = 2;
+const gapWide = 2;
+
+/** Free space goes first to the columns that identify a row, up to the width that the visible rows need. */
+function placeColumns(columns: readonly ColumnLayout[], width: number, rows: readonly ShownRow[]): readonly Placed[] {
+  const contents = (index: number): number => Math.max(0, ...rows.map((row) => cells(row.cell(index).text)));
+  return fitColumns(
+    columns.map((column, index) => ({ ...column, index })),
+    {
+      width: width - markWidth,
+      rangeOf: (column) => ({
+        min: column.width,
+        max: column.widthMax ?? column.width,
+        preferred: column.names === true ? contents(column.index) : undefined,
+      }),
+      // A text that follows a number needs the wider gap, so that the two are not read as one.
+      gapBetween: (before, column) =>
+        width >= 100 || (before.align === 'right' && column.align !== 'right') ? gapWide : 1,
+    },
+  );
+}
+
+/**
+ * Number of rows that fit into `height`. For screen readers, rows are not truncated and may take several lines. Without
+ * this limit, the table would push the cluster's health off the screen.
+ */
+export function useRowsInSight(list: ShownList, height: number): number {
+  const { width } = useViewport();
+  if (!useIsScreenReaderEnabled()) return height;
+  const lines = list
+    .slice(topOf(list.view.top, list.cursor, list.count, height), height)
+    .map((row) => wrap(spokenText(spokenRow(row, list.columns, false)), width).length);
+  // Screen readers skip the column titles and the empty line below.
+  return Math.min(height, Math.max(1, Math.floor((height + 2) / Math.max(1, ...lines))));
+}
+
+interface TableProps {
+  readonly list: ShownList;
+  readonly width: number;
+  /** Number of rows, without the column titles. */
+  readonly height: number;
+  readonly titles?: boolean;
+  /** Whether the cursor is in this list. */
+  readonly active: boolean;
+}
+
+export function TableView({ list, width, height, titles = true, active }: TableProps) {
+  const { columns, view, cursor } = list;
+  const top = topOf(active ? view.top : 0, active ? cursor : 0, list.count, height);
+  const visible = list.slice(top, height);
+  const placed = placeColumns(columns, width, visible);
+  const marks = new Set(view.marks);
+  const spoken = useIsScreenReaderEnabled();
+  const { keyOf } = useViewport();
+  return (
+    <Box flexDirection="column" width={width} height={height + (titles ? 1 : 0)} aria-role="table">
+      {titles && !spoken ? <Line spans={titleSpans(placed, view.sort)} width={width} /> : null}
+      {visible.length === 0 && height > 0 ? (
+        <Line spans={[{ text: `  ${emptyText(list, keyOf('back'))}`, tone: 'dim' }]} width={width} />
+      ) : null}
+      {visible.map((row, index) => {
+        const selected = active && top + index === cursor;
+        const marked = marks.has(row.id);
+        const spans = spoken ? spokenRow(row, columns, marked) : rowSpans(row, placed, { selected, marked });
+        return <Line key={row.id} spans={spans} width={width} selected={selected} />;
+      })}
+    </Box>
+  );
+}
+
+function emptyText({ view: { filter }, total, empty }: ShownList, backKey: string): string {
+  return filter !== '' && total > 0
+    ? `None of ${formatCount(total)} matches "${filter}". ${capital(backKey)} clears the filter.`
+    : empty;
+}
+
+function titleSpans(placed: readonly Placed[], sort: ListView['sort']): Spans {
+  return [
+    { text: ' '.repeat(markWidth) },
+    ...placed.flatMap(({ column, width, gap }): Span[] => {
+      const marked = sort?.column === column.key;
+      // The arrow for the sort order is never cut, but the title may be.
+      const title = marked ? `${cut(column.title, width - 1)}${sort.descending ? '↓' : '↑'}` : column.title;
+      return [{ text: ' '.repeat(gap) }, { text: fitted(title, width, column.align), tone: marked ? 'accent' : 'dim' }];
+    }),
+  ];
+}
+
+interface RowLook {
+  readonly selected: boolean;
+  readonly marked: boolean;
+}
+
+function rowSpans(row: ShownRow, placed: readonly Placed[], look: RowLook): Spans {
+  return [
+    { text: `${look.selected ? '▸' : ' '}${look.marked ? '*' : ' '}`, tone: 'accent' },
+    ...placed.flatMap(({ column, width, gap }): Span[] => {
+      const cell = row.cell(column.index);
+      const text = column.names === true ? cutMiddle(cell.text, width) : cell.text;
+      return [{ text: ' '.repeat(gap) }, { text: fitted(text, width, column.align), tone: cell.tone }];
+    }),
+  ];
+}
+
+/** A row for screen readers: all columns with their titles, except those that change constantly. */
+function spokenRow(row: ShownRow, columns: readonly ColumnLayout[], marked: boolean): Spans {
+  const said = columns.flatMap((column, index) => {
+    const cell = row.cell(index);
+    if (column.restless === true || cell.text === '-') return [];
+    return [index === 0 ? cell : joinPhrases([column.title, cell], ' ')];
+  });
+  return [{ text: marked ? 'marked: ' : '' }, joinPhrases(said, ', ')];
+}
+
+/** Describes the filter, sort order and marks in the heading of a list. */
+export function filterSpans({ view: { filter, sort, marks }, columns, count, total }: ShownList): Spans {
+  const column = columns.find((each) => each.key === sort?.column);
+  return [
+    ...(filter === ''
+      ? []
+      : [
+          { text: `  /${filter}`, tone: 'accent' as const },
+          { text: ` ${formatCount(count)} of ${formatCount(total)}`, tone: 'dim' as const },
+        ]),
+    ...(marks.length === 0 ? [] : [{ text: `  * ${formatCount(marks.length)} selected`, tone: 'accent' as const }]),
+    ...(column === undefined
+      ? []
+      : [{ text: `  by ${column.title}${sort?.descending === true ? ', descending' : ''}`, tone: 'dim' as const }]),
+  ];
+}
+
+/**
+ * The hint in a heading that shows how many rows are hidden, and the key that shows them all. If `width` is too small,
+ * only the key is shown.
+ */
+export function moreSpans(list: ShownList, height: number, key: string, width: number): Spans {
+  const hidden = list.count - height;
+  if (hidden <= 0) return [];
+  const count = height === 0 ? 'show all' : `${formatCount(hidden)} more`;
+  const fits = cells(`  … ${count} (key 3)`) <= width;
+  return [
+    { text: fits ? `  … ${count} (key ` : '  … (key ', tone: 'dim' },
+    { text: key, tone: 'key' },
+    { text: ')', tone: 'dim' },
+  ];
+}

@@ -1,0 +1,222 @@
+/** The detail screens of a router, an entity, an event and a snapshot. */
+import type { WireError } from '../../../messaging/errors.js';
+import { leaderOf, membersOf } from '../../../messaging/health/members.js';
+import { formatPosition } from '../../../messaging/position.js';
+import type { Entity } from '../../../messaging/schemas/model.js';
+import type { RouterView } from '../../../messaging/schemas/router.js';
+import { joinPhrases, volatile } from '../../../messaging/text/phrase.js';
+import { entityYaml } from '../../model-files/entity-document.js';
+import { memberState } from '../../presentation/columns/members.js';
+import { newestChange, routerBehind, routerState, routerSync } from '../../presentation/columns/routers.js';
+import type { EventRow } from '../../presentation/event-row.js';
+import { formatAge, formatBytes, formatCount, formatTime, positionPhrase } from '../../presentation/format.js';
+import { glyphs, levelWords } from '../../presentation/tones.js';
+import { textLines, yamlLines } from '../../presentation/yaml.js';
+import { type SnapshotRow, snapshotRows } from '../state/data/snapshots.js';
+import type { EntityData, Facts, RouterData, SnapshotData } from '../state/state.js';
+import { headingSpans } from './components/heading.js';
+import type { Spans } from './components/line.js';
+import { useViewport, type Viewport } from './components/viewport.js';
+import { section } from './member.js';
+import { ageSpans } from './overview.js';
+import { counterLines, type Field, fieldLines, keyLine, remedyLines, sentenceLines, TextScreen } from './text.js';
+
+export function errorLines(error: WireError | null, width: number): readonly Spans[] {
+  if (error === null) return [];
+  return [
+    ...sentenceLines(glyphs.bad, `${error.message} (${error.code})`, width, 'bad'),
+    ...remedyLines(error.remedy, width),
+    [],
+  ];
+}
+
+interface RouterProps {
+  readonly facts: Facts;
+  readonly routers: RouterData;
+  readonly router: string;
+}
+
+export function Router({ facts, routers, router }: RouterProps) {
+  const viewport = useViewport();
+  const view = routers.views.find((each) => each.id === router);
+  const gone = `Router ${router} is no longer in the list of routers.`;
+  const lines =
+    view === undefined
+      ? sentenceLines(glyphs.warn, gone, viewport.width, 'warn')
+      : routerLines(viewport, facts, routers, view);
+  return <TextScreen lines={lines} />;
+}
+
+export function routerLines(viewport: Viewport, facts: Facts, routers: RouterData, view: RouterView): readonly Spans[] {
+  const { width } = viewport;
+  const { readAt, error } = routers;
+  const { text, tone } = routerState(view);
+  const age = readAt === null ? [] : ageSpans(viewport, readAt, error?.message ?? null);
+  return [
+    headingSpans({ title: view.id, info: [{ text, tone }, ...age], width }),
+    ...errorLines(view.refused, width),
+    ...(view.refused === null ? troubleLines(view, width) : []),
+    ...rejectionLines(view, width),
+    ...fieldLines(routerFields(facts, routers, view), width),
+    [],
+    ...section('Controllers announced to routers', width, fieldLines(toldOf(facts), width)),
+    ...section('Counters since its start', width, counterLines(view.counters, 'router', width)),
+  ];
+}
+
+function rejectionLines({ applied }: RouterView, width: number): readonly Spans[] {
+  if (applied === undefined || applied.rejectedCount === 0) return [];
+  const unlisted = applied.rejectedCount - applied.rejected.length;
+  return [
+    ...applied.rejected.flatMap(({ kind, id, version, reason }) =>
+      sentenceLines(glyphs.bad, `Rejected version ${version} of ${kind} ${id}: ${reason}`, width, 'bad'),
+    ),
+    ...(unlisted > 0 ? sentenceLines(' ', `… and ${formatCount(unlisted)} more`, width, 'dim') : []),
+    [],
+  ];
+}
+
+const routerTroubles = {
+  offline: [
+    'No messages arrive from the router.',
+    'Check that it is running and can reach a NATS server. It catches up automatically.',
+  ],
+  behind: [
+    'The router has not applied the newest changes yet.',
+    'Wait a few seconds. If this continues, read its log.',
+  ],
+  checking: ["The leader has not yet compared the router's model with its own.", 'Wait a few seconds.'],
+  differs: [
+    'The router has changes that this cluster does not have.',
+    'Wait a few seconds for the router to reload the model. If this continues, `quorate status` shows whether another cluster has this name.',
+  ],
+} as const;
+
+/** Why a router does not have the newest model, and what to do. */
+function troubleLines(view: RouterView, width: number): readonly Spans[] {
+  if (view.online && view.inSync) return [];
+  const [sentence, remedy] = routerTroubles[view.online ? (view.contents ?? 'behind') : 'offline'];
+  return [...sentenceLines(glyphs.warn, sentence, width, 'warn'), ...remedyLines(remedy, width), []];
+}
+
+/** The controllers that are announced to routers: the leader's list of members, with their addresses. */
+function toldOf(facts: Facts): readonly Field[] {
+  const leader = leaderOf(facts)?.record;
+  if (leader === undefined) return [{ name: '-', value: 'no leader is reachable', tone: 'warn' }];
+  const rows = new Map(membersOf(facts).map((row) => [row.id, row]));
+  return leader.status.members.map(({ id, addresses }): Field => {
+    const row = rows.get(id);
+    const said = row === undefined ? null : memberState(row, facts.connection.up);
+    return {
+      name: id,
+      value: `${addresses.join(', ')}${said === null ? '' : `  ${said.text}`}`,
+      tone: said?.tone === 'ok' ? undefined : said?.tone,
+    };
+  });
+}
+
+function routerFields(facts: Facts, routers: RouterData, view: RouterView): readonly Field[] {
+  const behind = routerBehind(view, newestChange(facts));
+  const { position } = view;
+  const since = view.lastContactMs + Math.max(0, facts.now - (routers.readAt ?? facts.now));
+  return [
+    { name: 'Model', value: routerSync(view).text, tone: routerSync(view).tone },
+    {
+      name: 'Applied',
+      value:
+        view.applied === undefined
+          ? 'not reported by the router'
+          : joinPhrases(['up to ', positionPhrase(view.applied.position)]),
+    },
+    {
+      name: 'Position',
+      value: joinPhrases([
+        positionPhrase(position),
+        behind === null ? '' : `, ${formatCount(behind)} behind the newest change`,
+      ]),
+    },
+    { name: 'Scope', value: view.scope === 'own' ? 'its own part of the model' : 'the whole model' },
+    {
+      name: 'Index types',
+      value: view.indexTypes === null ? 'not reported' : view.indexTypes.join(', '),
+    },
+    { name: 'Timeline', value: position === null ? '-' : `${position.timeline.id}, epoch ${position.timeline.epoch}` },
+    {
+      name: 'List of controllers',
+      value: view.endpointsIndex === 0 ? 'not reported' : `at index ${formatCount(view.endpointsIndex)}`,
+    },
+    { name: 'Version', value: `${view.version}, protocol ${view.protocolVersion ?? 'not agreed'}` },
+    { name: 'Hello answered by', value: view.connectedTo ?? '-' },
+    { name: 'Last contact', value: volatile(`${formatAge(since)} ago`) },
+  ];
+}
+
+export function entityLines(viewport: Viewport, entity: Entity): readonly Spans[] {
+  const { width } = viewport;
+  return [headingSpans({ title: `${entity.kind} ${entity.name}`, width }), ...textLines(entityYaml(entity), width)];
+}
+
+export function EntityScreen({
+  data,
+  kind,
+  id,
+}: {
+  readonly data: EntityData;
+  readonly kind: string;
+  readonly id: string;
+}) {
+  const viewport = useViewport();
+  const { width } = viewport;
+  const { found: entity, error: entityError, readAt } = data;
+  const problem = errorLines(entityError, width);
+  if (entity === null || entity.entity.id !== id || entity.entity.kind !== kind) {
+    return <TextScreen lines={problem.length > 0 ? problem : [[{ text: ' Reading ...', tone: 'dim' }]]} />;
+  }
+  const info: Spans = [
+    { ...joinPhrases(['at ', positionPhrase(entity.position)]), tone: 'dim' },
+    ...ageSpans(viewport, readAt ?? viewport.now, entityError?.message ?? null),
+  ];
+  const title = headingSpans({ title: `${kind} ${entity.entity.name}`, info, width });
+  return <TextScreen lines={[title, ...problem, ...textLines(entityYaml(entity.entity), width)]} />;
+}
+
+export function EventScreen({ row }: { readonly row: EventRow }) {
+  return <TextScreen lines={eventLines(useViewport(), row)} />;
+}
+
+export function eventLines(viewport: Viewport, row: EventRow): readonly Spans[] {
+  const { width } = viewport;
+  const info: Spans = [
+    {
+      text: `${glyphs[row.level]} ${levelWords[row.level]}  ${formatTime(row.at)}`,
+      tone: row.level === 'info' ? 'dim' : row.level,
+    },
+  ];
+  const title = headingSpans({ title: row.type, info, width });
+  return [title, ...sentenceLines(' ', row.sentence, width, 'plain'), [], ...yamlLines(row.event, width)];
+}
+
+/** The details of a snapshot on a controller. */
+export function SnapshotScreen({ snapshots, id }: { readonly snapshots: SnapshotData; readonly id: string }) {
+  const viewport = useViewport();
+  const row = snapshotRows({ snapshots }).find((each) => each.id === id);
+  const gone = `${id} no longer exists.`;
+  const lines =
+    row === undefined ? sentenceLines(glyphs.warn, gone, viewport.width, 'warn') : snapshotLines(viewport, row);
+  return <TextScreen lines={lines} />;
+}
+
+export function snapshotLines(viewport: Viewport, row: SnapshotRow): readonly Spans[] {
+  const { width } = viewport;
+  const fields: readonly Field[] = [
+    { name: 'On controller', value: row.node },
+    { name: 'File', value: row.path },
+    { name: 'Written', value: row.createdAt === null ? 'unknown' : formatTime(row.createdAt) },
+    { name: 'Position', value: formatPosition(row.position) },
+    { name: 'Size', value: formatBytes(row.sizeBytes) },
+    { name: 'Origin', value: row.origin ?? 'unknown' },
+    ...(row.problem === null ? [] : [{ name: 'Problem', value: row.problem, tone: 'bad' as const }]),
+  ];
+  const keys = keyLine(viewport.keyOf('actions'), 'verify or restore it');
+  return [headingSpans({ title: row.name, width }), ...fieldLines(fields, width), [], keys];
+}

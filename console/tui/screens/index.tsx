@@ -1,0 +1,171 @@
+/**
+ * Chooses the screen for the current state, and passes it the data that it shows. Screens show only data that
+ * controllers have reported, and show its age if it is older than two seconds.
+ */
+import { Text } from 'ink';
+import { judgeHealth } from '../../../messaging/health/judge.js';
+import { cut, wrap } from '../../presentation/text.js';
+import { glyphs } from '../../presentation/tones.js';
+import { keyFor } from '../key-bindings.js';
+import { barredBy, withheldBy } from '../state/actions/offers.js';
+import { quickFixesOf } from '../state/actions/quick-fixes.js';
+import { kindsOf } from '../state/data/model-data.js';
+import { contextsOf } from '../state/input/keys.js';
+import { paletteCommands } from '../state/input/overlay-input.js';
+import { isTooSmall } from '../state/layout.js';
+import { columnsMin, rowsMin } from '../state/limits.js';
+import { type Facts, placeOf, type State, withView } from '../state/state.js';
+import { themeFor } from '../theme.js';
+import { Attention } from './attention.js';
+import { Change } from './change.js';
+import { PastChangeScreen, Undo } from './changes.js';
+import type { Target } from './components/confirmation.js';
+import { Frame } from './components/frame.js';
+import { SpokenFor } from './components/line.js';
+import { ThemeProvider } from './components/theme-context.js';
+import { ViewportContext, viewportOf } from './components/viewport.js';
+import { EntityScreen, EventScreen, Router, SnapshotScreen } from './details.js';
+import { footerOf, headerOf } from './frame-selectors.js';
+import { Moment } from './history.js';
+import { Backups, Changes, Contexts, Events, History, Members, Model, Operations, Routers } from './lists.js';
+import { Member } from './member.js';
+import { Metrics } from './metrics.js';
+import { NewController } from './new-controller.js';
+import { Help, Menu, Palette } from './overlays.js';
+import { Overview } from './overview.js';
+import { RolloutScreen } from './rollout.js';
+import { followedChange, menuOf, overviewOf, paneOf } from './selectors.js';
+import { OperationScreen, Preparing, type Records, Workflow } from './workflow.js';
+
+export function Screens({ state }: { readonly state: State }) {
+  if (isTooSmall(state.size)) {
+    return <TooSmall state={state} />;
+  }
+  return (
+    <ThemeProvider value={themeFor(state.theme, state.colorDepth)}>
+      <SpokenFor.Provider value={state.view}>
+        <ViewportContext.Provider value={viewportOf(state)}>
+          <Frame rows={state.size.rows} header={headerOf(state)} footer={footerOf(state)}>
+            <Body state={state} />
+          </Frame>
+        </ViewportContext.Provider>
+      </SpokenFor.Provider>
+    </ThemeProvider>
+  );
+}
+
+/** A terminal too small for any screen still shows the cluster's health. */
+function TooSmall({ state }: { readonly state: State }) {
+  const { columns, rows } = state.size;
+  const needed = `Quorate needs a terminal of ${columnsMin}x${rowsMin}; this one is ${columns}x${rows}. ${keyFor(state.keymap, 'quit')} quits.`;
+  const { level, sentence } = judgeHealth(state);
+  const lines = [needed, `${glyphs[level]} ${sentence}`].flatMap((text) => wrap(text, columns)).slice(0, rows);
+  return <Text wrap="truncate">{lines.map((line) => cut(line, columns)).join('\n')}</Text>;
+}
+
+function targetOf(state: State): Target {
+  const { cluster, origin } = state;
+  return { cluster, origin, withheld: withheldBy(state), barred: barredBy(state) };
+}
+
+function factsOf({ now, startedAt, cluster, connection, nodes }: State): Facts {
+  return { now, startedAt, cluster, connection, nodes };
+}
+
+function recordsOf({ operations, connection, now, cluster, origin }: State): Records {
+  return { operations, connection, now, cluster, origin };
+}
+
+function Body({ state }: { readonly state: State }) {
+  const { overlay } = state.view;
+  switch (overlay?.kind) {
+    case undefined:
+      return <Screen state={state} />;
+    case 'help': {
+      const contexts = contextsOf(withView(state, { overlay: null }));
+      return <Help keymap={state.keymap} screen={placeOf(state).screen} contexts={contexts} top={overlay.top} />;
+    }
+    case 'palette':
+      return (
+        <Palette input={overlay.input} found={paletteCommands(state, overlay.input.text)} cursor={overlay.index} />
+      );
+    case 'menu':
+      return <Menu title={overlay.title} entries={menuOf(state, overlay.items)} cursor={overlay.index} />;
+    case 'workflow':
+      return <Workflow target={targetOf(state)} records={recordsOf(state)} dialog={overlay} />;
+    case 'preparing':
+      return <Preparing dialog={overlay} />;
+    case 'change':
+      return <Change target={targetOf(state)} dialog={overlay} />;
+    case 'undo':
+      return <Undo target={targetOf(state)} dialog={overlay} />;
+  }
+}
+
+function Screen({ state }: { readonly state: State }) {
+  const place = placeOf(state);
+  switch (place.screen) {
+    case 'overview':
+      return <Overview facts={factsOf(state)} data={overviewOf(state)} />;
+    case 'members':
+      return <Members pane={paneOf(state, 'members')} facts={factsOf(state)} />;
+    case 'member':
+      return <Member facts={factsOf(state)} node={place.node} />;
+    case 'routers':
+      return <Routers pane={paneOf(state, 'routers')} facts={factsOf(state)} routers={state.routers} />;
+    case 'router':
+      return <Router facts={factsOf(state)} routers={state.routers} router={place.router} />;
+    case 'model':
+      return <Model pane={paneOf(state, 'model')} model={state.model} kinds={kindsOf(state)} />;
+    case 'entity':
+      return <EntityScreen data={state.entity} kind={place.kind} id={place.id} />;
+    case 'changes':
+      return <Changes pane={paneOf(state, 'changes')} changes={state.changes} />;
+    case 'past-change':
+      return <PastChangeScreen change={place.change} />;
+    case 'rollout':
+      return (
+        <RolloutScreen
+          pane={paneOf(state, 'rollout')}
+          rollout={state.rollout}
+          what={followedChange(state)}
+          routers={state.routers}
+        />
+      );
+    case 'events':
+      return <Events pane={paneOf(state, 'events')} events={state.events} />;
+    case 'event':
+      return <EventScreen row={place.row} />;
+    case 'operations':
+      return (
+        <Operations pane={paneOf(state, 'operations')} operations={state.operations} connected={state.connection.up} />
+      );
+    case 'operation':
+      return <OperationScreen records={recordsOf(state)} id={place.id} />;
+    case 'attention':
+      return <Attention quickFixes={quickFixesOf(state)} />;
+    case 'new-controller':
+      return <NewController facts={factsOf(state)} replaces={place.replaces} />;
+    case 'metrics':
+      return <Metrics facts={factsOf(state)} wanted={state.view.metricsOf} window={state.view.metricsWindow} />;
+    case 'backups':
+      return (
+        <Backups
+          pane={paneOf(state, 'snapshots')}
+          schedules={paneOf(state, 'backups')}
+          facts={factsOf(state)}
+          snapshots={state.snapshots}
+        />
+      );
+    case 'snapshot':
+      return <SnapshotScreen snapshots={state.snapshots} id={place.id} />;
+    case 'contexts':
+      return <Contexts pane={paneOf(state, 'contexts')} cluster={state.cluster} origin={state.origin} />;
+    case 'history':
+      return <History pane={paneOf(state, 'history')} title="History" history={state.history} />;
+    case 'incidents':
+      return <History pane={paneOf(state, 'incidents')} title="Incidents" history={state.history} />;
+    case 'moment':
+      return <Moment history={state.history} row={place.row} />;
+  }
+}

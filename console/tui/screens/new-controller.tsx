@@ -1,0 +1,67 @@
+/** How to add a controller: the commands for its host, and how to join it once it runs. */
+
+import { leaderOf, mayJoin, membersOf } from '../../../messaging/health/members.js';
+import { shellOption } from '../../../messaging/text/shell-word.js';
+import { startCommand } from '../../presentation/start-command.js';
+import { glyphs } from '../../presentation/tones.js';
+import { commandHint } from '../key-bindings.js';
+import type { Facts } from '../state/state.js';
+import { headingSpans } from './components/heading.js';
+import type { Spans } from './components/line.js';
+import { useViewport, type Viewport } from './components/viewport.js';
+import { sentenceLines, TextScreen } from './text.js';
+
+interface NewControllerProps {
+  readonly facts: Facts;
+  /** The member that the new controller replaces. */
+  readonly replaces: string | null;
+}
+
+export function NewController({ facts, replaces }: NewControllerProps) {
+  const viewport = useViewport();
+  const { width } = viewport;
+  const title = headingSpans({ title: replaces === null ? 'Add a controller' : `Replace ${replaces}`, width });
+  return <TextScreen lines={[title, ...stepLines(facts, replaces, viewport)]} />;
+}
+
+/** The start command for a cluster that was set up by hand. It uses the leader's connection settings. */
+function startByHand(facts: Facts): string {
+  const { addresses = [], insecure = [] } = leaderOf(facts)?.record.status ?? {};
+  return startCommand({
+    id: 'ID',
+    'data-dir': 'DIR',
+    cluster: facts.cluster,
+    nats: addresses.length === 0 ? 'URL' : addresses,
+    insecure: insecure.length > 0,
+  });
+}
+
+/** The console cannot start a process on another machine, so it shows the commands. */
+function stepLines(facts: Facts, replaces: string | null, { width, keyOf }: Viewport): readonly Spans[] {
+  const rows = membersOf(facts);
+  const blank = rows.filter(mayJoin);
+  const add = `quorate deploy add ADDRESS${replaces === null ? '' : ` ${shellOption('replaces', replaces)}`}`;
+  const id = blank[0]?.id ?? 'ID';
+  const text = (line: string): readonly Spans[] => sentenceLines(' ', line, width, 'plain');
+  const command = (line: string): readonly Spans[] => sentenceLines('  ', line, width - 1, 'strong');
+  return [
+    ...text('1. Where you ran `quorate deploy plan`, start this and leave it running:'),
+    ...command(add),
+    ...text('2. In a second terminal, copy the bundle that it names:'),
+    ...command('scp quorate-auth/bundles/ID.bundle root@ADDRESS:'),
+    ...text('3. On the new host, as root:'),
+    ...command('quorate deploy install ID.bundle'),
+    ...text('With `--ssh root`, the first command does all three steps.'),
+    [],
+    ...text(
+      'In a cluster that was set up by hand, start the controller with a new id and an empty directory. If NATS asks for keys, add the options that `quorate auth add controller ID` prints.',
+    ),
+    ...command(startByHand(facts)),
+    ...text(replaces === null ? 'When it appears below, join it:' : `When it appears below, replace ${replaces}:`),
+    ...command(commandHint(keyOf('palette'), replaces === null ? `join ${id}` : `replace ${replaces} ${id}`)),
+    [],
+    ...(blank.length === 0
+      ? sentenceLines(glyphs.info, 'No new controller yet.', width, 'dim')
+      : blank.flatMap((row) => sentenceLines(glyphs.ok, `${row.id} is ready to join.`, width, 'ok'))),
+  ];
+}

@@ -1,0 +1,111 @@
+/** Selects the data for the list screens, the overview and the menus from the state. */
+import { formatPosition, type Position } from '../../../messaging/position.js';
+import { changeText } from '../../presentation/past-changes.js';
+import { quickFixesOf } from '../state/actions/quick-fixes.js';
+import { findCommand } from '../state/commands/index.js';
+import { lastIncidentOf, rowOfIncident } from '../state/data/history.js';
+import { type DetailedList, detailsRows, isDetailed, listRows, overviewLayoutOf } from '../state/layout.js';
+import { selectedRow } from '../state/lists/rows.js';
+import { shownList } from '../state/lists/shown-list.js';
+import type { MenuItem } from '../state/overlays.js';
+import type { ListName, State } from '../state/state.js';
+import { pastChangeLines } from './changes.js';
+import type { Spans } from './components/line.js';
+import type { Pane } from './components/list-screen.js';
+import type { Viewport } from './components/viewport.js';
+import { entityLines, eventLines, routerLines, snapshotLines } from './details.js';
+import { historyLines } from './history.js';
+import { memberLines } from './member.js';
+import type { MenuEntry } from './overlays.js';
+import type { OverviewData } from './overview.js';
+import { watchingLines } from './workflow.js';
+
+export function paneOf(state: State, name: ListName): Pane {
+  const height = detailsRows(state, name);
+  return {
+    list: shownList(state, name),
+    height: listRows(state, name),
+    details:
+      isDetailed(name) && height > 0 ? { height, linesOf: (viewport) => detailLines(viewport, state, name) } : null,
+  };
+}
+
+export function overviewOf(state: State): OverviewData {
+  return {
+    layout: overviewLayoutOf(state),
+    quickFixes: quickFixesOf(state),
+    lists: {
+      members: shownList(state, 'overview.members'),
+      routers: shownList(state, 'overview.routers'),
+      events: shownList(state, 'overview.events'),
+    },
+    panel: state.view.panel,
+    routers: state.routers,
+    events: state.events,
+    lastIncident: lastIncidentOf(state),
+  };
+}
+
+export function menuOf(state: State, items: readonly MenuItem[]): readonly MenuEntry[] {
+  return items.map(({ command: id, digit }) => ({ id, digit, command: findCommand(state, id) }));
+}
+
+/**
+ * Describes the change whose rollout is shown; empty if it is neither in the list of changes nor among the known
+ * events.
+ */
+export function followedChange({ rollout, changes, history }: State): string {
+  const position = rollout.value?.position ?? rollout.of;
+  const isFollowed = (other: Position): boolean => formatPosition(other) === formatPosition(position);
+  const listed = changes.rows.find((row) => isFollowed(row.position));
+  if (listed !== undefined) return changeText(listed);
+  const event = history.frequent.find(
+    (row) => row.event.namespace === 'entityChange' && isFollowed(row.event.position),
+  )?.event;
+  const entity = event?.namespace === 'entityChange' ? (event.finalState ?? event.initialState) : undefined;
+  return entity == null || event?.namespace !== 'entityChange'
+    ? ''
+    : `${event.eventType} ${entity.kind} ${entity.name}`;
+}
+
+/** Details of the selected row. */
+function detailLines(viewport: Viewport, state: State, name: DetailedList): readonly Spans[] {
+  switch (name) {
+    case 'members': {
+      const row = selectedRow(state, name);
+      return row === null ? [] : memberLines(viewport, state, row);
+    }
+    case 'routers': {
+      const row = selectedRow(state, name);
+      return row === null ? [] : routerLines(viewport, state, state.routers, row);
+    }
+    case 'model': {
+      const row = selectedRow(state, name);
+      return row === null ? [] : entityLines(viewport, row);
+    }
+    case 'events': {
+      const row = selectedRow(state, name);
+      return row === null ? [] : eventLines(viewport, row);
+    }
+    case 'history': {
+      const row = selectedRow(state, name);
+      return row === null ? [] : historyLines(viewport, state.history, row);
+    }
+    case 'incidents': {
+      const row = selectedRow(state, name);
+      return row === null ? [] : historyLines(viewport, state.history, rowOfIncident(row));
+    }
+    case 'changes': {
+      const row = selectedRow(state, name);
+      return row === null ? [] : pastChangeLines(viewport, row);
+    }
+    case 'operations': {
+      const row = selectedRow(state, name);
+      return row === null ? [] : watchingLines(viewport, state, row.id, []);
+    }
+    case 'snapshots': {
+      const row = selectedRow(state, name);
+      return row === null ? [] : snapshotLines(viewport, row);
+    }
+  }
+}

@@ -1,0 +1,268 @@
+/**
+ * The console's connection to the outside world. The shell collects messages from the cluster, passes them to the
+ * reducer, performs the resulting effects, and triggers redraws. Messages from the cluster are queued until the next
+ * frame (frames.ts), while keys are handled at once.
+ */
+import type { ApiClient } from '../../../messaging/api-client.js';
+import { toQuorateError } from '../../../messaging/errors.js';
+import { type NatsConnection, NatsEvents } from '../../../messaging/nats/connection.js';
+import type { QuorateEvent } from '../../../messaging/schemas/events.js';
+import { isReadOnly } from '../../admin/read-only.js';
+import type { Clusters } from '../state/clusters.js';
+import { eventsMax, tickMs } from '../state/limits.js';
+import type { Answer, Effect, Message, Outcome, Request } from '../state/messages.js';
+import { reduceAll } from '../state/reduce.js';
+import type { State } from '../state/state.js';
+import { paceFrames } from './frames.js';
+
+export interface Shell {
+  readonly state: () => State;
+  /** Handles an action of the operator at once. */
+  readonly act: (message: Message) => void;
+  readonly subscribe: (listener: () => void) => () => void;
+  readonly stop: () => void;
+}
+
+export interface ShellOptions {
+  /** Access to the other clusters; null if the console cannot switch clusters. */
+  readonly clusters: Clusters | null;
+  /** Closes the screens to switch to the cluster of this context. */
+  readonly leaveFor: (name: string) => void;
+  readonly initial: State;
+  readonly client: ApiClient;
+  readonly connection: NatsConnection;
+  readonly quit: () => void;
+  readonly copy: (text: string) => void;
+  /** Returns the text from the operator's editor; rejects if there is no editor or it failed. */
+  readonly edit: (fileName: string, text: string) => Promise<string>;
+  /** Writes a new file and returns its path. */
+  readonly save: (fileName: string, text: string) => Promise<string>;
+  /** Writes the whole model to a new file and returns its path. */
+  readonly exportModel: (fileName: string) => Promise<string>;
+  /** Saves the palette's history. */
+  readonly remember: (history: readonly string[]) => void;
+}
+
+/**
+ * How long to accept answers to the initial status request. On a busy machine, loading the screens may take most of
+ * this time, during which no answers are read.
+ */
+const collectMs = 2_000;
+
+export function startShell(options: ShellOptions): Shell {
+  const stepper = new Stepper(options.initial, (effect) => perform(effect, options, stepper));
+  const stopListening = listen(options, stepper);
+  return {
+    state: () => stepper.state,
+    act: (message) => stepper.act(message),
+    subscribe: (listener) => stepper.subscribe(listener),
+    stop: () => {
+      stopListening();
+      stepper.stop();
+    },
+  };
+}
+
+/** Holds the state, and decides when messages are handled and when the screens are drawn. */
+class Stepper {
+  #state: State;
+  #heard: Message[] = [];
+  #events: QuorateEvent[] = [];
+  #stopped = false;
+  readonly #listeners = new Set<() => void>();
+  readonly #perform: (effect: Effect) => void;
+  readonly #frames = paceFrames((why) => {
+    if (why === 'heard') this.#takeHeard();
+    for (const listener of this.#listeners) listener();
+  });
+
+  constructor(initial: State, perform: (effect: Effect) => void) {
+    this.#state = initial;
+    this.#perform = perform;
+  }
+
+  get state(): State {
+    return this.#state;
+  }
+
+  get isStopped(): boolean {
+    return this.#stopped;
+  }
+
+  /** Handles an action of the operator, and draws it at once. */
+  act(message: Message): void {
+    this.#step([message]);
+    this.#frames.acted();
+  }
+
+  /**
+   * Handles an answer at once, because the request for the next page of a long list depends on it. It is drawn with the
+   * next frame.
+   */
+  answer(message: Answer): void {
+    this.#step([message]);
+    this.#frames.heard();
+  }
+
+  /** Queues a message from the cluster, which is handled and drawn with the next frame. */
+  hear(message: Message): void {
+    this.#heard.push(message);
+    this.#frames.heard();
+  }
+
+  hearEvent(event: QuorateEvent): void {
+    // Drop the oldest event, because the reducer keeps no more than `eventsMax` anyway.
+    if (this.#events.length >= eventsMax) this.#events.shift();
+    this.#events.push(event);
+    this.#frames.heard();
+  }
+
+  /** Schedules a frame, so that the time advances even if no message arrives. */
+  tick(): void {
+    this.#frames.heard();
+  }
+
+  subscribe(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#frames.stop();
+  }
+
+  /** Handles all waiting messages in one step, for one frame. */
+  #takeHeard(): void {
+    const events = this.#events.length === 0 ? [] : [{ type: 'events' as const, events: this.#events }];
+    const batch = [...this.#heard, ...events];
+    this.#heard = [];
+    this.#events = [];
+    this.#step(batch);
+  }
+
+  #step(messages: readonly Message[]): void {
+    if (this.#stopped) return;
+    const [next, effects] = reduceAll(this.#state, [{ type: 'tick', now: Date.now() }, ...messages]);
+    this.#state = next;
+    for (const effect of effects) this.#perform(effect);
+  }
+}
+
+/**
+ * Subscribes to everything that controllers publish, and to changes of the connection. Returns a function that
+ * unsubscribes.
+ */
+function listen(options: ShellOptions, stepper: Stepper): () => void {
+  const { client, connection, clusters } = options;
+  const stops = [
+    client.watchStatus((status) => stepper.hear({ type: 'status', status })),
+    client.watchEvents((event) => stepper.hearEvent(event)),
+    client.watchOperations((operation) => stepper.hear({ type: 'operation', operation })),
+  ];
+  const ticking = setInterval(() => stepper.tick(), tickMs);
+  // Load the names of the contexts now, so that they can be typed in the palette. Their health is checked only when
+  // they are shown.
+  if (clusters !== null) stepper.hear({ type: 'contexts', views: clusters.list() });
+  void collect(options, stepper);
+  void followConnection(connection, stepper);
+  return () => {
+    clearInterval(ticking);
+    for (const stop of stops) stop();
+  };
+}
+
+async function followConnection(connection: NatsConnection, stepper: Stepper): Promise<void> {
+  for await (const status of connection.status()) {
+    if (stepper.isStopped) return;
+    if (status.type === NatsEvents.Disconnect) stepper.hear({ type: 'connection', up: false, server: status.server });
+    if (status.type === NatsEvents.Reconnect) stepper.hear({ type: 'connection', up: true });
+  }
+}
+
+/**
+ * Requests all statuses and checks the operator's access. It runs at the start and after each reconnect, because the
+ * permissions may have changed.
+ */
+async function collect({ client, connection, initial }: ShellOptions, stepper: Stepper): Promise<void> {
+  const statuses = client
+    .collectStatus(collectMs, (status) => stepper.hear({ type: 'status', status }))
+    .catch(() => []);
+  const readOnly = await isReadOnly(connection, { cluster: initial.cluster, as: initial.operator });
+  if (readOnly !== stepper.state.readOnly) stepper.hear({ type: 'access', readOnly });
+  await statuses;
+}
+
+function perform(effect: Effect, options: ShellOptions, stepper: Stepper): void {
+  const saved = async (write: () => Promise<string>): Promise<void> =>
+    stepper.act({ type: 'saved', outcome: await outcomeOf(write) });
+  switch (effect.type) {
+    case 'request':
+      void ask(effect.request, effect.timeoutMs, options.client).then((answer) => stepper.answer(answer));
+      return;
+    case 'collect':
+      void collect(options, stepper);
+      return;
+    case 'copy':
+      options.copy(effect.text);
+      return;
+    case 'edit':
+      void outcomeOf(() => options.edit(effect.fileName, effect.text)).then((outcome) =>
+        stepper.act({ type: 'edited', number: effect.number, outcome }),
+      );
+      return;
+    case 'save':
+      void saved(() => options.save(effect.fileName, effect.text));
+      return;
+    case 'export':
+      void saved(() => options.exportModel(effect.fileName));
+      return;
+    case 'remember':
+      options.remember(effect.history);
+      return;
+    case 'look':
+      lookAround(options, stepper);
+      return;
+    case 'switch':
+      void leaveFor(effect.name, options, stepper);
+      return;
+    case 'quit':
+      options.quit();
+      return;
+  }
+}
+
+/** Reports each cluster as soon as it answers, so that an unreachable one does not delay the others. */
+function lookAround({ clusters }: ShellOptions, stepper: Stepper): void {
+  if (clusters === null) return;
+  const views = clusters.list();
+  stepper.hear({ type: 'contexts', views });
+  for (const { name } of views) void clusters.look(name).then((look) => stepper.hear({ type: 'looked', name, look }));
+}
+
+async function leaveFor(name: string, options: ShellOptions, stepper: Stepper): Promise<void> {
+  const look = await options.clusters?.look(name);
+  if (look === undefined) return;
+  if (look.isReached) options.leaveFor(name);
+  else stepper.act({ type: 'not-switched', name, look });
+}
+
+async function ask(request: Request, timeoutMs: number, client: ApiClient): Promise<Answer> {
+  const outcome = await outcomeOf(() =>
+    client.request(request.verb, request.params, {
+      timeoutMs,
+      requestId: 'requestId' in request ? request.requestId : undefined,
+      node: 'node' in request ? request.node : undefined,
+    }),
+  );
+  // The client ensures that the result belongs to the verb, but TypeScript cannot check that for a union of verbs.
+  return { type: 'answer', verb: request.verb, request, outcome } as Answer;
+}
+
+async function outcomeOf<Value>(attempt: () => Promise<Value>): Promise<Outcome<Value>> {
+  try {
+    return { ok: true, value: await attempt() };
+  } catch (error) {
+    return { ok: false, error: toQuorateError(error).toWire() };
+  }
+}

@@ -1,0 +1,263 @@
+import type { OperationPlan, OperationView } from '../../../messaging/index.js';
+import { isResumable } from '../../../messaging/schemas/operations.js';
+import { volatile } from '../../../messaging/text/phrase.js';
+import { capital, formatAge, formatDuration, plural } from '../../presentation/format.js';
+import { knownUntil, operationState, resumptionSentences, titleOf } from '../../presentation/operation.js';
+import { entityTexts } from '../../presentation/restored-entities.js';
+import { glyphs } from '../../presentation/tones.js';
+import { operationTitle } from '../../presentation/workflow-names.js';
+import { wordsToConfirm } from '../state/actions/workflow.js';
+import { clusterText } from '../state/data/contexts.js';
+import { operationSilentMs } from '../state/limits.js';
+import type { PreparingOverlay, WorkflowOverlay } from '../state/overlays.js';
+import type { State } from '../state/state.js';
+import { confirmationSpans, type Target } from './components/confirmation.js';
+import { Dialog } from './components/dialog.js';
+import { headingSpans, waitingSpan } from './components/heading.js';
+import type { Spans } from './components/line.js';
+import {
+  findingLines,
+  impactLines,
+  planLines,
+  stepLines,
+  trailLines,
+  verdictLine,
+} from './components/operation-lines.js';
+import { useViewport, type Viewport } from './components/viewport.js';
+import { errorLines } from './details.js';
+import { keyLine, sentenceLines, TextScreen } from './text.js';
+
+/** The parts of the state that are needed to draw the record of an operation. */
+export type Records = Pick<State, 'operations' | 'connection' | 'now' | 'cluster' | 'origin'>;
+
+interface WorkflowProps {
+  readonly dialog: WorkflowOverlay;
+  readonly target: Target;
+  readonly records: Records;
+}
+
+export function Workflow({ dialog, target, records }: WorkflowProps) {
+  const viewport = useViewport();
+  return (
+    <Dialog
+      lines={dialogLines(viewport, records, dialog)}
+      top={dialog.top}
+      prompt={promptSpans(viewport, target, dialog)}
+    />
+  );
+}
+
+/** Shows the transfer of the file before a restore. The leader needs the file before it can run the checks. */
+export function Preparing({ dialog }: { readonly dialog: PreparingOverlay }) {
+  const viewport = useViewport();
+  const { width } = viewport;
+  const waited = formatAge(viewport.now - dialog.since);
+  const title = headingSpans({
+    title: `Restore ${dialog.name}`,
+    info:
+      dialog.error === null
+        ? [{ ...volatile(waited, (time) => `${dialog.progress}, ${time}; nothing was changed yet`), tone: 'info' }]
+        : [{ text: 'the file could not be prepared; nothing was changed', tone: 'bad' }],
+    width,
+  });
+  const lines = [
+    title,
+    ...errorLines(dialog.error, width),
+    ...(dialog.error === null ? [] : [keyLine(viewport.keyOf('again'), 'try again')]),
+  ];
+  return <TextScreen lines={lines} top={0} />;
+}
+
+/** The line at the bottom that asks for the next input. */
+function promptSpans(viewport: Viewport, target: Target, dialog: WorkflowOverlay): Spans | null {
+  const { phase } = dialog;
+  if (phase.step !== 'planned' && phase.step !== 'asking') return null;
+  if (phase.step === 'planned' && !phase.plan.mayRun) {
+    return [
+      { text: ` ${glyphs.bad} A check failed: `, tone: 'bad' },
+      { text: 'fix the problem, then check again: ' },
+      { text: viewport.keyOf('again'), tone: 'key' },
+    ];
+  }
+  if (target.withheld !== null)
+    return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${target.withheld}`, tone: 'warn' }];
+  return confirmationSpans(viewport, target, wordsToConfirm(dialog), 'confirm', dialog.input);
+}
+
+function dialogLines(viewport: Viewport, records: Records, dialog: WorkflowOverlay): readonly Spans[] {
+  const { width } = viewport;
+  const { phase } = dialog;
+  const what = `${aimWords[dialog.aim.type]}${operationTitle(dialog)}`;
+  const title = (info: Spans): Spans => headingSpans({ title: capital(what), info, width });
+  switch (phase.step) {
+    case 'planning':
+      return [title([waitingSpan('the leader is running the checks', viewport.now - phase.since)])];
+    case 'asking':
+      return dialog.aim.type === 'cancel' ? cancelLines(viewport, records, title, dialog.aim.operation) : [];
+    case 'starting':
+      return [
+        title([waitingSpan('requesting it', viewport.now - phase.since)]),
+        ...(phase.plan === null ? [] : planLines(phase.plan, width)),
+      ];
+    case 'planned': {
+      const age = viewport.now - phase.at;
+      return [
+        title([
+          {
+            ...volatile(formatAge(age), (time) => `nothing was changed yet; checked ${time} ago`),
+            tone: age > 30_000 ? 'warn' : 'dim',
+          },
+        ]),
+        ...(phase.how === null
+          ? []
+          : [...sentenceLines(glyphs.info, resumptionSentences[phase.how], width, 'info'), []]),
+        ...entityLines(viewport, dialog, phase.plan),
+        ...planLines(phase.plan, width),
+      ];
+    }
+    case 'refused':
+      return [
+        title([
+          {
+            text: phase.during === 'plan' ? 'the checks could not be run' : refusedInfo(phase.retry !== null),
+            tone: 'bad',
+          },
+        ]),
+        ...errorLines(phase.error, width),
+        ...againLines(viewport.keyOf('again'), phase),
+      ];
+    case 'watching':
+      return watchingLines(
+        viewport,
+        records,
+        phase.operation,
+        phase.error === null ? [] : errorLines(phase.error, width),
+      );
+  }
+}
+
+const aimWords = { start: '', resume: 'resume: ', cancel: 'cancel: ' } as const;
+
+function cancelLines(
+  viewport: Viewport,
+  records: Records,
+  title: (info: Spans) => Spans,
+  id: string,
+): readonly Spans[] {
+  const { width } = viewport;
+  const what = 'Its steps will be undone. The leader refuses if a step has begun that cannot be undone.';
+  return [
+    title([{ text: 'it keeps running until you confirm', tone: 'dim' }]),
+    ...sentenceLines(glyphs.info, what, width, 'info'),
+    [],
+    // Leave out the record's own title, because the dialog already shows it.
+    ...recordLines(viewport, records, id, [], () => []).slice(1),
+  ];
+}
+
+function refusedInfo(uncertain: boolean): string {
+  return uncertain ? 'no answer: it may or may not have started' : 'was refused';
+}
+
+function againLines(key: string, phase: Extract<WorkflowOverlay['phase'], { step: 'refused' }>): readonly Spans[] {
+  const what =
+    phase.during === 'plan'
+      ? 'run the checks again'
+      : phase.retry === null
+        ? 'start again with the checks'
+        : 'send the same request again: it starts only once';
+  return [keyLine(key, what)];
+}
+
+export function watchingLines(
+  viewport: Viewport,
+  records: Records,
+  id: string,
+  problem: readonly Spans[],
+): readonly Spans[] {
+  return recordLines(viewport, records, id, problem, (operation) => nextLines(viewport.keyOf('actions'), operation));
+}
+
+/** @param next returns the lines for the commands that are still available for the operation */
+function recordLines(
+  viewport: Viewport,
+  records: Records,
+  id: string,
+  problem: readonly Spans[],
+  next: (operation: OperationView) => readonly Spans[],
+): readonly Spans[] {
+  const held = records.operations.byId.get(id);
+  if (held === undefined) return [...problem, [{ text: ' Reading the record of the operation ...', tone: 'dim' }]];
+  const silent = viewport.now - held.heardAt;
+  const request = records.connection.up ? '; requesting its record' : '';
+  const warning = volatile(formatDuration(silent), (time) => ` ${glyphs.warn} No update for ${time}${request}.`);
+  const isStale = held.operation.finishedAt === null && silent > operationSilentMs;
+  const stale: Spans[] = isStale ? [[{ ...warning, tone: 'warn' }]] : [];
+  return [...operationLines(viewport, records, held.operation, next(held.operation)), ...stale, ...problem];
+}
+
+export function OperationScreen({ records, id }: { readonly records: Records; readonly id: string }) {
+  return <TextScreen lines={watchingLines(useViewport(), records, id, [])} />;
+}
+
+/** For a restore, shows the entities that it would change, or the hint for the key that lists them. */
+function entityLines(viewport: Viewport, { lists }: WorkflowOverlay, plan: OperationPlan): readonly Spans[] {
+  if (plan.entities === undefined || plan.entities.length === 0) return [];
+  const key = viewport.keyOf('entities');
+  if (lists !== true) return [keyLine(key, 'list the entities that would change'), []];
+  return [...entityTexts(plan).map((text): Spans => [{ text: `   ${text}` }]), keyLine(key, 'hide this list'), []];
+}
+
+function operationLines(
+  viewport: Viewport,
+  records: Records,
+  operation: OperationView,
+  next: readonly Spans[],
+): readonly Spans[] {
+  const { width } = viewport;
+  const { text, tone } = operationState(operation);
+  const took = formatDuration((operation.finishedAt ?? knownUntil(records)) - operation.startedAt);
+  const title = headingSpans({
+    title: titleOf(operation),
+    info: [
+      { text, tone },
+      { ...volatile(`  ${took}`), tone: 'dim' },
+    ],
+    width,
+  });
+  return [
+    title,
+    ...trailLines(operation, width),
+    [],
+    // The result comes before the long lists, so that it is visible in a small terminal.
+    ...resultLines(viewport, records, operation),
+    ...errorLines(operation.error, width),
+    ...next,
+    ...stepLines('Steps', operation.steps, knownUntil(records), width),
+    ...stepLines('Verified', operation.verifications, knownUntil(records), width),
+    ...impactLines(operation.before, operation.after),
+    [],
+    verdictLine(operation.findings),
+    ...findingLines(operation.findings, width),
+  ];
+}
+
+/** The commands that are still available for the operation. */
+function nextLines(key: string, operation: OperationView): readonly Spans[] {
+  const { state, cancellation } = operation;
+  if (isResumable(operation)) return [keyLine(key, 'resume it'), []];
+  return state === 'running' && cancellation === undefined ? [keyLine(key, 'cancel it'), []] : [];
+}
+
+/** Reports success only if all verifications have passed. */
+function resultLines(viewport: Viewport, records: Records, operation: OperationView): readonly Spans[] {
+  if (operation.state !== 'done') return [];
+  const seen = operation.verifications.filter((each) => each.state === 'done').length;
+  const all = seen === operation.verifications.length;
+  const where = clusterText(records);
+  const sentence =
+    all && seen > 0
+      ? `Done in ${where}, and verified by ${plural(seen, 'check')}.`
+      : `Done in ${where}; ${seen} of ${plural(operation.verifications.length, 'check')} verified it.`;
+  return [...sentenceLines(glyphs[all ? 'ok' : 'warn'], sentence, viewport.width, all ? 'ok' : 'warn'), []];
+}

@@ -1,0 +1,262 @@
+/**
+ * Changes one entity from the console: the operator edits it, reviews the differences, and confirms by typing its name.
+ * The change is written only if the entity has not been changed concurrently. After a rejection, the operator can
+ * return to the edited text, so it is never lost.
+ */
+
+import { isErrorCode, toQuorateError, type WireError } from '../../../../messaging/errors.js';
+import type { Entity } from '../../../../messaging/schemas/model.js';
+import { entityYaml, parseDocuments, patchOf } from '../../../model-files/entity-document.js';
+import { quotedConfirmation } from '../../../presentation/confirmation.js';
+import { fieldChanges } from '../../../presentation/field-changes.js';
+import { clean } from '../../../presentation/text.js';
+import { keysIn } from '../../key-bindings.js';
+import { clusterText } from '../data/contexts.js';
+import { readEntity, readModel } from '../data/model-data.js';
+import { flash, flashed } from '../input/navigation.js';
+import { emptyInput } from '../input/text-input.js';
+import { changeTimeoutMs, pollTimeoutMs } from '../limits.js';
+import type { Answer, Effect, Message, Request, Step } from '../messages.js';
+import type { ChangeOverlay } from '../overlays.js';
+import { placeOf, type State, withView } from '../state.js';
+import { barredBy } from './offers.js';
+
+export function changeOf(state: State): ChangeOverlay | null {
+  return state.view.overlay?.kind === 'change' ? state.view.overlay : null;
+}
+
+function withChange(state: State, dialog: ChangeOverlay, change: Partial<ChangeOverlay>): State {
+  return withView(state, { overlay: { ...dialog, ...change } });
+}
+
+/** The entity's present name, or its new one when it is created. */
+export function nameOf({ base, document }: ChangeOverlay): string {
+  return base?.name ?? document?.name ?? '';
+}
+
+/**
+ * The text that must be typed to confirm. For a deletion it includes the verb, so that a deletion is not mistaken for
+ * an edit.
+ */
+export function confirmationOf(dialog: ChangeOverlay): string {
+  return dialog.aim === 'delete' ? `delete ${nameOf(dialog)}` : nameOf(dialog);
+}
+
+export function beginUpdate(state: State, entity: Entity): Step<State> {
+  return begin(state, { aim: 'update', entityKind: entity.kind, base: entity, text: entityYaml(entity) });
+}
+
+/** Editor templates for the kinds that have required fields. */
+const specOutlines: ReadonlyMap<string, string> = new Map([
+  ['config', 'spec:\n  # The name of a config type.\n  type: \n  data: {}\n'],
+  [
+    'configType',
+    'spec:\n  # A JSON Schema. It cannot be changed later.\n  schema:\n    type: object\n    properties: {}\n',
+  ],
+]);
+
+export function beginCreate(state: State, kind: string): Step<State> {
+  return begin(state, {
+    aim: 'create',
+    entityKind: kind,
+    base: null,
+    text: `kind: ${kind}\nname: \ntags: {}\n${specOutlines.get(kind) ?? 'spec: {}\n'}`,
+  });
+}
+
+/** Deleting needs no editor, only the confirmation. */
+export function beginDelete(state: State, entity: Entity): Step<State> {
+  return begin(state, { aim: 'delete', entityKind: entity.kind, base: entity, text: '' });
+}
+
+function begin(state: State, what: Pick<ChangeOverlay, 'aim' | 'entityKind' | 'base' | 'text'>): Step<State> {
+  const barred = barredBy(state);
+  if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
+  const number = state.count + 1;
+  const overlay: ChangeOverlay = {
+    ...what,
+    kind: 'change',
+    number,
+    document: null,
+    input: emptyInput,
+    top: 0,
+    phase: { step: what.aim === 'delete' ? 'shown' : 'editing' },
+  };
+  const opened = withView({ ...state, count: number }, { overlay, prompt: null });
+  return what.aim === 'delete' ? [opened, []] : [opened, [editorFor(overlay)]];
+}
+
+function editorFor({ number, entityKind, base, text }: ChangeOverlay): Effect {
+  return { type: 'edit', number, fileName: `${entityKind}-${base?.id ?? 'new'}.yaml`, text };
+}
+
+/** Opens the editor again with the last text. */
+export function editAgain(state: State, dialog: ChangeOverlay): Step<State> {
+  const { step } = dialog.phase;
+  if (dialog.aim === 'delete' || step === 'editing' || step === 'writing' || step === 'reading') return [state, []];
+  return [withChange(state, dialog, { phase: { step: 'editing' }, input: emptyInput }), [editorFor(dialog)]];
+}
+
+export function takeEdited(state: State, { number, outcome }: Extract<Message, { type: 'edited' }>): Step<State> {
+  const dialog = changeOf(state);
+  if (dialog === null || dialog.number !== number || dialog.phase.step !== 'editing') return [state, []];
+  if (!outcome.ok) return [withChange(state, dialog, { phase: { step: 'invalid', error: outcome.error } }), []];
+  return judge(state, { ...dialog, text: outcome.value, input: emptyInput, top: 0 });
+}
+
+/** Checks the edited text and shows the differences. */
+function judge(state: State, dialog: ChangeOverlay): Step<State> {
+  try {
+    const [document] = parseDocuments(dialog.text, 'what you wrote');
+    if (document === undefined) return [withView(state, { overlay: null }), []];
+    if (dialog.base !== null) patchOf(dialog.base, document);
+    if (dialog.base !== null && fieldChanges(dialog.base, document).length === 0)
+      return flashed(withView(state, { overlay: null }), 'info', 'Nothing was changed.');
+    if ((document.name ?? dialog.base?.name) === undefined)
+      return [withChange(state, dialog, { phase: { step: 'invalid', error: nameless(dialog.entityKind) } }), []];
+    return [withChange(state, dialog, { document, phase: { step: 'shown' } }), []];
+  } catch (error) {
+    return [withChange(state, dialog, { phase: { step: 'invalid', error: toQuorateError(error).toWire() } }), []];
+  }
+}
+
+function nameless(kind: string): WireError {
+  return { code: 'invalid-config', message: `a new ${kind} needs a name`, remedy: 'Write it after `name:`.' };
+}
+
+/** Handles Enter: writes the change if the typed confirmation matches exactly, and otherwise shows what to type. */
+export function confirmChange(state: State, dialog: ChangeOverlay): Step<State> {
+  if (dialog.phase.step !== 'shown') return [state, []];
+  const barred = barredBy(state);
+  if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
+  const name = confirmationOf(dialog);
+  if (clean(dialog.input.text) !== clean(name))
+    return [flash(state, 'info', `Type ${quotedConfirmation(name)} to confirm.`), []];
+  const count = state.count + 1;
+  return write({ ...state, count }, dialog, `${state.nonce}-${count}`);
+}
+
+function write(state: State, dialog: ChangeOverlay, requestId: string): Step<State> {
+  const request = requestFor(dialog, requestId);
+  if (request === null) return [state, []];
+  const writing = withChange(state, dialog, { phase: { step: 'writing', since: state.now, requestId }, top: 0 });
+  return [writing, [{ type: 'request', request, timeoutMs: changeTimeoutMs }]];
+}
+
+function requestFor({ aim, number, entityKind, base, document }: ChangeOverlay, requestId: string): Request | null {
+  switch (aim) {
+    case 'delete':
+      return base === null
+        ? null
+        : {
+            verb: 'model.delete',
+            number,
+            requestId,
+            params: { kind: entityKind, id: base.id, version: base.version },
+          };
+    case 'update':
+      return base === null || document === null
+        ? null
+        : {
+            verb: 'model.update',
+            number,
+            requestId,
+            params: { kind: entityKind, id: base.id, version: base.version, patch: patchOf(base, document) },
+          };
+    case 'create': {
+      if (document === null) return null;
+      const { id, name = '', tags = {}, spec = {} } = document;
+      const given = Object.entries(tags).flatMap(([key, value]) => (value === null ? [] : [[key, value] as const]));
+      const draft = { kind: document.kind ?? entityKind, name, tags: Object.fromEntries(given), spec };
+      return { verb: 'model.create', number, requestId, params: id === undefined ? draft : { ...draft, id } };
+    }
+  }
+}
+
+type Written = Extract<Answer, { verb: 'model.create' | 'model.update' | 'model.delete' }>;
+
+const doneWords = { create: 'created', update: 'changed', delete: 'deleted' } as const;
+
+export function takeWritten(state: State, answer: Written): Step<State> {
+  const dialog = changeOf(state);
+  if (dialog === null || dialog.number !== answer.request.number || dialog.phase.step !== 'writing') return [state, []];
+  if (!answer.outcome.ok) {
+    const { error } = answer.outcome;
+    const requestId = isUncertain(error) ? dialog.phase.requestId : null;
+    return [withChange(state, dialog, { phase: { step: 'refused', error, requestId } }), []];
+  }
+  const { entity } = answer.outcome.value;
+  const closed = withView(state, { overlay: null });
+  const sentence = `${entity.kind} ${entity.name} ${doneWords[dialog.aim]} in ${clusterText(state)}, version ${entity.version}.`;
+  const [read, effects] = readAgain(closed);
+  const key = keysIn(state.keymap, ['everywhere'], ['rollout']);
+  const hint =
+    state.routers.views.length === 0 || key === '' ? '' : `Press ${key} to follow the change through the fleet.`;
+  return [flash(read, 'ok', sentence, hint), effects];
+}
+
+function readAgain(state: State): Step<State> {
+  const place = placeOf(state);
+  if (place.screen === 'entity') return readEntity(state, place.kind, place.id);
+  return place.screen === 'model' ? readModel(state) : [state, []];
+}
+
+/** Whether the change may have been written although no answer arrived. */
+export function isUncertain(error: WireError): boolean {
+  return (
+    isErrorCode(error.code) &&
+    ['timeout', 'leadership-lost', 'nats-unreachable', 'no-responders', 'no-leader'].includes(error.code)
+  );
+}
+
+/**
+ * Retries after a failure. A request that got no answer is sent again. After a rejection, an existing entity is read
+ * again, because it may have been changed concurrently.
+ */
+export function changeAgain(state: State, dialog: ChangeOverlay): Step<State> {
+  const { phase, base } = dialog;
+  if (phase.step === 'invalid') return editAgain(state, dialog);
+  if (phase.step !== 'refused') return [state, []];
+  if (phase.requestId !== null) return write(state, dialog, phase.requestId);
+  if (base === null) return editAgain(state, dialog);
+  const request: Request = { verb: 'model.get', params: { kind: base.kind, id: base.id } };
+  return [
+    withChange(state, dialog, { phase: { step: 'reading' } }),
+    [{ type: 'request', request, timeoutMs: pollTimeoutMs }],
+  ];
+}
+
+/**
+ * Applies the operator's changes, field by field, to the newest version of the entity, and asks for a new confirmation.
+ * Concurrent changes to other fields are kept.
+ */
+export function rebaseChange(state: State, answer: Extract<Answer, { verb: 'model.get' }>): Step<State> {
+  const dialog = changeOf(state);
+  if (dialog === null || dialog.phase.step !== 'reading' || dialog.base === null) return [state, []];
+  if (answer.request.params.id !== dialog.base.id) return [state, []];
+  if (!answer.outcome.ok) {
+    const phase = { step: 'refused', error: answer.outcome.error, requestId: null } as const;
+    return [withChange(state, dialog, { phase }), []];
+  }
+  const newest = answer.outcome.value.entity;
+  if (dialog.document === null)
+    return [withChange(state, dialog, { base: newest, input: emptyInput, phase: { step: 'shown' } }), []];
+  const text = entityYaml(rebased(dialog.base, newest, dialog));
+  return judge(state, { ...dialog, base: newest, text, input: emptyInput, top: 0 });
+}
+
+function rebased(base: Entity, newest: Entity, { document }: ChangeOverlay): Entity {
+  const tags = new Map(Object.entries(newest.tags));
+  const spec = new Map(Object.entries(newest.spec));
+  let { name } = newest;
+  for (const { field, after } of document === null ? [] : fieldChanges(base, document)) {
+    const [part, ...rest] = field.split('.');
+    const key = rest.join('.');
+    if (part === 'name') name = String(after);
+    else if (part === 'tags' && after === undefined) tags.delete(key);
+    else if (part === 'tags') tags.set(key, String(after));
+    else if (after === undefined) spec.delete(key);
+    else spec.set(key, after);
+  }
+  return { ...newest, name, tags: Object.fromEntries(tags), spec: Object.fromEntries(spec) };
+}

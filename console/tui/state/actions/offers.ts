@@ -1,0 +1,133 @@
+/**
+ * The workflows that can be started now, with their parameters. The palette, the menus and the quick fixes use this
+ * list. It omits only workflows that make no sense in the current state; the leader's checks decide whether a workflow
+ * may run.
+ */
+
+import { isFresh, leaderOf, type MemberRow, mayJoin, membersOf } from '../../../../messaging/health/members.js';
+import type { WorkflowParameters } from '../../../../messaging/index.js';
+import { paletteHint, type State } from '../state.js';
+
+export interface Offer {
+  /** The command in words that can be typed, e.g. `join n4`. */
+  readonly id: string;
+  readonly title: string;
+  /** Additional words for the search. */
+  readonly words: string;
+  /** The controller whose menu contains the command. */
+  readonly node: string | null;
+  readonly parameters: WorkflowParameters;
+  /** The reason why the workflow cannot be started now; null if it can. */
+  readonly blocked: string | null;
+}
+
+export function offersOf(state: State): readonly Offer[] {
+  // Silent members come first, because they are the likeliest to be removed or replaced.
+  const rows = [...membersOf(state)].sort((a, b) => Number(b.silent) - Number(a.silent));
+  const barred = barredBy(state);
+  return [...rows.flatMap((row) => offersFor(row, rows)), ...clusterOffers(state), ...routerOffers(rows)].map(
+    (offer) => ({
+      ...offer,
+      blocked: barred ?? offer.blocked,
+    }),
+  );
+}
+
+/** The reason why no change at all is possible now; null if changes are possible. */
+export function barredBy(state: State): string | null {
+  const withheld = withheldBy(state);
+  if (withheld !== null) return withheld;
+  if (!state.connection.up) return 'the console is cut off from NATS';
+  return leaderOf(state) === null && !servesAlone(state) ? 'no leader is reachable' : null;
+}
+
+/** The reason why this operator may not make changes, regardless of the cluster's state; null if the operator may. */
+export function withheldBy(state: State): string | null {
+  const { readOnly, locked, operator } = state;
+  if (readOnly) return `${operator} has read-only access`;
+  return locked ? `the console is locked; ${paletteHint(state, 'unlock')} first` : null;
+}
+
+/** A standalone controller accepts changes without a leader. */
+function servesAlone(state: State): boolean {
+  return [...state.nodes.values()].some((record) => record.status.state === 'standalone' && isFresh(state, record));
+}
+
+function offersFor(row: MemberRow, rows: readonly MemberRow[]): readonly Offer[] {
+  const { id, membership } = row;
+  if (membership === 'none') {
+    const standing = row.record?.status.state;
+    if (standing === 'standalone') return [migrateOffer(id)];
+    return standing === 'blank' ? [joinOffer(row)] : [];
+  }
+  const offers: Offer[] = [
+    offer(id, `remove ${id}`, `Remove ${id} from the cluster`, 'delete member', { workflow: 'remove', node: id }),
+  ];
+  for (const blank of rows.filter(mayJoin)) {
+    const title = `Replace ${id} with ${blank.id}`;
+    const parameters = { workflow: 'replace', node: id, with: blank.id, role: 'voter' } as const;
+    offers.push(offer(id, `replace ${id} ${blank.id}`, title, 'exchange member dead damaged', parameters));
+  }
+  offers.push(
+    membership === 'learner'
+      ? offer(id, `promote ${id}`, `Make ${id} a voter`, 'learner member', { workflow: 'promote', node: id })
+      : offer(id, `demote ${id}`, `Make ${id} a learner`, 'voter member', { workflow: 'demote', node: id }),
+  );
+  offers.push(
+    offer(id, `upgrade ${id}`, `Upgrade ${id}, step by step`, 'restart version drain', {
+      workflow: 'upgrade',
+      node: id,
+      from: null,
+    }),
+  );
+  const transfer = offer(id, `transfer ${id}`, `Transfer leadership to ${id}`, 'leader move', {
+    workflow: 'transfer',
+    to: id,
+  });
+  // For the leader itself, the palette lists the transfer as blocked with the reason, and the leader's menu omits it.
+  if (row.leads) offers.push({ ...transfer, node: null, blocked: `${id} is already the leader` });
+  else if (rows.some((each) => each.leads) && membership === 'voter' && !row.silent) offers.unshift(transfer);
+  return offers;
+}
+
+function joinOffer(row: MemberRow): Offer {
+  const { id } = row;
+  return {
+    ...offer(id, `join ${id}`, `Join ${id} to the cluster`, 'add member voter', {
+      workflow: 'join',
+      node: id,
+      role: 'voter',
+    }),
+    blocked: row.silent ? `${id} is silent` : null,
+  };
+}
+
+function migrateOffer(id: string): Offer {
+  const parameters = { workflow: 'migrate', node: id, leaveBehind: [] } satisfies WorkflowParameters;
+  return offer(id, `migrate ${id}`, `Make ${id} the first member of a cluster`, 'standalone raft', parameters);
+}
+
+function clusterOffers(state: State): readonly Offer[] {
+  if (leaderOf(state) === null) return [];
+  const title = 'Transfer leadership to an up-to-date voter';
+  return [
+    offer(null, 'transfer', title, 'leader move step down', { workflow: 'transfer', to: null }),
+    offer(null, 'rollback', 'Go back to one standalone controller', 'migrate undo', {
+      workflow: 'rollback',
+      node: null,
+      leaveBehind: [],
+    }),
+  ];
+}
+
+function routerOffers(rows: readonly MemberRow[]): readonly Offer[] {
+  const isNeeded = rows.some(({ record }) =>
+    record?.status.alarms.some(({ code }) => code === 'routers-not-following'),
+  );
+  const parameters = { workflow: 'adopt', clusterIds: [], epoch: null } satisfies WorkflowParameters;
+  return isNeeded ? [offer(null, 'adopt', 'Make all routers follow this cluster', 'other model', parameters)] : [];
+}
+
+function offer(node: string | null, id: string, title: string, words: string, parameters: WorkflowParameters): Offer {
+  return { id, title, words, node, parameters, blocked: null };
+}

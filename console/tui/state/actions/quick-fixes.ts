@@ -1,0 +1,83 @@
+/** Maps each reason that needs attention to the command that repairs it, or shows more about it. */
+
+import { mayJoin, membersOf } from '../../../../messaging/health/members.js';
+import type { Reason } from '../../../../messaging/health/reasons.js';
+import { withOperation } from '../../../presentation/operation-reasons.js';
+import { rejectingRouters, withRejections } from '../../../presentation/rejections.js';
+import { commandHint, keyFor } from '../../key-bindings.js';
+import { healthOf } from '../health.js';
+import { operationsOf } from '../lists/tables.js';
+import type { State } from '../state.js';
+
+export interface QuickFix {
+  readonly reason: Reason;
+  /** Id of the command; null if the console has no command for this reason. */
+  readonly command: string | null;
+  /** The command's number in the menu that `m` opens. Several reasons may share one command. */
+  readonly number: number | null;
+}
+
+/** Number of commands that get a digit key in the menu. */
+export const quickFixesMax = 9;
+
+/** Reasons from the cluster's health, changes that routers reject, and operations that are running or have failed. */
+export function reasonsOf(state: State): readonly Reason[] {
+  const paletteKey = keyFor(state.keymap, 'palette');
+  const { reasons } = healthOf(state, paletteKey);
+  if (!state.connection.up) return reasons;
+  const rejections = { rejecting: rejectingRouters(state), entities: state.rejections.entities };
+  const found = withRejections(reasons, rejections, (change) => commandHint(paletteKey, `undo ${change}`));
+  return withOperation(found, operationsOf(state)[0], state.now);
+}
+
+/** Remedies in the order of the reasons, worst first. */
+export function quickFixesOf(state: State): readonly QuickFix[] {
+  const numbers = new Map<string, number>();
+  return reasonsOf(state).map((reason) => {
+    const command = commandFor(state, reason);
+    if (command !== null && !numbers.has(command) && numbers.size < quickFixesMax)
+      numbers.set(command, numbers.size + 1);
+    return { reason, command, number: command === null ? null : (numbers.get(command) ?? null) };
+  });
+}
+
+/** The commands in the menu that `m` opens, ordered by number. */
+export function quickFixCommands(state: State): readonly string[] {
+  const commands = quickFixesOf(state).flatMap(({ command, number }) =>
+    command === null || number === null ? [] : [command],
+  );
+  return [...new Set(commands)];
+}
+
+function commandFor(state: State, { code, node, operation, resumable, change }: Reason): string | null {
+  switch (code) {
+    case 'change-rejected':
+      return change === undefined ? 'routers' : `undo ${change}`;
+    case 'operation-running':
+      return `watch ${operation}`;
+    case 'operation-failed':
+      return resumable === true ? `resume ${operation}` : null;
+    case 'console-cut-off':
+    case 'nobody-heard':
+    case 'all-silent':
+      return null;
+    case 'waits-to-join':
+      return `join ${node}`;
+    case 'single-voter':
+    case 'even-voters': {
+      const blank = membersOf(state).find(mayJoin);
+      return blank === undefined ? 'add controller' : `join ${blank.id}`;
+    }
+    case 'standalone':
+      return `migrate ${node}`;
+    case 'routers-not-following':
+      return 'adopt';
+    case 'joint':
+      return 'operations';
+    default:
+      if (code.startsWith('backup')) return 'backups';
+      if (code === 'routers-offline') return 'routers offline';
+      if (code.startsWith('router')) return 'routers';
+      return node === null ? 'members' : `actions ${node}`;
+  }
+}

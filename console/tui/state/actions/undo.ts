@@ -1,0 +1,127 @@
+import { formatPosition, type Position } from '../../../../messaging/position.js';
+import type { UndoPlan } from '../../../../messaging/schemas/changes.js';
+import { countsText } from '../../../presentation/past-changes.js';
+import type { Action } from '../../key-bindings.js';
+import { clusterText } from '../data/contexts.js';
+import { edited, scrolled, stride } from '../input/moves.js';
+import { flash, flashed } from '../input/navigation.js';
+import { emptyInput } from '../input/text-input.js';
+import { bodyRows } from '../layout.js';
+import { undoTimeoutMs } from '../limits.js';
+import { readChanges } from '../lists/change-list.js';
+import type { Answer, Step } from '../messages.js';
+import type { UndoOverlay, UndoPhase } from '../overlays.js';
+import { placeOf, type State, withView } from '../state.js';
+import { isUncertain } from './change.js';
+import { barredBy } from './offers.js';
+
+export function mayTypeUndo({ phase }: UndoOverlay): boolean {
+  return phase.step === 'planned' && phase.plan.mayRun && phase.plan.steps.length > 0;
+}
+
+/** Whether the only obstacles to the undo are later changes of the same entities, which the operator may overwrite. */
+export function mayOverwrite({ phase }: UndoOverlay): boolean {
+  return (
+    phase.step === 'planned' && !phase.plan.mayRun && phase.plan.obstacles.every(({ later }) => later !== undefined)
+  );
+}
+
+export function beginUndo(state: State, change: Position, only: boolean): Step<State> {
+  const barred = barredBy(state);
+  if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
+  return plan(state, { change: formatPosition(change), only, overwrite: 0 });
+}
+
+function plan(state: State, what: Pick<UndoOverlay, 'change' | 'only' | 'overwrite'>): Step<State> {
+  const number = state.count + 1;
+  const phase = { step: 'planning', since: state.now } as const;
+  const overlay: UndoOverlay = { ...what, kind: 'undo', number, input: emptyInput, top: 0, phase };
+  return [
+    withView({ ...state, count: number }, { overlay, prompt: null }),
+    [{ type: 'request', timeoutMs: undoTimeoutMs, request: { verb: 'model.plan-undo', params: what, number } }],
+  ];
+}
+
+function put(state: State, dialog: UndoOverlay, change: Partial<UndoOverlay>): State {
+  return withView(state, { overlay: { ...dialog, ...change } });
+}
+
+function dialogFor(state: State, number: number): UndoOverlay | null {
+  const { overlay } = state.view;
+  return overlay?.kind === 'undo' && overlay.number === number ? overlay : null;
+}
+
+export function takeUndoPlan(state: State, answer: Extract<Answer, { verb: 'model.plan-undo' }>): State {
+  const dialog = dialogFor(state, answer.request.number);
+  if (dialog === null || dialog.phase.step !== 'planning') return state;
+  const { outcome } = answer;
+  const phase: UndoPhase = outcome.ok
+    ? { step: 'planned', plan: outcome.value }
+    : { step: 'refused', error: outcome.error, retry: null };
+  return put(state, dialog, { phase });
+}
+
+export function takeUndone(state: State, answer: Extract<Answer, { verb: 'model.undo' }>): Step<State> {
+  const dialog = dialogFor(state, answer.request.number);
+  if (dialog === null || dialog.phase.step !== 'undoing') return [state, []];
+  const { outcome } = answer;
+  if (!outcome.ok) {
+    const { plan: known, requestId } = dialog.phase;
+    const retry = isUncertain(outcome.error) ? { plan: known, requestId } : null;
+    return [put(state, dialog, { phase: { step: 'refused', error: outcome.error, retry } }), []];
+  }
+  const { counts, position } = outcome.value;
+  const closed = withView(state, { overlay: null });
+  const place = placeOf(closed);
+  const [read, effects] = place.screen === 'changes' ? readChanges(closed, place.of) : [closed, []];
+  const sentence = `Undone in ${clusterText(state)}: ${countsText(counts)}.`;
+  return [flash(read, 'ok', sentence, `The undo is ${formatPosition(position)}, and can be undone, too.`), effects];
+}
+
+export function inUndo(state: State, dialog: UndoOverlay, action: Action | null, text: string): Step<State> {
+  const { phase } = dialog;
+  if (action === 'back') return close(state, dialog);
+  if (action === 'again' && phase.step !== 'undoing' && phase.step !== 'planning') return again(state, dialog);
+  if (action === 'overwrite' && phase.step === 'planned' && mayOverwrite(dialog))
+    return plan(state, { ...pick(dialog), overwrite: phase.plan.position.index });
+  if (action === 'enter') return confirm(state, dialog);
+  const by = stride(action, bodyRows(state) - 4);
+  if (by !== null) return [put(state, dialog, { top: scrolled(state, dialog.top, by) }), []];
+  const input = mayTypeUndo(dialog) ? edited(dialog.input, action, text) : null;
+  return input === null ? [state, []] : [put(state, dialog, { input }), []];
+}
+
+const pick = ({ change, only, overwrite }: UndoOverlay) => ({ change, only, overwrite });
+
+function again(state: State, dialog: UndoOverlay): Step<State> {
+  const { phase } = dialog;
+  if (phase.step === 'refused' && phase.retry !== null)
+    return undo(state, dialog, phase.retry.plan, phase.retry.requestId);
+  return plan(state, { ...pick(dialog), overwrite: 0 });
+}
+
+function confirm(state: State, dialog: UndoOverlay): Step<State> {
+  const { phase, input } = dialog;
+  if (phase.step !== 'planned' || !mayTypeUndo(dialog)) return close(state, dialog);
+  const barred = barredBy(state);
+  if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
+  if (input.text.trim() !== state.cluster) return flashed(state, 'info', `Type ${state.cluster} to confirm.`);
+  return undo(state, dialog, phase.plan, `${state.nonce}-${dialog.number}`);
+}
+
+function undo(state: State, dialog: UndoOverlay, known: UndoPlan, requestId: string): Step<State> {
+  const phase = { step: 'undoing', plan: known, since: state.now, requestId } as const;
+  const request = { verb: 'model.undo', params: pick(dialog), number: dialog.number, requestId } as const;
+  return [put(state, dialog, { phase }), [{ type: 'request', timeoutMs: undoTimeoutMs, request }]];
+}
+
+function close(state: State, { phase }: UndoOverlay): Step<State> {
+  const closed = withView(state, { overlay: null });
+  return phase.step === 'undoing'
+    ? flashed(
+        closed,
+        'warn',
+        'The undo was sent, but there is no answer yet. The list of changes shows whether it was applied.',
+      )
+    : [closed, []];
+}

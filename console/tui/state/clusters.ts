@@ -1,0 +1,40 @@
+/** The other clusters that the console knows from contexts, and the origin of the one that it shows. */
+import type { ContextMark } from '../../presentation/context-mark.js';
+import type { Level } from '../../presentation/tones.js';
+
+export interface ContextView {
+  readonly name: string;
+  readonly cluster: string;
+  readonly servers: readonly string[];
+  readonly mark: ContextMark;
+}
+
+/** Result of a short connection to a cluster. */
+export interface ClusterLook {
+  readonly level: Level;
+  readonly sentence: string;
+  readonly leader: string | null;
+  /** Whether the NATS servers accepted the connection. */
+  readonly isReached: boolean;
+}
+
+/** Access to the other clusters. */
+export interface Clusters {
+  /** All contexts, by name. */
+  readonly list: () => readonly ContextView[];
+  /** Connects, asks each controller once, and closes. Never rejects. */
+  readonly look: (name: string) => Promise<ClusterLook>;
+}
+
+export interface ContextRow extends ContextView {
+  /** Null until the cluster has been checked. */
+  readonly look: ClusterLook | null;
+}
+
+/** Source of the shown cluster's name, and the cluster's label and colour. */
+export interface Origin {
+  /** E.g. `context prod`, `./quorate.yaml`. */
+  readonly from: string;
+  readonly context: string | null;
+  readonly mark: ContextMark;
+}

@@ -1,0 +1,162 @@
+/** Commands that change and export the model, and show its past changes. */
+import { formatPosition, type Position } from '../../../../messaging/position.js';
+import type { PastChange } from '../../../../messaging/schemas/changes.js';
+import type { Entity } from '../../../../messaging/schemas/model.js';
+import { clockStamp } from '../../../presentation/format.js';
+import { changeText } from '../../../presentation/past-changes.js';
+import { beginCreate, beginDelete, beginUpdate } from '../actions/change.js';
+import { barredBy } from '../actions/offers.js';
+import { beginUndo } from '../actions/undo.js';
+import { kindsOf } from '../data/model-data.js';
+import { flash, flashed, open } from '../input/navigation.js';
+import { selectedRow } from '../lists/rows.js';
+import type { Step } from '../messages.js';
+import { type ChangesOf, placeOf, type State } from '../state.js';
+import { type Command, changing, plain } from './command.js';
+
+/** The entity under the cursor, or the one whose screen is open. */
+function entityHere(state: State): Entity | null {
+  const place = placeOf(state);
+  if (place.screen === 'model') return selectedRow(state, 'model');
+  const shown = state.entity.found?.entity;
+  return place.screen === 'entity' && shown?.id === place.id && shown.kind === place.kind ? shown : null;
+}
+
+export function editHere(state: State): Step<State> {
+  const entity = entityHere(state);
+  return entity === null ? flashed(state, 'info', 'There is no entity here.') : beginUpdate(state, entity);
+}
+
+/**
+ * Opens the changes of the entity under the cursor or on the screen. Without such an entity, it opens the changes of
+ * the whole model.
+ */
+export function openChanges(state: State): Step<State> {
+  return showChanges(state, entityHere(state));
+}
+
+function showChanges(state: State, of: ChangesOf): Step<State> {
+  const place = placeOf(state);
+  const isHere = place.screen === 'changes' && place.of?.id === of?.id;
+  return isHere ? [state, []] : open(state, { screen: 'changes', of });
+}
+
+/** The change under the cursor, or the one whose screen is open. */
+function pastChangeHere(state: State): PastChange | null {
+  const place = placeOf(state);
+  if (place.screen === 'past-change') return place.change;
+  return place.screen === 'changes' ? selectedRow(state, 'changes') : null;
+}
+
+/**
+ * Opens the rollout of the change under the cursor or on the screen. Without such a change, it opens the rollout of the
+ * newest change.
+ */
+export function openRollout(state: State): Step<State> {
+  return open(state, { screen: 'rollout', of: pastChangeHere(state)?.position ?? null });
+}
+
+interface Undoable {
+  readonly position: Position;
+  readonly title: string;
+  /** Whether to undo only the change of this entity, and not the rest of its command. */
+  readonly only: boolean;
+}
+
+function undoableHere(state: State): Undoable | null {
+  const followed = placeOf(state).screen === 'rollout' ? state.rollout.value?.position : undefined;
+  if (followed !== undefined)
+    return { position: followed, title: `the change ${formatPosition(followed)}`, only: false };
+  const change = pastChangeHere(state);
+  // In the list of one entity's changes, undo only that entity, because the rest of the command may have been correct.
+  return change && { position: change.position, title: changeText(change), only: state.changes.of !== null };
+}
+
+export function undoHere(state: State): Step<State> {
+  const here = undoableHere(state);
+  return here === null
+    ? flashed(state, 'info', 'There is no change here.')
+    : beginUndo(state, here.position, here.only);
+}
+
+/** Undo commands for the change on the screen, and for the changes that routers reject. */
+function undoCommands(state: State): readonly Command[] {
+  const rejected = state.rejections.entities.flatMap(({ kind, name, change }) =>
+    change === null ? [] : [{ position: change, title: `the rejected change of ${kind} ${name}`, only: false }],
+  );
+  const byId = new Map<string, Command>();
+  for (const { position, title, only } of [undoableHere(state) ?? [], rejected].flat()) {
+    const id = `undo ${formatPosition(position)}`;
+    if (!byId.has(id))
+      byId.set(
+        id,
+        changing(id, `Undo: ${title}`, 'back', barredBy(state), (now) => beginUndo(now, position, only)),
+      );
+  }
+  return [...byId.values()];
+}
+
+function exportModel(state: State): Step<State> {
+  const fileName = `quorate-${state.cluster}-model-${clockStamp(state.now)}.json`;
+  return flashed(state, 'info', `Reading the whole model, to write it to ${fileName} ...`, [
+    { type: 'export', fileName },
+  ]);
+}
+
+function exchangeCommands(): readonly Command[] {
+  return [
+    plain('export', 'Export the whole model to a file', 'json save exchange', exportModel),
+    plain('import', 'Show how to import a model from a file', 'exchange openziti load', (now) => [
+      flash(
+        now,
+        'info',
+        'Import a file from the command line:',
+        'quorate import FILE --dry-run shows what would be imported. Without --dry-run, it asks and then imports.',
+      ),
+      [],
+    ]),
+  ];
+}
+
+export function modelCommands(state: State): readonly Command[] {
+  const blocked = barredBy(state);
+  const entity = entityHere(state);
+  const here =
+    entity === null
+      ? []
+      : [
+          changing(
+            `edit ${entity.kind} ${entity.name}`,
+            `Edit ${entity.kind} ${entity.name}`,
+            'change',
+            blocked,
+            (now) => beginUpdate(now, entity),
+          ),
+          changing(
+            `delete ${entity.kind} ${entity.name}`,
+            `Delete ${entity.kind} ${entity.name}`,
+            'remove',
+            blocked,
+            (now) => beginDelete(now, entity),
+          ),
+        ];
+  const past = [
+    plain('rollout', 'Follow a change through the fleet', 'routers applied rejected', openRollout),
+    plain('changes', 'Changes of the model: who, what and when', 'history undo audit', (now) => showChanges(now, null)),
+    ...(entity === null
+      ? []
+      : [
+          plain(
+            `changes ${entity.kind} ${entity.name}`,
+            `Changes of ${entity.kind} ${entity.name}: who, what and when`,
+            'history undo',
+            (now) => showChanges(now, entity),
+          ),
+        ]),
+    ...undoCommands(state),
+  ];
+  const creates = kindsOf(state).map(({ kind }) =>
+    changing(`create ${kind}`, `Create a new ${kind}`, 'add entity', blocked, (now) => beginCreate(now, kind)),
+  );
+  return [...here, ...past, ...creates, ...exchangeCommands()];
+}

@@ -1,0 +1,74 @@
+/** Commands that take, verify and restore snapshots. */
+
+import { type MemberRow, membersOf } from '../../../../messaging/health/members.js';
+import { formatPosition } from '../../../../messaging/position.js';
+import { formatBytes } from '../../../presentation/format.js';
+import { barredBy, withheldBy } from '../actions/offers.js';
+import { prepareRestore, snapshotRows, verifySnapshot } from '../data/snapshots.js';
+import { flash, flashed } from '../input/navigation.js';
+import { snapshotTimeoutMs } from '../limits.js';
+import type { Answer, Step } from '../messages.js';
+import { paletteHint, type State } from '../state.js';
+import { type Command, changing, plain } from './command.js';
+import { openMenu } from './menu.js';
+
+export function snapshotCommands(state: State): readonly Command[] {
+  return [...takeCommands(state), ...fileCommands(state)];
+}
+
+export function openSnapshotActions(state: State, id: string | undefined): Step<State> {
+  const create = paletteHint(state, 'snapshot');
+  if (id === undefined) return flashed(state, 'info', `There is no snapshot here. ${create} creates one.`);
+  return openMenu(state, id, [
+    { digit: 1, command: `verify ${id}` },
+    { digit: 2, command: `restore ${id}` },
+  ]);
+}
+
+function fileCommands(state: State): readonly Command[] {
+  const blocked = barredBy(state);
+  return snapshotRows(state).flatMap((row) => [
+    plain(`verify ${row.id}`, `Verify ${row.name}`, 'read check snapshot backup', (now) => verifySnapshot(now, row)),
+    changing(
+      `restore ${row.id}`,
+      `Restore ${row.name}`,
+      'model snapshot backup',
+      row.problem === null ? blocked : 'the file is damaged',
+      (now) => prepareRestore(now, row),
+    ),
+  ]);
+}
+
+/** Any controller that holds a model can write a snapshot. */
+export function maySnapshot(row: MemberRow): boolean {
+  const state = row.record?.status.state;
+  return !row.silent && (state === 'member' || state === 'standalone');
+}
+
+function takeCommands(state: State): readonly Command[] {
+  return membersOf(state)
+    .filter(maySnapshot)
+    .map(({ id }) => {
+      const blocked = withheldBy(state);
+      return {
+        ...plain(`snapshot ${id}`, `Take a snapshot on ${id} now`, 'backup save', (now) => takeSnapshot(now, id)),
+        blocked,
+      };
+    });
+}
+
+function takeSnapshot(state: State, node: string): Step<State> {
+  const count = state.count + 1;
+  const request = { verb: 'snapshot.create', node, params: {}, requestId: `${state.nonce}-${count}` } as const;
+  return flashed({ ...state, count }, 'info', `${node} is writing a snapshot ...`, [
+    { type: 'request', request, timeoutMs: snapshotTimeoutMs },
+  ]);
+}
+
+/** Shows the result as a flash message, because the operator may have moved to another screen. */
+export function takeSnapshotAnswer(state: State, answer: Extract<Answer, { verb: 'snapshot.create' }>): Step<State> {
+  if (!answer.outcome.ok) return [flash(state, 'bad', answer.outcome.error.message, answer.outcome.error.remedy), []];
+  const { path, sizeBytes, position } = answer.outcome.value;
+  const what = `${answer.request.node} wrote a snapshot: ${formatBytes(sizeBytes)} at ${formatPosition(position)}`;
+  return [flash({ ...state, snapshots: { ...state.snapshots, notBefore: state.now } }, 'ok', what, path), []];
+}

@@ -1,0 +1,132 @@
+/**
+ * The controllers' history of events. It is read when the console starts, after a reconnect and every minute. In
+ * between, the events that the console receives are added to it.
+ */
+import { type Incident, incidentsOf, inSeconds, isOutage } from '../../../../messaging/history/incidents.js';
+import { historyKindOf, historyKinds } from '../../../../messaging/history/kinds.js';
+import { incidentKinds, isWithoutHistory, withoutHistory } from '../../../../messaging/history/read.js';
+import { type Phrase, volatile } from '../../../../messaging/text/phrase.js';
+import { type EventRow, eventRowOf } from '../../../presentation/event-row.js';
+import { formatAge } from '../../../presentation/format.js';
+import { historyPollMs, historyRetryMs, historyRowsMax } from '../limits.js';
+import type { Answer, Step } from '../messages.js';
+import { answered, failed, isDue, pollRequest } from '../poll.js';
+import { type HistoryData, type HistoryRow, type IncidentRow, mayAsk, type State } from '../state.js';
+
+/**
+ * Model changes and router connects and disconnects can be very frequent. They are read and limited separately, so that
+ * they do not displace the rare events.
+ */
+const groups = {
+  rare: incidentKinds,
+  frequent: historyKinds.filter((kind) => !incidentKinds.some((rare) => rare === kind)),
+} as const;
+type Group = keyof typeof groups;
+
+const groupOf = (row: EventRow): Group =>
+  incidentKinds.some((kind) => kind === historyKindOf(row.event)) ? 'rare' : 'frequent';
+
+export function pollHistory(state: State): Step<State> {
+  const { history, connection, now } = state;
+  const missed = history.pending === 0 && history.readAt !== null && history.readAt < connection.since;
+  // A failed read does not advance `readAt`, so it would be repeated without a pause if `missed` alone decided.
+  if (!mayAsk(state) || !((missed && history.error === null) || isDue(history, now))) return [state, []];
+  const effects = Object.values(groups).map((kinds) =>
+    pollRequest({ verb: 'history.list', params: { kinds: [...kinds], limit: historyRowsMax / 2 } }),
+  );
+  return [{ ...state, history: { ...history, pending: effects.length, isPartial: false } }, effects];
+}
+
+export function takeHistory(state: State, { outcome }: Extract<Answer, { verb: 'history.list' }>): State {
+  if (!outcome.ok) {
+    const error = isWithoutHistory(outcome.error) ? { ...outcome.error, ...withoutHistory } : outcome.error;
+    // A missing permission will not change soon, so wait longer.
+    const pauseMs = error.code === 'nats-refused' ? historyPollMs : historyRetryMs;
+    return { ...state, history: failed({ ...state.history, isPartial: true }, state.now, error, pauseMs) };
+  }
+  const { events, keptSince, more } = outcome.value;
+  const rows = events.map((event) => eventRowOf(event, state.now));
+  const completeSince = Math.max(state.history.completeSince, more ? (rows.at(-1)?.at ?? state.now) : 0);
+  const history = answered({ ...state.history, keptSince, completeSince }, state.now, historyPollMs);
+  // If the other request of this poll has failed, keep its error and the time of its retry.
+  const { isPartial, error, notBefore } = state.history;
+  return { ...state, history: withRows(isPartial ? { ...history, error, notBefore } : history, rows) };
+}
+
+/** Adds events, which may be in any order. Duplicates are skipped. */
+export function withRows(history: HistoryData, rows: readonly EventRow[]): HistoryData {
+  const merged = (group: Group): readonly EventRow[] => {
+    const ofGroup = rows.filter((row) => groupOf(row) === group);
+    if (ofGroup.length === 0) return history[group];
+    const held = new Set(history[group].map(({ key }) => key));
+    const added = ofGroup.filter((row) => !held.has(row.key));
+    if (added.length === 0) return history[group];
+    const all = [...added.sort((a, b) => b.at - a.at), ...history[group]];
+    // New events are nearly always later than the stored ones, so sorting can usually be skipped.
+    const isInOrder = (added.at(-1)?.at ?? 0) >= (history[group][0]?.at ?? 0);
+    return (isInOrder ? all : all.sort((a, b) => b.at - a.at)).slice(0, historyRowsMax / 2);
+  };
+  const [rare, frequent] = [merged('rare'), merged('frequent')];
+  if (rare === history.rare && frequent === history.frequent) return history;
+  return { ...history, rare, frequent };
+}
+
+/** Caches the incidents, which are only needed when they are drawn. */
+const incidentsIn = new WeakMap<readonly EventRow[], readonly Incident[]>();
+
+/** The known incidents, newest first. */
+export function knownIncidents({ history: { rare } }: Pick<State, 'history'>): readonly Incident[] {
+  const known = incidentsIn.get(rare) ?? incidentsOf(rare.map(({ event }) => event));
+  incidentsIn.set(rare, known);
+  return known;
+}
+
+/** Caches the rows, so that they are not sorted again for every frame. */
+const rowsOf = new WeakMap<readonly EventRow[], { frequent: readonly EventRow[]; rows: readonly HistoryRow[] }>();
+
+/** Events and incidents, newest first. An incident is listed above the events that it consists of. */
+export function historyRows(state: Pick<State, 'history'>): readonly HistoryRow[] {
+  const { rare, frequent } = state.history;
+  const known = rowsOf.get(rare);
+  if (known?.frequent === frequent) return known.rows;
+  const rows = [...knownIncidents(state).map(rowOfIncident), ...rare, ...frequent].sort((a, b) => b.at - a.at);
+  rowsOf.set(rare, { frequent, rows });
+  return rows;
+}
+
+export function rowOfIncident(incident: Incident): IncidentRow {
+  const { title, cause, startedAt, endedAt, events, id } = incident;
+  const last = events.at(-1)?.timestamp;
+  const took = endedAt === null ? 'ongoing' : inSeconds(endedAt - startedAt);
+  const sentence = `Incident: ${title}, ${took}: ${cause}`;
+  return {
+    key: `incident ${id}`,
+    incident,
+    at: last === undefined ? startedAt : Date.parse(last),
+    level: endedAt === null || isOutage(incident) ? 'bad' : 'warn',
+    type: 'incident',
+    source: '',
+    sentence,
+    search: sentence.toLowerCase(),
+  };
+}
+
+/** For example `Last incident: 2 h ago, leader lost, 1.2 s, ended`. */
+export interface LastIncident extends Phrase {
+  readonly lasts: boolean;
+}
+
+/** Null if no incident is known. */
+export function lastIncidentOf(state: State): LastIncident | null {
+  const [incident] = knownIncidents(state);
+  if (incident === undefined) return null;
+  const { now } = state;
+  const { title, startedAt, endedAt } = incident;
+  const ago = formatAge(Math.max(0, now - startedAt));
+  return endedAt === null
+    ? { ...volatile(ago, (age) => `Incident for ${age}: ${title}`), lasts: true }
+    : {
+        ...volatile(ago, (age) => `Last incident: ${age} ago, ${title}, ${inSeconds(endedAt - startedAt)}, ended`),
+        lasts: false,
+      };
+}

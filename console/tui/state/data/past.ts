@@ -1,0 +1,76 @@
+/** Backfills the events and the charts with the controllers' records of the minutes before the console started. */
+import { isRetryable, QuorateError } from '../../../../messaging/errors.js';
+import { isFresh, leaderOf } from '../../../../messaging/health/members.js';
+import { sinceOf } from '../../../../messaging/schemas/api.js';
+import { type EventRow } from '../../../presentation/event-row.js';
+import { eventsMax, historyRetryMs, seriesMax } from '../limits.js';
+import type { Answer, Step } from '../messages.js';
+import { answered, failed, isDue, pollRequest } from '../poll.js';
+import { mayAsk, type State } from '../state.js';
+import { withPast } from './metrics.js';
+import { precededBy, type Series } from './series.js';
+
+/** The list of events reaches back as far as the charts. */
+const pastMs = seriesMax * 1_000;
+
+/** Adds the recent events from the history to the events that the console has received. */
+export function withPastEvents(state: State, { outcome }: Extract<Answer, { verb: 'history.list' }>): State {
+  if (!outcome.ok) return state;
+  const { events, history, now } = state;
+  const recent = [...history.rare, ...history.frequent].filter(({ at }) => at >= now - pastMs);
+  const known = new Set(events.rows.map(({ key }) => key));
+  const added = recent.filter(({ key }) => !known.has(key));
+  const rows =
+    added.length === 0 ? events.rows : [...events.rows, ...added].sort((a, b) => b.at - a.at).slice(0, eventsMax);
+  const isWhole = history.pending === 0 && !history.isPartial;
+  const perSecond = isWhole ? precededBy(events.perSecond, pastCounts(state, recent)) : events.perSecond;
+  return { ...state, events: { ...events, rows, perSecond } };
+}
+
+/** Events per second up to the console's start. Seconds for which events may be missing get no value. */
+function pastCounts({ history, now, startedAt }: State, rows: readonly EventRow[]): Series {
+  const secondOf = (at: number): number => Math.floor(at / 1_000);
+  const first = secondOf(Math.max(now - pastMs, history.completeSince, history.keptSince ?? now)) + 1;
+  const bySecond = Map.groupBy(rows, ({ at }) => secondOf(at));
+  return Array.from({ length: Math.max(0, secondOf(startedAt) + 1 - first) }, (_, offset) => ({
+    second: first + offset,
+    value: bySecond.get(first + offset)?.length ?? 0,
+  }));
+}
+
+/**
+ * Requests past metrics from each controller once, one at a time. The leader is asked first, because the overview shows
+ * its rates.
+ */
+export function pollPastMetrics(state: State): Step<State> {
+  const { pastMetrics } = state;
+  if (!mayAsk(state) || !isDue(pastMetrics, state.now)) return [state, []];
+  const waiting = [...state.nodes.values()].filter(
+    (record) =>
+      record.status.protocol.max >= sinceOf('metrics.recent') &&
+      isFresh(state, record) &&
+      !pastMetrics.settled.includes(record.status.node),
+  );
+  if (waiting.length === 0) return [state, []];
+  const leader = leaderOf(state)?.record.status.node;
+  const node = (waiting.find(({ status }) => status.node === leader) ?? waiting[0])?.status.node ?? '';
+  return [
+    { ...state, pastMetrics: { ...pastMetrics, pending: 1 } },
+    [pollRequest({ verb: 'metrics.recent', node, params: {} })],
+  ];
+}
+
+export function takePastMetrics(state: State, answer: Extract<Answer, { verb: 'metrics.recent' }>): State {
+  const { request, outcome } = answer;
+  const { pastMetrics, now } = state;
+  if (!outcome.ok && isRetryable(QuorateError.fromWire(outcome.error)))
+    return { ...state, pastMetrics: failed(pastMetrics, now, outcome.error, historyRetryMs) };
+  // A rejected request is not retried, for example if the permissions predate this verb. The charts then begin at the
+  // console's start.
+  const settled = [...pastMetrics.settled.filter((node) => state.nodes.has(node)), request.node];
+  const next = { ...state, pastMetrics: answered({ ...pastMetrics, settled }, now, 0) };
+  const record = state.nodes.get(request.node);
+  if (!outcome.ok || record === undefined) return next;
+  const measured = withPast(record.measured, outcome.value, now);
+  return { ...next, nodes: new Map(state.nodes).set(request.node, { ...record, measured }) };
+}

@@ -1,0 +1,54 @@
+/**
+ * Tracks how routers handle changes: the progress of one change while its screen is open, and the entities that routers
+ * reject.
+ */
+import { formatPosition, type Position } from '../../../../messaging/position.js';
+import { rejectingRouters } from '../../../presentation/rejections.js';
+import { rejectionsPollMs, rolloutPollMs, rolloutSettledPollMs } from '../limits.js';
+import type { Answer, Step } from '../messages.js';
+import { answered, failed, isDue, pollRequest, unread } from '../poll.js';
+import { mayAsk, placeOf, type State } from '../state.js';
+
+/** Starts following the change at `of`, or the newest change if `of` is null. */
+export function followRollout(state: State, of: Position | null): Step<State> {
+  // Refresh the list of routers now, because it may be several seconds old and would contradict the counts.
+  const routers = { ...state.routers, notBefore: 0 };
+  return pollRollout({ ...state, routers, rollout: { ...unread, of, value: null } });
+}
+
+export function pollRollout(state: State): Step<State> {
+  const { rollout } = state;
+  if (placeOf(state).screen !== 'rollout' || !mayAsk(state) || !isDue(rollout, state.now)) return [state, []];
+  const params = { position: rollout.of ?? undefined, prompt: true };
+  return [{ ...state, rollout: { ...rollout, pending: 1 } }, [pollRequest({ verb: 'routers.rollout', params })]];
+}
+
+export function takeRollout(state: State, { request, outcome }: Extract<Answer, { verb: 'routers.rollout' }>): State {
+  const { rollout, now } = state;
+  if (formatPosition(request.params.position ?? null) !== formatPosition(rollout.of)) return state;
+  if (!outcome.ok) return { ...state, rollout: failed(rollout, now, outcome.error, rolloutSettledPollMs) };
+  const pauseMs = outcome.value.counts.pending > 0 ? rolloutPollMs : rolloutSettledPollMs;
+  return { ...state, rollout: answered({ ...rollout, value: outcome.value }, now, pauseMs) };
+}
+
+/**
+ * Polls the rejected entities only while the leader's status reports a rejecting router, so healthy routers cause no
+ * requests.
+ */
+export function pollRejections(state: State): Step<State> {
+  const { rejections } = state;
+  if (rejectingRouters(state) === 0) {
+    const isStale = rejections.entities.length > 0;
+    return [isStale ? { ...state, rejections: { ...rejections, entities: [], notBefore: 0 } } : state, []];
+  }
+  if (!mayAsk(state) || !isDue(rejections, state.now)) return [state, []];
+  const request = pollRequest({ verb: 'routers.rejections', params: {} });
+  return [{ ...state, rejections: { ...rejections, pending: 1 } }, [request]];
+}
+
+export function takeRejections(state: State, { outcome }: Extract<Answer, { verb: 'routers.rejections' }>): State {
+  const rejections = outcome.ok
+    ? answered({ ...state.rejections, entities: outcome.value.entities }, state.now, rejectionsPollMs)
+    : failed(state.rejections, state.now, outcome.error, rejectionsPollMs);
+  return { ...state, rejections };
+}

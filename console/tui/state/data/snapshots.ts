@@ -1,0 +1,151 @@
+import { membersOf } from '../../../../messaging/health/members.js';
+import { formatBytes } from '../../../presentation/format.js';
+import { type ListedSnapshot, mergedSnapshots, snapshotId, stagingOf } from '../../../presentation/snapshots.js';
+import { barredBy } from '../actions/offers.js';
+import { beginWorkflow } from '../actions/workflow.js';
+import { flash, flashed } from '../input/navigation.js';
+import { pollTimeoutMs, preparingPollMs, snapshotsMax, snapshotsPollMs, snapshotTimeoutMs } from '../limits.js';
+import type { Answer, Request, Step } from '../messages.js';
+import type { PreparingOverlay, SnapshotPlace } from '../overlays.js';
+import { answered, isDue, pollRequest } from '../poll.js';
+import { mayAsk, placeOf, type SnapshotData, type State, withView } from '../state.js';
+
+export interface SnapshotRow extends ListedSnapshot {
+  readonly id: string;
+}
+
+/** Caches the rows of each answer, so that they are not filtered and sorted again for every frame. */
+const rowsOf = new WeakMap<SnapshotData['byNode'], readonly SnapshotRow[]>();
+
+/** Snapshots, newest first. */
+export function snapshotRows({ snapshots }: Pick<State, 'snapshots'>): readonly SnapshotRow[] {
+  const known = rowsOf.get(snapshots.byNode);
+  if (known !== undefined) return known;
+  const rows = mergedSnapshots([...snapshots.byNode].map(([node, { views }]) => [node, views]))
+    .slice(0, snapshotsMax)
+    .map((each) => ({ ...each, id: snapshotId(each) }));
+  rowsOf.set(snapshots.byNode, rows);
+  return rows;
+}
+
+/** Asks each controller for its files, but only while the screen is open. */
+export function pollSnapshots(state: State): Step<State> {
+  if (placeOf(state).screen !== 'backups' || !mayAsk(state) || !isDue(state.snapshots, state.now)) return [state, []];
+  const nodes = membersOf(state)
+    .filter((row) => !row.silent && ['member', 'standalone'].includes(row.record?.status.state ?? ''))
+    .map((row) => row.id);
+  if (nodes.length === 0) return [state, []];
+  const effects = nodes.map((node) => pollRequest({ verb: 'snapshot.list', params: {}, node }));
+  const byNode = new Map([...state.snapshots.byNode].filter(([node]) => nodes.includes(node)));
+  return [{ ...state, snapshots: { ...state.snapshots, byNode, pending: nodes.length } }, effects];
+}
+
+export function takeSnapshots(state: State, { request, outcome }: Extract<Answer, { verb: 'snapshot.list' }>): State {
+  const { snapshots } = state;
+  const before = snapshots.byNode.get(request.node)?.views ?? [];
+  const entry = outcome.ok ? { views: outcome.value.snapshots, error: null } : { views: before, error: outcome.error };
+  const byNode = new Map([...snapshots.byNode, [request.node, entry]]);
+  const next = answered({ ...snapshots, byNode }, state.now, snapshotsPollMs);
+  // The list counts as read only when all controllers have answered.
+  return { ...state, snapshots: next.pending === 0 ? next : { ...next, readAt: snapshots.readAt } };
+}
+
+export function verifySnapshot(state: State, { node, name }: SnapshotRow): Step<State> {
+  const count = state.count + 1;
+  const request: Request = { verb: 'snapshot.verify', node, params: { name }, requestId: `${state.nonce}-${count}` };
+  return flashed({ ...state, count }, 'info', `${node} is verifying ${name} ...`, [
+    { type: 'request', request, timeoutMs: snapshotTimeoutMs },
+  ]);
+}
+
+export function takeVerified(state: State, answer: Extract<Answer, { verb: 'snapshot.verify' }>): State {
+  const { node, params } = answer.request;
+  if (!answer.outcome.ok) return flash(state, 'bad', answer.outcome.error.message, answer.outcome.error.remedy);
+  const { sizeBytes, sha256 } = answer.outcome.value;
+  return flash(state, 'ok', `${params.name} on ${node} is complete and undamaged: ${formatBytes(sizeBytes)}.`, sha256);
+}
+
+// ------------------------------------------------------------------------------------------------------- before a restore
+
+export function preparingOf(state: State): PreparingOverlay | null {
+  return state.view.overlay?.kind === 'preparing' ? state.view.overlay : null;
+}
+
+function withPreparing(state: State, dialog: PreparingOverlay, change: Partial<PreparingOverlay>): State {
+  return withView(state, { overlay: { ...dialog, ...change } });
+}
+
+/** Prepares a restore: the controller reads the file, the leader is fetching it, and the checks follow. */
+export function prepareRestore(state: State, { node, name }: SnapshotPlace): Step<State> {
+  const barred = barredBy(state);
+  if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
+  const number = state.count + 1;
+  const overlay: PreparingOverlay = {
+    kind: 'preparing',
+    number,
+    node,
+    name,
+    since: state.now,
+    file: null,
+    progress: `${node} is reading it`,
+    asking: true,
+    notBefore: 0,
+    error: null,
+  };
+  const request: Request = {
+    verb: 'restore.take',
+    node,
+    params: { name },
+    number,
+    requestId: `${state.nonce}-${number}`,
+  };
+  return [
+    withView({ ...state, count: number }, { overlay, prompt: null }),
+    [{ type: 'request', request, timeoutMs: snapshotTimeoutMs }],
+  ];
+}
+
+export function onRestoreFileRead(state: State, answer: Extract<Answer, { verb: 'restore.take' }>): Step<State> {
+  const dialog = preparingOf(state);
+  if (dialog === null || dialog.number !== answer.request.number || dialog.file !== null) return [state, []];
+  if (!answer.outcome.ok) return [withPreparing(state, dialog, { asking: false, error: answer.outcome.error }), []];
+  const { sha256, sizeBytes } = answer.outcome.value;
+  return askStaged(state, { ...dialog, file: { sha256, sizeBytes }, progress: 'the leader is fetching it' });
+}
+
+function askStaged(state: State, dialog: PreparingOverlay): Step<State> {
+  const { file, number } = dialog;
+  if (file === null) return [state, []];
+  const count = state.count + 1;
+  const request: Request = { verb: 'restore.stage', params: file, number, requestId: `${state.nonce}-${count}` };
+  return [
+    withPreparing({ ...state, count }, dialog, { asking: true }),
+    [{ type: 'request', request, timeoutMs: pollTimeoutMs }],
+  ];
+}
+
+export function takeStaged(state: State, answer: Extract<Answer, { verb: 'restore.stage' }>): Step<State> {
+  const dialog = preparingOf(state);
+  if (dialog === null || dialog.number !== answer.request.number || dialog.file === null) return [state, []];
+  if (!answer.outcome.ok) return [withPreparing(state, dialog, { asking: false, error: answer.outcome.error }), []];
+  const staging = stagingOf(answer.outcome.value, { name: dialog.name, sizeBytes: dialog.file.sizeBytes });
+  if (staging.type === 'failed')
+    return [withPreparing(state, dialog, { asking: false, error: staging.error.toWire() }), []];
+  if (staging.type === 'ready')
+    return beginWorkflow(
+      state,
+      { workflow: 'restore', ...dialog.file, name: dialog.name },
+      { node: dialog.node, name: dialog.name },
+    );
+  const { progress } = staging;
+  return [
+    withPreparing(state, dialog, { asking: false, progress, notBefore: state.now + preparingPollMs, error: null }),
+    [],
+  ];
+}
+
+export function pollPreparing(state: State): Step<State> {
+  const dialog = preparingOf(state);
+  if (dialog === null || dialog.asking || dialog.error !== null || state.now < dialog.notBefore) return [state, []];
+  return askStaged(state, dialog);
+}

@@ -1,0 +1,275 @@
+/** Handles keys. The key table maps a key to an action; this file carries the action out on the current screen. */
+
+import { byText } from '../../../presentation/format.js';
+import { type Action, type KeyContext, keyFor, keysIn } from '../../key-bindings.js';
+import { mayTypeUndo } from '../actions/undo.js';
+import { editHere, openChanges, openRollout, undoHere } from '../commands/model.js';
+import { applyFilter, openQuickFixes, setFilter, togglePause } from '../commands/view.js';
+import { windowsMinutes } from '../data/metrics.js';
+import { chooseKind, kindsOf } from '../data/model-data.js';
+import { bodyRows, isTooSmall, listRows } from '../layout.js';
+import { copyTextOf } from '../lists/copy.js';
+import { saveRows, toggleMark } from '../lists/marks.js';
+import { cursorOf, nextSort, shownRows, withCursor } from '../lists/rows.js';
+import type { KeyPress, Step } from '../messages.js';
+import type { Overlay } from '../overlays.js';
+import { type ListName, placeOf, type State, type View, withView } from '../state.js';
+import { edited, scrolled, stride } from './moves.js';
+import { back, backToLast, flash, flashed, goTo, listOf, numbered } from './navigation.js';
+import { inOverlay, mayConfirm } from './overlay-input.js';
+import { openActions, openSelected } from './selected-row.js';
+import { emptyInput, inputOf, insert, type TextInput } from './text-input.js';
+
+/** Contexts in which keys are looked up, the innermost first. */
+export function contextsOf(state: State): readonly KeyContext[] {
+  if (state.view.prompt !== null) return ['line'];
+  const { overlay } = state.view;
+  if (overlay !== null) return overlayContexts(overlay);
+  const { screen } = placeOf(state);
+  switch (screen) {
+    case 'overview':
+      return ['overview', ...(state.view.panel === 'members' ? (['members'] as const) : []), 'list', 'everywhere'];
+    case 'members':
+      return ['members', 'list', 'everywhere'];
+    case 'member':
+      return ['members', 'text', 'everywhere'];
+    case 'model':
+      return ['model', 'list', 'everywhere'];
+    case 'rollout':
+      return ['rollout', 'list', 'everywhere'];
+    case 'changes':
+      return ['changes', 'list', 'everywhere'];
+    case 'past-change':
+      return ['changes', 'text', 'everywhere'];
+    case 'events':
+      return ['events', 'list', 'everywhere'];
+    case 'metrics':
+      return ['metrics', 'text', 'everywhere'];
+    case 'entity':
+      return ['entity', 'text', 'everywhere'];
+    case 'operations':
+      return ['operations', 'list', 'everywhere'];
+    case 'operation':
+      return ['operations', 'text', 'everywhere'];
+    case 'backups':
+      return ['backups', 'list', 'everywhere'];
+    case 'snapshot':
+      return ['backups', 'text', 'everywhere'];
+    case 'contexts':
+    case 'history':
+    case 'incidents':
+    case 'routers':
+      return ['list', 'everywhere'];
+    case 'router':
+    case 'event':
+    case 'attention':
+    case 'moment':
+    case 'new-controller':
+      return ['text', 'everywhere'];
+  }
+}
+
+/**
+ * The key for this action on the current screen, for use in a hint. If the action has no key here, its key on another
+ * screen is returned.
+ */
+export function keyHere(state: State, action: Action): string {
+  return keysIn(state.keymap, contextsOf(state), [action]) || keyFor(state.keymap, action);
+}
+
+function overlayContexts(overlay: Overlay): readonly KeyContext[] {
+  switch (overlay.kind) {
+    case 'help':
+      return ['help'];
+    case 'palette':
+      return ['palette', 'line'];
+    case 'menu':
+      return ['menu'];
+    case 'workflow':
+      return mayConfirm(overlay) ? ['confirm', 'line'] : ['progress'];
+    case 'preparing':
+      return ['progress'];
+    case 'change':
+      return overlay.phase.step === 'shown' ? ['change', 'line'] : ['progress'];
+    case 'undo':
+      return mayTypeUndo(overlay) ? ['confirm', 'line'] : ['progress'];
+  }
+}
+
+export function pressKey(given: State, key: KeyPress): Step<State> {
+  if (isTooSmall(given.size))
+    return [given, given.keymap.actionOf(key.name, ['everywhere']) === 'quit' ? [{ type: 'quit' }] : []];
+  const state = given.view.flash === null ? given : withView(given, { flash: null });
+  const action = state.keymap.actionOf(key.name, contextsOf(state));
+  if (state.view.prompt !== null) return inPrompt(state, state.view.prompt, action, key.text);
+  const { overlay } = state.view;
+  return overlay === null ? onScreen(state, action) : inOverlay(state, overlay, action, key.text);
+}
+
+/** Pasted text goes into text fields only, and never acts as keys. */
+export function paste(state: State, text: string): Step<State> {
+  const line = text.split(/[\r\n]/u)[0] ?? '';
+  const { prompt, overlay } = state.view;
+  if (prompt !== null) return typed(state, prompt, insert(prompt.input, line));
+  if (overlay?.kind === 'palette')
+    return [withView(state, { overlay: { ...overlay, input: insert(overlay.input, line), index: 0 } }), []];
+  // The confirmation must be typed, because pasting a name from the plan would not prove that it was read.
+  if (overlay?.kind === 'workflow' || overlay?.kind === 'change' || overlay?.kind === 'undo')
+    return flashed(state, 'info', 'Type the confirmation: pasting does not confirm.');
+  return [state, []];
+}
+
+function onScreen(state: State, action: Action | null): Step<State> {
+  switch (action) {
+    case null:
+      return [state, []];
+    case 'palette':
+      return [withView(state, { overlay: { kind: 'palette', input: emptyInput, index: 0, recall: 0 } }), []];
+    case 'help':
+      return [withView(state, { overlay: { kind: 'help', top: 0 } }), []];
+    case 'back':
+      return backOrClear(state);
+    case 'last-screen':
+      return backToLast(state);
+    case 'quit':
+      return [state, [{ type: 'quit' }]];
+    case 'copy': {
+      const text = copyTextOf(state);
+      return text === null
+        ? flashed(state, 'info', 'There is nothing here to copy.')
+        : [
+            flash(
+              state,
+              'info',
+              `Sent ${text.what} to the clipboard of your terminal.`,
+              `If it did not arrive, the terminal does not allow OSC 52. ${keyHere(state, 'save')} writes rows to a file.`,
+            ),
+            [{ type: 'copy', text: text.text }],
+          ];
+    }
+    case 'actions':
+      return openActions(state);
+    case 'mend':
+      return openQuickFixes(state);
+    case 'edit':
+      return editHere(state);
+    case 'changes':
+      return openChanges(state);
+    case 'undo':
+      return undoHere(state);
+    case 'rollout':
+      return openRollout(state);
+    case 'window':
+      return [withView(state, { metricsWindow: (state.view.metricsWindow + 1) % windowsMinutes.length }), []];
+    case 'pause':
+      return togglePause(state);
+    case 'next':
+    case 'previous':
+      return sideways(state, action === 'next' ? 1 : -1);
+    default:
+      break;
+  }
+  if (action.startsWith('screen-')) return goTo(state, numbered[Number(action.slice(7)) - 1] ?? 'overview');
+  if (action === 'history') return goTo(state, 'history');
+  const list = listOf(state);
+  return list === null ? inText(state, action) : inList(state, list, action);
+}
+
+/** Esc first removes marks, then the filter, then leaves the screen. */
+function backOrClear(state: State): Step<State> {
+  const list = listOf(state);
+  if (list === null) return back(state);
+  const view = state.view.lists[list];
+  if (view.marks.length > 0)
+    return [withView(state, { lists: { ...state.view.lists, [list]: { ...view, marks: [] } } }), []];
+  if (view.filter === '') return back(state);
+  return applyFilter(state, '');
+}
+
+/** The next choice on the metrics screen. The choices are the current leader (null), followed by each controller. */
+function nextController(state: State, by: 1 | -1): string | null {
+  const choices: readonly (string | null)[] = [null, ...[...state.nodes.keys()].sort(byText)];
+  const at = Math.max(0, choices.indexOf(state.view.metricsOf));
+  return choices[(at + by + choices.length) % choices.length] ?? null;
+}
+
+function sideways(state: State, by: 1 | -1): Step<State> {
+  if (placeOf(state).screen === 'overview') {
+    const panels = ['members', 'routers', 'events'] as const;
+    const at = panels.indexOf(state.view.panel);
+    return [withView(state, { panel: panels[(at + by + panels.length) % panels.length] ?? 'members' }), []];
+  }
+  if (placeOf(state).screen === 'metrics') return [withView(state, { metricsOf: nextController(state, by) }), []];
+  const kinds = kindsOf(state).map((each) => each.kind);
+  const at = kinds.indexOf(state.model.kind);
+  const lists = {
+    ...state.view.lists,
+    model: { ...state.view.lists.model, filter: '', marks: [], id: null, index: 0, top: 0 },
+  };
+  return chooseKind(withView(state, { lists }), kinds[(at + by + kinds.length) % kinds.length] ?? state.model.kind);
+}
+
+function inList(state: State, list: ListName, action: Action): Step<State> {
+  const height = listRows(state, list);
+  const at = cursorOf(state, list);
+  const { rows } = shownRows(state, list);
+  const view = state.view.lists[list];
+  const put = (change: View['lists'][ListName]): Step<State> => [
+    withView(state, { lists: { ...state.view.lists, [list]: change } }),
+    [],
+  ];
+  const move = (index: number): Step<State> => put(withCursor(state, list, index, height));
+  switch (action) {
+    case 'down':
+      return move(at + 1);
+    case 'up':
+      return move(at - 1);
+    case 'first':
+      return move(0);
+    case 'last':
+      return move(rows.length - 1);
+    case 'page-down':
+      return move(at + height);
+    case 'page-up':
+      return move(at - height);
+    case 'half-down':
+      return move(at + Math.ceil(height / 2));
+    case 'half-up':
+      return move(at - Math.ceil(height / 2));
+    case 'enter':
+      return openSelected(state);
+    case 'mark':
+      return toggleMark(state, list, height);
+    case 'save':
+      return saveRows(state, list);
+    case 'filter':
+      return [withView(state, { prompt: { list, input: inputOf(view.filter), before: view.filter } }), []];
+    case 'sort':
+      return put({ ...view, sort: nextSort(state, list), top: 0 });
+    case 'reverse':
+      return view.sort === null
+        ? flashed(state, 'info', `Sort by a column first: ${keyHere(state, 'sort')}`)
+        : put({ ...view, sort: { ...view.sort, descending: !view.sort.descending }, top: 0 });
+    default:
+      return [state, []];
+  }
+}
+
+function inText(state: State, action: Action): Step<State> {
+  const by = stride(action, bodyRows(state) - 1);
+  return by === null ? [state, []] : [withView(state, { scroll: scrolled(state, state.view.scroll, by) }), []];
+}
+
+type Prompt = NonNullable<View['prompt']>;
+
+function inPrompt(state: State, prompt: Prompt, action: Action | null, text: string): Step<State> {
+  if (action === 'enter') return applyFilter(withView(state, { prompt: null }), prompt.input.text);
+  if (action === 'back') return applyFilter(withView(state, { prompt: null }), prompt.before);
+  const input = edited(prompt.input, action, text);
+  return input === null ? [state, []] : typed(state, prompt, input);
+}
+
+/** Applies the filter while it is typed. */
+function typed(state: State, prompt: Prompt, input: TextInput): Step<State> {
+  return [setFilter(withView(state, { prompt: { ...prompt, input } }), input.text), []];
+}

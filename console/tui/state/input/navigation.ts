@@ -1,0 +1,149 @@
+/** Moves between screens, and shows flash messages. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Level } from '../../../presentation/tones.js';
+import { readEntity, readModel } from '../data/model-data.js';
+import { followRollout } from '../data/rollout.js';
+import { flashMs, flashOfTroubleMs, placesMax } from '../limits.js';
+import { readChanges } from '../lists/change-list.js';
+import type { Effect, Step } from '../messages.js';
+import {
+  type ListName,
+  type Place,
+  placeOf,
+  type ScreenName,
+  type State,
+  unreadEntity,
+  type View,
+  withView,
+} from '../state.js';
+
+/** Screens that can be opened by a digit; 0 opens the tenth. */
+export const numbered = [
+  'overview',
+  'members',
+  'routers',
+  'model',
+  'events',
+  'operations',
+  'attention',
+  'metrics',
+  'backups',
+  'history',
+] as const satisfies readonly ScreenName[];
+
+export const screenTitles: Readonly<Record<ScreenName, string>> = {
+  overview: 'Overview',
+  members: 'Controllers',
+  member: 'Controller',
+  routers: 'Routers',
+  router: 'Router',
+  model: 'Model',
+  entity: 'Entity',
+  changes: 'Changes',
+  'past-change': 'Change',
+  rollout: 'Rollout',
+  events: 'Events',
+  event: 'Event',
+  operations: 'Operations',
+  operation: 'Operation',
+  attention: 'Attention',
+  'new-controller': 'New controller',
+  metrics: 'Metrics',
+  backups: 'Backups',
+  snapshot: 'Snapshot',
+  contexts: 'Contexts',
+  history: 'History',
+  incidents: 'Incidents',
+  moment: 'Details',
+};
+
+/** The list with the cursor; null on a text screen. */
+export function listOf(state: State): ListName | null {
+  const { screen } = placeOf(state);
+  switch (screen) {
+    case 'overview':
+      return `overview.${state.view.panel}`;
+    case 'members':
+    case 'routers':
+    case 'model':
+    case 'changes':
+    case 'events':
+    case 'operations':
+    case 'contexts':
+    case 'history':
+    case 'incidents':
+    case 'rollout':
+      return screen;
+    case 'backups':
+      return 'snapshots';
+    case 'member':
+    case 'snapshot':
+    case 'router':
+    case 'entity':
+    case 'past-change':
+    case 'event':
+    case 'operation':
+    case 'attention':
+    case 'new-controller':
+    case 'metrics':
+    case 'moment':
+      return null;
+  }
+}
+
+/** Opens a numbered screen; the path of open screens restarts there. */
+export function goTo(state: State, screen: (typeof numbered)[number]): Step<State> {
+  if (state.view.places.length === 1 && placeOf(state).screen === screen) return [closed(state), []];
+  return arrive(state, [{ screen }]);
+}
+
+/** Opens a screen below the current one, unless it is the current one. */
+export function open(state: State, place: Place): Step<State> {
+  if (isDeepStrictEqual(placeOf(state), place)) return [closed(state), []];
+  const [first, ...rest] = state.view.places;
+  return arrive(state, [first, ...rest.slice(-(placesMax - 2)), place]);
+}
+
+export function back(state: State): Step<State> {
+  const [first, ...rest] = state.view.places;
+  return rest.length === 0 ? goTo(state, 'overview') : arrive(state, [first, ...rest.slice(0, -1)]);
+}
+
+export function backToLast(state: State): Step<State> {
+  return state.view.last === null ? [state, []] : arrive(state, state.view.last);
+}
+
+function arrive(state: State, places: View['places']): Step<State> {
+  const there = withView(closed(state), { places, last: state.view.places, scroll: 0 });
+  return onArrival(there);
+}
+
+/** Requests the data that a screen needs and that the console does not keep up to date continuously. */
+function onArrival(state: State): Step<State> {
+  const place = placeOf(state);
+  switch (place.screen) {
+    case 'model':
+      return state.model.readAt === null ? readModel(state) : [state, []];
+    case 'entity':
+      return readEntity({ ...state, entity: unreadEntity }, place.kind, place.id);
+    case 'changes':
+      return readChanges(state, place.of);
+    case 'rollout':
+      return followRollout(state, place.of);
+    default:
+      return [state, []];
+  }
+}
+
+function closed(state: State): State {
+  return withView(state, { overlay: null, prompt: null });
+}
+
+export function flash(state: State, level: Level, sentence: string, remedy = ''): State {
+  const forMs = level === 'bad' || level === 'warn' ? flashOfTroubleMs : flashMs;
+  return withView(state, { flash: { level, sentence, remedy, until: state.now + forMs } });
+}
+
+export function flashed(state: State, level: Level, sentence: string, effects: readonly Effect[] = []): Step<State> {
+  return [flash(state, level, sentence), effects];
+}

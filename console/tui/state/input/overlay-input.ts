@@ -1,0 +1,229 @@
+/** Handles keys in overlays: help, palette, menus, and the dialogs of workflows and changes. */
+import { type Action, keyFor } from '../../key-bindings.js';
+import { changeAgain, confirmChange, editAgain } from '../actions/change.js';
+import { inUndo } from '../actions/undo.js';
+import { askAgain, confirm, withDialog } from '../actions/workflow.js';
+import type { Command } from '../commands/command.js';
+import { commandsOf, findCommand, runCommand } from '../commands/index.js';
+import { openOperationActions } from '../commands/operations.js';
+import { prepareRestore } from '../data/snapshots.js';
+import { bodyRows } from '../layout.js';
+import { historyMax } from '../limits.js';
+import { rank } from '../lists/search.js';
+import type { Step } from '../messages.js';
+import type { ChangeOverlay, Overlay, PreparingOverlay } from '../overlays.js';
+import { paletteHint, type State, withView } from '../state.js';
+import { edited, scrolled, stride } from './moves.js';
+import { flash, flashed } from './navigation.js';
+import { inputOf } from './text-input.js';
+
+/** Whether the confirmation can be typed: only after all checks have passed. Cancelling has no checks. */
+export function mayConfirm({ phase }: Extract<Overlay, { kind: 'workflow' }>): boolean {
+  return phase.step === 'asking' || (phase.step === 'planned' && phase.plan.mayRun);
+}
+
+export function inOverlay(state: State, overlay: Overlay, action: Action | null, text: string): Step<State> {
+  switch (overlay.kind) {
+    case 'help':
+      return inHelp(state, overlay, action);
+    case 'palette':
+      return inPalette(state, overlay, action, text);
+    case 'menu':
+      return inMenu(state, overlay, action);
+    case 'workflow':
+      return inWorkflow(state, overlay, action, text);
+    case 'preparing':
+      return inPreparing(state, overlay, action);
+    case 'change':
+      return inChange(state, overlay, action, text);
+    case 'undo':
+      return inUndo(state, overlay, action, text);
+  }
+}
+
+function inHelp(state: State, overlay: Extract<Overlay, { kind: 'help' }>, action: Action | null): Step<State> {
+  if (action === 'back') return [withView(state, { overlay: null }), []];
+  const by = stride(action, bodyRows(state) - 2);
+  return by === null
+    ? [state, []]
+    : [withView(state, { overlay: { ...overlay, top: scrolled(state, overlay.top, by) } }), []];
+}
+
+/** The commands that match the typed text, best first. A command whose id is typed in full ranks highest. */
+export function paletteCommands(state: State, query: string): readonly Command[] {
+  const commands = commandsOf(state);
+  const typed = query.trim().toLowerCase();
+  const ranked = rank(query, commands, (command) => `${command.id} ${command.title} ${command.words}`);
+  if (typed === '') return ranked;
+  const closeness = ({ id, words, changes }: Command): number => {
+    if (id.toLowerCase() === typed) return 0;
+    // An operator who types only a name more likely wants its details than a change, so commands that change nothing
+    // rank first.
+    if (!changes && id.toLowerCase().endsWith(` ${typed}`)) return 1;
+    if (id.toLowerCase().startsWith(`${typed} `)) return 2;
+    if (words.split(' ').includes(typed)) return 3;
+    return id.toLowerCase().startsWith(typed) ? 4 : 5;
+  };
+  const blocked = ({ command }: { readonly command: Command }): number => (command.blocked === null ? 0 : 1);
+  const exact = commands.filter((command) => closeness(command) <= 3);
+  return [...new Set([...exact, ...ranked])]
+    .map((command, order) => ({ command, order, close: closeness(command) }))
+    .sort((a, b) => a.close - b.close || blocked(a) - blocked(b) || a.order - b.order)
+    .map(({ command }) => command);
+}
+
+function inPalette(
+  state: State,
+  overlay: Extract<Overlay, { kind: 'palette' }>,
+  action: Action | null,
+  text: string,
+): Step<State> {
+  const found = paletteCommands(state, overlay.input.text);
+  const put = (change: Partial<typeof overlay>): Step<State> => [
+    withView(state, { overlay: { ...overlay, ...change } }),
+    [],
+  ];
+  const chosen = found[Math.min(overlay.index, found.length - 1)];
+  switch (action) {
+    case 'back':
+      return [withView(state, { overlay: null }), []];
+    case 'enter': {
+      if (chosen === undefined) return flashed(state, 'info', noCommand(state, overlay.input.text));
+      const history = [...state.view.history.filter((each) => each !== chosen.id), chosen.id].slice(-historyMax);
+      const [done, effects] = runCommand(withView(state, { history }), chosen);
+      return [done, [{ type: 'remember', history }, ...effects]];
+    }
+    case 'down':
+      return overlay.recall > 0
+        ? recall(overlay, state, overlay.recall - 1)
+        : put({ index: Math.min(overlay.index + 1, Math.max(0, found.length - 1)) });
+    case 'up':
+      return overlay.index > 0 ? put({ index: overlay.index - 1 }) : recall(overlay, state, overlay.recall + 1);
+    case 'next':
+      return chosen === undefined ? [state, []] : put({ input: inputOf(chosen.id), index: 0 });
+    default: {
+      const input = edited(overlay.input, action, text);
+      return input === null ? [state, []] : put({ input, index: 0, recall: 0 });
+    }
+  }
+}
+
+function noCommand(state: State, text: string): string {
+  return /^\s*(edit|delete|changes)\b/iu.test(text)
+    ? `Select the entity first: ${paletteHint(state, 'model')} lists them.`
+    : `There is no command "${text}".`;
+}
+
+/** Moving up from the first row recalls earlier commands, newest first. */
+function recall(overlay: Extract<Overlay, { kind: 'palette' }>, state: State, steps: number): Step<State> {
+  const { history } = state.view;
+  const at = Math.max(0, Math.min(steps, history.length));
+  const text = at === 0 ? '' : (history[history.length - at] ?? '');
+  return [withView(state, { overlay: { ...overlay, recall: at, input: inputOf(text), index: 0 } }), []];
+}
+
+function inMenu(state: State, overlay: Extract<Overlay, { kind: 'menu' }>, action: Action | null): Step<State> {
+  const put = (index: number): Step<State> => [
+    withView(state, { overlay: { ...overlay, index: Math.max(0, Math.min(index, overlay.items.length - 1)) } }),
+    [],
+  ];
+  switch (action) {
+    case 'back':
+      return [withView(state, { overlay: null }), []];
+    case 'down':
+      return put(overlay.index + 1);
+    case 'up':
+      return put(overlay.index - 1);
+    case 'enter':
+      return choose(state, overlay.items[overlay.index]?.command);
+    default:
+      return choose(state, overlay.items.find(({ digit }) => action === `choose-${digit}`)?.command);
+  }
+}
+
+function choose(state: State, id: string | undefined): Step<State> {
+  if (id === undefined) return [state, []];
+  const command = findCommand(state, id);
+  return command === null
+    ? [flash(withView(state, { overlay: null }), 'info', `${id}: no longer possible; the cluster has changed.`), []]
+    : runCommand(state, command);
+}
+
+function inWorkflow(
+  state: State,
+  overlay: Extract<Overlay, { kind: 'workflow' }>,
+  action: Action | null,
+  text: string,
+): Step<State> {
+  if (action === 'back') return closeWorkflow(state, overlay);
+  if (action === 'again') return workflowAgain(state, overlay);
+  if (action === 'actions') return operationActions(state, overlay);
+  if (action === 'enter') return confirm(state, overlay);
+  if (action === 'entities') return [withDialog(state, overlay, { lists: overlay.lists !== true, top: 0 }), []];
+  const by = stride(action, bodyRows(state) - 4);
+  if (by !== null) return [withDialog(state, overlay, { top: scrolled(state, overlay.top, by) }), []];
+  if (!mayConfirm(overlay)) return [state, []];
+  const input = edited(overlay.input, action, text);
+  return input === null ? [state, []] : [withDialog(state, overlay, { input }), []];
+}
+
+/** Checks the workflow again. For a restore, a new leader may first have to fetch the file. */
+function workflowAgain(state: State, overlay: Extract<Overlay, { kind: 'workflow' }>): Step<State> {
+  const { aim, phase } = overlay;
+  const file = aim.type === 'start' ? aim.file : undefined;
+  const isAnew = phase.step === 'planned' || (phase.step === 'refused' && phase.retry === null);
+  return file !== undefined && isAnew ? prepareRestore(state, file) : askAgain(state, overlay);
+}
+
+/** Opens the menu for the operation that the dialog shows. */
+function operationActions(state: State, { phase }: Extract<Overlay, { kind: 'workflow' }>): Step<State> {
+  const operation = phase.step === 'watching' ? state.operations.byId.get(phase.operation)?.operation : undefined;
+  return operation === undefined ? [state, []] : openOperationActions(state, operation);
+}
+
+function closeWorkflow(state: State, overlay: Extract<Overlay, { kind: 'workflow' }>): Step<State> {
+  const closed = withView(state, { overlay: null });
+  const { phase } = overlay;
+  if (phase.step === 'starting')
+    return flashed(closed, 'info', 'The operation was requested. It will appear under Operations.');
+  if (phase.step !== 'watching') return [closed, []];
+  const held = state.operations.byId.get(phase.operation);
+  return held?.operation.finishedAt === null
+    ? flashed(closed, 'info', `The operation continues. See Operations (${keyFor(state.keymap, 'screen-6')}).`)
+    : [closed, []];
+}
+
+function inChange(state: State, dialog: ChangeOverlay, action: Action | null, text: string): Step<State> {
+  // The editor controls the terminal, so ignore keys here.
+  if (dialog.phase.step === 'editing') return [state, []];
+  if (action === 'back') return closeChange(state, dialog);
+  if (action === 'edit') return editAgain(state, dialog);
+  if (action === 'again') return changeAgain(state, dialog);
+  if (action === 'enter') return confirmChange(state, dialog);
+  const by = stride(action, bodyRows(state) - 4);
+  const put = (change: Partial<ChangeOverlay>): Step<State> => [
+    withView(state, { overlay: { ...dialog, ...change } }),
+    [],
+  ];
+  if (by !== null) return put({ top: scrolled(state, dialog.top, by) });
+  if (dialog.phase.step !== 'shown') return [state, []];
+  const input = edited(dialog.input, action, text);
+  return input === null ? [state, []] : put({ input });
+}
+
+/** Closing the dialog is harmless: at most, the leader keeps a copy of the file. */
+function inPreparing(state: State, { node, name }: PreparingOverlay, action: Action | null): Step<State> {
+  if (action === 'back') return [withView(state, { overlay: null }), []];
+  return action === 'again' ? prepareRestore(state, { node, name }) : [state, []];
+}
+
+function closeChange(state: State, { phase }: ChangeOverlay): Step<State> {
+  const closed = withView(state, { overlay: null });
+  return phase.step === 'writing'
+    ? flashed(
+        closed,
+        'warn',
+        'The change was sent, but there is no answer yet. Check the entity before you change it again.',
+      )
+    : [closed, []];
+}

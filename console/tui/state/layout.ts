@@ -1,0 +1,218 @@
+/** Divides the rows of the screen. The reducer needs the sizes for paging and scrolling, the screens for drawing. */
+
+import { keepersOf, membersOf } from '../../../messaging/health/members.js';
+import { phraseOf } from '../../../messaging/health/reason.js';
+import type { Reason } from '../../../messaging/health/reasons.js';
+import type { Phrase } from '../../../messaging/text/phrase.js';
+import { wrap, wrapPhrase } from '../../presentation/text.js';
+import { reasonsOf } from './actions/quick-fixes.js';
+import { columnsMin, rowsMin } from './limits.js';
+import { shownRows } from './lists/rows.js';
+import type { ListName, State } from './state.js';
+
+export interface Size {
+  readonly columns: number;
+  readonly rows: number;
+}
+
+export function isTooSmall(size: Size): boolean {
+  return size.columns < columnsMin || size.rows < rowsMin;
+}
+
+/** Rows on every screen: header, health, a blank line and footer. */
+const chromeRows = 4;
+
+export interface FlashLines {
+  readonly sentence: readonly string[];
+  readonly remedy: readonly string[];
+}
+
+/** The flash message, wrapped to several rows, because a truncated remedy is useless. */
+export function flashLines({ view: { flash }, size }: State): FlashLines {
+  if (flash === null) return { sentence: [], remedy: [] };
+  const inRows = (text: string): readonly string[] => wrap(text, size.columns - flashIndent - 1).slice(0, flashRowsMax);
+  return { sentence: inRows(flash.sentence), remedy: flash.remedy === '' ? [] : inRows(flash.remedy) };
+}
+
+export const flashIndent = 3;
+/** Maximum number of rows for the sentence, and separately for the remedy. */
+const flashRowsMax = 3;
+
+export function flashRows(state: State): number {
+  const { sentence, remedy } = flashLines(state);
+  return sentence.length + remedy.length;
+}
+
+export function bodyRows(state: State): number {
+  return Math.max(1, state.size.rows - chromeRows - flashRows(state));
+}
+
+/** Lists that show the details of the selected row below, if there is room. */
+const detailedLists = [
+  'members',
+  'routers',
+  'model',
+  'changes',
+  'events',
+  'operations',
+  'snapshots',
+  'history',
+  'incidents',
+] as const;
+export type DetailedList = (typeof detailedLists)[number];
+
+export function isDetailed(name: ListName): name is DetailedList {
+  return detailedLists.some((each) => each === name);
+}
+
+/** If fewer rows than this are available, the list gets as many as it needs, without reserving any for the details. */
+const sharedRowsMin = 20;
+/** The details are hidden if they would get fewer rows than this, which is too few to be useful. */
+const detailsRowsMin = 8;
+
+/**
+ * Number of rows for the details of the selected row. They get the rows that the list leaves free, and at least half of
+ * the rows on larger screens.
+ */
+export function detailsRows(state: State, name: ListName): number {
+  if (!isDetailed(name)) return 0;
+  const { length } = shownRows<ListName>(state, name).rows;
+  if (length === 0) return 0;
+  const room = roomOf(state, name);
+  const wanted = Math.max(length, 3);
+  const free = room - gap - (room < sharedRowsMin ? wanted : Math.min(wanted, Math.floor(room / 2)));
+  return free < detailsRowsMin ? 0 : free;
+}
+
+/** Number of list rows that are visible. */
+export function listRows(state: State, name: ListName): number {
+  const details = detailsRows(state, name);
+  return roomOf(state, name) - (details === 0 ? 0 : details + gap);
+}
+
+/** Rows above the heading of a list: the tabs of the kinds, or the summary of a rollout. */
+export const rowsAbove: Readonly<Partial<Record<ListName, number>>> = { model: 2, rollout: 4 };
+
+function roomOf(state: State, name: ListName): number {
+  const body = bodyRows(state);
+  switch (name) {
+    case 'overview.members':
+      return Math.max(1, overviewLayoutOf(state).members);
+    case 'overview.routers':
+      return Math.max(1, overviewLayoutOf(state).routers);
+    case 'overview.events':
+      return Math.max(1, overviewLayoutOf(state).events);
+    case 'backups':
+      return schedulesRows(state);
+    case 'snapshots':
+      return Math.max(1, body - schedulesRows(state) - 5);
+    case 'members':
+    case 'routers':
+    case 'changes':
+    case 'events':
+    case 'operations':
+    case 'contexts':
+    case 'history':
+    case 'incidents':
+    case 'model':
+    case 'rollout':
+      return Math.max(1, body - headed - (rowsAbove[name] ?? 0));
+  }
+}
+
+/** Rows for the backup schedules above the files; at most half of the screen. */
+function schedulesRows(state: State): number {
+  const half = Math.floor(bodyRows(state) / 2) - headed - gap;
+  return Math.max(1, Math.min(half, keepersOf(state).length));
+}
+
+/** A reason on the overview, wrapped like the flash message. */
+export function reasonTexts(
+  reason: Reason,
+  columns: number,
+): { readonly sentence: readonly Phrase[]; readonly remedy: readonly string[] } {
+  const { remedy } = reason;
+  return {
+    sentence: wrapPhrase(phraseOf(reason), columns - flashIndent - quickFixKeyWidth),
+    remedy: wrap(remedy === '' ? 'Nothing needs to be done.' : `→ ${remedy}`, columns - flashIndent - 1),
+  };
+}
+
+/** Room for the key of the fix, such as ` m1 `. */
+const quickFixKeyWidth = 5;
+
+export interface OverviewCounts {
+  /** The number of rows that each reason needs, worst reason first. */
+  readonly reasons: readonly number[];
+  readonly members: number;
+  readonly routers: number;
+}
+
+export interface OverviewLayout {
+  /** Number of reasons shown. */
+  readonly reasons: number;
+  /** Rows for the text of these reasons. */
+  readonly reasonRows: number;
+  /** Rows of each list, without heading and column titles. */
+  readonly members: number;
+  /** Height of the members' panel; larger than the list if the rates beside it need more rows. */
+  readonly membersHeight: number;
+  readonly routers: number;
+  readonly events: number;
+  /** Whether routers and events are side by side. */
+  readonly beside: boolean;
+  /** Whether the rates are a panel to the right of the members instead of one row. */
+  readonly ratesPanel: boolean;
+}
+
+export function overviewLayoutOf(state: State): OverviewLayout {
+  const reasons = reasonsOf(state).map((reason) => {
+    const { sentence, remedy } = reasonTexts(reason, state.size.columns);
+    return sentence.length + remedy.length;
+  });
+  return overviewLayout(state.size, bodyRows(state), {
+    reasons,
+    members: membersOf(state).length,
+    routers: state.routers.views.length,
+  });
+}
+
+const headed = 2; // a heading and the titles of the columns
+const gap = 1;
+
+/** Gives room first to the reasons and members, then to routers, then to events. */
+export function overviewLayout(size: Size, body: number, counts: OverviewCounts): OverviewLayout {
+  const beside = size.columns >= 110;
+  const ratesPanel = size.columns >= 160 && body >= 30;
+  // With few reasons, the members may use more of the screen.
+  const share = counts.reasons.length <= 1 ? 2 : 3;
+  const members = Math.max(1, Math.min(counts.members, Math.max(3, Math.floor(body / share))));
+  const membersHeight = ratesPanel ? Math.max(members, ratesRowsMin) : members;
+  let left = body - headed - membersHeight - gap - (ratesPanel ? 0 : 1 + gap);
+  const { reasons, reasonRows } = reasonsWithin(left - 5, counts.reasons);
+  if (reasons > 0) left -= reasonRows + (counts.reasons.length > reasons ? 1 : 0) + gap;
+  const common = { reasons, reasonRows, members, membersHeight, beside, ratesPanel };
+  if (beside) return { ...common, routers: Math.max(0, left - headed), events: Math.max(0, left - headed) };
+  const room = Math.floor(left / 2) - headed;
+  const routers = room < 2 ? 0 : Math.min(counts.routers, room);
+  const taken = (routers > 0 ? headed + routers : 1) + gap;
+  return { ...common, routers, events: Math.max(0, left - taken - 1) };
+}
+
+/**
+ * Chooses as many reasons as fit completely. The first reason is always shown. It may take one row from the events, and
+ * is truncated only if that is not enough.
+ */
+function reasonsWithin(room: number, heights: readonly number[]): Pick<OverviewLayout, 'reasons' | 'reasonRows'> {
+  let reasons = 0;
+  let reasonRows = 0;
+  for (const height of heights.slice(0, reasonsMax)) {
+    if (reasons > 0 && reasonRows + height > room) break;
+    reasons += 1;
+    reasonRows += height;
+  }
+  return { reasons, reasonRows: Math.min(reasonRows, Math.max(2, room + 1)) };
+}
+
+const ratesRowsMin = 9;
+const reasonsMax = 6;

@@ -1,0 +1,96 @@
+/**
+ * The state of one change on each router. The counts come from the leader's answer, and the rest from the list of
+ * routers.
+ */
+import { formatPosition } from '../../../../messaging/position.js';
+import { hasReached } from '../../../../messaging/rollout.js';
+import type { Rollout } from '../../../../messaging/schemas/rollout.js';
+import type { RouterView } from '../../../../messaging/schemas/router.js';
+import { type Column, stateCell } from '../../../presentation/columns/column.js';
+import { applyLevels } from '../../../presentation/columns/routers.js';
+import type { Level } from '../../../presentation/tones.js';
+import type { State } from '../state.js';
+
+export type RolloutState = keyof Rollout['counts'];
+
+/** Routers that need attention come first. */
+const order: readonly RolloutState[] = ['rejected', 'pending', 'offline', 'received', 'applied'];
+export const rolloutLevels: Readonly<Record<RolloutState, Level>> = { ...applyLevels, offline: 'info' };
+
+export interface RolloutRow {
+  readonly id: string;
+  readonly state: RolloutState;
+  readonly detail: string;
+}
+
+const noRows: readonly RolloutRow[] = [];
+/** Caches the rows, so that thousands of routers are not evaluated again for every frame. */
+const cached = new WeakMap<Rollout, { readonly views: readonly RouterView[]; readonly rows: readonly RolloutRow[] }>();
+
+export function rolloutRows({
+  rollout: { value },
+  routers: { views },
+}: Pick<State, 'rollout' | 'routers'>): readonly RolloutRow[] {
+  if (value === null) return noRows;
+  const known = cached.get(value);
+  if (known?.views === views) return known.rows;
+  const listed = new Set(views.map(({ id }) => id));
+  const absent = value.offline.filter((id) => !listed.has(id));
+  const all = [
+    ...views.map((view) => rowOf(view, value)),
+    ...absent.map((id): RolloutRow => ({ id, state: 'offline', detail: 'has not connected yet' })),
+  ];
+  const byState = Map.groupBy(all, ({ state }) => state);
+  const rows = order.flatMap((state) => byState.get(state) ?? []);
+  cached.set(value, { views, rows });
+  return rows;
+}
+
+function rowOf(view: RouterView, rollout: Rollout): RolloutRow {
+  const { id, applied, position } = view;
+  const row = (state: RolloutState, detail = ''): RolloutRow => ({ id, state, detail });
+  const named = rollout.rejections.find(({ router }) => router === id);
+  if (named !== undefined) return row('rejected', `${named.kind} ${named.name}: ${named.reason}`);
+  if (!view.online) return row('offline', view.refused?.message ?? `last seen at ${formatPosition(position)}`);
+  if (!hasReached(position, rollout.position)) return row('pending', `has received ${formatPosition(position)}`);
+  if (applied === undefined) return row('received', 'does not report what it applies');
+  if (!hasReached(applied.position, rollout.position)) return row('pending', 'received, and not applied yet');
+  // The leader names only the first rejecting routers, and its answer may be older than this router's report.
+  const isCut = rollout.counts.rejected > rollout.rejections.length;
+  const own = applied.rejected.find(
+    (each) =>
+      each.position?.index === rollout.position.index ||
+      (isCut && rollout.rejections.some(({ kind, id: entity }) => kind === each.kind && entity === each.id)),
+  );
+  if (own !== undefined) return row('rejected', `${own.kind} ${own.id}: ${own.reason}`);
+  const [other] = applied.rejected;
+  if (other === undefined) return row('applied');
+  return row(isCut ? 'received' : 'applied', `rejects ${other.kind} ${other.id}: ${other.reason}`);
+}
+
+export const rolloutColumns: readonly Column<RolloutRow>[] = [
+  {
+    key: 'id',
+    title: 'Router',
+    names: true,
+    width: 12,
+    widthMax: 24,
+    cell: (row) => ({ text: row.id, tone: 'strong' }),
+    by: (row) => row.id,
+  },
+  {
+    key: 'state',
+    title: 'State',
+    width: 11,
+    cell: ({ state }) => stateCell(rolloutLevels[state], state),
+    by: ({ state }) => order.indexOf(state),
+  },
+  {
+    key: 'detail',
+    title: 'Details',
+    width: 12,
+    widthMax: 400,
+    cell: ({ state, detail }) => ({ text: detail, tone: state === 'rejected' ? 'bad' : 'dim' }),
+    by: (row) => row.detail,
+  },
+];

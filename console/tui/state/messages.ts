@@ -1,0 +1,155 @@
+/** Inputs and outputs of the console's reducer, as data: `reduce` takes messages and returns effects. */
+import type {
+  ApiParams,
+  ApiResult,
+  ApiVerb,
+  NodeStatus,
+  OperationView,
+  QuorateEvent,
+  WireError,
+} from '../../../messaging/index.js';
+
+import type { ClusterLook, ContextView } from './clusters.js';
+
+/** The requests that the console makes. `number` distinguishes the awaited answer from late ones. */
+export type Request =
+  | { readonly verb: 'routers.list'; readonly params: ApiParams<'routers.list'> }
+  | { readonly verb: 'routers.rollout'; readonly params: ApiParams<'routers.rollout'> }
+  | { readonly verb: 'routers.rejections'; readonly params: ApiParams<'routers.rejections'> }
+  | { readonly verb: 'history.list'; readonly params: ApiParams<'history.list'> }
+  | { readonly verb: 'metrics.recent'; readonly params: ApiParams<'metrics.recent'>; readonly node: string }
+  | { readonly verb: 'operation.list'; readonly params: ApiParams<'operation.list'> }
+  | { readonly verb: 'operation.get'; readonly params: ApiParams<'operation.get'> }
+  | { readonly verb: 'operation.plan'; readonly params: ApiParams<'operation.plan'>; readonly number: number }
+  | Changing<'operation.start'>
+  | {
+      readonly verb: 'operation.plan-resume';
+      readonly params: ApiParams<'operation.plan-resume'>;
+      readonly number: number;
+    }
+  | Changing<'operation.resume'>
+  | Changing<'operation.cancel'>
+  | { readonly verb: 'model.list'; readonly params: ApiParams<'model.list'>; readonly number: number }
+  | { readonly verb: 'model.get'; readonly params: ApiParams<'model.get'> }
+  | {
+      readonly verb: 'snapshot.create';
+      readonly params: ApiParams<'snapshot.create'>;
+      readonly node: string;
+      readonly requestId: string;
+    }
+  | { readonly verb: 'snapshot.list'; readonly params: ApiParams<'snapshot.list'>; readonly node: string }
+  | {
+      readonly verb: 'snapshot.verify';
+      readonly params: ApiParams<'snapshot.verify'>;
+      readonly node: string;
+      readonly requestId: string;
+    }
+  | {
+      readonly verb: 'restore.take';
+      readonly params: ApiParams<'restore.take'>;
+      readonly node: string;
+      readonly number: number;
+      readonly requestId: string;
+    }
+  | {
+      readonly verb: 'restore.stage';
+      readonly params: ApiParams<'restore.stage'>;
+      readonly number: number;
+      readonly requestId: string;
+    }
+  | { readonly verb: 'model.history'; readonly params: ApiParams<'model.history'> }
+  | { readonly verb: 'model.plan-undo'; readonly params: ApiParams<'model.plan-undo'>; readonly number: number }
+  | Changing<'model.undo'>
+  | Changing<'model.create'>
+  | Changing<'model.update'>
+  | Changing<'model.delete'>;
+
+/**
+ * A request that changes the cluster. The change is made only once, even if the request is repeated with the same id.
+ */
+interface Changing<Verb extends ApiVerb> {
+  readonly verb: Verb;
+  readonly params: ApiParams<Verb>;
+  readonly number: number;
+  readonly requestId: string;
+}
+
+export type RequestVerb = Request['verb'];
+
+export type Outcome<Value> =
+  | { readonly ok: true; readonly value: Value }
+  | { readonly ok: false; readonly error: WireError };
+
+export type Answer = {
+  readonly [Verb in RequestVerb]: {
+    readonly type: 'answer';
+    readonly verb: Verb;
+    readonly request: Extract<Request, { verb: Verb }>;
+    readonly outcome: Outcome<ApiResult<Verb>>;
+  };
+}[RequestVerb];
+
+/** A key as the key table names it, with the text that it types, if any. */
+export interface KeyPress {
+  readonly name: string;
+  readonly text: string;
+}
+
+/** Messages about clusters other than the shown one. */
+export type Answered =
+  | { readonly type: 'contexts'; readonly views: readonly ContextView[] }
+  | { readonly type: 'looked'; readonly name: string; readonly look: ClusterLook }
+  | { readonly type: 'not-switched'; readonly name: string; readonly look: ClusterLook };
+
+/** Row and column count from 0. */
+export interface MousePress {
+  readonly button: 'left' | 'wheel-up' | 'wheel-down';
+  readonly column: number;
+  readonly row: number;
+}
+
+export type Message =
+  | ({ readonly type: 'mouse' } & MousePress)
+  | Answered
+  /** The reducer's only clock. Sent before the other messages of the same moment. */
+  | { readonly type: 'tick'; readonly now: number }
+  | { readonly type: 'resize'; readonly columns: number; readonly rows: number }
+  /** A text was drawn whose last page begins at this line. */
+  | { readonly type: 'text-drawn'; readonly lastPageTop: number }
+  | { readonly type: 'connection'; readonly up: boolean; readonly server?: string }
+  /** Whether NATS refuses the operator's changes. */
+  | { readonly type: 'access'; readonly readOnly: boolean }
+  | { readonly type: 'status'; readonly status: NodeStatus }
+  /** Events in the order in which they arrived. */
+  | { readonly type: 'events'; readonly events: readonly QuorateEvent[] }
+  | { readonly type: 'operation'; readonly operation: OperationView }
+  | Answer
+  /** The text from the operator's editor; `number` identifies the dialog. */
+  | { readonly type: 'edited'; readonly number: number; readonly outcome: Outcome<string> }
+  /** The result of writing a file: its path, or the error. */
+  | { readonly type: 'saved'; readonly outcome: Outcome<string> }
+  | ({ readonly type: 'key' } & KeyPress)
+  | { readonly type: 'paste'; readonly text: string };
+
+export type Effect =
+  /** Checks the cluster of each context; answered by `contexts`, then by one `looked` for each. */
+  | { readonly type: 'look' }
+  /** Switches to the cluster of another context, if it can be reached. */
+  | { readonly type: 'switch'; readonly name: string }
+  | { readonly type: 'request'; readonly request: Request; readonly timeoutMs: number }
+  /** Requests the status of every controller, and checks the operator's access. */
+  | { readonly type: 'collect' }
+  /** Puts text on the clipboard of the operator's terminal. */
+  | { readonly type: 'copy'; readonly text: string }
+  /** Opens text in the operator's editor; answered by `edited`. */
+  | { readonly type: 'edit'; readonly number: number; readonly fileName: string; readonly text: string }
+  /** Writes a new file in the folder where the console was started; answered by `saved`. */
+  | { readonly type: 'save'; readonly fileName: string; readonly text: string }
+  /** Writes the whole model, at one position, to a new file in that folder; answered by `saved`. */
+  | { readonly type: 'export'; readonly fileName: string }
+  /** Saves the palette's history for later consoles. */
+  | { readonly type: 'remember'; readonly history: readonly string[] }
+  | { readonly type: 'quit' };
+
+/** Result of a step of the reducer: the next state, and the effects to carry out. */
+export type Step<State> = readonly [State, readonly Effect[]];

@@ -1,0 +1,154 @@
+/** The state of everything that covers a screen: help, palette, menus, and the dialogs that change something. */
+import type {
+  ApiResult,
+  Entity,
+  OperationPlan,
+  ParametersView,
+  UndoPlan,
+  WireError,
+  WorkflowParameters,
+} from '../../../messaging/index.js';
+import type { EntityDocument } from '../../model-files/entity-document.js';
+import type { TextInput } from './input/text-input.js';
+
+/** Name of a snapshot, and the controller that holds it. */
+export interface SnapshotPlace {
+  readonly node: string;
+  readonly name: string;
+}
+
+/** Purpose of a workflow dialog: starting, resuming or cancelling an operation. */
+export type WorkflowAim =
+  /** `file`: the snapshot on a controller that a restore uses. */
+  | { readonly type: 'start'; readonly parameters: WorkflowParameters; readonly file?: SnapshotPlace }
+  | { readonly type: 'resume'; readonly operation: string }
+  | { readonly type: 'cancel'; readonly operation: string };
+
+/** How a failed operation would continue. */
+export type ResumeHow = ApiResult<'operation.plan-resume'>['how'];
+
+export type WorkflowPhase =
+  | { readonly step: 'planning'; readonly since: number }
+  | { readonly step: 'planned'; readonly plan: OperationPlan; readonly at: number; readonly how: ResumeHow | null }
+  /** Cancelling: the dialog waits for the confirmation. */
+  | { readonly step: 'asking' }
+  | {
+      readonly step: 'starting';
+      readonly plan: OperationPlan | null;
+      readonly since: number;
+      readonly requestId: string;
+    }
+  /**
+   * `retry` is set if the operation may have been started. A repeated request with its id starts the operation only
+   * once.
+   */
+  | {
+      readonly step: 'refused';
+      readonly during: 'plan' | 'start';
+      readonly error: WireError;
+      readonly retry: { readonly plan: OperationPlan | null; readonly requestId: string } | null;
+    }
+  | {
+      readonly step: 'watching';
+      readonly operation: string;
+      readonly askedAt: number;
+      readonly error: WireError | null;
+    };
+
+export interface MenuItem {
+  /** Id of the command. */
+  readonly command: string;
+  /** The digit key that chooses the item; null if it can be chosen only with the cursor. */
+  readonly digit: number | null;
+}
+
+export type Overlay =
+  | ChangeOverlay
+  | UndoOverlay
+  | PreparingOverlay
+  | { readonly kind: 'help'; readonly top: number }
+  | { readonly kind: 'palette'; readonly input: TextInput; readonly index: number; readonly recall: number }
+  | { readonly kind: 'menu'; readonly title: string; readonly items: readonly MenuItem[]; readonly index: number }
+  | {
+      readonly kind: 'workflow';
+      /** Distinguishes answers for this dialog from those for a closed one. */
+      readonly number: number;
+      readonly aim: WorkflowAim;
+      readonly parameters: ParametersView;
+      readonly input: TextInput;
+      readonly top: number;
+      /** Whether the entities that a restore would change are listed. */
+      readonly lists?: boolean;
+      readonly phase: WorkflowPhase;
+    };
+/** The dialog that is shown while a snapshot is sent to the leader, before the checks of a restore. */
+export interface PreparingOverlay {
+  readonly kind: 'preparing';
+  readonly number: number;
+  readonly node: string;
+  readonly name: string;
+  readonly since: number;
+  /** Null while the controller that holds the file is reading it. */
+  readonly file: { readonly sha256: string; readonly sizeBytes: number } | null;
+  readonly progress: string;
+  readonly asking: boolean;
+  readonly notBefore: number;
+  readonly error: WireError | null;
+}
+
+/** The change of one entity, from the editor to the leader's answer. */
+export interface ChangeOverlay {
+  readonly kind: 'change';
+  /** Distinguishes answers for this dialog from those for a closed one. */
+  readonly number: number;
+  readonly aim: 'create' | 'update' | 'delete';
+  readonly entityKind: string;
+  /** The entity before the change; null for a new one. */
+  readonly base: Entity | null;
+  /** The operator's last text, kept after every refusal. */
+  readonly text: string;
+  readonly document: EntityDocument | null;
+  readonly input: TextInput;
+  readonly top: number;
+  readonly phase: ChangePhase;
+}
+
+export type ChangePhase =
+  /** The editor controls the terminal. */
+  | { readonly step: 'editing' }
+  | { readonly step: 'invalid'; readonly error: WireError }
+  /** The dialog shows the differences and waits for the confirmation. */
+  | { readonly step: 'shown' }
+  /** The entity is being read again, because it was changed concurrently. */
+  | { readonly step: 'reading' }
+  | { readonly step: 'writing'; readonly since: number; readonly requestId: string }
+  /** `requestId` is set if the change may have been written. A repeated request with this id writes it only once. */
+  | { readonly step: 'refused'; readonly error: WireError; readonly requestId: string | null };
+
+export type WorkflowOverlay = Extract<Overlay, { kind: 'workflow' }>;
+
+export interface UndoOverlay {
+  readonly kind: 'undo';
+  /** Distinguishes answers for this dialog from those for a closed one. */
+  readonly number: number;
+  /** The position of the change, formatted as text. */
+  readonly change: string;
+  /** Whether to undo only this entity's change, and not the other changes of the same command. */
+  readonly only: boolean;
+  /** Later changes up to this index may be overwritten. If it is 0, none may be. */
+  readonly overwrite: number;
+  readonly input: TextInput;
+  readonly top: number;
+  readonly phase: UndoPhase;
+}
+
+export type UndoPhase =
+  | { readonly step: 'planning'; readonly since: number }
+  | { readonly step: 'planned'; readonly plan: UndoPlan }
+  | { readonly step: 'undoing'; readonly plan: UndoPlan; readonly since: number; readonly requestId: string }
+  /** `retry` is set if the change may have been undone. A repeated request with its id undoes the change only once. */
+  | {
+      readonly step: 'refused';
+      readonly error: WireError;
+      readonly retry: { readonly plan: UndoPlan; readonly requestId: string } | null;
+    };
