@@ -3,8 +3,8 @@
  * from this table; docs/errors.md is generated from it.
  */
 import * as z from 'zod';
-import { systemFailureOf } from './system-errors.js';
-import { plainWords } from './text/schema-problem.js';
+import { plainWords } from './util/schema-problem.js';
+import { systemFailureOf } from './util/system-errors.js';
 
 interface ErrorEntry {
   readonly meaning: string;

@@ -5,7 +5,7 @@
 import { comparable, type Position } from './position.js';
 import type { Rollout } from './schemas/rollout.js';
 import type { RouterView } from './schemas/router.js';
-import { formatCount } from './text/words.js';
+import { formatCount } from './util/words.js';
 
 /**
  * How far a router has applied the model. `received` means that its program does not report, so it is unknown whether

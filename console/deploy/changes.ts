@@ -19,7 +19,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { QuorateError } from '../../messaging/errors.js';
-import { reasonOf } from '../../messaging/text/text-file.js';
+import { reasonOf } from '../../messaging/util/text-file.js';
 import type { HostFile, Ownership, Service } from './services.js';
 import { idOf, outputOf, run, stopped, unitState } from './system.js';
 

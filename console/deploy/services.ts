@@ -1,7 +1,7 @@
 /** Describes the services of a host as data: users, folders, files and units. Reads only the units that the package ships. */
 import { join } from 'node:path';
 import { userClaimsOf } from '../../messaging/nats/creds.js';
-import { readTextFile } from '../../messaging/text/text-file.js';
+import { readTextFile } from '../../messaging/util/text-file.js';
 import { routerConfig } from '../admin/auth/router-config.js';
 import type { EnrolmentToken } from '../admin/auth/token.js';
 import { withSettings } from '../admin/config-edit.js';

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, openSync } from 'node:fs';
 import { QuorateError } from '../../messaging/errors.js';
-import { reasonOf } from '../../messaging/text/text-file.js';
+import { reasonOf } from '../../messaging/util/text-file.js';
 
 export interface RemoteInstallation {
   readonly user: string;

@@ -7,7 +7,7 @@ import { openConnection } from '../../messaging/nats/connection.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { subjectsOf } from '../../messaging/subjects.js';
-import { hasLogField } from '../../messaging/text/log-line.js';
+import { hasLogField } from '../../messaging/util/log-line.js';
 import type { Bundle } from './bundle.js';
 import * as at from './layout.js';
 import { logOf, stopped, unitState, withLog } from './system.js';

@@ -1,7 +1,7 @@
 /** Runs the system programs that an installation needs: the systemd tools, and the tools that manage users. */
 import { spawnSync } from 'node:child_process';
 import { QuorateError } from '../../messaging/errors.js';
-import { shellWord } from '../../messaging/text/shell-word.js';
+import { shellWord } from '../../messaging/util/shell-word.js';
 
 /** Timeout for a program. It is longer than a unit may take to stop. */
 const runMaxMs = 120_000;

@@ -5,7 +5,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { QuorateError } from '../../messaging/errors.js';
-import { readTextFile } from '../../messaging/text/text-file.js';
+import { readTextFile } from '../../messaging/util/text-file.js';
 
 export async function editText(text: string, fileName: string, env: NodeJS.ProcessEnv): Promise<string> {
   const editor = env['VISUAL'] || env['EDITOR'] || 'vi';

@@ -5,7 +5,7 @@ import { findKind, type Spec } from '../../messaging/kinds/index.js';
 import { revokedTag } from '../../messaging/revocation.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import { policySides } from '../../messaging/selection.js';
-import { shellOperands } from '../../messaging/text/shell-word.js';
+import { shellOperands } from '../../messaging/util/shell-word.js';
 import { type FieldChange, fieldChanges } from '../presentation/field-changes.js';
 import { atPlace, type EntityRules } from './entity-rules.js';
 import { hasKeyTags } from './key-tags.js';

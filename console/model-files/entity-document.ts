@@ -13,7 +13,7 @@ import {
   entityNameSchema,
   specFields,
 } from '../../messaging/schemas/model.js';
-import { firstProblem, plainWords } from '../../messaging/text/schema-problem.js';
+import { firstProblem, plainWords } from '../../messaging/util/schema-problem.js';
 import { toYaml } from './serialize.js';
 import { asNumber, asText, specValues } from './spec-values.js';
 import { type YamlDocument, yamlDocuments, yamlError } from './typed-yaml.js';

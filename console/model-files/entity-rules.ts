@@ -1,6 +1,5 @@
 /** The rules that controllers apply to each entity, so that a whole file can be checked before its first entity is written. */
 
-import { compiled } from '../../messaging/compiled-schema.js';
 import { QuorateError, validate } from '../../messaging/errors.js';
 import { type FeatureGate, featureGates } from '../../messaging/feature-gates.js';
 import { configReferences } from '../../messaging/kinds/config.js';
@@ -13,6 +12,7 @@ import { checkId, checkImportedVersion, checkName, checkTags } from '../../messa
 import { type Entity, type EntityPatch, entityDraftSchema } from '../../messaging/schemas/model.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { policySides } from '../../messaging/selection.js';
+import { compiled } from '../../messaging/util/compiled-schema.js';
 import { softwareVersion } from '../../messaging/version.js';
 
 /** An entity to create. If it has no id, the leader assigns one. */

@@ -5,12 +5,12 @@
  */
 
 import * as z from 'zod';
-import { compiled } from '../../messaging/compiled-schema.js';
 import { byKindAndId, entitiesSha256 } from '../../messaging/entity-hash.js';
 import { isJsonMap } from '../../messaging/kinds/document.js';
 import { positionSchema } from '../../messaging/position.js';
 import { type Entity, entitySchema } from '../../messaging/schemas/model.js';
-import { firstProblem, plainWords } from '../../messaging/text/schema-problem.js';
+import { compiled } from '../../messaging/util/compiled-schema.js';
+import { firstProblem, plainWords } from '../../messaging/util/schema-problem.js';
 import { invalidImport } from './invalid-import.js';
 import { toJson, toYaml } from './serialize.js';
 import { specValues } from './spec-values.js';

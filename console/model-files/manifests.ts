@@ -5,7 +5,7 @@ import { readdirSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { QuorateError } from '../../messaging/errors.js';
 import { isJsonMap } from '../../messaging/kinds/document.js';
-import { reasonOf } from '../../messaging/text/text-file.js';
+import { reasonOf } from '../../messaging/util/text-file.js';
 import { type EntityDocument, readDocument } from './entity-document.js';
 import type { Draft } from './entity-rules.js';
 import { exportFormat } from './export-file.js';

@@ -13,7 +13,7 @@ import * as z from 'zod';
 import { identifierPattern } from '../../messaging/identifiers.js';
 import type { SchemaChecker } from '../../messaging/kinds/json-schema.js';
 import { entityIdSchema } from '../../messaging/schemas/model.js';
-import { firstProblem, plainWords } from '../../messaging/text/schema-problem.js';
+import { firstProblem, plainWords } from '../../messaging/util/schema-problem.js';
 import { invalidImport } from './invalid-import.js';
 import { isCutOff, madeFrom } from './made-id.js';
 import { configSchema, configTypeSchema, OpenZitiConfigs } from './openziti-configs.js';

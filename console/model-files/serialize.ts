@@ -3,7 +3,7 @@
  * Control characters and marks that change the writing direction are escaped.
  */
 import { Document, type ScalarTag, visit } from 'yaml';
-import { escapedDocument, leftUnescaped } from '../../messaging/text/escapes.js';
+import { escapedDocument, leftUnescaped } from '../../messaging/util/escapes.js';
 import { inTypographicQuotes } from './typed-yaml.js';
 
 export function toJson(value: unknown, indent?: number): string {

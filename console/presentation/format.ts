@@ -1,7 +1,7 @@
 /** Formats numbers, durations and times for operators. Pure: the caller passes the time. */
 import { formatPosition, type Position } from '../../messaging/position.js';
-import type { Phrase } from '../../messaging/text/phrase.js';
-import { formatClock, formatCount, formatDuration } from '../../messaging/text/words.js';
+import type { Phrase } from '../../messaging/util/phrase.js';
+import { formatClock, formatCount, formatDuration } from '../../messaging/util/words.js';
 
 export {
   byText,
@@ -12,7 +12,7 @@ export {
   inOrder,
   listed,
   plural,
-} from '../../messaging/text/words.js';
+} from '../../messaging/util/words.js';
 
 /** A rate with a sensible number of digits: `0`, `0.4`, `12`, `1,204`. */
 export function formatRate(value: number): string {

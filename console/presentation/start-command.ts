@@ -1,5 +1,5 @@
 /** The command that starts a controller, ready to be pasted into a shell. */
-import { shellOption } from '../../messaging/text/shell-word.js';
+import { shellOption } from '../../messaging/util/shell-word.js';
 
 /** A list is joined by commas, `true` is a flag without a value, and `false` or `undefined` leaves the flag out. */
 export type FlagValue = string | readonly string[] | boolean | undefined;

@@ -3,7 +3,7 @@
  * Everything on the screen passes through here, so that no line is wider than planned.
  */
 import { eastAsianWidth } from 'get-east-asian-width';
-import { asPhrase, type Phrase } from '../../messaging/text/phrase.js';
+import { asPhrase, type Phrase } from '../../messaging/util/phrase.js';
 
 const ascii = /^[\x20-\x7e]*$/;
 /**

@@ -3,7 +3,7 @@
 import { existsSync, promises, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { QuorateError } from '../../messaging/errors.js';
-import { readTextFile } from '../../messaging/text/text-file.js';
+import { readTextFile } from '../../messaging/util/text-file.js';
 import { userFolder } from '../local/user-folders.js';
 import { invisibleCause, parseYaml } from '../model-files/typed-yaml.js';
 import type { Keymap } from './key-bindings.js';

@@ -2,7 +2,7 @@
  * The commands that appear in remedies. The command line and the console spell them differently, so the caller supplies
  * them.
  */
-import { shellOperands } from '../text/shell-word.js';
+import { shellOperands } from '../util/shell-word.js';
 export interface RemedyCommands {
   readonly join: (id: string) => string;
   readonly remove: (id: string) => string;

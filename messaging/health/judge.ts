@@ -4,8 +4,8 @@
  * counts as healthy.
  */
 import type { ConfigurationView, NodeStatus } from '../schemas/status.js';
-import { joinPhrases, type Phrase, volatile } from '../text/phrase.js';
-import { formatClock, formatCount, formatDuration, inOrder, listed, plural } from '../text/words.js';
+import { joinPhrases, type Phrase, volatile } from '../util/phrase.js';
+import { formatClock, formatCount, formatDuration, inOrder, listed, plural } from '../util/words.js';
 import { type RemedyCommands, shellCommands } from './commands.js';
 import { insecureReasons } from './insecurity.js';
 import type { Level } from './level.js';

@@ -4,7 +4,7 @@
  */
 
 import type { ConfigurationView, NodeStatus, ProgressView } from '../schemas/status.js';
-import { byText } from '../text/words.js';
+import { byText } from '../util/words.js';
 import { goneAfterMs, silentAfterMs, staleAfterMs } from './limits.js';
 
 /** The last status of a controller, and the local time at which this process received it. */

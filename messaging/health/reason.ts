@@ -1,4 +1,4 @@
-import { asPhrase, type Phrase } from '../text/phrase.js';
+import { asPhrase, type Phrase } from '../util/phrase.js';
 import type { Level } from './level.js';
 
 /** A sentence about the health of a cluster. */

@@ -3,8 +3,8 @@
  * themselves and each other.
  */
 import type { ConfigurationView } from '../schemas/status.js';
-import { joinPhrases, type Phrase, volatile } from '../text/phrase.js';
-import { formatCount, formatDuration, inOrder, listed, plural } from '../text/words.js';
+import { joinPhrases, type Phrase, volatile } from '../util/phrase.js';
+import { formatCount, formatDuration, inOrder, listed, plural } from '../util/words.js';
 import type { RemedyCommands } from './commands.js';
 import type { Level } from './level.js';
 import { contactMsMax, lagEntriesMax, silentAfterMs, staleAfterMs } from './limits.js';

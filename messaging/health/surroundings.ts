@@ -3,8 +3,8 @@
  * servers.
  */
 
-import { volatile } from '../text/phrase.js';
-import { formatDuration } from '../text/words.js';
+import { volatile } from '../util/phrase.js';
+import { formatDuration } from '../util/words.js';
 import { clockOffsetMsMax } from './limits.js';
 import { type ClusterFacts, configurationOf, isFresh } from './members.js';
 import { type Reason, statementOf } from './reason.js';

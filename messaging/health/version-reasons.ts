@@ -1,6 +1,6 @@
 /** Findings about a cluster whose members run different versions: which members are behind, and which features wait for them. */
 import { featureGateNames, featureGates, understandsGate } from '../feature-gates.js';
-import { inOrder, plural } from '../text/words.js';
+import { inOrder, plural } from '../util/words.js';
 import type { MemberRow } from './members.js';
 import type { Reason } from './reason.js';
 

@@ -3,7 +3,7 @@
  * process is running, so a voter counts only if it also stores and acknowledges entries.
  */
 import type { ConfigurationView, NodeStatus, ProgressView } from '../schemas/status.js';
-import { inOrder } from '../text/words.js';
+import { inOrder } from '../util/words.js';
 import { acknowledgedMsMax } from './limits.js';
 
 /**

@@ -1,5 +1,5 @@
 /** Describes the cause of an incident in one line. */
-import { formatDuration, listed } from '../text/words.js';
+import { formatDuration, listed } from '../util/words.js';
 
 /** The predicate of each fact about a controller, for one subject and for several. */
 const predicates = {

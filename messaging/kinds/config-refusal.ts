@@ -3,7 +3,7 @@
  * that both use the same words.
  */
 import { QuorateError } from '../errors.js';
-import { shellOperands } from '../text/shell-word.js';
+import { shellOperands } from '../util/shell-word.js';
 import type { SchemaProblem } from './json-schema.js';
 
 export function invalidSchema({ field, message }: SchemaProblem): QuorateError {

@@ -1,6 +1,6 @@
 /** The rules for a field that holds nested JSON: the data of a config, and the schema of its type. */
 import * as z from 'zod';
-import { formatCount } from '../text/words.js';
+import { formatCount } from '../util/words.js';
 
 /** Maximum size of a document as compact JSON. */
 export const documentBytesMax = 64 * 1024;

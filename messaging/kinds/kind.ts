@@ -1,8 +1,8 @@
 /** Defines kinds of entities, and the field types that they share. */
 import * as z from 'zod';
-import { compiled } from '../compiled-schema.js';
 import { QuorateError } from '../errors.js';
-import { plainWords } from '../text/schema-problem.js';
+import { compiled } from '../util/compiled-schema.js';
+import { plainWords } from '../util/schema-problem.js';
 
 export interface EntityReference {
   readonly kind: string;

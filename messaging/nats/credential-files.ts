@@ -6,8 +6,8 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { QuorateError } from '../errors.js';
-import { shellWord } from '../text/shell-word.js';
-import { readTextFile } from '../text/text-file.js';
+import { shellWord } from '../util/shell-word.js';
+import { readTextFile } from '../util/text-file.js';
 import { formatCreds, parseCreds } from './creds.js';
 import { publicKeyOf } from './nkeys.js';
 

@@ -1,7 +1,7 @@
 /** Finds when the credentials of a connection expire, so that they can be renewed in time. */
 import { X509Certificate } from 'node:crypto';
 import * as z from 'zod';
-import { readTextFile } from '../text/text-file.js';
+import { readTextFile } from '../util/text-file.js';
 import type { TlsFiles } from './credential-files.js';
 
 export interface Expiry {

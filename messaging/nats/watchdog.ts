@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NatsConnection } from 'nats';
-import { slottedDelay } from '../time-slots.js';
+import { slottedDelay } from '../util/time-slots.js';
 
 /** Minimum time without an answer after which the client reconnects. */
 const patienceMinMs = 1_000;

@@ -13,12 +13,12 @@ import {
   type SyncRequest,
   syncReplySchema,
 } from '../schemas/router.js';
-import { slottedDelay } from '../time-slots.js';
+import { Emitter } from '../util/emitter.js';
+import { slottedDelay } from '../util/time-slots.js';
 import type { ApplyHandler } from './applier.js';
 import { ChangeQueue } from './change-queue.js';
 import type { RouterClient, RouterCounters, RouterEvents, RouterLog, RouterOptions, StaleModel } from './client-api.js';
 import { type RouterClock, realClock } from './clock.js';
-import { Emitter } from './emitter.js';
 import { EndpointFileWriter, type EndpointFinding, endpointFileName, readEndpointFile } from './endpoint-file.js';
 import { frozen } from './frozen.js';
 import { routerLimits as limits } from './limits.js';

@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import * as z from 'zod';
 import type { EndpointList } from '../schemas/router.js';
-import { isNotFound, parseOrUndefined, replaceFile } from './atomic-file.js';
+import { isNotFound, parseOrUndefined, replaceFile } from '../util/atomic-file.js';
 import { decideEndpoints } from './endpoints.js';
 
 export const endpointFileName = 'endpoints.json';

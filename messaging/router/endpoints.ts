@@ -6,7 +6,7 @@ import * as z from 'zod';
 import { comparable, formatPosition, positionSchema, relateTimelines } from '../position.js';
 import { supportedVersions } from '../protocol.js';
 import { type EndpointList, endpointListSchema, endpointSchema } from '../schemas/router.js';
-import { firstProblem, plainWords } from '../text/schema-problem.js';
+import { firstProblem, plainWords } from '../util/schema-problem.js';
 
 /** The rule by which a list was refused. */
 export type EndpointRule =

@@ -1,7 +1,6 @@
 /** The router's NATS connection and subscriptions. This module decodes and validates messages; decisions are made elsewhere. */
 import type { z } from 'zod';
 import { parseJson } from '../api-client.js';
-import { compiled } from '../compiled-schema.js';
 import { toQuorateError } from '../errors.js';
 import {
   type ConnectionOptions,
@@ -14,6 +13,7 @@ import { entityChangeEventSchema } from '../schemas/events.js';
 import type { ModelChange } from '../schemas/model.js';
 import { type RouterDirect, routerDirectSchema } from '../schemas/router.js';
 import { type RouterVerb, subjectsOf } from '../subjects.js';
+import { compiled } from '../util/compiled-schema.js';
 import type { RouterClock } from './clock.js';
 import { routerLimits as limits } from './limits.js';
 

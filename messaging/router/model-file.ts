@@ -9,9 +9,9 @@ import { byKindAndId, EntityHash, entitiesSha256 } from '../entity-hash.js';
 import { type Position, positionSchema, relateTimelines } from '../position.js';
 import { type Entity, entitySchema } from '../schemas/model.js';
 import type { EndpointList } from '../schemas/router.js';
-import { formatDuration } from '../text/words.js';
+import { isNotFound, parseOrUndefined, replaceFile } from '../util/atomic-file.js';
+import { formatDuration } from '../util/words.js';
 import { softwareVersion } from '../version.js';
-import { isNotFound, parseOrUndefined, replaceFile } from './atomic-file.js';
 import { routerLimits as limits } from './limits.js';
 
 export const modelFileName = 'model.json';

@@ -7,9 +7,9 @@ import { readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toQuorateError } from '../errors.js';
 import type { Position } from '../position.js';
-import { plural } from '../text/words.js';
+import { isNotFound } from '../util/atomic-file.js';
+import { plural } from '../util/words.js';
 import type { NewAlarm } from './alerts.js';
-import { isNotFound } from './atomic-file.js';
 import type { RouterClock } from './clock.js';
 import { routerLimits as limits } from './limits.js';
 import {

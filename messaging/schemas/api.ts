@@ -7,7 +7,7 @@ import { type WireError, wireErrorSchema } from '../errors.js';
 import { nodeIdSchema, requestIdSchema } from '../identifiers.js';
 import { positionSchema } from '../position.js';
 import { messageVersionSchema } from '../protocol.js';
-import { logLevels } from '../text/log-line.js';
+import { logLevels } from '../util/log-line.js';
 import { changeCountSchema, changeNameSchema, pastChangeSchema, undoPlanSchema } from './changes.js';
 import { historyPageSchema, historyParamsSchema } from './history.js';
 import {

@@ -1,4 +1,4 @@
-import { slottedDelay } from '../../messaging/time-slots.js';
+import { slottedDelay } from '../../messaging/util/time-slots.js';
 
 /** The source of time: a real clock in production, and a virtual one in the simulator. */
 export interface Clock {

@@ -2,8 +2,8 @@
 
 import type { ConnectionOptions } from '../../messaging/nats/connection.js';
 import type { VersionRange } from '../../messaging/protocol.js';
-import type { LogFormat } from '../../messaging/text/log-line.js';
-import type { LogOutput } from '../../messaging/text/log-output.js';
+import type { LogFormat } from '../../messaging/util/log-line.js';
+import type { LogOutput } from '../../messaging/util/log-output.js';
 import type { CompactionPolicy } from '../member/disk/compaction.js';
 import type { MemberTiming } from '../member/timing.js';
 import type { ModeChangeStep } from '../storage/index.js';

@@ -12,7 +12,7 @@ import { lackSentence, lacksOf } from '../../messaging/nats/security.js';
 import { ownFirst } from '../../messaging/nats/server-order.js';
 import { protocolMaxVariable, supportedVersions } from '../../messaging/protocol.js';
 import { subjectsOf } from '../../messaging/subjects.js';
-import { LogOutput } from '../../messaging/text/log-output.js';
+import { LogOutput } from '../../messaging/util/log-output.js';
 import { softwareVersion } from '../../messaging/version.js';
 import { systemClock } from '../member/clock.js';
 import {

@@ -5,7 +5,7 @@
 import { accessSync, closeSync, constants, fdatasyncSync, openSync, statfsSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
-import { shellWord } from '../../messaging/text/shell-word.js';
+import { shellWord } from '../../messaging/util/shell-word.js';
 import { sideFiles, sizeOf, trialWrite } from './directory/files.js';
 import { type Connection, Database } from './sqlite.js';
 

@@ -3,7 +3,7 @@
  * removed again, and the operation records the reason.
  */
 import type { OperationParameters } from '../../messaging/index.js';
-import { formatCount } from '../../messaging/text/words.js';
+import { formatCount } from '../../messaging/util/words.js';
 import { gatesBeyond } from '../model/index.js';
 import { membersOf } from '../raft/index.js';
 import { candidate, cluster, member } from './checks/index.js';

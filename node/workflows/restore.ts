@@ -5,7 +5,7 @@
  */
 import { toQuorateError } from '../../messaging/errors.js';
 import { formatPosition } from '../../messaging/position.js';
-import { formatCount } from '../../messaging/text/words.js';
+import { formatCount } from '../../messaging/util/words.js';
 import { pauseStep, resumeStep, switchStep } from '../model/index.js';
 import { membersOf, votersOf } from '../raft/index.js';
 import type { RestoreFile } from './actions.js';

@@ -4,7 +4,7 @@
  * step `count-by-legacy`, a cluster of one remains, and the operation may be started again.
  */
 
-import { formatCount } from '../../messaging/text/words.js';
+import { formatCount } from '../../messaging/util/words.js';
 import { membersOf } from '../raft/index.js';
 import { cluster, member, mode } from './checks/index.js';
 import type { ParametersOf, Step, Verification, Work, Workflow } from './definition.js';

@@ -4,7 +4,7 @@
  * process. While it is under way, no other operation begins, and no feature gate is raised.
  */
 import type { WorkflowParameters } from '../../messaging/index.js';
-import { formatCount } from '../../messaging/text/words.js';
+import { formatCount } from '../../messaging/util/words.js';
 import { cluster, member } from './checks/index.js';
 import type { ParametersOf, Step, Verification, Work, Workflow } from './definition.js';
 import { type Facts, heardOf, statusFreshMs } from './facts.js';

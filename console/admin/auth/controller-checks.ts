@@ -5,7 +5,7 @@ import { type ClusterFacts, configurationOf, heard, membershipIn } from '../../.
 import { spareVoters } from '../../../messaging/health/voters.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { listed, plural } from '../../../messaging/text/words.js';
+import { listed, plural } from '../../../messaging/util/words.js';
 
 export interface KeyLoss {
   readonly id: string;

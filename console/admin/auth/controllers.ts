@@ -7,7 +7,7 @@ import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { ApiParams, ApiResult } from '../../../messaging/schemas/api.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { shellOperands } from '../../../messaging/text/shell-word.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { type Access, keyPathOf, registrar, withControllers } from './access.js';
 import { wasRevoked } from './deployment.js';
 import { FolderError } from './folder-flags.js';

@@ -7,7 +7,7 @@ import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../../messaging/identifiers.js';
 import { operatorAccesses, type Principal } from '../../../messaging/nats/permissions.js';
-import { shellOperands } from '../../../messaging/text/shell-word.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { FolderError, notInFolder, routerHasKey } from './folder-flags.js';
 import { hostAndPort, plainHost } from './host.js';
 

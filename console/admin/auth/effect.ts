@@ -1,5 +1,5 @@
 /** The observed effect of a change of keys on the NATS servers. */
-import { listed, plural } from '../../../messaging/text/words.js';
+import { listed, plural } from '../../../messaging/util/words.js';
 
 export interface ServerEffect {
   /** The server's address; for a leaf node, its {@link leafLabel}. */

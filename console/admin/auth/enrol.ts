@@ -2,15 +2,15 @@
 
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
-import { makeDirectory } from '../../../messaging/make-directory.js';
 import { asRequestError, type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
 import { formatCreds, userClaimsOf, writeSecretFile as write } from '../../../messaging/nats/creds.js';
 import { createKeyPair, publicKeyOf } from '../../../messaging/nats/nkeys.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import { enrolmentReplySchema } from '../../../messaging/schemas/enrolment.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
-import { shellOperands } from '../../../messaging/text/shell-word.js';
-import { readTextFile } from '../../../messaging/text/text-file.js';
+import { makeDirectory } from '../../../messaging/util/make-directory.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { readTextFile } from '../../../messaging/util/text-file.js';
 import { obtainCreds } from './key-request.js';
 import { configuredRouter, routerConfig, routerFilesIn } from './router-config.js';
 import type { EnrolmentToken } from './token.js';

@@ -4,7 +4,7 @@
  */
 import { resolve } from 'node:path';
 import { type ErrorCode, QuorateError } from '../../../messaging/errors.js';
-import { shellOperands, shellWord } from '../../../messaging/text/shell-word.js';
+import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
 
 export const defaultFolder = 'quorate-auth';
 

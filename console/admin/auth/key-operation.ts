@@ -16,7 +16,7 @@ import {
   type OperationView,
   revokeStepName,
 } from '../../../messaging/schemas/operations.js';
-import { shellOperands } from '../../../messaging/text/shell-word.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { type Access, flagsOf, withControllers } from './access.js';
 import { isQuorumHeard } from './controller-checks.js';
 import type { ControllerFacts } from './controllers.js';

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { tryLogin } from '../../../messaging/nats/login-trial.js';
 import { createKeyPair, publicKeyOf } from '../../../messaging/nats/nkeys.js';
-import { readTextFile } from '../../../messaging/text/text-file.js';
+import { readTextFile } from '../../../messaging/util/text-file.js';
 import { commandLineOf } from '../../local/command-line.js';
 import { type Access, commonOptions } from './access.js';
 import { type Deployment, withoutExpired } from './deployment.js';

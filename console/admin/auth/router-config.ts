@@ -1,7 +1,7 @@
 /** The files and settings that an enrolment gives to a router. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { readTextFile } from '../../../messaging/text/text-file.js';
+import { readTextFile } from '../../../messaging/util/text-file.js';
 import { toYaml } from '../../model-files/serialize.js';
 import { parseYaml, yamlError } from '../../model-files/typed-yaml.js';
 import { withSettings } from '../config-edit.js';

@@ -10,8 +10,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError, validate } from '../../../messaging/errors.js';
 import { writeSecretFile } from '../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../messaging/nats/nkeys.js';
-import { shellWord } from '../../../messaging/text/shell-word.js';
-import { readTextFile, reasonOf } from '../../../messaging/text/text-file.js';
+import { shellWord } from '../../../messaging/util/shell-word.js';
+import { readTextFile, reasonOf } from '../../../messaging/util/text-file.js';
 import { type Certificate, makeAuthority, makeServerCertificate } from './certificate.js';
 import {
   type Deployment,

@@ -15,7 +15,7 @@ import { expiriesOf } from '../../../messaging/nats/expiry.js';
 import { denialOf } from '../../../messaging/nats/failure.js';
 import { isLoopback } from '../../../messaging/nats/security.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
-import { readTextFile } from '../../../messaging/text/text-file.js';
+import { readTextFile } from '../../../messaging/util/text-file.js';
 import type { NatsFacts, Role, RouteFacts, ServerFacts } from './facts.js';
 import { tryLimits } from './limits.js';
 import { type Certificate, probeServer, type TlsGiven } from './server-probe.js';

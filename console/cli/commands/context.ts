@@ -3,7 +3,7 @@
 import { resolve } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
-import { shellOption } from '../../../messaging/text/shell-word.js';
+import { shellOption } from '../../../messaging/util/shell-word.js';
 import { type ContextMark, markColors } from '../../presentation/context-mark.js';
 import { clientSettings, setting, watchSetting, yesSetting } from '../config/common.js';
 import {

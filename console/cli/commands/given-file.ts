@@ -1,5 +1,5 @@
 /** Reads a file that is named on the command line; `-` means standard input. */
-import { readTextFile, readTextStream, type TextFileOptions } from '../../../messaging/text/text-file.js';
+import { readTextFile, readTextStream, type TextFileOptions } from '../../../messaging/util/text-file.js';
 
 export function nameOfGiven(file: string): string {
   return file === '-' ? 'standard input' : file;

@@ -6,7 +6,7 @@ import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { newRequestId, nthRequestId } from '../../../messaging/identifiers.js';
 import { type ApiVerb, apiVerbs } from '../../../messaging/schemas/api.js';
-import { shellOperands, shellOption } from '../../../messaging/text/shell-word.js';
+import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 
 /**
  * Wraps a client so that its changes carry request ids derived from `given`. If the outcome of a change is unknown, the

@@ -1,7 +1,7 @@
 /** Signal handling and log output for long-running commands, such as controllers and routers. */
 import { isatty } from 'node:tty';
-import type { LogFormat } from '../../../messaging/text/log-line.js';
-import { LogOutput } from '../../../messaging/text/log-output.js';
+import type { LogFormat } from '../../../messaging/util/log-line.js';
+import { LogOutput } from '../../../messaging/util/log-output.js';
 import type { CommandContext } from './command.js';
 
 const standardError = 2;

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
-import { readTextFile } from '../../../messaging/text/text-file.js';
+import { readTextFile } from '../../../messaging/util/text-file.js';
 import { userFolder } from '../../local/user-folders.js';
 import { singleYaml, yamlError } from '../../model-files/typed-yaml.js';
 import { didYouMean } from '../../presentation/suggest.js';

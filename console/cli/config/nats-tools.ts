@@ -8,7 +8,7 @@ import { unescape as percentDecoded } from 'node:querystring';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import { userInfoPattern, withoutUserInfo } from '../../../messaging/nats/security.js';
-import { readTextFile } from '../../../messaging/text/text-file.js';
+import { readTextFile } from '../../../messaging/util/text-file.js';
 import { userFolder } from '../../local/user-folders.js';
 import { connectionSettings as own } from './common.js';
 import { type Given, type Sources, sourceOf } from './resolve.js';

@@ -3,7 +3,7 @@
  * default. Errors name the source of the value.
  */
 import { QuorateError } from '../../../messaging/errors.js';
-import { plainWords } from '../../../messaging/text/schema-problem.js';
+import { plainWords } from '../../../messaging/util/schema-problem.js';
 import type { ConfigFile } from './file.js';
 import type { Setting, SettingTable, SettingValues } from './setting.js';
 

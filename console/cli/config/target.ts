@@ -3,7 +3,7 @@
  * a config file in the current folder and the context in use name different clusters, the operator must choose before anything is
  * changed.
  */
-import { shellOption } from '../../../messaging/text/shell-word.js';
+import { shellOption } from '../../../messaging/util/shell-word.js';
 import { clientSettings, configSetting, connectionSettings } from './common.js';
 import { type Context, contextKeys, withContext } from './contexts.js';
 import type { ConfigFile } from './file.js';

@@ -3,7 +3,7 @@
  * that they show, and lay them out.
  */
 import type { Position } from '../../../messaging/position.js';
-import type { Phrase } from '../../../messaging/text/phrase.js';
+import type { Phrase } from '../../../messaging/util/phrase.js';
 import type { ColumnHead } from '../fit-columns.js';
 import { formatCount, positionPhrase } from '../format.js';
 import { glyphs, type Level, type Tone } from '../tones.js';

@@ -1,7 +1,7 @@
 /** Everything that needs attention, worst first, with the remedies and their keys. */
 
 import { phraseOf } from '../../../messaging/health/reason.js';
-import { volatile } from '../../../messaging/text/phrase.js';
+import { volatile } from '../../../messaging/util/phrase.js';
 import { formatAge } from '../../presentation/format.js';
 import { glyphs } from '../../presentation/tones.js';
 import type { QuickFix } from '../state/actions/quick-fixes.js';

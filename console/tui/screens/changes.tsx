@@ -1,6 +1,6 @@
 import { formatPosition } from '../../../messaging/position.js';
 import type { PastChange, UndoObstacle, UndoPlan } from '../../../messaging/schemas/changes.js';
-import { volatile } from '../../../messaging/text/phrase.js';
+import { volatile } from '../../../messaging/util/phrase.js';
 import { formatAge, formatCount, formatTime } from '../../presentation/format.js';
 import { changeText, countsText, fieldsOf, fieldsOfStep, undoPartsText } from '../../presentation/past-changes.js';
 import { glyphs } from '../../presentation/tones.js';

@@ -4,7 +4,7 @@ import { leaderOf, membersOf } from '../../../messaging/health/members.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
-import { joinPhrases, volatile } from '../../../messaging/text/phrase.js';
+import { joinPhrases, volatile } from '../../../messaging/util/phrase.js';
 import { entityYaml } from '../../model-files/entity-document.js';
 import { memberState } from '../../presentation/columns/members.js';
 import { newestChange, routerBehind, routerState, routerSync } from '../../presentation/columns/routers.js';

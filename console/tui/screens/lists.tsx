@@ -1,7 +1,7 @@
 /** Screens that consist of one list: controllers, routers, the model by kind, events, operations. */
 import { Box } from 'ink';
 import { configurationOf } from '../../../messaging/health/members.js';
-import { joinPhrases, volatile } from '../../../messaging/text/phrase.js';
+import { joinPhrases, volatile } from '../../../messaging/util/phrase.js';
 import {
   formatAge,
   formatCount,

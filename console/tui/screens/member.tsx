@@ -5,8 +5,8 @@ import { phraseOf } from '../../../messaging/health/reason.js';
 import { gateText } from '../../../messaging/health/version-reasons.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { NodeStatus, ProgressView } from '../../../messaging/schemas/status.js';
-import { joinPhrases, volatile } from '../../../messaging/text/phrase.js';
-import { shellOption } from '../../../messaging/text/shell-word.js';
+import { joinPhrases, volatile } from '../../../messaging/util/phrase.js';
+import { shellOption } from '../../../messaging/util/shell-word.js';
 import { memberRole, memberState } from '../../presentation/columns/members.js';
 import {
   countsInWords,

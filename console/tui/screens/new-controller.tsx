@@ -1,7 +1,7 @@
 /** How to add a controller: the commands for its host, and how to join it once it runs. */
 
 import { leaderOf, mayJoin, membersOf } from '../../../messaging/health/members.js';
-import { shellOption } from '../../../messaging/text/shell-word.js';
+import { shellOption } from '../../../messaging/util/shell-word.js';
 import { startCommand } from '../../presentation/start-command.js';
 import { glyphs } from '../../presentation/tones.js';
 import { commandHint } from '../key-bindings.js';

@@ -1,7 +1,7 @@
 /** The overview of the cluster: reasons for attention, controllers, rates, routers and recent events. */
 import { Box, useIsScreenReaderEnabled } from 'ink';
 import { configurationOf, lastLeaderOf, leaderOf, membersOf } from '../../../messaging/health/members.js';
-import { joinPhrases, volatile } from '../../../messaging/text/phrase.js';
+import { joinPhrases, volatile } from '../../../messaging/util/phrase.js';
 import { isRejecting } from '../../presentation/columns/routers.js';
 import { formatCount, formatDuration, formatLatency, formatRate, plural } from '../../presentation/format.js';
 import { glyphs } from '../../presentation/tones.js';

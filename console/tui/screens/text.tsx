@@ -1,7 +1,7 @@
 /** Screens that consist of text. Functions produce the lines, which scroll together. */
 import { Box } from 'ink';
 import { createContext, useContext, useLayoutEffect } from 'react';
-import type { Phrase } from '../../../messaging/text/phrase.js';
+import type { Phrase } from '../../../messaging/util/phrase.js';
 import { formatCount } from '../../presentation/format.js';
 import { fitted, wrapPhrase } from '../../presentation/text.js';
 import type { Tone } from '../../presentation/tones.js';

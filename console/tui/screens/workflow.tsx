@@ -1,6 +1,6 @@
 import type { OperationPlan, OperationView } from '../../../messaging/index.js';
 import { isResumable } from '../../../messaging/schemas/operations.js';
-import { volatile } from '../../../messaging/text/phrase.js';
+import { volatile } from '../../../messaging/util/phrase.js';
 import { capital, formatAge, formatDuration, plural } from '../../presentation/format.js';
 import { knownUntil, operationState, resumptionSentences, titleOf } from '../../presentation/operation.js';
 import { entityTexts } from '../../presentation/restored-entities.js';

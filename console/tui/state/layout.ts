@@ -3,7 +3,7 @@
 import { keepersOf, membersOf } from '../../../messaging/health/members.js';
 import { phraseOf } from '../../../messaging/health/reason.js';
 import type { Reason } from '../../../messaging/health/reasons.js';
-import type { Phrase } from '../../../messaging/text/phrase.js';
+import type { Phrase } from '../../../messaging/util/phrase.js';
 import { wrap, wrapPhrase } from '../../presentation/text.js';
 import { reasonsOf } from './actions/quick-fixes.js';
 import { columnsMin, rowsMin } from './limits.js';

@@ -4,7 +4,7 @@
  * action to take, or the reason for refusing to start and the command that solves the problem.
  */
 import type { ErrorCode } from '../../../messaging/errors.js';
-import { shellOperands, shellOption } from '../../../messaging/text/shell-word.js';
+import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import { type DirectoryFacts, fitOf, fitValues } from '../../storage/directory/inspect.js';
 
 /** The start settings from the configuration and the command line. */

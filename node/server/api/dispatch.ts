@@ -1,5 +1,5 @@
 /** Validates one request against the table of verbs, and passes it to the handler of its verb. */
-import { compiled } from '../../../messaging/compiled-schema.js';
+
 import { QuorateError, validate } from '../../../messaging/errors.js';
 import { supportedVersions, type VersionRange } from '../../../messaging/protocol.js';
 import {
@@ -10,6 +10,7 @@ import {
   apiVerbs,
   sinceOf,
 } from '../../../messaging/schemas/api.js';
+import { compiled } from '../../../messaging/util/compiled-schema.js';
 import type { RequestContext } from '../../member/callers/requests.js';
 import type { Reading } from '../limits/answers.js';
 

@@ -12,7 +12,7 @@ import { basename, join } from 'node:path';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { BackupStatus } from '../../../messaging/schemas/status.js';
-import { shellOption } from '../../../messaging/text/shell-word.js';
+import { shellOption } from '../../../messaging/util/shell-word.js';
 import type { ModelMeta } from '../../model/index.js';
 import { type SnapshotFile, type SnapshotManifest, transferFolderName } from '../../storage/index.js';
 import type { BackupSchedule } from '../config.js';

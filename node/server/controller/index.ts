@@ -6,7 +6,7 @@
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { Timeline } from '../../../messaging/position.js';
 import type { NodeState } from '../../../messaging/schemas/status.js';
-import { shellOperands } from '../../../messaging/text/shell-word.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { Member } from '../../member/member.js';
 import { dropDamagedTail } from '../../storage/log/data-loss.js';
 import { answerPeer } from '../api/peers.js';

@@ -11,7 +11,7 @@ import {
   tokenTag,
 } from '../../../messaging/revocation.js';
 import type { Entity, EntityPatch } from '../../../messaging/schemas/model.js';
-import { shellOperands } from '../../../messaging/text/shell-word.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 
 export interface KeyRequest {
   readonly router: string;

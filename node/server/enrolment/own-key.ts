@@ -12,7 +12,7 @@ import { fileIdOf, readCreds, readSeed } from '../../../messaging/nats/credentia
 import { formatCreds, userClaimsOf, writeSecretFile } from '../../../messaging/nats/creds.js';
 import { createKeyPair, type KeyPair, publicKeyOf } from '../../../messaging/nats/nkeys.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
-import { shellOperands } from '../../../messaging/text/shell-word.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { Context } from '../context/index.js';
 
 const reconnectMaxMs = 8_000;

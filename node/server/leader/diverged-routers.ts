@@ -5,7 +5,7 @@
  * command with which an operator can decide.
  */
 import { formatPosition } from '../../../messaging/position.js';
-import { formatCount } from '../../../messaging/text/words.js';
+import { formatCount } from '../../../messaging/util/words.js';
 import type { Context } from '../context/index.js';
 import type { Objection, RouterService } from '../routers/index.js';
 

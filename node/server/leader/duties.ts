@@ -8,7 +8,7 @@ import { encode } from '@msgpack/msgpack';
 import { toQuorateError } from '../../../messaging/errors.js';
 import { comparable, type Position } from '../../../messaging/position.js';
 import type { Member as MemberRecord, NodeStatus } from '../../../messaging/schemas/status.js';
-import { shellOperands } from '../../../messaging/text/shell-word.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { Replica } from '../../member/replica.js';
 import { invitationOf } from '../../member/transport/peer-messages.js';
 import { type ChangeRow, encodeCommand, type ModelMeta } from '../../model/index.js';

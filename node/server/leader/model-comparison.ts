@@ -8,7 +8,7 @@
 import { type ModelComparison, minorityOf } from '../../../messaging/model-comparison.js';
 import type { Position } from '../../../messaging/position.js';
 import type { Alarm, NodeStatus } from '../../../messaging/schemas/status.js';
-import { shellOperands, shellOption } from '../../../messaging/text/shell-word.js';
+import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import type { Context } from '../context/index.js';
 import { UnverifiedMembers } from './unverified-members.js';
 

@@ -2,7 +2,7 @@
  * Every warning and error that a controller may log, with its meaning and remedy. The log accepts only these codes, and
  * docs/logs.md is generated from this table.
  */
-import type { LogLevel } from '../../../messaging/text/log-line.js';
+import type { LogLevel } from '../../../messaging/util/log-line.js';
 
 interface LogCode {
   readonly level: Extract<LogLevel, 'warn' | 'error'>;

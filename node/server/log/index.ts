@@ -2,11 +2,11 @@
  * The controller's log: JSON lines, or short coloured lines on a terminal. Each warning has a code from the table in
  * `codes.ts`. Warnings that may repeat often are written at most once a second. Secrets are removed from every line.
  */
-import { type LogFields, type LogFormat, type LogLevel, logLevels, logLine } from '../../../messaging/text/log-line.js';
+import { type LogFields, type LogFormat, type LogLevel, logLevels, logLine } from '../../../messaging/util/log-line.js';
 import type { Clock } from '../../member/clock.js';
 import { type FailureCode, logCode, type WarningCode } from './codes.js';
 
-export type { LogLevel } from '../../../messaging/text/log-line.js';
+export type { LogLevel } from '../../../messaging/util/log-line.js';
 
 export interface Log {
   debug(message: string, fields?: LogFields): void;

@@ -5,7 +5,7 @@
  */
 
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { shellOperands } from '../../../messaging/text/shell-word.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { ControllerFacts, Facts } from './facts.js';
 
 export interface Condition {

@@ -1,7 +1,7 @@
 /** Measures the resources of the process, and the delay of its event loop with a timer that is due every 250 ms. */
 import { readdirSync, statfsSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
-import { slottedDelay } from '../../../messaging/time-slots.js';
+import { slottedDelay } from '../../../messaging/util/time-slots.js';
 import type { Clock } from '../../member/clock.js';
 import { Histogram } from '../../member/histogram.js';
 import type { RuntimeFacts } from './facts.js';

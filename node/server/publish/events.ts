@@ -16,7 +16,7 @@ import {
 import { entityTypeOfKind } from '../../../messaging/schemas/model.js';
 import type { Alarm } from '../../../messaging/schemas/status.js';
 import type { Subjects } from '../../../messaging/subjects.js';
-import { formatDuration } from '../../../messaging/text/words.js';
+import { formatDuration } from '../../../messaging/util/words.js';
 import type { Clock } from '../../member/clock.js';
 import type { ChangeRow } from '../../model/store.js';
 import type { Log } from '../log/index.js';

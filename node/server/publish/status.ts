@@ -14,7 +14,7 @@ import type {
   RaftRole,
 } from '../../../messaging/schemas/status.js';
 import type { Subjects } from '../../../messaging/subjects.js';
-import { shellOperands, shellOption } from '../../../messaging/text/shell-word.js';
+import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import type { Clock } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';
 import { proofEveryMs, silenceMsMaxOf, syncAllowanceMsOf } from '../../member/timing.js';

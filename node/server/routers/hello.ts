@@ -6,7 +6,7 @@ import { agreeVersion, protocolVersion, supportedVersions, type VersionRange } f
 import { revokedTag } from '../../../messaging/revocation.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { EndpointList, HelloReply, HelloRequest } from '../../../messaging/schemas/router.js';
-import { shellOperands } from '../../../messaging/text/shell-word.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { RouterModelReader } from './model-reader.js';
 
 export interface HelloFacts {

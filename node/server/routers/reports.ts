@@ -5,7 +5,7 @@
 import type { ApplyState } from '../../../messaging/rollout.js';
 import type { RouterEvent } from '../../../messaging/schemas/events.js';
 import type { Rejection } from '../../../messaging/schemas/rollout.js';
-import { formatCount } from '../../../messaging/text/words.js';
+import { formatCount } from '../../../messaging/util/words.js';
 import { serviceLimits as limits } from './limits.js';
 import type { RouterModelReader } from './model-reader.js';
 import { keyOf } from './part-index.js';

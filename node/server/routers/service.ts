@@ -5,7 +5,6 @@
  * memory.
  */
 import { parseJson } from '../../../messaging/api-client.js';
-import { compiled } from '../../../messaging/compiled-schema.js';
 import { toQuorateError, validate, type WireError } from '../../../messaging/errors.js';
 import { type Msg, NatsEvents, type Subscription } from '../../../messaging/nats/connection.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
@@ -21,6 +20,7 @@ import {
   type RouterView,
   routerAlertSchema,
 } from '../../../messaging/schemas/router.js';
+import { compiled } from '../../../messaging/util/compiled-schema.js';
 import { RouterAnswers } from './answers.js';
 import type { OwnCounters, RouterService, RouterServiceCounters, RouterServiceOptions } from './contract.js';
 import type { ContentsReport } from './expected-contents.js';

@@ -9,7 +9,7 @@ import { QuorateError } from '../../../messaging/errors.js';
 import { ok } from '../../../messaging/finding.js';
 import type { Operation } from '../../../messaging/schemas/operations.js';
 import type { Member } from '../../../messaging/schemas/status.js';
-import { countsInWords } from '../../../messaging/text/words.js';
+import { countsInWords } from '../../../messaging/util/words.js';
 import { createTimelineUnasked } from '../../member/start/timeline.js';
 import { findKind } from '../../model/index.js';
 import { initialConfiguration } from '../../raft/index.js';

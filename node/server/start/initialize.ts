@@ -7,7 +7,7 @@ import { hostname } from 'node:os';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { isOfEarlierDirectory } from '../../../messaging/health/members.js';
 import type { Member as MemberRecord, NodeStatus } from '../../../messaging/schemas/status.js';
-import { shellOperands, shellWord } from '../../../messaging/text/shell-word.js';
+import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
 import { createTimeline } from '../../member/start/timeline.js';
 import { initialConfiguration } from '../../raft/index.js';
 import type { ControllerConfig } from '../config.js';

@@ -6,7 +6,7 @@ import { ok, warn } from '../../../messaging/finding.js';
 import { formatPosition } from '../../../messaging/position.js';
 import { isMoreUpToDate, type KeptByRecovery, keptByRecovery, type RecoveryView } from '../../../messaging/recovery.js';
 import type { Finding, Operation } from '../../../messaging/schemas/operations.js';
-import { listed, plural } from '../../../messaging/text/words.js';
+import { listed, plural } from '../../../messaging/util/words.js';
 import type { Begun } from '../../storage/index.js';
 import type { Requester } from '../../workflows/engine/control.js';
 import { beginningRecord } from '../../workflows/leaderless.js';

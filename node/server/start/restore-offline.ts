@@ -6,8 +6,8 @@ import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Position } from '../../../messaging/position.js';
 import { supportedVersions } from '../../../messaging/protocol.js';
-import { refuseUnwritable } from '../../../messaging/text/new-folder.js';
-import { shellOperands, shellOption, shellWord } from '../../../messaging/text/shell-word.js';
+import { refuseUnwritable } from '../../../messaging/util/new-folder.js';
+import { shellOperands, shellOption, shellWord } from '../../../messaging/util/shell-word.js';
 import { softwareVersion } from '../../../messaging/version.js';
 import { decideStart } from '../../member/start/decide-start.js';
 import {

@@ -6,7 +6,7 @@
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Timeline } from '../../../messaging/position.js';
-import { shellOperands, shellWord } from '../../../messaging/text/shell-word.js';
+import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
 import { writeWhenRoom } from '../../member/disk/full-disk.js';
 import type { Member } from '../../member/member.js';
 import type { Context } from '../context/index.js';

@@ -1,5 +1,5 @@
 /** Reports in the status, the log and events when this member's disk is full or slow, and when it recovers. */
-import { formatDuration } from '../../../messaging/text/words.js';
+import { formatDuration } from '../../../messaging/util/words.js';
 import type { Context } from '../context/index.js';
 
 /**

@@ -9,7 +9,7 @@
  * one. It remains a rival as long as any of its members publishes a status, so that an election in it changes nothing.
  */
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { shellWord } from '../../../messaging/text/shell-word.js';
+import { shellWord } from '../../../messaging/util/shell-word.js';
 import type { Context } from '../context/index.js';
 
 /** The properties that decide which of several clusters with the same name has priority. */

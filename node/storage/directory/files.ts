@@ -16,7 +16,7 @@ import {
 } from 'node:fs';
 import { constants } from 'node:os';
 import { dirname, join } from 'node:path';
-import { makeDirectory } from '../../../messaging/make-directory.js';
+import { makeDirectory } from '../../../messaging/util/make-directory.js';
 
 /** Syncs the contents of a file to disk. */
 export function syncFile(path: string): void {

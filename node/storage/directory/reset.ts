@@ -27,7 +27,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Position } from '../../../messaging/position.js';
-import { shellWord } from '../../../messaging/text/shell-word.js';
+import { shellWord } from '../../../messaging/util/shell-word.js';
 import { stagingFolderName } from '../model-swap/install.js';
 import type { DirectoryFacts } from './facts.js';
 import { syncFolder } from './files.js';

@@ -3,7 +3,7 @@
  * model.
  */
 import { entitySchema } from '../../../messaging/schemas/model.js';
-import { countsInWords } from '../../../messaging/text/words.js';
+import { countsInWords } from '../../../messaging/util/words.js';
 import { openReadOnly, tableNames } from '../database.js';
 
 /** Maximum number of faulty rows that are reported individually. */

@@ -5,7 +5,7 @@
 import { closeSync, fsyncSync, openSync, readSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { toQuorateError, type WireError } from '../../../messaging/errors.js';
-import { makeDirectory } from '../../../messaging/make-directory.js';
+import { makeDirectory } from '../../../messaging/util/make-directory.js';
 import { sizeOf, syncFolder } from '../directory/files.js';
 import { listSnapshots, manifestOf, namesIn } from './catalogue.js';
 import { inspectSnapshot } from './inspect.js';

@@ -1,6 +1,6 @@
 /** Checks that run before routers discard their model and follow this cluster. */
 import type { FeatureGate } from '../../../messaging/feature-gates.js';
-import { formatCount, listed, plural } from '../../../messaging/text/words.js';
+import { formatCount, listed, plural } from '../../../messaging/util/words.js';
 import { type Check, fail, ok, warn } from './check.js';
 
 const adoptionGate: FeatureGate = 'router-adoption';

@@ -5,8 +5,8 @@
 
 import { maxPayloadNeededBytes, natsRoundTripFailMs, natsRoundTripWarnMs } from '../../../messaging/nats/needs.js';
 import { agreeVersion } from '../../../messaging/protocol.js';
-import { shellOperands } from '../../../messaging/text/shell-word.js';
-import { plural } from '../../../messaging/text/words.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { plural } from '../../../messaging/util/words.js';
 import { gatesBeyond } from '../../model/index.js';
 import type { Facts, Probe } from '../facts.js';
 import { isMemberNow } from '../facts.js';

@@ -3,7 +3,7 @@
  * facts to a finding.
  */
 import type { Finding, Impact, WorkflowParameters } from '../../../messaging/index.js';
-import { plural } from '../../../messaging/text/words.js';
+import { plural } from '../../../messaging/util/words.js';
 import type { Facts } from '../facts.js';
 
 export interface Check {

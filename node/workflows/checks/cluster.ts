@@ -1,6 +1,6 @@
 /** Checks of the cluster's current state, which run before every change of membership or leadership. */
-import { shellOperands } from '../../../messaging/text/shell-word.js';
-import { plural } from '../../../messaging/text/words.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { plural } from '../../../messaging/util/words.js';
 import { heardNow, unableVoters } from '../facts.js';
 import { impactNow } from '../impact.js';
 import { type Check, fail, ok, quorumInWords, warn } from './check.js';

@@ -1,8 +1,8 @@
 /** Checks of an existing member, for example one that is about to be removed or to become the leader. */
 
 import { inabilitiesInWords } from '../../../messaging/health/voters.js';
-import { shellOperands } from '../../../messaging/text/shell-word.js';
-import { plural } from '../../../messaging/text/words.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { plural } from '../../../messaging/util/words.js';
 import { isVoter, votersOf } from '../../raft/index.js';
 import {
   bestSuccessor,

@@ -1,8 +1,8 @@
 /** Checks that run before a migration from a standalone controller to a cluster, and before a rollback. */
 
 import type { FeatureGate, IndexType, WorkflowParameters } from '../../../messaging/index.js';
-import { shellOption } from '../../../messaging/text/shell-word.js';
-import { plural } from '../../../messaging/text/words.js';
+import { shellOption } from '../../../messaging/util/shell-word.js';
+import { plural } from '../../../messaging/util/words.js';
 import { type Facts, type ModeFacts, statusFreshMs } from '../facts.js';
 import { bytes, type Check, fail, milliseconds, ok, warn } from './check.js';
 

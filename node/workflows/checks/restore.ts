@@ -1,7 +1,7 @@
 /** Checks of a file that is to replace the model. */
 import type { FeatureGate } from '../../../messaging/feature-gates.js';
 import { formatPosition, relateTimelines } from '../../../messaging/position.js';
-import { formatCount, plural } from '../../../messaging/text/words.js';
+import { formatCount, plural } from '../../../messaging/util/words.js';
 import { votersOf } from '../../raft/index.js';
 import type { Facts, KindDifference, RestoreAnswer, RestoreFacts } from '../facts.js';
 import { bytes, type Check, fail, ok, warn } from './check.js';

@@ -6,7 +6,7 @@
 
 import { QuorateError } from '../../../messaging/errors.js';
 import { isAsked, type Operation, type StepRecord } from '../../../messaging/schemas/operations.js';
-import { shellOperands } from '../../../messaging/text/shell-word.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { Step, Workflow } from '../definition.js';
 import { stepOf, stepsOf } from './record.js';
 

@@ -2,7 +2,7 @@
 
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Finding, Operation, OperationPlan, WorkflowParameters } from '../../../messaging/schemas/operations.js';
-import { plural } from '../../../messaging/text/words.js';
+import { plural } from '../../../messaging/util/words.js';
 import { workflowOf } from '../all.js';
 import type { Check } from '../checks/index.js';
 import type { Facts } from '../facts.js';

@@ -7,7 +7,7 @@
 
 import type { QuorateError } from '../../../messaging/errors.js';
 import { formatPosition, type IndexType } from '../../../messaging/position.js';
-import { formatCount, plural } from '../../../messaging/text/words.js';
+import { formatCount, plural } from '../../../messaging/util/words.js';
 import type { RoutersArrived } from '../actions.js';
 import type { Check } from '../checks/index.js';
 import type { NoReturn, Step, Verification, Work } from '../definition.js';

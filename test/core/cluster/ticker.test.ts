@@ -1,6 +1,6 @@
 /** Tests when a member wakes up to tick, using a fake clock. */
 import test from 'ava';
-import { slottedDelay } from '../../../messaging/time-slots.js';
+import { slottedDelay } from '../../../messaging/util/time-slots.js';
 import { type Clock, systemClock } from '../../../node/member/clock.js';
 import { Ticker } from '../../../node/member/ticker.js';
 import { defaultTiming } from '../../../node/member/timing.js';

@@ -2,7 +2,7 @@
  * A controller that kills itself with SIGKILL, without any cleanup, as soon as it logs that a recovery has reached the
  * given step. The arguments are NATS_URL CLUSTER ID DIRECTORY STEP.
  */
-import { LogOutput } from '../../../messaging/text/log-output.js';
+import { LogOutput } from '../../../messaging/util/log-output.js';
 import { runController } from '../../../node/server/run.js';
 
 const [url = '', cluster = '', nodeId = '', dataDirectory = '', last = ''] = process.argv.slice(2);

@@ -5,7 +5,7 @@ import { execFileSync } from 'node:child_process';
 import { closeSync, constants, existsSync, openSync, readSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { LogOutput, waitingCharactersMax } from '../../../messaging/text/log-output.js';
+import { LogOutput, waitingCharactersMax } from '../../../messaging/util/log-output.js';
 import { startCluster } from '../../support/cluster.js';
 import { quorateMain, startProcess } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

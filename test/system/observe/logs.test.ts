@@ -5,7 +5,7 @@ import { readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { routerLogCodes } from '../../../messaging/router/log-codes.js';
-import type { LogFormat } from '../../../messaging/text/log-line.js';
+import type { LogFormat } from '../../../messaging/util/log-line.js';
 import type { Clock } from '../../../node/member/clock.js';
 import { logCodes } from '../../../node/server/log/codes.js';
 import { createLog, type Log } from '../../../node/server/log/index.js';

@@ -10,8 +10,8 @@ import { parseYaml } from '../../../console/model-files/typed-yaml.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import { kinds } from '../../../messaging/kinds/index.js';
 import { documentFields, specFields } from '../../../messaging/schemas/model.js';
-import { hasLogField, logLine } from '../../../messaging/text/log-line.js';
-import { shellWord } from '../../../messaging/text/shell-word.js';
+import { hasLogField, logLine } from '../../../messaging/util/log-line.js';
+import { shellWord } from '../../../messaging/util/shell-word.js';
 
 test('text fields of an entity in YAML or JSON keep the typed text, even if it looks like a number', (t) => {
   const [document] = parseDocuments(

@@ -7,7 +7,7 @@ import test from 'ava';
 import { commands, root } from '../../../console/cli/commands/index.js';
 import { parseLine } from '../../../console/cli/commands/parse.js';
 import { errorTable } from '../../../messaging/errors.js';
-import { shellOperands, shellOption } from '../../../messaging/text/shell-word.js';
+import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import { startRules } from '../../../node/member/start/decide-start.js';
 import { workflows } from '../../../node/workflows/index.js';
 import { checkoutRoot } from '../../support/checkout.js';

@@ -7,8 +7,8 @@ import { formatCreds } from '../../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
 import { speakerOf } from '../../../../messaging/nats/permissions.js';
 import { signScopedUser } from '../../../../messaging/nats/user-jwt.js';
-import { shellOperands } from '../../../../messaging/text/shell-word.js';
-import { readTextFile } from '../../../../messaging/text/text-file.js';
+import { shellOperands } from '../../../../messaging/util/shell-word.js';
+import { readTextFile } from '../../../../messaging/util/text-file.js';
 import {
   type Identity,
   inOperatorMode,

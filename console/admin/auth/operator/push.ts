@@ -7,7 +7,7 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { formatCreds } from '../../../../messaging/nats/creds.js';
 import { createKeyPair, type KeyPair } from '../../../../messaging/nats/nkeys.js';
 import { signScopedUser } from '../../../../messaging/nats/user-jwt.js';
-import { formatCount } from '../../../../messaging/text/words.js';
+import { formatCount } from '../../../../messaging/util/words.js';
 import type { Access } from '../access.js';
 import { type Deployment, inOperatorMode, type OperatorDeployment } from '../deployment.js';
 import type { Applied, ServerEffect } from '../effect.js';

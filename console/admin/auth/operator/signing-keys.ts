@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { createKeyPair, publicKeyOf } from '../../../../messaging/nats/nkeys.js';
 import type { Speaker } from '../../../../messaging/nats/permissions.js';
-import { readTextFile } from '../../../../messaging/text/text-file.js';
+import { readTextFile } from '../../../../messaging/util/text-file.js';
 import type { AuthStore } from '../store.js';
 
 export const speakers = [

@@ -1,7 +1,7 @@
 /** Settings and functions shared by the commands of `quorate auth`. */
 
 import * as z from 'zod';
-import { shellOperands, shellOption } from '../../../../messaging/text/shell-word.js';
+import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
 import { type Access, accessTo, flagsOf, keyPathOf } from '../../../admin/auth/access.js';
 import {
   type Identity,

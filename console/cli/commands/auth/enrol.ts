@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
-import { escapedLine } from '../../../../messaging/text/escapes.js';
+import { escapedLine } from '../../../../messaging/util/escapes.js';
 import type { Access } from '../../../admin/auth/access.js';
 import { isOperatorMode, serversOf, withEnrolment } from '../../../admin/auth/deployment.js';
 import type { Reload } from '../../../admin/auth/effect.js';

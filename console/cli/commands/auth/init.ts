@@ -6,7 +6,7 @@ import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { type KeyMode, keyModes } from '../../../../messaging/nats/permissions.js';
-import { shellOption, shellWord } from '../../../../messaging/text/shell-word.js';
+import { shellOption, shellWord } from '../../../../messaging/util/shell-word.js';
 import { keyPathOf } from '../../../admin/auth/access.js';
 import { serverDays } from '../../../admin/auth/certificate.js';
 import { type Deployment, isOperatorMode, type ManagedRole, registrarName } from '../../../admin/auth/deployment.js';

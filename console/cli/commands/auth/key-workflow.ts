@@ -6,7 +6,7 @@
 
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { Finding, KeyParameters, OperationPlan } from '../../../../messaging/schemas/operations.js';
-import { shellOperands } from '../../../../messaging/text/shell-word.js';
+import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { type Access, flagsOf } from '../../../admin/auth/access.js';
 import { keyLossFindings, mergeFindings, uncheckedByLeader } from '../../../admin/auth/controller-checks.js';
 import { askControllers, type ControllerFacts } from '../../../admin/auth/controllers.js';

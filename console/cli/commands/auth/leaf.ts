@@ -1,8 +1,8 @@
 /** `quorate auth leaf`: the configuration of a leaf node for a site of routers. */
 import * as z from 'zod';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
-import { shellOperands, shellWord } from '../../../../messaging/text/shell-word.js';
-import { listed } from '../../../../messaging/text/words.js';
+import { shellOperands, shellWord } from '../../../../messaging/util/shell-word.js';
+import { listed } from '../../../../messaging/util/words.js';
 import type { Access } from '../../../admin/auth/access.js';
 import { type Deployment, inOperatorMode } from '../../../admin/auth/deployment.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';

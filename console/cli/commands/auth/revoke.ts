@@ -2,8 +2,8 @@
 
 import { rmSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
-import { shellOperands } from '../../../../messaging/text/shell-word.js';
-import { plural } from '../../../../messaging/text/words.js';
+import { shellOperands } from '../../../../messaging/util/shell-word.js';
+import { plural } from '../../../../messaging/util/words.js';
 import { type Access, flagsOf } from '../../../admin/auth/access.js';
 import {
   type Deployment,

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
-import { shellOperands } from '../../../../messaging/text/shell-word.js';
+import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { type Access, flagsOf, keyPathOf } from '../../../admin/auth/access.js';
 import { identityOf, isOperatorMode, known } from '../../../admin/auth/deployment.js';
 import type { Applied } from '../../../admin/auth/effect.js';

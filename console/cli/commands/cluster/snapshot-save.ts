@@ -8,7 +8,7 @@ import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { newRequestId } from '../../../../messaging/identifiers.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { type ApiResult, sinceOf } from '../../../../messaging/schemas/api.js';
-import { shellOption } from '../../../../messaging/text/shell-word.js';
+import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { isReadOnly } from '../../../admin/read-only.js';
 import { formatBytes } from '../../../presentation/format.js';
 import { clientSettings, setting, yesSetting } from '../../config/common.js';

@@ -5,7 +5,7 @@ import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import type { MemberRow } from '../../../../messaging/health/members.js';
 import { compareModels, type ModelComparison, minorityOf } from '../../../../messaging/model-comparison.js';
 import { formatPosition } from '../../../../messaging/position.js';
-import { shellOperands, shellOption } from '../../../../messaging/text/shell-word.js';
+import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
 import { listed } from '../../../presentation/format.js';
 import { clientSettings, setting, yesSetting } from '../../config/common.js';
 import { durationMs, onOff } from '../../config/setting.js';

@@ -2,7 +2,7 @@
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
-import { listed } from '../../../../messaging/text/words.js';
+import { listed } from '../../../../messaging/util/words.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { clientSettings, dryRunSetting } from '../../config/common.js';
 import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';

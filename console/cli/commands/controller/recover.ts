@@ -8,7 +8,7 @@ import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifier
 import { formatPosition } from '../../../../messaging/position.js';
 import { isMoreUpToDate, type RecoveryView, type Survivor, viewOfRecovery } from '../../../../messaging/recovery.js';
 import { isKnown } from '../../../../messaging/schemas/operations.js';
-import { shellOperands, shellOption } from '../../../../messaging/text/shell-word.js';
+import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { listed } from '../../../presentation/format.js';
 import {

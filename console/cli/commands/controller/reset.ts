@@ -2,7 +2,7 @@
 import { basename, resolve } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { formatPosition } from '../../../../messaging/position.js';
-import { shellOperands, shellWord } from '../../../../messaging/text/shell-word.js';
+import { shellOperands, shellWord } from '../../../../messaging/util/shell-word.js';
 import { dataDirectorySetting, dryRunSetting, setting, understoodSetting, yesSetting } from '../../config/common.js';
 import { onOff } from '../../config/setting.js';
 import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';

@@ -1,8 +1,8 @@
 /** `quorate demo`: runs a whole cluster on this machine until the command ends. */
 
 import { findNatsServer } from '../../../../messaging/testing/programs.js';
-import { shellWord } from '../../../../messaging/text/shell-word.js';
-import { plural } from '../../../../messaging/text/words.js';
+import { shellWord } from '../../../../messaging/util/shell-word.js';
+import { plural } from '../../../../messaging/util/words.js';
 import { packageRoot } from '../../../place.js';
 import { setting, yesSetting } from '../../config/common.js';
 import { integer, onOff, path, type SettingValues } from '../../config/setting.js';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
-import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { shellWord } from '../../../../messaging/util/shell-word.js';
 import { commandLineOf } from '../../../local/command-line.js';
 import { userFolder } from '../../../local/user-folders.js';
 import { toYaml } from '../../../model-files/serialize.js';

@@ -2,7 +2,7 @@
 
 import { userInfo } from 'node:os';
 import { toIdentifier } from '../../../../messaging/identifiers.js';
-import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { shellWord } from '../../../../messaging/util/shell-word.js';
 import type { Output } from '../../output/output.js';
 import type { CommandContext } from '../command.js';
 import { showConsole, type themes } from '../console.js';

@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { basename, relative } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { isLoopback } from '../../../../messaging/nats/security.js';
-import { shellOperands, shellOption, shellWord } from '../../../../messaging/text/shell-word.js';
+import { shellOperands, shellOption, shellWord } from '../../../../messaging/util/shell-word.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { isUnicast } from '../../../admin/auth/host.js';
 import type { AuthStore } from '../../../admin/auth/store.js';

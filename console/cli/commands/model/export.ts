@@ -2,7 +2,7 @@
 import { closeSync, fsyncSync, openSync, renameSync, rmSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { formatPosition } from '../../../../messaging/position.js';
-import { reasonOf } from '../../../../messaging/text/text-file.js';
+import { reasonOf } from '../../../../messaging/util/text-file.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import { type ExportFile, type ExportSyntax, makeExport, writeExport } from '../../../model-files/export-file.js';
 import { readModel } from '../../../model-files/read-model.js';

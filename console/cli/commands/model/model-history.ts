@@ -6,7 +6,7 @@ import { formatPosition, type Position, parsePosition } from '../../../../messag
 import type { ApiResult } from '../../../../messaging/schemas/api.js';
 import { changeNameSchema, type PastChange } from '../../../../messaging/schemas/changes.js';
 import { entityNameSchema } from '../../../../messaging/schemas/model.js';
-import { shellOperands } from '../../../../messaging/text/shell-word.js';
+import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { changeColumns } from '../../../presentation/columns/changes.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { formatTime } from '../../../presentation/format.js';

@@ -2,7 +2,7 @@
 
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import type { ApiResult } from '../../../../messaging/schemas/api.js';
-import { shellOperands } from '../../../../messaging/text/shell-word.js';
+import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { memberStanding } from '../../../presentation/columns/members.js';
 import { listed } from '../../../presentation/format.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';

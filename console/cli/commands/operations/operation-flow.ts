@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import type { OperationPlan, OperationView, WorkflowParameters } from '../../../../messaging/schemas/operations.js';
-import { shellOperands, shellOption } from '../../../../messaging/text/shell-word.js';
+import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { plural } from '../../../presentation/format.js';
 import { titleOf } from '../../../presentation/operation.js';

@@ -10,7 +10,7 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { uploadChunkBytesMax } from '../../../../messaging/schemas/api.js';
 import type { WorkflowParameters } from '../../../../messaging/schemas/operations.js';
-import { shellOption } from '../../../../messaging/text/shell-word.js';
+import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { stagingOf } from '../../../presentation/snapshots.js';
 import { clientSettings, defaultCluster, setting, understoodSetting } from '../../config/common.js';
 import { anyText, onOff, text } from '../../config/setting.js';

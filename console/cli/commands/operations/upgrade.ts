@@ -3,7 +3,7 @@
 import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { supportedVersions } from '../../../../messaging/protocol.js';
-import { byText } from '../../../../messaging/text/words.js';
+import { byText } from '../../../../messaging/util/words.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import { inOrder } from '../../../presentation/format.js';
 import { clientSettings } from '../../config/common.js';

@@ -1,7 +1,7 @@
 /** `quorate router enrol`: enrols a router with a one-time token. */
 
 import { resolve } from 'node:path';
-import { shellWord } from '../../../../messaging/text/shell-word.js';
+import { shellWord } from '../../../../messaging/util/shell-word.js';
 import { enrol } from '../../../admin/auth/enrol.js';
 import { routerDirectorySetting, yesSetting } from '../../config/common.js';
 import { defineCommand } from '../command.js';

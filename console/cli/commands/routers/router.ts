@@ -2,9 +2,9 @@
 
 import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../../messaging/health/expiry-watch.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
-import { makeDirectory } from '../../../../messaging/make-directory.js';
 import { spokenVersions } from '../../../../messaging/protocol.js';
-import { type LogFields, type LogLevel, logLevels, logLine } from '../../../../messaging/text/log-line.js';
+import { type LogFields, type LogLevel, logLevels, logLine } from '../../../../messaging/util/log-line.js';
+import { makeDirectory } from '../../../../messaging/util/make-directory.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import {
   connectionSettings,

@@ -7,7 +7,7 @@ import { newRequestId } from '../../../../messaging/identifiers.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import { rolloutText } from '../../../../messaging/rollout.js';
 import type { Rollout } from '../../../../messaging/schemas/rollout.js';
-import { plural } from '../../../../messaging/text/words.js';
+import { plural } from '../../../../messaging/util/words.js';
 import { clean } from '../../../presentation/text.js';
 import { setting } from '../../config/common.js';
 import { durationMs, formatDuration, onOff, type SettingTable, type SettingValues } from '../../config/setting.js';

@@ -1,6 +1,6 @@
 /** The heading of a section: its title, summary information, and a rule that extends to the right edge. */
 
-import { volatile } from '../../../../messaging/text/phrase.js';
+import { volatile } from '../../../../messaging/util/phrase.js';
 import { formatAge } from '../../../presentation/format.js';
 import { cells, cutMiddle } from '../../../presentation/text.js';
 import { Line, type Span, type Spans, widthOf } from './line.js';

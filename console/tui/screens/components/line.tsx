@@ -1,7 +1,7 @@
 /** One row of the screen, made of pieces of text with tones. It is drawn as one text node, and only when it has changed. */
 import { Text, useIsScreenReaderEnabled } from 'ink';
 import { createContext, memo, useContext, useRef } from 'react';
-import type { Phrase } from '../../../../messaging/text/phrase.js';
+import type { Phrase } from '../../../../messaging/util/phrase.js';
 import { cells, clean, cut } from '../../../presentation/text.js';
 import type { Tone } from '../../../presentation/tones.js';
 import type { Theme } from '../../theme.js';

@@ -1,6 +1,6 @@
 /** Lays out plans and operations for the screens. The texts come from presentation/operation.ts. */
 import type { Finding, Impact, OperationPlan, OperationView, StepRecord } from '../../../../messaging/index.js';
-import { volatile } from '../../../../messaging/text/phrase.js';
+import { volatile } from '../../../../messaging/util/phrase.js';
 import { capital } from '../../../presentation/format.js';
 import { impactRows, shownFindings, shownStep, trailOf, verdictOf } from '../../../presentation/operation.js';
 import { fitted } from '../../../presentation/text.js';

@@ -1,6 +1,6 @@
 /** Draws a list as a table. Only the visible rows are drawn, whatever the length of the list. */
 import { Box, useIsScreenReaderEnabled } from 'ink';
-import { joinPhrases } from '../../../../messaging/text/phrase.js';
+import { joinPhrases } from '../../../../messaging/util/phrase.js';
 import type { ColumnLayout } from '../../../presentation/columns/column.js';
 import { type FittedColumn, fitColumns } from '../../../presentation/fit-columns.js';
 import { capital, formatCount } from '../../../presentation/format.js';

@@ -5,7 +5,7 @@
 import { type Incident, incidentsOf, inSeconds, isOutage } from '../../../../messaging/history/incidents.js';
 import { historyKindOf, historyKinds } from '../../../../messaging/history/kinds.js';
 import { incidentKinds, isWithoutHistory, withoutHistory } from '../../../../messaging/history/read.js';
-import { type Phrase, volatile } from '../../../../messaging/text/phrase.js';
+import { type Phrase, volatile } from '../../../../messaging/util/phrase.js';
 import { type EventRow, eventRowOf } from '../../../presentation/event-row.js';
 import { formatAge } from '../../../presentation/format.js';
 import { historyPollMs, historyRetryMs, historyRowsMax } from '../limits.js';
