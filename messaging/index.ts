@@ -3,39 +3,342 @@
  * connection to NATS, the API client and the router client. Every message is defined here, and is validated when it is
  * received. The exception is the result inside an API response, which the API client trusts unless it is a status.
  * Nothing here depends on how a controller works.
+ *
+ * Every name in this file is a promise to programs that use the package, so each is listed explicitly.
  */
-export * from './api-client.js';
-export * from './entity-hash.js';
-export * from './errors.js';
-export * from './feature-gates.js';
-export * from './history/incidents.js';
-export * from './history/kinds.js';
-export * from './history/read.js';
-export * from './identifiers.js';
+export {
+  type ApiClient,
+  type ApiClientOptions,
+  createApiClient,
+  type ForeignConnection,
+  type ForeignMessage,
+  parseJson,
+  type RequestOptions,
+} from './api-client.js';
+export { byKindAndId, canonicalJson, EntityHash, entitiesSha256, hashedText } from './entity-hash.js';
+export {
+  type ErrorCode,
+  errorCodes,
+  errorTable,
+  isErrorCode,
+  isRetryable,
+  QuorateError,
+  toQuorateError,
+  validate,
+  type WireError,
+  wireErrorSchema,
+} from './errors.js';
+export { type FeatureGate, featureGateNames, featureGates, isFeatureGate, understandsGate } from './feature-gates.js';
+export { type Incident, incidentsOf, inSeconds, isOutage, writesDuring } from './history/incidents.js';
+export { eventKeyOf, type HistoryKind, historyKindOf, historyKinds } from './history/kinds.js';
+export {
+  type HistoryQuery,
+  historyPages,
+  incidentKinds,
+  isWithoutHistory,
+  readHistory,
+  readIncidents,
+  withoutHistory,
+} from './history/read.js';
+export {
+  identifierPattern,
+  identifierSchema,
+  isIdentifier,
+  newRequestId,
+  nodeIdSchema,
+  nthRequestId,
+  requestIdSchema,
+  reservedNodeIds,
+  toIdentifier,
+} from './identifiers.js';
 export { configOf } from './kinds/config.js';
-export * from './model-comparison.js';
+export {
+  type CompareOptions,
+  compareModels,
+  type HashGroup,
+  type ModelComparison,
+  minorityOf,
+} from './model-comparison.js';
 export {
   asRequestError,
   type ConnectionOptions,
   type NatsConnection as Connection,
   openConnection,
 } from './nats/connection.js';
-export * from './nats/legacy-v2-connection.js';
-export * from './position.js';
-export * from './protocol.js';
-export * from './raft-codec.js';
-export * from './recovery.js';
-export * from './rollout.js';
-export * from './router/index.js';
-export * from './schemas/api.js';
-export * from './schemas/changes.js';
-export * from './schemas/events.js';
-export * from './schemas/history.js';
-export * from './schemas/model.js';
-export * from './schemas/operations.js';
-export * from './schemas/rollout.js';
-export * from './schemas/router.js';
-export * from './schemas/status.js';
-export * from './selection.js';
-export * from './subjects.js';
-export * from './version.js';
+export {
+  connectNats,
+  type Msg,
+  type NatsConnection,
+  NatsEvents,
+  natsHeaders,
+  type Service,
+  type Subscription,
+} from './nats/legacy-v2-connection.js';
+export {
+  comparable,
+  formatPosition,
+  type IndexType,
+  indexTypeSchema,
+  isSamePosition,
+  type Position,
+  type PositionRelation,
+  parsePosition,
+  positionSchema,
+  relate,
+  relateTimelines,
+  type Timeline,
+  timelineSchema,
+} from './position.js';
+export {
+  agreeVersion,
+  messageVersionSchema,
+  protocolMaxVariable,
+  protocolVersion,
+  spokenVersions,
+  supportedVersions,
+  type VersionRange,
+  versionRangeSchema,
+} from './protocol.js';
+export {
+  decodeConfChange,
+  decodeRaftMessage,
+  encodeConfChange,
+  encodeRaftMessage,
+  type RaftEnvelope,
+  type RaftMessageKind,
+  type RaftWireMessage,
+  raftLayouts,
+  raftMessagesNeed,
+  type UnsupportedRaftMessage,
+  type WireConfChange,
+  type WireEntry,
+  type WireOutcome,
+} from './raft-codec.js';
+export {
+  isMoreUpToDate,
+  type KeptByRecovery,
+  keptByRecovery,
+  type RecoveryView,
+  type Survivor,
+  viewOfRecovery,
+} from './recovery.js';
+export { type ApplyState, applyStateOf, hasReached, rolloutText } from './rollout.js';
+export {
+  type ApplyHandler,
+  connectRouter,
+  decideEndpoints,
+  type EndpointDecision,
+  type EndpointRule,
+  endpointFileName,
+  type ModelView,
+  modelFileName,
+  type RouterAgentConfig,
+  type RouterAlarm,
+  type RouterChange,
+  type RouterClient,
+  type RouterClock,
+  type RouterCounters,
+  type RouterEvents,
+  type RouterLog,
+  type RouterOptions,
+  type RouterPhase,
+  realClock,
+  runRouterAgent,
+  type StaleModel,
+} from './router/index.js';
+export {
+  type ApiBatchAnswer,
+  type ApiBatchResult,
+  type ApiParams,
+  type ApiParsedParams,
+  type ApiRequest,
+  type ApiResponse,
+  type ApiResult,
+  type ApiVerb,
+  apiBatchSchema,
+  apiRequestSchema,
+  apiResponseSchema,
+  apiVerbs,
+  batchRequestsMax,
+  isBatched,
+  logLevelSchema,
+  type SnapshotView,
+  sinceOf,
+  snapshotViewSchema,
+  stagedStateSchema,
+  takesLong,
+  uploadChunkBytesMax,
+} from './schemas/api.js';
+export {
+  type ChangeCount,
+  type Content,
+  changeCountSchema,
+  changeNameSchema,
+  contentSchema,
+  type PastChange,
+  pastChangeSchema,
+  type UndoObstacle,
+  type UndoPlan,
+  type UndoStep,
+  undoObstacleSchema,
+  undoPlanSchema,
+  undoStepSchema,
+} from './schemas/changes.js';
+export {
+  type AlertEvent,
+  alertEventSchema,
+  type ClusterEvent,
+  clusterEventSchema,
+  clusterEventTypes,
+  type EntityChangeEvent,
+  entityChangeEventSchema,
+  eventSchema,
+  eventSubjectType,
+  type QuorateEvent,
+  type RouterEvent,
+  routerEventSchema,
+} from './schemas/events.js';
+export { type HistoryPage, historyPageSchema, historyParamsSchema } from './schemas/history.js';
+export {
+  documentFields,
+  type Entity,
+  type EntityDraft,
+  type EntityPatch,
+  entityDraftSchema,
+  entityIdSchema,
+  entityKindSchema,
+  entityNameSchema,
+  entityPatchSchema,
+  entitySchema,
+  entityTypeOfKind,
+  type ModelChange,
+  modelChangeSchema,
+  type SpecFieldType,
+  specFields,
+} from './schemas/model.js';
+export {
+  type Beginning,
+  type Finding,
+  findingSchema,
+  type Impact,
+  impactSchema,
+  isAsked,
+  isDangerous,
+  isKnown,
+  isResumable,
+  type KeyParameters,
+  type KeyReport,
+  keyParametersSchema,
+  keyReportSchema,
+  keyReportSentenceMax,
+  type Operation,
+  type OperationParameters,
+  type OperationPlan,
+  type OperationView,
+  operationParametersSchema,
+  operationPlanSchema,
+  operationSchema,
+  operationViewSchema,
+  originSchema,
+  type ParametersView,
+  revokeStepName,
+  type StepRecord,
+  sha256Schema,
+  stepRecordSchema,
+  type WorkflowName,
+  type WorkflowParameters,
+  workflowParametersSchema,
+} from './schemas/operations.js';
+export {
+  type Applied,
+  appliedSchema,
+  type Rejection,
+  type Rejections,
+  type Rollout,
+  reasonCharactersMax,
+  rejectionSchema,
+  rejectionsReportedMax,
+  rejectionsSchema,
+  rolloutListedMax,
+  rolloutParamsSchema,
+  rolloutSchema,
+} from './schemas/rollout.js';
+export {
+  addressesMax,
+  controllersMax,
+  type Endpoint,
+  type EndpointList,
+  type EntityDifference,
+  endpointListSchema,
+  endpointSchema,
+  entityDifferenceSchema,
+  type Heartbeat,
+  type HelloReply,
+  type HelloRequest,
+  heartbeatSchema,
+  helloReplySchema,
+  helloRequestSchema,
+  type ModelReport,
+  type ModelSum,
+  modelReportSchema,
+  modelSumSchema,
+  type RouterAlert,
+  type RouterDirect,
+  type RouterView,
+  routerAlertReplySchema,
+  routerAlertSchema,
+  routerDirectSchema,
+  routerViewSchema,
+  type SyncReply,
+  type SyncRequest,
+  syncReplySchema,
+  syncRequestSchema,
+} from './schemas/router.js';
+export {
+  type Alarm,
+  alarmSchema,
+  type BackupStatus,
+  backupStatusSchema,
+  type ConfigurationView,
+  configurationSchema,
+  type Held,
+  heldSchema,
+  type Member,
+  memberSchema,
+  type NodeState,
+  type NodeStatus,
+  nodeStateSchema,
+  nodeStatusSchema,
+  type ProgressView,
+  progressSchema,
+  type RaftRole,
+  raftRoleSchema,
+  type SilentMember,
+  silentMemberSchema,
+} from './schemas/status.js';
+export {
+  attributesOf,
+  type PolicySide,
+  policySides,
+  type Selection,
+  type Semantic,
+  selectionOf,
+  selects,
+} from './selection.js';
+export {
+  anyControllerQueue,
+  isOwnInbox,
+  isServiceInbox,
+  type Lane,
+  lanes,
+  type Role,
+  type RouterVerb,
+  roles,
+  routerVerbs,
+  type Subjects,
+  subjectPatternsOf,
+  subjectRest,
+  subjectsOf,
+  subjectToken,
+} from './subjects.js';
+export { softwareVersion } from './version.js';
