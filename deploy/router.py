@@ -3,7 +3,7 @@
 
     python3 router.py --cluster production --id edge-1 --nats 127.0.0.1:4222 --data-dir /var/lib/edge-1
 
-It follows docs/routers.md ("In another language") and keeps the whole model in memory. After each change it prints its position,
+It follows docs/reference/router-protocol.md and keeps the whole model in memory. After each change it prints its position,
 the number of entities, and their hash. `Router.configure` stands for your program: its outcome is reported to the controllers.
 In production, use a NATS library: the client in this file supports neither TLS nor NKeys.
 """

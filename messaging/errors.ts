@@ -1,6 +1,6 @@
 /**
  * All error codes, each with its meaning and remedy. Errors between processes, and those shown to operators, use only codes
- * from this table; docs/errors.md is generated from it.
+ * from this table; docs/reference/errors.md is generated from it.
  */
 import * as z from 'zod';
 import { plainWords } from './util/schema-problem.js';
@@ -40,7 +40,7 @@ export const errorTable = {
   ),
   'unknown-verb': entry(
     'The controller does not know this verb.',
-    'Check the verb in docs/protocol.md. If it is correct, the controller is older than the client: upgrade the controller.',
+    'Check the verb in docs/reference/protocol.md. If it is correct, the controller is older than the client: upgrade the controller.',
   ),
   'unsupported-version': entry(
     'The message uses a protocol version that the receiver does not support.',

@@ -26,7 +26,7 @@ export function systemFindings(): readonly Finding[] {
       fail(
         'systemd',
         'this machine does not run systemd',
-        'See "Containers" and "Manual setup" in docs/deployment.md; `quorate demo` runs a cluster on any machine.',
+        'See "Containers" and "Manual setup" in docs/guides/deployment.md; `quorate demo` runs a cluster on any machine.',
       ),
     ];
   if (process.getuid?.() !== 0) return [fail('root', 'only root can install a service', 'Run it again with sudo.')];

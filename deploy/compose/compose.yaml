@@ -1,4 +1,4 @@
-# Three controllers and a NATS server on one machine, to try containers out; for three hosts, see docs/deployment.md.
+# Three controllers and a NATS server on one machine, to try containers out; for three hosts, see docs/guides/deployment.md.
 #   quorate auth init --cluster production --nats-host nats --nats-folder /etc/quorate/nats
 #   chown -R 10001 quorate-auth
 #   docker compose -f deploy/compose/compose.yaml --project-directory . up

@@ -1,4 +1,4 @@
-# Alert rules for Quorate. Needs the scrape job to be called `quorate`; see docs/metrics.md.
+# Alert rules for Quorate. Needs the scrape job to be called `quorate`; see docs/reference/metrics.md.
 # Tested with `promtool test rules quorate.rules.test.yaml`.
 groups:
   - name: quorate

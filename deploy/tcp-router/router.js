@@ -3,7 +3,7 @@
 //
 //   node router.js --cluster demo --id edge-1 --nats nats://127.0.0.1:4222 --data-dir /var/lib/edge-1
 //
-// The folder fleet/ holds the config type and a config; docs/routers.md explains the client.
+// The folder fleet/ holds the config type and a config; docs/guides/routers.md explains the client.
 import { once } from 'node:events';
 import { realpathSync } from 'node:fs';
 import { createServer as createHttpServer } from 'node:http';

@@ -1,6 +1,6 @@
 /**
  * NATS permissions. There is one rule for each subject in `subjects.ts`, and a subject without a rule is a compile
- * error. `quorate auth` writes the rules into the configuration of nats-server, and docs/protocol.md is generated from
+ * error. `quorate auth` writes the rules into the configuration of nats-server, and docs/reference/protocol.md is generated from
  * them.
  */
 import { type ApiVerb, apiVerbs } from '../schemas/api.js';

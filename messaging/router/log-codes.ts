@@ -1,6 +1,6 @@
 /**
  * Every warning and error that the router client logs, with its meaning and remedy. Alarms among them are also sent to the
- * controllers. docs/logs.md is made from this table.
+ * controllers. docs/reference/logs.md is made from this table.
  */
 interface RouterLogCode {
   readonly meaning: string;

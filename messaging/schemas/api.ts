@@ -1,6 +1,6 @@
 /**
  * The verbs of the API as a table: parameters, result, and which controller to ask. The controller's dispatcher, the
- * client and docs/protocol.md are derived from it.
+ * client and docs/reference/protocol.md are derived from it.
  */
 import * as z from 'zod';
 import { type WireError, wireErrorSchema } from '../errors.js';

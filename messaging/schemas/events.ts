@@ -1,5 +1,5 @@
 /**
- * Events on `quorate.<cluster>.events.>`. Namespaces, types and field names follow OpenZiti where it has them; docs/openziti.md
+ * Events on `quorate.<cluster>.events.>`. Namespaces, types and field names follow OpenZiti where it has them; docs/guides/openziti.md
  * lists the differences. `position`, `previousIndex` and `event_id` are additions. Readers remove duplicates by `position`, or by
  * `event_id` where an event has no position.
  */

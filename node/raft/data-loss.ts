@@ -7,7 +7,7 @@
  * not cover is *recovering*: its required log end is unknown (`unknownLogEnd`), so it neither votes nor acknowledges
  * entries.
  *
- * The member learns its required log end in one of two ways, and then catches up to it (docs/raft.md explains why this
+ * The member learns its required log end in one of two ways, and then catches up to it (docs/design/raft.md explains why this
  * is safe):
  * - A leader commits a new entry without that member. A log with this entry contains everything that was ever
  *   acknowledged, and forgotten votes can no longer elect a leader.

@@ -500,7 +500,7 @@ export interface RaftStatus {
  * log.
  *
  * If the member cannot tell which entries it lost, it learns its required log end from the other members; see
- * `data-loss.ts`. docs/raft.md explains why this is safe.
+ * `data-loss.ts`. docs/design/raft.md explains why this is safe.
  */
 export interface RequiredLogEnd {
   readonly index: Index;

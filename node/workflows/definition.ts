@@ -18,7 +18,7 @@ export interface Workflow<Parameters extends OperationParameters = OperationPara
   readonly name: Parameters['workflow'];
   /** A short description of the workflow. */
   readonly summary: string;
-  /** Example parameters for docs/workflows.md. */
+  /** Example parameters for docs/reference/workflows.md. */
   readonly example: Parameters;
   /** A phrase that begins with a verb: "remove ctrl2". */
   title(parameters: Parameters): string;

@@ -1,4 +1,4 @@
-/** Compares the `--json` output of every command that tests run with the schemas behind docs/json.md. */
+/** Compares the `--json` output of every command that tests run with the schemas behind docs/reference/json.md. */
 import { isDeepStrictEqual } from 'node:util';
 import { commands, root } from '../../console/cli/commands/index.js';
 import { parseLine } from '../../console/cli/commands/parse.js';
@@ -26,6 +26,6 @@ export function checkJsonShape(args: readonly string[], stdout: string): void {
     if (!parsed.success) throw new Error(`quorate ${args.join(' ')} printed something else: ${parsed.error.message}`);
     // Parsing drops unknown fields, so a difference means that the output has more than the schema.
     if (!isDeepStrictEqual(JSON.parse(JSON.stringify(parsed.data)), value))
-      throw new Error(`quorate ${args.join(' ')} printed more than docs/json.md says: ${each}`);
+      throw new Error(`quorate ${args.join(' ')} printed more than docs/reference/json.md says: ${each}`);
   }
 }

@@ -32,7 +32,7 @@ export function reloadsAll(store: AuthStore, { reloadCommand, hosts }: Deploymen
 }
 
 export const reloadCommandRemedy =
-  'To have this done after each change, see `quorate auth set --help`. In operator mode nothing is copied: docs/security.md.';
+  'To have this done after each change, see `quorate auth set --help`. In operator mode nothing is copied: docs/guides/security.md.';
 
 /**
  * Changes the record, reloads the servers, and tests each server. The seed of a revoked key is often not in this

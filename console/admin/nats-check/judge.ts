@@ -205,7 +205,7 @@ function permissionFinding({ url, connection }: ServerFacts, { role, name }: Nat
       : fail(
           'nats-permissions',
           `${url} denied permissions that ${role} ${name} needs: ${shown}${more}`,
-          `If the credentials are not those of ${role} ${name}, name their owner with --role and --id. Otherwise grant the NATS user these subjects; docs/protocol.md lists all that each role needs.`,
+          `If the credentials are not those of ${role} ${name}, name their owner with --role and --id. Otherwise grant the NATS user these subjects; docs/reference/protocol.md lists all that each role needs.`,
         ),
   ];
 }

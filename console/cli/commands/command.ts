@@ -1,6 +1,6 @@
 /**
  * Defines a command as data: its path, settings, arguments, help text and function. The parser, the help, the shell
- * completion and docs/cli.md are generated from these definitions.
+ * completion and docs/reference/cli.md are generated from these definitions.
  */
 
 import type { z } from 'zod';

@@ -95,7 +95,7 @@ function refuseUnknownKeys(
     }
     throw invalid(
       `${where(key)}: there is no setting "${key}"`,
-      didYouMean(key, [...known]) ?? 'docs/cli.md lists the keys of the config file.',
+      didYouMean(key, [...known]) ?? 'docs/reference/cli.md lists the keys of the config file.',
     );
   }
 }

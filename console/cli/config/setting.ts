@@ -1,6 +1,6 @@
 /**
  * A setting can be given as a flag, an environment variable or a key of the config file. Commands declare their
- * settings in tables, from which the flags, help, completion, docs/cli.md and validation are generated.
+ * settings in tables, from which the flags, help, completion, docs/reference/cli.md and validation are generated.
  */
 import { join } from 'node:path';
 import * as z from 'zod';

@@ -4,7 +4,7 @@
  *
  * The model batches its changes in an open transaction. If that transaction cannot be written, the model rolls back to
  * before the applied index. The member then reapplies the missing entries from the log so that it can serve reads, and
- * retries the transaction with the same backoff. docs/storage.md describes the effect on a cluster.
+ * retries the transaction with the same backoff. docs/design/storage.md describes the effect on a cluster.
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Index, RaftStatus, Ready, Writable } from '../../raft/index.js';

@@ -1,6 +1,6 @@
 /**
  * Every warning and error that a controller may log, with its meaning and remedy. The log accepts only these codes, and
- * docs/logs.md is generated from this table.
+ * docs/reference/logs.md is generated from this table.
  */
 import type { LogLevel } from '../../../messaging/util/log-line.js';
 
@@ -216,7 +216,7 @@ export const logCodes = {
     level: 'error',
     meaning: 'Members have different models at the same position.',
     remedy:
-      'Find the member in the minority with `quorate verify`, save its model, and replace it: docs/operations.md.',
+      'Find the member in the minority with `quorate verify`, save its model, and replace it: docs/guides/operations.md.',
   },
   // storage
   'storage-full': {
@@ -228,7 +228,7 @@ export const logCodes = {
     level: 'error',
     meaning:
       'The files of the data directory were deleted, replaced or hidden by a mount. The controller is out of service, but can still read its model.',
-    remedy: 'Save the model with `quorate snapshot create --node ID` before you stop it: docs/operations.md.',
+    remedy: 'Save the model with `quorate snapshot create --node ID` before you stop it: docs/guides/operations.md.',
   },
   'cannot-open-files': {
     level: 'warn',
@@ -278,12 +278,12 @@ export const logCodes = {
     level: 'error',
     meaning:
       'Committed data is damaged. The controller is out of service, and keeps running only to report the damage.',
-    remedy: 'Check the disk, and replace the member: docs/operations.md.',
+    remedy: 'Check the disk, and replace the member: docs/guides/operations.md.',
   },
   'damage-not-marked': {
     level: 'warn',
     meaning: 'The damaged directory could not be marked as damaged. The next start finds the damage again.',
-    remedy: 'Check the disk, and replace the member: docs/operations.md.',
+    remedy: 'Check the disk, and replace the member: docs/guides/operations.md.',
   },
   'backup-failed': {
     level: 'error',

@@ -1,5 +1,5 @@
 /**
- * The table of all metrics. Each has a description for Prometheus and docs/metrics.md, and a function that reads its
+ * The table of all metrics. Each has a description for Prometheus and docs/reference/metrics.md, and a function that reads its
  * value. Names follow the Prometheus conventions (base units last, `_total` on counters). A metric that currently has
  * no value is omitted.
  */

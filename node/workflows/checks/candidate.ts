@@ -231,12 +231,12 @@ export const candidateMaxPayload = ofCandidate({
 
 export const candidateCredentials = ofCandidate({
   name: 'candidate-credentials',
-  remedy: 'Grant its NATS user the subjects that docs/protocol.md lists for a controller.',
+  remedy: 'Grant its NATS user the subjects that docs/reference/protocol.md lists for a controller.',
   judge: ({ deniedSubjects }, _facts, { target }) => {
     if (deniedSubjects === null)
       return warn(
         `${target} has not tested its credentials`,
-        'Check that its NATS user may use the subjects that docs/protocol.md lists for a controller.',
+        'Check that its NATS user may use the subjects that docs/reference/protocol.md lists for a controller.',
       );
     return deniedSubjects.length === 0
       ? ok('its credentials allow all subjects of a member')

@@ -104,7 +104,7 @@ export const clusterIdFree: Check = {
 export const natsAllows: Check = {
   name: 'nats-allows-member',
   remedy:
-    'Grant its NATS user the subjects that docs/protocol.md lists for a controller, and set max_payload to at least 524288 bytes.',
+    'Grant its NATS user the subjects that docs/reference/protocol.md lists for a controller, and set max_payload to at least 524288 bytes.',
   answer: withMode(({ deniedSubjects, maxPayloadBytes }) => {
     if (deniedSubjects.length > 0) return fail(`NATS does not allow ${deniedSubjects.join(', ')}`);
     if (maxPayloadBytes < payloadBytesMin) return fail(`NATS accepts messages of up to ${bytes(maxPayloadBytes)}`);

@@ -323,7 +323,7 @@ export class Checker {
     const term = this.#committed[index]?.term;
     const holds = (voter: NodeId): boolean => {
       const disk = this.records.get(voter)?.disk;
-      // The member has lost this entry, but its required log end covers it, so it still counts: see docs/storage.md.
+      // The member has lost this entry, but its required log end covers it, so it still counts: see docs/design/storage.md.
       const isOwed = disk !== undefined && disk.lastIndex < index && (disk.requiredLogEnd?.index ?? 0) >= index;
       return (
         isOwed ||

@@ -261,7 +261,7 @@ export class SimulatedDisk {
 
   /**
    * Whether the log has yet to reach its required end, so that it may lack entries that the member has acknowledged.
-   * See docs/storage.md.
+   * See docs/design/storage.md.
    */
   get owes(): boolean {
     const { requiredLogEnd, lastIndex, hardState } = this;

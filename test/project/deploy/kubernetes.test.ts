@@ -1,5 +1,5 @@
 /**
- * Tests the manifests that the commands in docs/deployment.md generate. A real kube-apiserver must admit them under Pod
+ * Tests the manifests that the commands in docs/guides/deployment.md generate. A real kube-apiserver must admit them under Pod
  * Security "restricted", and their pods, run as a kubelet would run them, must form a healthy cluster.
  */
 import { generateKeyPairSync } from 'node:crypto';

@@ -1,5 +1,5 @@
 /**
- * Runs the commands of docs/deployment.md and docs/security.md verbatim, with the packed package, on machines where a
+ * Runs the commands of docs/guides/deployment.md and docs/guides/security.md verbatim, with the packed package, on machines where a
  * real systemd runs the shipped units. The tests run in order, and each builds on the previous ones.
  */
 import path from 'node:path';
@@ -158,7 +158,7 @@ chapter('a fourth host is added and removed', async (t) => {
   await sees('quorate status', /Healthy: 3 of 3/);
 });
 
-chapter('the commands of docs/security.md work', async (t) => {
+chapter('the commands of docs/guides/security.md work', async (t) => {
   await follow(
     t,
     securityBlocks.filter((block) => !replacesKeys(block)),

@@ -1,4 +1,4 @@
-/** Runs the commands for static keys in docs/security.md verbatim, with the packed package, on four machines. */
+/** Runs the commands for static keys in docs/guides/security.md verbatim, with the packed package, on four machines. */
 import test from 'ava';
 import { Machines, machinesRefused } from '../hosts/machines.js';
 import { blocksOf, Reader } from '../hosts/manual.js';

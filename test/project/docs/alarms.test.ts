@@ -1,12 +1,12 @@
-/** docs/operations.md explains every alarm, and names no other alarm. */
+/** docs/guides/operations.md explains every alarm, and names no other alarm. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { alarmCodes } from '../../../node/server/publish/alarms.js';
 import { checkoutRoot } from '../../support/checkout.js';
 
-test('docs/operations.md explains every alarm, and lists no unknown alarm', (t) => {
-  const text = readFileSync(path.join(checkoutRoot, 'docs/operations.md'), 'utf8');
+test('docs/guides/operations.md explains every alarm, and lists no unknown alarm', (t) => {
+  const text = readFileSync(path.join(checkoutRoot, 'docs/guides/operations.md'), 'utf8');
   const section = text.split('## Alarms')[1]?.split('\n## ')[0] ?? '';
   const rows = [...section.matchAll(/^- (`[^:]+`): .{20}/gm)];
   const sorted = (codes: readonly string[]) => [...codes].sort((a, b) => (a < b ? -1 : 1));

@@ -1,4 +1,4 @@
-/** docs/dependencies.md gives a reason for each dependency, and only the listed ones run install scripts. */
+/** docs/design/dependencies.md gives a reason for each dependency, and only the listed ones run install scripts. */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
@@ -26,7 +26,7 @@ const running = new Set([
 
 function namedIn(section: string): readonly string[] {
   const text =
-    read('docs/dependencies.md')
+    read('docs/design/dependencies.md')
       .split(/^## /m)
       .find((each) => each.startsWith(section)) ?? '';
   return [...text.matchAll(/^\| `([^`]+)` \|.*\S.*\|$/gm)].map((match) => match[1] ?? '');
@@ -34,7 +34,7 @@ function namedIn(section: string): readonly string[] {
 
 const sorted = (all: readonly string[]): readonly string[] => [...all].sort((a, b) => (a < b ? -1 : 1));
 
-test('docs/dependencies.md gives the purpose of every dependency, and lists no other package', (t) => {
+test('docs/design/dependencies.md gives the purpose of every dependency, and lists no other package', (t) => {
   t.deepEqual(sorted(namedIn('Runtime dependencies')), sorted([...running]));
   t.deepEqual(
     sorted(namedIn('Development dependencies')),

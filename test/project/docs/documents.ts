@@ -2,9 +2,10 @@
  * Writes the generated parts of docs/, which are the text between `<!-- made from the code: NAME -->` and
  * `<!-- end -->`. `fresh.test.ts` fails while one is stale.
  */
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { checkoutRoot } from '../../support/checkout.js';
+import { documents } from './links.js';
 import { protocolParts } from './protocol-parts.js';
 import { referenceParts } from './reference-parts.js';
 
@@ -20,9 +21,9 @@ export function refreshed(document: string): string {
 }
 
 export function madeDocuments() {
-  return readdirSync(path.join(checkoutRoot, 'docs'))
-    .filter((file) => file.endsWith('.md'))
-    .map((file) => ({ name: `docs/${file}`, written: readFileSync(path.join(checkoutRoot, 'docs', file), 'utf8') }))
+  return documents()
+    .map(({ name, text }) => ({ name, written: text }))
+    .filter(({ name }) => name.startsWith('docs/'))
     .filter(({ written }) => written.includes('<!-- end -->'))
     .map((each) => ({ ...each, wanted: refreshed(each.written) }));
 }

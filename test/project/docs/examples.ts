@@ -1,5 +1,5 @@
 /**
- * The examples in docs/protocol.md, which are messages of a real cluster. Each is between
+ * The examples in docs/reference/protocol.md, which are messages of a real cluster. Each is between
  * `<!-- captured: SCHEMA WHAT -->` and `<!-- end -->`. `npm run docs -- --examples` captures them again, and
  * `fresh.test.ts` validates each against its schema.
  */

@@ -8,7 +8,7 @@ import { madeDocuments, parts, refreshed } from './documents.js';
 import { examplesIn } from './examples.js';
 import { schemaNamed } from './protocol-parts.js';
 
-const protocol = readFileSync(path.join(checkoutRoot, 'docs', 'protocol.md'), 'utf8');
+const protocol = readFileSync(path.join(checkoutRoot, 'docs', 'reference', 'protocol.md'), 'utf8');
 
 const made = madeDocuments();
 
@@ -24,7 +24,7 @@ test('every generated section appears in a document, and an unknown section name
   t.throws(() => refreshed('<!-- made from the code: nothing -->\n<!-- end -->'), { message: /nothing/ });
 });
 
-test('each example in docs/protocol.md is present, and matches its schema', (t) => {
+test('each example in docs/reference/protocol.md is present, and matches its schema', (t) => {
   const examples = examplesIn(protocol);
   t.is(examples.length, 3);
   for (const { schema, what, text } of examples) {
@@ -59,7 +59,7 @@ test('a field keeps its comment in a schema that includes it', (t) => {
   t.regex(parts['alertEventSchema']?.() ?? '', /^\| `event_src_id` \| string \| The controller that published/m);
 });
 
-test('docs/protocol.md lists every verb that controllers send to each other', (t) => {
+test('docs/reference/protocol.md lists every verb that controllers send to each other', (t) => {
   // The type makes the build fail until a new verb is added here.
   const verbs: Record<PeerVerb, true> = {
     'snapshot.describe': true,

@@ -1,5 +1,5 @@
 /**
- * Schemas of the `--json` output. docs/json.md is made from them, and tests compare the real output with them. Fields may be
+ * Schemas of the `--json` output. docs/reference/json.md is made from them, and tests compare the real output with them. Fields may be
  * added; existing ones keep their name and meaning.
  */
 import * as z from 'zod';

@@ -1,6 +1,6 @@
 /** Checks the documents for broken links, and for traces of a developer's machine. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, lstatSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { checkoutRoot } from '../../support/checkout.js';
 
@@ -10,7 +10,7 @@ export interface Document {
   readonly text: string;
 }
 
-/** All Markdown files that belong to the repository, also those that are not committed yet. */
+/** All Markdown files that belong to the repository, also those that are not committed yet, but no symbolic links. */
 export function documents(): readonly Document[] {
   const names = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard', '*.md'], {
     cwd: checkoutRoot,
@@ -18,7 +18,7 @@ export function documents(): readonly Document[] {
   });
   return names
     .split('\n')
-    .filter((name) => name !== '' && existsSync(path.join(checkoutRoot, name)))
+    .filter((name) => name !== '' && lstatSync(path.join(checkoutRoot, name), { throwIfNoEntry: false })?.isFile())
     .map((name) => ({ name, text: readFileSync(path.join(checkoutRoot, name), 'utf8') }));
 }
 

@@ -19,17 +19,17 @@ const given = readOptions(
     ],
   },
   {
-    examples: { type: 'boolean', default: false, describe: 'the examples of docs/protocol.md as well' },
+    examples: { type: 'boolean', default: false, describe: 'the examples of docs/reference/protocol.md as well' },
     pictures: { type: 'boolean', default: false, describe: 'docs/pictures as well' },
   },
 );
 
 if (given.examples) {
   const { captureExamples, withExamples } = await import('./examples.js');
-  const file = path.join(checkoutRoot, 'docs', 'protocol.md');
+  const file = path.join(checkoutRoot, 'docs', 'reference', 'protocol.md');
   const examples = await captureExamples();
   writeFileSync(file, withExamples(readFileSync(file, 'utf8'), examples));
-  console.log('wrote the examples of docs/protocol.md');
+  console.log('wrote the examples of docs/reference/protocol.md');
 }
 for (const name of writeDocuments()) console.log(`wrote ${name}`);
 

@@ -86,8 +86,8 @@ test('no picture contains the path of a temporary test directory', (t) => {
   );
 });
 
-test('docs/console.md shows every picture in docs/pictures, and no other', (t) => {
-  const page = readFileSync(path.join(checkoutRoot, 'docs', 'console.md'), 'utf8');
-  const shown = new Set([...page.matchAll(/\(pictures\/([^)]+)\)/gu)].map(([, name = '']) => name));
+test('docs/guides/console.md shows every picture in docs/pictures, and no other', (t) => {
+  const page = readFileSync(path.join(checkoutRoot, 'docs', 'guides', 'console.md'), 'utf8');
+  const shown = new Set([...page.matchAll(/\(\.\.\/pictures\/([^)]+)\)/gu)].map(([, name = '']) => name));
   t.deepEqual([...shown].sort(), readdirSync(path.join(checkoutRoot, 'docs', 'pictures')).sort());
 });

@@ -1,4 +1,4 @@
-/** The tables of docs/protocol.md, made from the schemas. */
+/** The tables of docs/reference/protocol.md, made from the schemas. */
 import * as z from 'zod';
 import { wireErrorSchema } from '../../../messaging/errors.js';
 import { identifierPattern } from '../../../messaging/identifiers.js';

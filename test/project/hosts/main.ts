@@ -1,6 +1,6 @@
 /**
  * `npm run faults hosts`: runs a controller and a NATS server on each of three hosts, and tries every possible
- * partition. Checks the behaviour that docs/operations.md promises for each partition.
+ * partition. Checks the behaviour that docs/guides/operations.md promises for each partition.
  */
 import { spawnSync } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';

@@ -28,7 +28,7 @@ export interface Block {
   readonly lines: readonly Line[];
 }
 
-const textOf = (page: string): string => readFileSync(path.join(checkoutRoot, 'docs', page), 'utf8');
+const textOf = (page: string): string => readFileSync(path.join(checkoutRoot, 'docs', 'guides', page), 'utf8');
 
 /** Returns the `text` block that starts with `beginning`. Such a block holds the contents of a file. */
 export function textBlockOf(page: string, beginning: string): string {

@@ -14,7 +14,7 @@ test('the package starts with an empty HOME and no compiler: version, controller
   await t.notThrowsAsync(firstSteps(installed));
 
   const folder = path.join(installed.prefix, 'lib/node_modules/quorate');
-  const pages = ['.', 'docs'].flatMap((each) =>
+  const pages = ['.', 'docs/guides', 'docs/reference', 'docs/design'].flatMap((each) =>
     readdirSync(path.join(folder, each)).flatMap((name) => (name.endsWith('.md') ? path.join(each, name) : [])),
   );
   t.true(pages.length > 10);

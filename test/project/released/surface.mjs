@@ -93,7 +93,7 @@ function declarations(file) {
 
 /**
  * Splits a declaration into lines, each prefixed with the names that enclose it. The contents of schemas are left out,
- * because their fields are in docs/protocol.md and docs/json.md.
+ * because their fields are in docs/reference/protocol.md and docs/reference/json.md.
  */
 function lines(statement) {
   const isSchema = /^export declare const \w+: z\./.test(statement);
@@ -126,7 +126,7 @@ function tables(name, keep) {
   const at = [];
   let table = '';
   let where = '';
-  for (const line of readFileSync(inside('docs', `${name}.md`), 'utf8').split('\n')) {
+  for (const line of readFileSync(inside('docs', 'reference', `${name}.md`), 'utf8').split('\n')) {
     const [, marks, title] = /^(#+) (.*)/.exec(line) ?? [];
     if (marks !== undefined) {
       at.length = marks.length - 1;

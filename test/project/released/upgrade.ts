@@ -85,7 +85,7 @@ async function real(dist: string): Promise<void> {
   await cluster.restart('r1', newer);
 
   /**
-   * Restarts `count` members with another build, in the order of docs/upgrades.md: followers first, the leader last.
+   * Restarts `count` members with another build, in the order of docs/guides/upgrades.md: followers first, the leader last.
    */
   const change = async (launch: Launch, count: number): Promise<void> => {
     const isDone = new Set<string>();

@@ -1,4 +1,4 @@
-/** Routers are the backup of last resort: restores a cluster from one router, as docs/routers.md describes. */
+/** Routers are the backup of last resort: restores a cluster from one router, as docs/guides/routers.md describes. */
 import { copyFileSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';

@@ -1,4 +1,4 @@
-/** Runs the program in docs/routers.md verbatim, except that the test's addresses replace the production ones. */
+/** Runs the program in docs/guides/routers.md verbatim, except that the test's addresses replace the production ones. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
@@ -8,7 +8,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { clusterName } from './support/fake-cluster.js';
 import { clusterFor } from './support/watched.js';
 
-const page = readFileSync(path.join(checkoutRoot, 'docs', 'routers.md'), 'utf8');
+const page = readFileSync(path.join(checkoutRoot, 'docs', 'guides', 'routers.md'), 'utf8');
 const example = /^```ts\n([\s\S]*?)^```$/m.exec(page)?.[1] ?? '';
 
 function replaced(text: string, replacements: Readonly<Record<string, string>>): string {
@@ -18,7 +18,7 @@ function replaced(text: string, replacements: Readonly<Record<string, string>>):
   }, text);
 }
 
-test('the example in docs/routers.md runs, and prints the model and its changes', async (t) => {
+test('the example in docs/guides/routers.md runs, and prints the model and its changes', async (t) => {
   const cluster = await clusterFor(t);
   cluster.put('service', 'web');
   const program = replaced(example, {
@@ -44,7 +44,7 @@ test('the example in docs/routers.md runs, and prints the model and its changes'
   t.deepEqual(await running.waitForExit(), { code: 0, signal: null }, running.logs());
 });
 
-test('the example in docs/routers.md type-checks against the package', async (t) => {
+test('the example in docs/guides/routers.md type-checks against the package', async (t) => {
   const directory = temporaryDirectory('example');
   const at = (...names: string[]) => path.join(checkoutRoot, ...names);
   const compilerOptions = {

@@ -24,7 +24,7 @@ import { clusterFor, endpointIds, inSync, liveRouter, router } from './support/w
 const test = ava.serial;
 const subjects = subjectsOf(clusterName);
 
-// The guarantees as docs/routers.md words them. Each test's title begins with the guarantee that it covers.
+// The guarantees as docs/guides/routers.md words them. Each test's title begins with the guarantee that it covers.
 const neverWithout = 'a router never ends up without controllers';
 const neverDropped = 'it never drops a new event as old';
 const neverMissed = 'it never misses an event, and applies none twice';

@@ -1,5 +1,5 @@
 /**
- * The Python router, which is written from docs/routers.md with only the standard library, must hold the same model as
+ * The Python router, which is written from docs/guides/routers.md with only the standard library, must hold the same model as
  * the controllers. promises-counted.test.ts also tests it with a killed leader and a restore.
  */
 import { execFileSync } from 'node:child_process';

@@ -287,7 +287,7 @@ test.serial('an invalid entity and an unknown kind are refused with the cause an
 });
 
 test.serial('commands that print a table also print JSON of the documented shape with --json', async (t) => {
-  // `run` validates each output against docs/json.md.
+  // `run` validates each output against docs/reference/json.md.
   for (const words of [
     ['members', 'remove', 'n2', '--dry-run'],
     ['operations', 'list'],

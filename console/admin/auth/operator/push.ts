@@ -112,7 +112,7 @@ async function sign(
   const revocations = mergeRevocations(accounts, keys, probe);
   if (Object.keys(revocations).length > revocationsMax + 1)
     throw new QuorateError('too-large', `a deployment cannot revoke more than ${formatCount(revocationsMax)} keys`, {
-      remedy: 'Give the cluster a new deployment: docs/security.md, "Replacing all keys".',
+      remedy: 'Give the cluster a new deployment: docs/guides/security.md, "Replacing all keys".',
     });
   await untilLaterThan(newest.issuedAt);
   await beforeRevoking?.();

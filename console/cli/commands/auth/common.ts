@@ -83,7 +83,7 @@ export function accessOf(given: Folder & { readonly acceptsUntested?: boolean })
 
 /** Warning shown in operator mode, where revoking the key of a controller does not end all access of its host. */
 export const remainingAccess =
-  'Its host still holds the key that signs routers and the certificate of a NATS server, which cannot be revoked. Wipe its disk. If the host was compromised, see "Replacing all keys" in docs/security.md.';
+  'Its host still holds the key that signs routers and the certificate of a NATS server, which cannot be revoked. Wipe its disk. If the host was compromised, see "Replacing all keys" in docs/guides/security.md.';
 
 export interface Outcome {
   /** The sentence to print if every server was confirmed to have the change. */

@@ -34,7 +34,7 @@ export const authGroup = defineGroup({
   path: ['auth'],
   summary: 'Manage the identities that may connect to NATS, and their permissions',
   description:
-    "Keeps a folder with the identities of a deployment (NKeys: files of mode 0600, never shown) and a complete configuration of nats-server: TLS, one account, and for each identity exactly the subjects that its role needs. In NATS's operator mode, which `quorate deploy plan` uses, keys can be changed without touching the NATS hosts. See docs/security.md.",
+    "Keeps a folder with the identities of a deployment (NKeys: files of mode 0600, never shown) and a complete configuration of nats-server: TLS, one account, and for each identity exactly the subjects that its role needs. In NATS's operator mode, which `quorate deploy plan` uses, keys can be changed without touching the NATS hosts. See docs/guides/security.md.",
   examples: [
     {
       comment: 'Begin',

@@ -10,7 +10,7 @@ export const logLevelCommand = defineCommand({
   path: ['log-level'],
   summary: 'Show or set the log level of a running controller',
   description:
-    'The level applies until you change it or the controller restarts. With --for, the controller returns to its initial level after that time. If the controller cannot be reached, `kill -USR2 PID` on its machine switches between debug and that level. docs/logs.md explains each warning.',
+    'The level applies until you change it or the controller restarts. With --for, the controller returns to its initial level after that time. If the controller cannot be reached, `kill -USR2 PID` on its machine switches between debug and that level. docs/reference/logs.md explains each warning.',
   changes: (words) => words.length > 1,
   args: {
     node: argument({

@@ -34,7 +34,7 @@ import { admin, installLines, keepContext, refuseForeignContext, refuseUnreachab
 export const deployGroup = defineGroup({
   path: ['deploy'],
   summary: 'Set up a secure cluster: one command to plan it, and one on each host',
-  description: 'docs/deployment.md describes each step.',
+  description: 'docs/guides/deployment.md describes each step.',
   examples: [
     { comment: 'On your machine', line: 'quorate deploy plan --cluster production --hosts 10.0.0.1,10.0.0.2,10.0.0.3' },
     { comment: 'On each host, as root', line: 'quorate deploy install ctrl1.bundle' },

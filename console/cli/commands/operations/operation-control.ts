@@ -23,7 +23,7 @@ export const operationCancelCommand = defineCommand({
   path: ['operations', 'cancel'],
   summary: 'Cancel an operation, and undo what it has done',
   description:
-    'Possible until a step begins that cannot be undone (docs/workflows.md says which). From then on it is refused, with the reason and what to do instead. The request is replicated, so it survives a change of leader, and repeating it changes nothing. Follows the operation to its end. Exit code 0 if it was cancelled.',
+    'Possible until a step begins that cannot be undone (docs/reference/workflows.md says which). From then on it is refused, with the reason and what to do instead. The request is replicated, so it survives a change of leader, and repeating it changes nothing. Follows the operation to its end. Exit code 0 if it was cancelled.',
   changes: always,
   args: { id: operationArgument('running-operation') },
   settings: { ...operationSettings, ...clientSettings },

@@ -52,7 +52,7 @@ export const upgradeCommand = defineCommand({
       const version = record?.status.version;
       if (version !== undefined && members.includes(id) && isNewer(version))
         out.warn(
-          `${id} runs the newer version ${version}, so this is a downgrade; see docs/upgrades.md for the limits`,
+          `${id} runs the newer version ${version}, so this is a downgrade; see docs/guides/upgrades.md for the limits`,
         );
     }
     out.note(`To version ${softwareVersion}, in this order: ${members.join(', ')}\n`);

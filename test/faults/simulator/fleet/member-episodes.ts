@@ -69,7 +69,7 @@ export const diskRolledBack: Episode = async (fleet) => {
   holder.start();
   await fleet.wait(15, 20);
   // If the clock was once ahead, both starts from that disk get the same incarnation, so no alarm is expected.
-  // docs/raft.md lists this case.
+  // docs/design/raft.md lists this case.
   if (!hasRestarted && !fleet.wereAhead.has(rolledBack.id) && !rolledBack.hasAlarm('voted-after-loss'))
     site.violate('status silent', `no alarm says that ${rolledBack.id} voted after its disk was rolled back`);
   const differs = Array.from(clients.acknowledged.keys()).some((id) => holder.model?.get('service', id) === undefined);
