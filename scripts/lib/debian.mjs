@@ -45,11 +45,14 @@ function downloadFromSuite({ name, suite }, folder) {
 /** Stops apt from dropping root's privileges, because the download folder may be accessible only to root. */
 const sandbox = ['-o', 'APT::Sandbox::User=root'];
 
-/** The direct dependencies of the package `name` that match the pattern `wanted`. */
-function dependenciesOf(name, wanted, lists) {
+/** The dependencies of the package `name` that match the pattern `wanted`, and their matching dependencies. */
+function dependenciesOf(name, wanted, lists, found = new Set()) {
   const { output } = run('apt-cache', [...lists, 'depends', name]);
   const names = [...output.matchAll(/^\s*\|?Depends: ([^\s<>]+)/gm)].map((match) => match[1]);
-  return names.filter((item) => wanted.test(item));
+  for (const item of names) {
+    if (wanted.test(item) && !found.has(item)) dependenciesOf(item, wanted, lists, found.add(item));
+  }
+  return found;
 }
 
 function download({ name, dependencies }, folder) {

@@ -121,6 +121,30 @@ export const tools = [
     without: 'the alert rules are not tried',
     remedies: ['Debian, Ubuntu: apt-get install prometheus', 'macOS: brew install prometheus'],
   })),
+  {
+    name: 'nginx',
+    variable: 'NGINX_COMMAND',
+    versionArguments: ['-v'],
+    versionPattern: /nginx\/(\d+)\.(\d+)/,
+    versionMin: [1, 18],
+    package: { name: 'nginx', dependencies: /^lib(?!c6|gcc|nginx)/ },
+    file: 'usr/sbin/nginx',
+    onRequest: true,
+    without: 'the tests that configure a real nginx are skipped',
+    remedies: ['Debian, Ubuntu: apt-get install nginx', 'macOS: brew install nginx'],
+  },
+  {
+    name: 'jq',
+    variable: 'JQ',
+    versionArguments: ['--version'],
+    versionPattern: /jq-(\d+)\.(\d+)/,
+    versionMin: [1, 6],
+    package: { name: 'jq', dependencies: /^lib(jq|onig)/ },
+    file: 'usr/bin/jq',
+    onRequest: true,
+    without: 'the tests of scripts that use jq are skipped',
+    remedies: ['Debian, Ubuntu: apt-get install jq', 'macOS: brew install jq'],
+  },
 ];
 
 /** Tools from the same package share one unpacked folder. */

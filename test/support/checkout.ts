@@ -10,7 +10,9 @@ export type ToolName =
   | 'promtool'
   | 'prometheus'
   | 'kube-apiserver'
-  | 'kubectl';
+  | 'kubectl'
+  | 'nginx'
+  | 'jq';
 
 /** Root of the checkout. This file runs as `dist/test/support/checkout.js`. */
 export const checkoutRoot: string = path.resolve(import.meta.dirname, '..', '..', '..');
