@@ -6,19 +6,19 @@
  * retried, because the cause may disappear without a change of the model, for example when a port becomes free.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { isJsonMap, type JsonMap } from '../kinds/document.js';
 import type { Position } from '../position.js';
-import { type Applied, type Rejection, reasonCharactersMax, rejectionsReportedMax } from '../schemas/rollout.js';
+import type { Applied } from '../schemas/rollout.js';
 import type { RouterClock } from './clock.js';
 import { routerLimits as limits } from './limits.js';
 import type { RouterChange } from './model-view.js';
+import { reasonOf, Verdicts } from './verdicts.js';
 
 /** Returning or resolving means that the change is applied. Throwing rejects it, with the error's message as the reason. */
 export type ApplyHandler = (change: RouterChange) => unknown;
 
 export interface ApplierOptions {
   readonly handler: ApplyHandler;
-  readonly clock: Pick<RouterClock, 'after'>;
+  readonly clock: Pick<RouterClock, 'after' | 'now'>;
   /** Called when {@link Applier.report} has changed. */
   readonly onProgress: () => void;
   /** Called for a new rejection, or a new reason. */
@@ -40,24 +40,26 @@ type Item = Offer | Mark;
 
 export class Applier {
   readonly #options: ApplierOptions;
+  readonly #verdicts: Verdicts;
   /** The rejected changes, keyed by entity, oldest first. */
-  readonly #rejected = new Map<string, { readonly offer: Offer; readonly reason: string }>();
+  readonly #rejected = new Map<string, Offer>();
   #queue: Item[] = [];
   #mergeAt: number = limits.iterationBehindMax;
   /** Keys of rejected entities that are due for a retry. New changes take priority over them. */
   #retries: string[] = [];
   #retryWaitMs: number = limits.applyRetryMinMs;
   #retryTimer: { readonly waitMs: number; readonly cancel: () => void } | null = null;
-  #position: Position | null = null;
   #hasModel = false;
   #isRunning = false;
   #isClosed = false;
 
   constructor(options: ApplierOptions) {
     this.#options = options;
+    this.#verdicts = new Verdicts(options.clock);
   }
 
   push(change: RouterChange): void {
+    if (change.source === 'model') this.#verdicts.skippedUpTo(change.position);
     this.#enqueue({ change, isInitial: !this.#hasModel });
   }
 
@@ -68,12 +70,13 @@ export class Applier {
   }
 
   report(): Applied {
-    const newest = [...this.#rejected.values()].slice(-rejectionsReportedMax).reverse();
-    const rejected = newest.map(({ offer: { change, isInitial }, reason }): Rejection => {
-      const { kind, id, version } = change.entity;
-      return { kind, id, version, position: isInitial ? undefined : change.position, reason };
-    });
-    return { position: this.#position, rejected, rejectedCount: this.#rejected.size };
+    return this.#verdicts.report();
+  }
+
+  /** Offers the rejected changes to the handler again, without waiting for the next scheduled retry. */
+  retry(): void {
+    this.#retries = [...this.#rejected.keys()].reverse();
+    this.#start();
   }
 
   /** Stops calling the handler. A call that is in progress is not awaited, because it may never end. */
@@ -85,6 +88,8 @@ export class Applier {
   #enqueue(item: Item): void {
     this.#queue.push(item);
     if (this.#queue.length > this.#mergeAt) {
+      const lastMark = this.#queue.findLast((each) => 'reached' in each);
+      if (lastMark !== undefined) this.#verdicts.skippedUpTo(lastMark.reached);
       this.#queue = newestOfEachEntity(this.#queue);
       this.#mergeAt = Math.max(limits.iterationBehindMax, 2 * this.#queue.length);
     }
@@ -103,7 +108,7 @@ export class Applier {
     for (const item of this.#items()) {
       if (this.#isClosed) return;
       if ('reached' in item) {
-        this.#position = item.reached;
+        this.#verdicts.reached(item.reached);
         this.#options.onProgress();
         continue;
       }
@@ -126,26 +131,29 @@ export class Applier {
         continue;
       }
       const again = this.#rejected.get(this.#retries.pop() ?? '');
-      if (again !== undefined) yield again.offer;
+      if (again !== undefined) yield again;
     }
   }
 
   async #offer(offer: Offer): Promise<void> {
     const { handler, onProgress, onRejected } = this.#options;
     const key = keyOf(offer);
-    const before = this.#rejected.get(key);
-    const isRetry = before?.offer === offer;
+    const { change, isInitial } = offer;
+    const { kind, id, version } = change.entity;
+    const subject = { kind, id, version, position: isInitial ? undefined : change.position };
+    const isRetry = this.#rejected.get(key) === offer;
     // Reset the retry delay, because a new change may have removed the cause of a rejection.
     if (!isRetry) this.#retryWaitMs = limits.applyRetryMinMs;
     try {
-      await handler(offer.change);
+      await handler(change);
+      this.#verdicts.accepted(subject);
       if (this.#rejected.delete(key) && !this.#isClosed) onProgress();
     } catch (error) {
-      const reason = reasonOf(error);
-      if (this.#isClosed || (isRetry && before.reason === reason)) return;
+      if (this.#isClosed) return;
       if (!isRetry) this.#rejected.delete(key);
-      this.#rejected.set(key, { offer, reason });
-      onRejected(offer.change, reason);
+      this.#rejected.set(key, offer);
+      const reason = reasonOf(error);
+      if (this.#verdicts.rejected(subject, { reason })) onRejected(change, reason);
       onProgress();
     }
   }
@@ -159,8 +167,7 @@ export class Applier {
     const cancel = this.#options.clock.after(waitMs, () => {
       this.#retryTimer = null;
       this.#retryWaitMs = Math.min(2 * waitMs, limits.applyRetryMaxMs);
-      this.#retries = [...this.#rejected.keys()].reverse();
-      this.#start();
+      this.retry();
     });
     this.#retryTimer = { waitMs, cancel };
   }
@@ -183,19 +190,4 @@ function newestOfEachEntity(queue: readonly Item[]): Item[] {
     newest.set(keyOf(item), item);
   }
   return [...newest.values(), ...queue.slice(Math.max(0, lastMark))];
-}
-
-function reasonOf(error: unknown): string {
-  return textOf(error).slice(0, reasonCharactersMax).toWellFormed() || 'the handler gave no reason';
-}
-
-/**
- * Extracts a message from any value that a handler throws. For example, Node's error for a failed connection has an
- * empty message, and lists its causes in `errors`.
- */
-function textOf(thrown: unknown): string {
-  const { message, errors, code }: JsonMap = isJsonMap(thrown) ? thrown : { message: thrown };
-  const [first] = Array.isArray(errors) ? errors : [];
-  const texts = [message, isJsonMap(first) ? first['message'] : first, code];
-  return texts.map((text) => (typeof text === 'string' ? text.trim() : '')).find((text) => text !== '') ?? '';
 }

@@ -18,8 +18,36 @@ export const rejectionSchema = z.object({
   position: positionSchema.optional(),
   /** The reason for the rejection, for operators. It is truncated to 256 characters. */
   reason: z.string(),
+  /** True if the router had begun to use this version, and went back to its previous config. */
+  reverted: z.boolean().optional(),
+  /** True if the router will not try this version again until it receives a `retry` message. */
+  final: z.boolean().optional(),
+  /** Number of failed attempts to apply this version. A router that reports it also understands `retry` messages. */
+  attempts: z.int().min(1).optional(),
+  /**
+   * The position that the program had reached when it last tried this version again, or null if it has tried only once.
+   * Absent if the router does not report its retries.
+   */
+  retriedAt: positionSchema.nullable().optional(),
 });
 export type Rejection = z.infer<typeof rejectionSchema>;
+
+/** A version that the program never applied, and that a later change has replaced. */
+export const replacedVersionSchema = rejectionSchema
+  .pick({ kind: true, id: true, version: true, position: true, reverted: true })
+  .extend({
+    /** The reason for which the program rejected the version. Absent if the program never tried it. */
+    reason: z.string().optional(),
+  });
+export type ReplacedVersion = z.infer<typeof replacedVersionSchema>;
+
+/** The result of a router's own health check. */
+export const routerHealthSchema = z.object({
+  healthy: z.boolean(),
+  /** Why the check fails. It is truncated to 256 characters. */
+  reason: z.string().optional(),
+});
+export type RouterHealth = z.infer<typeof routerHealthSchema>;
 
 /** How far a router's program has applied the changes that it received, and which ones it rejected. */
 export const appliedSchema = z.object({
@@ -29,6 +57,15 @@ export const appliedSchema = z.object({
   rejected: z.array(rejectionSchema).max(rejectionsReportedMax),
   /** Number of rejected entities, including those that do not fit into `rejected`. */
   rejectedCount: z.int().min(0),
+  /** Recent versions that were replaced without having been applied, newest first. Absent if there are none. */
+  replaced: z.array(replacedVersionSchema).max(rejectionsReportedMax).optional(),
+  /**
+   * The program has applied every version that it received after this position, except those in `rejected` and
+   * `replaced`. If absent, the outcome of a version is unknown once the router has received a later one.
+   */
+  completeAfter: positionSchema.optional(),
+  /** Absent if the router has no health check. */
+  health: routerHealthSchema.optional(),
 });
 export type Applied = z.infer<typeof appliedSchema>;
 

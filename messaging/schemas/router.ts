@@ -247,6 +247,7 @@ export const routerAlertReplySchema = z.object({
  * - `report` asks for a heartbeat that includes the hash of the router's model.
  * - `reload` is sent to a router whose hash differs from that of the cluster's model. The router fetches the whole
  *   model again, and keeps using its own until then.
+ * - `retry` is sent when an operator asks the router to try its rejected changes again, including the `final` ones.
  */
 export const routerDirectSchema = z.discriminatedUnion('what', [
   z.object({ v: messageVersionSchema, what: z.literal('hello-again'), reason: z.string() }),
@@ -257,6 +258,7 @@ export const routerDirectSchema = z.discriminatedUnion('what', [
     sum: z.boolean().optional(),
   }),
   z.object({ v: messageVersionSchema, what: z.literal('reload') }),
+  z.object({ v: messageVersionSchema, what: z.literal('retry') }),
 ]);
 export type RouterDirect = z.infer<typeof routerDirectSchema>;
 

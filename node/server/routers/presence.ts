@@ -535,9 +535,19 @@ export class Presence {
 const twinSentence = 'another process is connected under the same id';
 
 function withShortReasons(applied: Applied | undefined): Applied | undefined {
-  if (applied === undefined || applied.rejected.length === 0) return applied;
-  const rejected = applied.rejected.map((each) => ({ ...each, reason: each.reason.slice(0, reasonCharactersMax) }));
-  return { position: applied.position, rejected, rejectedCount: Math.max(applied.rejectedCount, rejected.length) };
+  if (applied === undefined) return applied;
+  const { rejected, rejectedCount, replaced, health } = applied;
+  return {
+    ...applied,
+    rejected: rejected.map(withShortReason),
+    rejectedCount: Math.max(rejectedCount, rejected.length),
+    ...(replaced && { replaced: replaced.map(withShortReason) }),
+    ...(health && { health: withShortReason(health) }),
+  };
+}
+
+function withShortReason<T extends { readonly reason?: string | undefined }>(given: T): T {
+  return given.reason === undefined ? given : { ...given, reason: given.reason.slice(0, reasonCharactersMax) };
 }
 
 function claimOf({ id, online, position, first }: Seen): Claim | null {

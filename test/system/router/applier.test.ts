@@ -59,7 +59,7 @@ test('a rejection does not block later changes, and is cleared by an accepted ve
   change('b', 2);
   change('good', 3);
   await nextTurn();
-  t.deepEqual(applier.report(), {
+  t.like(applier.report(), {
     position: at(3),
     rejectedCount: 2,
     rejected: [
@@ -70,7 +70,14 @@ test('a rejection does not block later changes, and is cleared by an accepted ve
   change('a', 4);
   change('b', 5, 'deleted');
   await nextTurn();
-  t.deepEqual(applier.report(), { position: at(5), rejectedCount: 0, rejected: [] });
+  t.deepEqual(applier.report().rejected, []);
+  t.like(applier.report(), {
+    position: at(5),
+    replaced: [
+      { id: 'b', version: 2 },
+      { id: 'a', version: 1 },
+    ],
+  });
 });
 
 test('a rejected change is retried with backoff until it is applied, and is logged once', async (t) => {
@@ -86,6 +93,15 @@ test('a rejected change is retried with backoff until it is applied, and is logg
   }
   t.deepEqual(offeredAt, [0, 1, 3, 7, 15, 31, 61, 91]);
   t.deepEqual([logged, applier.report().rejectedCount], [['busy'], 0]);
+});
+
+test('a requested retry does not wait for the backoff', async (t) => {
+  const { applier, change } = applierOf(() => Promise.reject(new Error('busy')));
+  change('a', 1);
+  await nextTurn();
+  applier.retry();
+  await nextTurn();
+  t.like(applier.report().rejected, [{ attempts: 2, retriedAt: at(1) }]);
 });
 
 test('whatever the handler throws, and however often, the report stays valid and small', async (t) => {
@@ -114,6 +130,7 @@ test('a handler that falls far behind gets the newest change of each entity', as
   await eventually(() => applier.report().position?.index === last, { what: 'the last position' });
   t.deepEqual(Object.fromEntries(newest), { once: 1, s0: last, s1: last - 1 });
   t.true(calls <= routerLimits.iterationBehindMax);
+  t.true((applier.report().completeAfter?.index ?? 0) > last / 2, 'the skipped versions are not reported as applied');
 });
 
 test('reports are prompt after a quiet time, rare under constant changes, and absent when idle', (t) => {
