@@ -2,23 +2,10 @@
  * Compares a host with the description of its services, and lists the changes that are still needed. An installation
  * can therefore be previewed, interrupted at any point, and repeated.
  */
-import {
-  chmodSync,
-  closeSync,
-  fchmodSync,
-  fchownSync,
-  fsyncSync,
-  lchownSync,
-  lstatSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  type Stats,
-  writeFileSync,
-} from 'node:fs';
+
+import { chmodSync, lchownSync, lstatSync, mkdirSync, readFileSync, type Stats } from 'node:fs';
 import { QuorateError } from '../../messaging/errors.js';
+import { replaceFileSync } from '../../messaging/util/atomic-file.js';
 import { reasonOf } from '../../messaging/util/text-file.js';
 import type { HostFile, Ownership, Service } from './services.js';
 import { idOf, outputOf, run, stopped, unitState } from './system.js';
@@ -101,23 +88,11 @@ export function fileChanges(file: HostFile): readonly Change[] {
   const present = found === undefined ? null : readFileSync(file.path, 'utf8');
   const text = file.content(present);
   if (found !== undefined && text === present && isOwnedAs(found, file)) return [];
-  return [onFiles(file, `${text === present ? 'protect' : 'write'} ${described(file)}`, () => replaceFile(file, text))];
-}
-
-/** Replaces a file atomically. The owner and mode are set before the new file is renamed into place. */
-function replaceFile(file: Ownership, text: string): void {
-  const beside = `${file.path}.new`;
-  rmSync(beside, { force: true });
-  const descriptor = openSync(beside, 'wx', 0o600);
-  try {
-    writeFileSync(descriptor, text);
-    fchownSync(descriptor, ...idsOf(file));
-    fchmodSync(descriptor, file.mode);
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
-  renameSync(beside, file.path);
+  const write = (): void => {
+    const [uid, gid] = idsOf(file);
+    replaceFileSync(file.path, text, { mode: file.mode, owner: { uid, gid } });
+  };
+  return [onFiles(file, `${text === present ? 'protect' : 'write'} ${described(file)}`, write)];
 }
 
 function onFiles({ path }: Ownership, title: string, work: () => void): Change {

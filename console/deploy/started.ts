@@ -1,5 +1,5 @@
 /** Waits for evidence that the services of a host work. */
-import { setTimeout as sleep } from 'node:timers/promises';
+
 import { createApiClient } from '../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
 import { ok, warn } from '../../messaging/finding.js';
@@ -8,6 +8,7 @@ import type { Finding } from '../../messaging/schemas/operations.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { hasLogField } from '../../messaging/util/log-line.js';
+import { pollUntil } from '../../messaging/util/poll.js';
 import type { Bundle } from './bundle.js';
 import * as at from './layout.js';
 import { logOf, stopped, unitState, withLog } from './system.js';
@@ -31,14 +32,15 @@ async function whileRunning<T>(
   look: () => Promise<T | undefined> | T | undefined,
 ): Promise<T | undefined> {
   const started = units.map((unit) => ({ unit, first: unitState(unit) }));
-  for (const deadline = performance.now() + timeoutMs; ; await sleep(lookEveryMs, undefined, { signal })) {
+  const lookAndCheck = async (): Promise<T | undefined> => {
     const found = await look();
     for (const { unit, first } of started) {
       const { isActive, invocation } = unitState(unit);
       if (!isActive || invocation !== first.invocation) throw stopped(unit, first);
     }
-    if (found !== undefined || performance.now() > deadline) return found;
-  }
+    return found;
+  };
+  return pollUntil(lookAndCheck, { timeoutMs, everyMs: lookEveryMs, signal });
 }
 
 function silence(what: string, unit: string): QuorateError {

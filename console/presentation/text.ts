@@ -2,7 +2,9 @@
  * Fits text into terminal cells: measures, cuts and pads it, and removes harmful characters that came over the network.
  * Everything on the screen passes through here, so that no line is wider than planned.
  */
+
 import { eastAsianWidth } from 'get-east-asian-width';
+import { BoundedMap } from '../../messaging/util/bounded-map.js';
 import { asPhrase, type Phrase } from '../../messaging/util/phrase.js';
 
 const ascii = /^[\x20-\x7e]*$/;
@@ -46,14 +48,12 @@ export function cells(text: string): number {
   // Measure each code point instead of each grapheme cluster, because terminals use two cells for `น้ำ`.
   let width = 0;
   for (const character of clean(text).replace(withoutWidth, '')) width += eastAsianWidth(character.codePointAt(0) ?? 0);
-  if (widths.size >= widthsMax) widths.clear();
   widths.set(text, width);
   return width;
 }
 
 /** Caches widths, because the same texts are drawn repeatedly and measuring them is most of the work. */
-const widths = new Map<string, number>();
-const widthsMax = 4_096;
+const widths = new BoundedMap<string, number>(4_096);
 
 /** Cuts the text to `width` cells and marks the cut with an ellipsis. */
 export function cut(text: string, width: number): string {

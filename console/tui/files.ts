@@ -1,8 +1,10 @@
 /** The files of the console: the operator's key bindings, the palette's history, and saved lists. */
 // `promises` comes from `node:fs`, because importing `node:fs/promises` slows down the start.
+
 import { existsSync, promises, readFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { QuorateError } from '../../messaging/errors.js';
+import { replaceFile } from '../../messaging/util/atomic-file.js';
 import { readTextFile } from '../../messaging/util/text-file.js';
 import { userFolder } from '../local/user-folders.js';
 import { invisibleCause, parseYaml } from '../model-files/typed-yaml.js';
@@ -60,12 +62,8 @@ export function readHistory(path: string): readonly string[] {
     .slice(-historyMax);
 }
 
-/** Writes a temporary file and renames it, so that two consoles never mix their histories. */
-export async function writeHistory(path: string, history: readonly string[]): Promise<void> {
-  const beside = `${path}.${process.pid}`;
-  await promises.mkdir(dirname(path), { recursive: true });
-  await promises.writeFile(beside, `${history.join('\n')}\n`, { mode: 0o600 });
-  await promises.rename(beside, path);
+export function writeHistory(path: string, history: readonly string[]): Promise<void> {
+  return replaceFile(path, `${history.join('\n')}\n`, { isShared: true });
 }
 
 /** Writes a new file in the folder where the console was started. Existing files are never overwritten. */

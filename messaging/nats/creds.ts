@@ -1,6 +1,8 @@
 /** Creds files, as `nsc` writes them: the JWT of a user, and the seed of its key. Nothing here verifies a JWT; NATS does. */
-import { chownSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+
+import { readFileSync, statSync } from 'node:fs';
 import * as z from 'zod';
+import { replaceFileSync } from '../util/atomic-file.js';
 import { publicKeyOf } from './nkeys.js';
 
 export interface Creds {
@@ -62,16 +64,9 @@ export function holderOfCreds(
   }
 }
 
-/**
- * Writes a file that only its owner can read. It writes a temporary file and renames it, so that readers never see
- * partial contents.
- */
+/** Replaces a file that only its owner can read. */
 export function writeSecretFile(path: string, text: string): void {
-  const beside = `${path}.${process.pid}`;
-  rmSync(beside, { force: true });
-  writeFileSync(beside, text, { mode: 0o600, flag: 'wx', flush: true });
   // Under sudo, the file must stay readable for the service that owned it.
   const before = process.getuid?.() === 0 ? statSync(path, { throwIfNoEntry: false }) : undefined;
-  if (before !== undefined && before.uid !== 0) chownSync(beside, before.uid, before.gid);
-  renameSync(beside, path);
+  replaceFileSync(path, text, { isShared: true, owner: before?.uid === 0 ? undefined : before });
 }

@@ -2,7 +2,7 @@
  * A cluster of real processes, for tests and the demo: a nats-server, controllers and routers, each with its own directory. Like
  * any client, this class learns the controllers' state only over NATS.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
+
 import { type ApiClient, createApiClient } from '../api-client.js';
 import { QuorateError } from '../errors.js';
 import type { NatsConnection } from '../nats/connection.js';
@@ -10,6 +10,7 @@ import type { ApiParams } from '../schemas/api.js';
 import { findingSchema, type OperationView } from '../schemas/operations.js';
 import type { RouterView } from '../schemas/router.js';
 import type { NodeStatus } from '../schemas/status.js';
+import { retryWhile } from '../util/poll.js';
 import { type Launch, type LaunchOptions, type Managed, managedProcess, type TestProcess } from './managed-process.js';
 import type { NatsServer } from './nats.js';
 import { endOf, type RunningProcess, seeLog, tailOf } from './process.js';
@@ -52,16 +53,11 @@ export function isRefusedBy(error: unknown, check: string): boolean {
 
 /** Starts a workflow, and retries while a transient check refuses it. */
 export async function startOperation(api: ApiClient, parameters: ApiParams<'operation.start'>): Promise<OperationView> {
-  const deadline = performance.now() + operationTimeoutMs;
-  for (;;) {
-    try {
-      return await api.request('operation.start', parameters);
-    } catch (error) {
-      const isTransient = transientChecks.some((check) => isRefusedBy(error, check));
-      if (!isTransient || performance.now() > deadline) throw error;
-      await sleep(askEveryMs);
-    }
-  }
+  return retryWhile(
+    () => api.request('operation.start', parameters),
+    (error) => transientChecks.some((check) => isRefusedBy(error, check)),
+    { timeoutMs: operationTimeoutMs, everyMs: askEveryMs },
+  );
 }
 
 export class ClusterProcesses {

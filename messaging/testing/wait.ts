@@ -2,8 +2,9 @@
  * Helpers that wait for conditions instead of fixed durations, so that a slow machine makes tests slower but does not
  * fail them.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
+
 import { inspect } from 'node:util';
+import { pollUntil } from '../util/poll.js';
 
 export interface EventuallyOptions<T> {
   /** The awaited condition, as the end of the sentence "timed out waiting for …". */
@@ -38,10 +39,9 @@ export async function eventually<T>(
   options: EventuallyOptions<T>,
 ): Promise<Truthy<Awaited<T>>> {
   const { what, timeoutMs = defaultTimeoutMs, intervalMs, show = (last: T): unknown => last } = options;
-  const deadline = performance.now() + timeoutMs;
   let pauseMs = intervalMinMs;
-  for (;;) {
-    let seen: () => string;
+  let seen = (): string => '';
+  const look = async (): Promise<Truthy<Awaited<T>> | undefined> => {
     try {
       const asked = condition();
       pauseMs = Math.min(intervalMaxMs, pauseMs * (asked instanceof Promise ? 1.4 : 1.1));
@@ -51,11 +51,12 @@ export async function eventually<T>(
     } catch (error) {
       seen = () => (error instanceof Error ? `${error.name}: ${error.message}` : inspect(error));
     }
-    if (performance.now() >= deadline) {
-      throw new WaitedInVain(`timed out waiting for ${what} (${timeoutMs} ms); last seen: ${seen()}`);
-    }
-    await sleep(intervalMs ?? pauseMs);
-  }
+    return undefined;
+  };
+  const found = await pollUntil(look, { timeoutMs, everyMs: () => intervalMs ?? pauseMs });
+  if (found === undefined)
+    throw new WaitedInVain(`timed out waiting for ${what} (${timeoutMs} ms); last seen: ${seen()}`);
+  return found;
 }
 
 /** Waits for `promise`; after the timeout, throws an error that names `what`. Keeps the process alive meanwhile. */

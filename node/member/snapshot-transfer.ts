@@ -2,10 +2,12 @@
  * Transfers snapshots: a follower pulls a snapshot from the leader in chunks, a few at a time, and resumes after an
  * interruption. The follower uses the snapshot only when it is complete and its checksum matches.
  */
+
 import { decode, encode } from '@msgpack/msgpack';
 import * as z from 'zod';
 import { QuorateError, validate } from '../../messaging/errors.js';
 import { relateTimelines } from '../../messaging/position.js';
+import { BoundedMap } from '../../messaging/util/bounded-map.js';
 import type { Index, NodeId } from '../raft/index.js';
 import type { ChunkSource, SnapshotFile, StagedSnapshot, Staging, Storage } from '../storage/index.js';
 import type { Clock } from './clock.js';
@@ -71,8 +73,8 @@ const chunkSchema = z.object({
 export class SnapshotServer {
   readonly #storage: Storage;
   /** Snapshots described to followers, by checksum, so that a follower can ask for their chunks. */
-  readonly #described = new Map<string, SnapshotFile>();
-  readonly #progress = new Map<NodeId, SnapshotProgress>();
+  readonly #described = new BoundedMap<string, SnapshotFile>(describedMax);
+  readonly #progress = new BoundedMap<NodeId, SnapshotProgress>(followersMax);
   sentBytes = 0;
 
   constructor(storage: Storage) {
@@ -85,7 +87,6 @@ export class SnapshotServer {
     const indexMin = Math.max(atLeast, this.#storage.raft.firstIndex() - 1);
     const file = await this.#storage.snapshotForFollowers(indexMin, spoilt);
     this.#described.set(file.sha256, file);
-    if (this.#described.size > describedMax) this.#described.delete(this.#described.keys().next().value ?? '');
     return encode({ sizeBytes: file.sizeBytes, sha256: file.sha256, index: file.manifest.meta.position.index });
   }
 
@@ -95,7 +96,6 @@ export class SnapshotServer {
     if (file === undefined)
       throw new QuorateError('snapshot-required', 'this snapshot is no longer kept: ask for another');
     this.#progress.set(from, { sentBytes: Math.min(file.sizeBytes, offset + bytes), totalBytes: file.sizeBytes });
-    if (this.#progress.size > followersMax) this.#progress.delete(this.#progress.keys().next().value ?? '');
     const chunk = this.#storage.readSnapshotChunk(file, offset, bytes);
     this.sentBytes += chunk.length;
     return chunk;

@@ -3,10 +3,11 @@
  * any itself. All contexts are in one file, which is replaced as a whole.
  */
 
-import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
+import { replaceFileSync } from '../../../messaging/util/atomic-file.js';
 import { firstProblem, plainWords } from '../../../messaging/util/schema-problem.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
 import { userFolder } from '../../local/user-folders.js';
@@ -80,10 +81,8 @@ export function readContexts(path: string): Contexts {
 }
 
 export function writeContexts(path: string, { current, byName }: Contexts): void {
-  const beside = `${path}.${process.pid}`;
   mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(beside, toYaml({ current, contexts: byName }), { mode: 0o600 });
-  renameSync(beside, path);
+  replaceFileSync(path, toYaml({ current, contexts: byName }), { isShared: true });
 }
 
 /**

@@ -3,7 +3,9 @@
  * entry after it was applied on this member, or with the reason why the outcome is unknown. This class sends nothing;
  * its owner supplies the clock and the applied entries.
  */
+
 import { QuorateError } from '../../../messaging/errors.js';
+import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import type { Outcome } from '../../model/index.js';
 import type { Index, Leadership, Term } from '../../raft/index.js';
 import type { Clock } from '../clock.js';
@@ -45,7 +47,7 @@ export class PendingProposals {
   readonly #waiting = new Map<Index, Waiting>();
   /** Forwarded proposals that have no outcome yet, by proposal id. */
   readonly #forwarded = new Map<string, { readonly callback: ProposalCallback; readonly cancel: () => void }>();
-  readonly #remembered = new Map<Index, AppliedEntry>();
+  readonly #remembered = new BoundedMap<Index, AppliedEntry>(rememberedMax);
 
   /** `committed` is called with the latency of each committed proposal and the current time. */
   constructor(clock: Clock, committed: (latencyMs: number, nowMs: number) => void) {
@@ -101,7 +103,6 @@ export class PendingProposals {
   applied(entry: AppliedEntry): void {
     if (this.#forwarded.size > 0) {
       this.#remembered.set(entry.index, entry);
-      if (this.#remembered.size > rememberedMax) this.#remembered.delete(this.#remembered.keys().next().value ?? 0);
     }
     const waiting = this.#waiting.get(entry.index);
     if (waiting === undefined) return;

@@ -2,6 +2,9 @@
  * Rate-limits requests with one token bucket per sender, so that no sender can use the whole capacity. A sender is
  * identified by its token in the subject, which NATS permissions enforce.
  */
+
+import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { TokenBucket } from './token-bucket.js';
 export interface SenderLimitsOptions {
   /** Requests that one sender may send per second. This is also the burst size. */
   readonly perSecondMax: number;
@@ -11,20 +14,16 @@ export interface SenderLimitsOptions {
   readonly now: () => number;
 }
 
-interface Bucket {
-  left: number;
-  atMs: number;
-}
-
 /** Minimum retry delay, so that senders over their limit do not all retry at once. */
 const retryAfterMinMs = 50;
 
 export class SenderLimits {
   readonly #options: SenderLimitsOptions;
-  readonly #buckets = new Map<string, Bucket>();
+  readonly #buckets: BoundedMap<string, TokenBucket>;
 
   constructor(options: SenderLimitsOptions) {
     this.#options = options;
+    this.#buckets = new BoundedMap(options.sendersMax);
   }
 
   /** Counts a request and returns 0 if it is allowed. Otherwise returns the milliseconds until `sender` may retry. */
@@ -41,25 +40,16 @@ export class SenderLimits {
   }
 
   #take(sender: string, requests: number, needed: number): number {
-    const { perSecondMax, now } = this.#options;
-    const atMs = now();
-    const bucket = this.#buckets.get(sender) ?? this.#remember(sender, { left: perSecondMax, atMs });
-    bucket.left = Math.min(perSecondMax, bucket.left + ((atMs - bucket.atMs) / 1000) * perSecondMax);
-    bucket.atMs = atMs;
-    if (bucket.left >= needed) {
-      bucket.left -= requests;
-      return 0;
+    let bucket = this.#buckets.get(sender);
+    if (bucket === undefined) {
+      bucket = new TokenBucket(this.#options);
+      this.#buckets.set(sender, bucket);
     }
-    return Math.max(retryAfterMinMs, Math.ceil(((1 - bucket.left) / perSecondMax) * 1000));
+    const waitMs = bucket.take(requests, needed);
+    return waitMs === 0 ? 0 : Math.max(retryAfterMinMs, Math.ceil(waitMs));
   }
 
   get senders(): number {
     return this.#buckets.size;
-  }
-
-  #remember(sender: string, bucket: Bucket): Bucket {
-    if (this.#buckets.size >= this.#options.sendersMax) this.#buckets.delete(this.#buckets.keys().next().value ?? '');
-    this.#buckets.set(sender, bucket);
-    return bucket;
   }
 }

@@ -2,6 +2,7 @@
  * The controller's log: JSON lines, or short coloured lines on a terminal. Each warning has a code from the table in
  * `codes.ts`. Warnings that may repeat often are written at most once a second. Secrets are removed from every line.
  */
+import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import { type LogFields, type LogFormat, type LogLevel, logLevels, logLine } from '../../../messaging/util/log-line.js';
 import type { Clock } from '../../member/clock.js';
 import { type FailureCode, logCode, type WarningCode } from './codes.js';
@@ -44,7 +45,7 @@ export function createLog(options: LogOptions): Log {
 
 class LineLog implements Log {
   readonly #options: LogOptions;
-  readonly #limits = new Map<string, { since: number; leftOut: number }>();
+  readonly #limits = new BoundedMap<string, { since: number; leftOut: number }>(limitedMax);
   #level: LogLevel;
   #moment: () => LogFields = () => ({});
 
@@ -104,7 +105,6 @@ class LineLog implements Log {
       limit.leftOut += 1;
       return;
     }
-    if (this.#limits.size >= limitedMax) this.#limits.clear();
     this.#limits.set(key, { since: now, leftOut: 0 });
     const leftOut = limit?.leftOut ?? 0;
     this.#write(level, message, leftOut === 0 ? fields : { ...fields, leftOut });

@@ -2,7 +2,9 @@
  * Creates, replaces and stops the replica that maintains this controller's model. The replica is either the Raft member
  * of a cluster or a standalone controller.
  */
+
 import { toQuorateError } from '../../../messaging/errors.js';
+import { pollUntil } from '../../../messaging/util/poll.js';
 import { eventLoopScheduler } from '../../member/clock.js';
 import { Member, type MemberListener } from '../../member/member.js';
 import { CurrentReplica, type Replica } from '../../member/replica.js';
@@ -125,9 +127,7 @@ export class LocalReplica {
     const { clock, tickMs } = this.#context;
     const member = this.#member;
     if (member === undefined || member.transferLeadership() !== null) return;
-    const deadline = clock.monotonicMs() + handoverMaxMs + syncAllowanceMsOf(member.status(), tickMs);
-    while (member.core.role === 'leader' && clock.monotonicMs() < deadline) {
-      await new Promise<void>((resolve) => clock.after(5, resolve));
-    }
+    const timeoutMs = handoverMaxMs + syncAllowanceMsOf(member.status(), tickMs);
+    await pollUntil(() => member.core.role !== 'leader', { timeoutMs, everyMs: 5, clock });
   }
 }

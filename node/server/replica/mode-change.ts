@@ -2,6 +2,7 @@
  * Replaces the replica of a running controller when a migration turns a standalone controller into a cluster, or the
  * reverse.
  */
+import { pollUntil } from '../../../messaging/util/poll.js';
 import type { ModeChange } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
 import type { LocalReplica } from './local-replica.js';
@@ -41,10 +42,10 @@ export async function changeMode(
   });
   services.setLeading(false);
   events.restart(change.index);
-  await serveAs(!was, clock.monotonicMs() + modeChangeLeadMaxMs);
+  await serveAs(!was, modeChangeLeadMaxMs);
 
-  /** Resolves when the controller leads, or when the deadline has passed. A standalone controller leads at once. */
-  async function serveAs(standalone: boolean, deadlineMs = Number.POSITIVE_INFINITY): Promise<void> {
+  /** Resolves when the controller leads, or after the timeout. A standalone controller leads at once. */
+  async function serveAs(standalone: boolean, timeoutMs = Number.POSITIVE_INFINITY): Promise<void> {
     if (state.now === 'stopping') return;
     if (standalone) {
       state.now = 'standalone';
@@ -58,7 +59,7 @@ export async function changeMode(
     }
     services.refresh();
     signals.emit('statusDue');
-    while (replica.current?.leadership().role !== 'leader' && clock.monotonicMs() < deadlineMs)
-      await new Promise<void>((resolve) => clock.after(modeChangePollMs, resolve));
+    const leads = (): boolean => replica.current?.leadership().role === 'leader';
+    await pollUntil(leads, { timeoutMs, everyMs: modeChangePollMs, clock });
   }
 }

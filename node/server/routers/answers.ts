@@ -6,6 +6,7 @@ import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import { type HelloRequest, syncRequestSchema } from '../../../messaging/schemas/router.js';
 import { anyControllerQueue } from '../../../messaging/subjects.js';
+import { TokenBucket } from '../limits/token-bucket.js';
 import type { OwnCounters, RouterServiceOptions } from './contract.js';
 import { answerHello, type HelloFacts, refusalByModel } from './hello.js';
 import { serviceLimits as limits } from './limits.js';
@@ -14,7 +15,6 @@ import { isOtherCluster } from './objections.js';
 import { SharedChanges } from './shared-changes.js';
 import { SharedDifference } from './shared-difference.js';
 import { SharedModel } from './shared-model.js';
-import { Throttle } from './throttle.js';
 
 export interface RouterAnswersOptions
   extends Pick<RouterServiceOptions, 'subjects' | 'nodeId' | 'model' | 'endpoints' | 'log' | 'sharedModelLimits'> {
@@ -31,7 +31,7 @@ export class RouterAnswers {
   readonly #model: SharedModel;
   readonly #changes: SharedChanges;
   readonly #difference: SharedDifference;
-  readonly #throttle: Throttle;
+  readonly #throttle: TokenBucket;
   #answering: Subscription[] = [];
   #waiting = 0;
   #stopped = false;
@@ -40,7 +40,7 @@ export class RouterAnswers {
     this.#options = options;
     this.#messages = options.messages;
     const { model, nodeId, now, sharedModelLimits } = options;
-    this.#throttle = new Throttle({ perSecondMax: limits.syncBytesPerSecondMax, now });
+    this.#throttle = new TokenBucket({ perSecondMax: limits.syncBytesPerSecondMax, now });
     this.#model = new SharedModel({
       reader: model,
       controller: nodeId,

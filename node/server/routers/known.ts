@@ -3,8 +3,10 @@
  * this controller restarts. Each controller keeps its own small file. A crash may lose the latest updates. If the file
  * is lost, the only effect is an incomplete list of absent routers.
  */
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+
+import { readFileSync } from 'node:fs';
 import * as z from 'zod';
+import { replaceFileSync } from '../../../messaging/util/atomic-file.js';
 
 const knownRoutersSchema = z.object({
   clusterId: z.string(),
@@ -32,8 +34,7 @@ export function knownRouters(path: string, clusterId: () => string | null): Know
     },
     write(routers) {
       try {
-        writeFileSync(`${path}.new`, JSON.stringify({ clusterId: clusterId() ?? '', routers }), { mode: 0o600 });
-        renameSync(`${path}.new`, path);
+        replaceFileSync(path, JSON.stringify({ clusterId: clusterId() ?? '', routers }), { isDisposable: true });
       } catch {
         // Ignore the error. A full disk raises its own alarm, and the file is written again later.
       }

@@ -4,6 +4,7 @@
  * accepts alerts. The service reads the controller's state through functions in its options, and changes only its own
  * memory.
  */
+
 import { parseJson } from '../../../messaging/api-client.js';
 import { toQuorateError, validate, type WireError } from '../../../messaging/errors.js';
 import { type Msg, NatsEvents, type Subscription } from '../../../messaging/nats/connection.js';
@@ -20,6 +21,7 @@ import {
   type RouterView,
   routerAlertSchema,
 } from '../../../messaging/schemas/router.js';
+import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import { compiled } from '../../../messaging/util/compiled-schema.js';
 import { RouterAnswers } from './answers.js';
 import type { OwnCounters, RouterService, RouterServiceCounters, RouterServiceOptions } from './contract.js';
@@ -45,8 +47,8 @@ class NatsRouterService implements RouterService {
   readonly #answers: RouterAnswers;
   readonly #listening: Subscription[] = [];
   readonly #stopTicking: () => void;
-  readonly #refusedAt = new Map<string, number>();
-  readonly #alertsTaken = new Set<string>();
+  readonly #refusedAt = new BoundedMap<string, number>(limits.routersMax);
+  readonly #alertsTaken = new BoundedMap<string, true>(limits.alertsRememberedMax);
   readonly #counters: OwnCounters = {
     hellos: 0,
     hellosRefused: 0,
@@ -231,7 +233,6 @@ class NatsRouterService implements RouterService {
       this.#options.isLeader() &&
       now - (this.#refusedAt.get(hello.router) ?? -Infinity) >= limits.refusedWindowMs
     ) {
-      if (this.#refusedAt.size >= limits.routersMax) this.#refusedAt.clear();
       this.#refusedAt.set(hello.router, now);
       const message = `router ${hello.router} is refused: ${refusal.message}. ${refusal.remedy}`;
       this.#options.publishEvent({
@@ -302,9 +303,7 @@ class NatsRouterService implements RouterService {
   #publishAlert(alert: RouterAlert): void {
     const eventId = `${alert.router}-${alert.id}`;
     if (this.#alertsTaken.has(eventId)) return;
-    if (this.#alertsTaken.size >= limits.alertsRememberedMax)
-      this.#alertsTaken.delete(this.#alertsTaken.values().next().value ?? '');
-    this.#alertsTaken.add(eventId);
+    this.#alertsTaken.set(eventId, true);
     this.#counters.alerts += 1;
     this.#options.publishEvent({
       namespace: 'alert',

@@ -1,7 +1,9 @@
 /** Caches encoded answers with changes, because after a reconnect many routers miss exactly the same changes. */
+
 import { QuorateError } from '../../../messaging/errors.js';
 import { type Position, relateTimelines } from '../../../messaging/position.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
+import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import { serviceLimits as limits, type ServiceLimits } from './limits.js';
 import type { RouterModelReader } from './model-reader.js';
 
@@ -14,11 +16,12 @@ export interface SharedChangesOptions {
 export class SharedChanges {
   readonly #options: SharedChangesOptions;
   readonly #limits;
-  readonly #kept = new Map<string, Uint8Array>();
+  readonly #kept: BoundedMap<string, Uint8Array>;
 
   constructor(options: SharedChangesOptions) {
     this.#options = options;
     this.#limits = { ...limits, ...options.limits };
+    this.#kept = new BoundedMap(this.#limits.changesKeptMax);
   }
 
   /**
@@ -33,7 +36,6 @@ export class SharedChanges {
     const kept = this.#kept.get(key);
     if (kept !== undefined) return kept;
     const answer = this.#encode(after, position);
-    if (this.#kept.size >= this.#limits.changesKeptMax) this.#kept.delete(this.#kept.keys().next().value ?? '');
     this.#kept.set(key, answer);
     return answer;
   }

@@ -1,9 +1,11 @@
 /** Keeps the latest status of every controller with this cluster's name, including this controller. */
+
 import { parseJson } from '../../../messaging/api-client.js';
 import { type ClusterFacts, heard, isOfEarlierDirectory } from '../../../messaging/health/members.js';
 import type { Subscription } from '../../../messaging/nats/connection.js';
 import { type NodeStatus, nodeStatusSchema } from '../../../messaging/schemas/status.js';
 import { subjectToken } from '../../../messaging/subjects.js';
+import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import { generationOf } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
 import { SenderLimits } from '../limits/senders.js';
@@ -40,7 +42,7 @@ const endedAfterMs = 5_000;
 const controllersMax = 128;
 
 export class StatusBoard {
-  readonly #heard = new Map<string, HeardStatus>();
+  readonly #heard = new BoundedMap<string, HeardStatus>(controllersMax);
   readonly #context: Context;
   readonly #parts: StatusBoardParts;
   readonly #listeners = new Set<(status: NodeStatus) => void>();
@@ -131,14 +133,12 @@ export class StatusBoard {
       status.incarnation > held.incarnation !== status.startedAt > held.startedAt;
     const strayAtMs = isOrderUnclear ? now : (entry?.strayAtMs ?? Number.NEGATIVE_INFINITY);
     const strays = now - strayAtMs > endedAfterMs ? 0 : (entry?.strays ?? 0);
-    this.#heard.delete(status.node);
     this.#heard.set(status.node, {
       status,
       heardAtMs: now,
       strays: sameIncarnation || isOrderUnclear ? strays + (isOrderUnclear ? 1 : 0) : 0,
       strayAtMs,
     });
-    if (this.#heard.size > controllersMax) this.#heard.delete(this.#heard.keys().next().value ?? '');
     for (const listener of this.#listeners) listener(status);
   }
 

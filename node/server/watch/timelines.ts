@@ -10,8 +10,10 @@
  * Controllers learn of other logs from Raft messages and from statuses, which are published once a second, on every
  * change and at each start. A controller that was left behind also passes on the timeline that replaced its own.
  */
+
 import { relateTimelines, type Timeline } from '../../../messaging/position.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import { type OtherLog, otherLogOf } from '../../member/transport/other-log.js';
 import { isRemoved } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
@@ -25,8 +27,10 @@ const conflictForgottenMs = 60_000;
 
 export class TimelineWatch {
   readonly #context: Context;
-  readonly #toldAtMs = new Map<string, number>();
-  readonly #conflictHeardAtMs = new Map<string, number>();
+  readonly #toldAtMs = new BoundedMap<string, number>(rememberedMax);
+  readonly #conflictHeardAtMs = new BoundedMap<string, number>(rememberedMax, (node) =>
+    this.#context.alarms.clear(`timeline-conflict.${node}`),
+  );
 
   constructor(context: Context) {
     this.#context = context;
@@ -84,9 +88,7 @@ export class TimelineWatch {
     const now = clock.monotonicMs();
     const before = this.#toldAtMs.get(node);
     if (before !== undefined && now - before < tellEveryMs) return;
-    this.#toldAtMs.delete(node);
     this.#toldAtMs.set(node, now);
-    if (this.#toldAtMs.size > rememberedMax) this.#toldAtMs.delete(this.#toldAtMs.keys().next().value ?? '');
     if (before === undefined && state.isLeading)
       events.cluster('member.left-behind', {
         peers: [{ id: node }],
@@ -106,9 +108,7 @@ export class TimelineWatch {
 
   #conflict(node: string, mine: Timeline, theirs: Timeline): void {
     const { alarms, clock, state } = this.#context;
-    this.#conflictHeardAtMs.delete(node);
     this.#conflictHeardAtMs.set(node, clock.monotonicMs());
-    if (this.#conflictHeardAtMs.size > rememberedMax) this.#agrees(this.#conflictHeardAtMs.keys().next().value ?? '');
     const message = `${node} is on the timeline ${theirs.id}, this controller on ${mine.id}, both of epoch ${mine.epoch}: two histories of one cluster`;
     alarms.raise(`timeline-conflict.${node}`, {
       code: 'timeline-conflict',

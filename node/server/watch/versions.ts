@@ -3,8 +3,10 @@
  * upgrade that skipped intermediate versions, which only an operator can correct. Both controllers raise an alarm for
  * as long as the condition lasts.
  */
+
 import { agreeVersion, type VersionRange } from '../../../messaging/protocol.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import type { Context } from '../context/index.js';
 
 /** Maximum number of members that are tracked as incompatible. */
@@ -14,7 +16,9 @@ const forgottenMs = 60_000;
 
 export class VersionWatch {
   readonly #context: Context;
-  readonly #refusedAtMs = new Map<string, number>();
+  readonly #refusedAtMs = new BoundedMap<string, number>(rememberedMax, (node) =>
+    this.#context.alarms.clear(`unsupported-version.${node}`),
+  );
 
   constructor(context: Context) {
     this.#context = context;
@@ -27,9 +31,7 @@ export class VersionWatch {
    */
   refused(node: string, theirs: VersionRange): void {
     const { alarms, clock, protocol: ours, nodeId } = this.#context;
-    this.#refusedAtMs.delete(node);
     this.#refusedAtMs.set(node, clock.monotonicMs());
-    if (this.#refusedAtMs.size > rememberedMax) this.#understood(this.#refusedAtMs.keys().next().value ?? '');
     const [older, version] = theirs.max < ours.min ? [node, ours.min] : [nodeId, theirs.min];
     alarms.raise(`unsupported-version.${node}`, {
       code: 'unsupported-version',

@@ -1,9 +1,9 @@
-/** File operations that survive a loss of power. */
+/** File operations on a data directory. */
+
 import { createHash } from 'node:crypto';
 import {
   closeSync,
   existsSync,
-  fsyncSync,
   lchownSync,
   lstatSync,
   openSync,
@@ -16,22 +16,8 @@ import {
 } from 'node:fs';
 import { constants } from 'node:os';
 import { dirname, join } from 'node:path';
+import { syncFolder } from '../../../messaging/util/atomic-file.js';
 import { makeDirectory } from '../../../messaging/util/make-directory.js';
-
-/** Syncs the contents of a file to disk. */
-export function syncFile(path: string): void {
-  const file = openSync(path, 'r');
-  try {
-    fsyncSync(file);
-  } finally {
-    closeSync(file);
-  }
-}
-
-/** Syncs the entries of a folder. Without this, a crash can lose a new file even if its contents were synced. */
-export function syncFolder(path: string): void {
-  syncFile(path);
-}
 
 /** Whether the file system is full, or the quota of the user or project is used up. */
 export function isNoRoom(error: unknown): boolean {

@@ -11,26 +11,16 @@
  * A crash before step 2 changes nothing. After a later crash, the next process that opens or resets the directory
  * repeats steps 3 and 4 for the remaining files. Snapshots in `snapshots` and `backups` are kept.
  */
-import {
-  closeSync,
-  existsSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeSync,
-} from 'node:fs';
+
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Position } from '../../../messaging/position.js';
+import { replaceFileSync, syncFolder } from '../../../messaging/util/atomic-file.js';
 import { shellWord } from '../../../messaging/util/shell-word.js';
 import { stagingFolderName } from '../model-swap/install.js';
 import type { DirectoryFacts } from './facts.js';
-import { syncFolder } from './files.js';
 import type { DirectoryLock } from './lock.js';
 import {
   backupsFolderName,
@@ -198,15 +188,5 @@ function makeBackupFolder(directory: string, now: number): string {
 }
 
 function writeNote(directory: string, note: ResetNote): void {
-  const path = join(directory, resetNoteName);
-  const draft = `${path}.new`;
-  const file = openSync(draft, 'w', 0o600);
-  try {
-    writeSync(file, JSON.stringify(note));
-    fsyncSync(file);
-  } finally {
-    closeSync(file);
-  }
-  renameSync(draft, path);
-  syncFolder(directory);
+  replaceFileSync(join(directory, resetNoteName), JSON.stringify(note));
 }

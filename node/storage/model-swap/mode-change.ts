@@ -7,6 +7,7 @@
  * (`node/model/journal.ts`).
  */
 import { QuorateError } from '../../../messaging/errors.js';
+import { syncFile } from '../../../messaging/util/atomic-file.js';
 import { expiredRows } from '../../model/journal.js';
 import type { ModelMeta } from '../../model/store.js';
 import { continueTimeline, legacyIndexMaxOf } from '../../model/timeline.js';
@@ -14,7 +15,6 @@ import { transitionBetween } from '../../model/transition.js';
 import { invariant } from '../../raft/invariant.js';
 import type { HardState } from '../../raft/types.js';
 import { openDatabase } from '../database.js';
-import { syncFile } from '../directory/files.js';
 import { modelSchema } from '../schema.js';
 import { metaOf } from '../snapshots/inspect.js';
 import type { CompactionPoint, Identity, ModeChange } from '../types.js';

@@ -6,10 +6,11 @@
 import { constants, copyFileSync, mkdirSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
+import { syncFile, syncFolder } from '../../../messaging/util/atomic-file.js';
 import type { ModelMeta } from '../../model/store.js';
 import { transitionBetween } from '../../model/transition.js';
 import { openDatabase, translate } from '../database.js';
-import { isNoRoom, removeDatabase, sha256OfFile, syncFile, syncFolder } from '../directory/files.js';
+import { isNoRoom, removeDatabase, sha256OfFile } from '../directory/files.js';
 import { modelSchema } from '../schema.js';
 import { differenceTo } from '../snapshots/compare-restore.js';
 import { recordTransition } from './record-transition.js';

@@ -5,8 +5,9 @@
 import { closeSync, fsyncSync, openSync, readSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { toQuorateError, type WireError } from '../../../messaging/errors.js';
+import { syncFolder } from '../../../messaging/util/atomic-file.js';
 import { makeDirectory } from '../../../messaging/util/make-directory.js';
-import { sizeOf, syncFolder } from '../directory/files.js';
+import { sizeOf } from '../directory/files.js';
 import { listSnapshots, manifestOf, namesIn } from './catalogue.js';
 import { inspectSnapshot } from './inspect.js';
 

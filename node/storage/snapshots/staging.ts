@@ -16,7 +16,8 @@ import {
 import { join } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
-import { emptyFolder, isNoRoom, sizeOf, syncFile, syncFolder } from '../directory/files.js';
+import { syncFile, syncFolder } from '../../../messaging/util/atomic-file.js';
+import { emptyFolder, isNoRoom, sizeOf } from '../directory/files.js';
 import type { ChunkSource, SnapshotFile, StagedSnapshot, Staging, StagingMeta } from '../types.js';
 import { isVerdictOnFile } from './inspect.js';
 

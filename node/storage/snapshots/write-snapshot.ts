@@ -1,10 +1,11 @@
 /** Writes snapshots: runs in the worker thread, on a connection of its own, while the controller goes on writing. */
 
-import { existsSync, mkdirSync, renameSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
+import { renameDurably, syncFile } from '../../../messaging/util/atomic-file.js';
 import { openReadOnly, schemaVersionOf, translate } from '../database.js';
-import { removeDatabase, sha256OfFile, sizeOf, syncFile, syncFolder } from '../directory/files.js';
+import { removeDatabase, sha256OfFile, sizeOf } from '../directory/files.js';
 import { hashContents } from '../model/content-hash.js';
 import { Database } from '../sqlite.js';
 import type { SnapshotFile, SnapshotManifest } from '../types.js';
@@ -32,8 +33,7 @@ export function writeSnapshot(copyTo: (path: string) => void, path: string, auth
     const manifest = translate(unfinished, () => sealCopy(unfinished, author));
     syncFile(unfinished);
     const file = { path, sizeBytes: sizeOf(unfinished), sha256: sha256OfFile(unfinished), manifest };
-    renameSync(unfinished, path);
-    syncFolder(dirname(path));
+    renameDurably(unfinished, path);
     return file;
   } catch (error) {
     removeDatabase(unfinished);

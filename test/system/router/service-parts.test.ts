@@ -7,11 +7,11 @@ import {
   type SyncReply,
   syncReplySchema,
 } from '../../../messaging/schemas/router.js';
+import { TokenBucket } from '../../../node/server/limits/token-bucket.js';
 import { answerHello, type HelloFacts } from '../../../node/server/routers/hello.js';
 import { makeEndpointList } from '../../../node/server/routers/index.js';
 import { SharedChanges } from '../../../node/server/routers/shared-changes.js';
 import { SharedModel } from '../../../node/server/routers/shared-model.js';
-import { Throttle } from '../../../node/server/routers/throttle.js';
 import { ModelSource, Replica, sorted } from './support/source.js';
 
 const decode = (bytes: Uint8Array): SyncReply => syncReplySchema.parse(JSON.parse(new TextDecoder().decode(bytes)));
@@ -185,7 +185,7 @@ for (const [what, after, code] of [
 
 test('the throttle limits the bytes per second, and returns the time to wait', (t) => {
   let nowMs = 0;
-  const throttle = new Throttle({ perSecondMax: 100, now: () => nowMs });
+  const throttle = new TokenBucket({ perSecondMax: 100, now: () => nowMs });
   t.is(throttle.take(60), 0);
   t.is(throttle.take(40), 0);
   t.is(throttle.take(50), 500);

@@ -46,7 +46,7 @@ const startOf = (directory: string) =>
 
 /** Files left out of the comparison: a start may change them, or a reset adds or drops them. */
 const besides = (path: string): boolean =>
-  path.endsWith('-shm') || /^(lock\.db|backups|transfer|write-mark|reset\.json\.new)/.test(path);
+  path.endsWith('-shm') || /^(lock\.db|backups|transfer|write-mark|\.reset\.json\.new)/.test(path);
 
 const asRoot = process.getuid?.() === 0 ? test : test.skip;
 

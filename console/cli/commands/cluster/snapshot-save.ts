@@ -1,13 +1,15 @@
 /** `quorate snapshot save`: downloads a new snapshot from a controller, and verifies it locally. */
+
 import { createHash } from 'node:crypto';
 import { lstatSync, rmSync, statSync } from 'node:fs';
-import { type FileHandle, open, rename } from 'node:fs/promises';
-import { dirname, resolve } from 'node:path';
+import { type FileHandle, open } from 'node:fs/promises';
+import { resolve } from 'node:path';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { newRequestId } from '../../../../messaging/identifiers.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { type ApiResult, sinceOf } from '../../../../messaging/schemas/api.js';
+import { renameDurably } from '../../../../messaging/util/atomic-file.js';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { isReadOnly } from '../../../admin/read-only.js';
 import { formatBytes } from '../../../presentation/format.js';
@@ -60,8 +62,7 @@ export const snapshotSaveCommand = defineCommand({
       const { node, sizeBytes, sha256, position } = await fetchInto(file, context, given);
       await file.sync();
       await verify(context, unfinished);
-      await rename(unfinished, path);
-      await syncFolder(dirname(path));
+      renameDurably(unfinished, path);
       if (out.json) return out.printJson({ node, path, sizeBytes, sha256, position });
       const about = `from ${node}${inTarget(context)}, ${formatBytes(sizeBytes)}, position ${formatPosition(position)}`;
       out.print(`${out.style('good', '✔')} ${path} is saved and verified  ${out.style('dim', about)}`);
@@ -193,11 +194,4 @@ async function verify({ out }: CommandContext, path: string): Promise<void> {
     if (toQuorateError(error).code !== 'newer-schema') throw error;
     out.warn('the controller is newer than this program, so only the checksum of the file was verified');
   }
-}
-
-async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r');
-  // Some file systems cannot sync a directory.
-  await folder.sync().catch(() => undefined);
-  await folder.close();
 }

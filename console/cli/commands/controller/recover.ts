@@ -8,6 +8,7 @@ import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifier
 import { formatPosition } from '../../../../messaging/position.js';
 import { isMoreUpToDate, type RecoveryView, type Survivor, viewOfRecovery } from '../../../../messaging/recovery.js';
 import { isKnown } from '../../../../messaging/schemas/operations.js';
+import { pollUntil } from '../../../../messaging/util/poll.js';
 import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { listed } from '../../../presentation/format.js';
@@ -212,19 +213,17 @@ function choose(view: RecoveryView, wanted: string | undefined): Survivor {
 }
 
 async function untilItLeads(client: ApiClient, node: string, id: string): Promise<void> {
-  const deadline = performance.now() + leadMaxMs;
-  for (;;) {
+  const look = async (): Promise<'leads' | 'silent' | false> => {
     const status = await client.request('status.get', {}, { node }).catch(() => null);
-    const leadsAlone = status?.raft?.role === 'leader' && status.raft.configuration.voters.length === 1;
-    if (leadsAlone && (await isVerified(client, id))) return;
     // Give up at once if there is no status, because that request has already waited for the whole --timeout.
-    if (status === null || performance.now() > deadline) {
-      throw new QuorateError('operation-failed', `${node} was recovered, but does not lead yet`, {
-        remedy: `See its log, and \`quorate status\`.`,
-      });
-    }
-    await new Promise((wake) => setTimeout(wake, pollMs));
-  }
+    if (status === null) return 'silent';
+    const leadsAlone = status.raft?.role === 'leader' && status.raft.configuration.voters.length === 1;
+    return leadsAlone && (await isVerified(client, id)) && 'leads';
+  };
+  if ((await pollUntil(look, { timeoutMs: leadMaxMs, everyMs: pollMs })) !== 'leads')
+    throw new QuorateError('operation-failed', `${node} was recovered, but does not lead yet`, {
+      remedy: `See its log, and \`quorate status\`.`,
+    });
 }
 
 /**

@@ -1,7 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { isAlive, signalIfThere } from '../../../../messaging/testing/children.js';
 import { type RunningProcess, startProcess, withoutOwnSettings } from '../../../../messaging/testing/process.js';
+import { pollUntil } from '../../../../messaging/util/poll.js';
 
 export { isAlive };
 
@@ -40,8 +40,8 @@ const graceMs = 3_000;
 export async function stopPids(pids: readonly number[], isOurs: (pid: number) => boolean): Promise<void> {
   const left = (): readonly number[] => pids.filter((pid) => isAlive(pid) && isOurs(pid));
   for (const pid of left()) signalIfThere(pid, 'SIGTERM');
-  const deadline = performance.now() + graceMs;
-  while (left().length > 0 && performance.now() < deadline) await sleep(20);
+  const haveEnded = (): boolean => left().length === 0;
+  await pollUntil(haveEnded, { timeoutMs: graceMs, everyMs: 20 });
   for (const pid of left()) signalIfThere(pid, 'SIGKILL');
-  while (left().length > 0) await sleep(20);
+  await pollUntil(haveEnded, { timeoutMs: Number.POSITIVE_INFINITY, everyMs: 20 });
 }

@@ -1,7 +1,8 @@
 /** `quorate export`: writes the whole model as text. */
-import { closeSync, fsyncSync, openSync, renameSync, rmSync } from 'node:fs';
+
 import { QuorateError } from '../../../../messaging/errors.js';
 import { formatPosition } from '../../../../messaging/position.js';
+import { replaceFileSync } from '../../../../messaging/util/atomic-file.js';
 import { reasonOf } from '../../../../messaging/util/text-file.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import { type ExportFile, type ExportSyntax, makeExport, writeExport } from '../../../model-files/export-file.js';
@@ -11,7 +12,6 @@ import { harmlessLines } from '../../../presentation/text.js';
 import { clientSettings, setting, yesSetting } from '../../config/common.js';
 import { choice, path } from '../../config/setting.js';
 import type { Io } from '../../output/output.js';
-import { writeAll } from '../../output/process-streams.js';
 import { ProgressLine } from '../../output/progress.js';
 import { defineCommand } from '../command.js';
 import { withSession } from '../session.js';
@@ -96,20 +96,10 @@ function writeToStream({ stdout }: Io, made: ExportFile, syntax: ExportSyntax): 
   for (const piece of writeExport(made, syntax)) stdout.write(isCleaned ? harmlessLines(piece) : piece);
 }
 
-/** Writes a temporary file and renames it, so that a file with this name is always complete. */
 function writeToFile(file: string, made: ExportFile, syntax: ExportSyntax): void {
-  const unfinished = `${file}.${process.pid}.part`;
   try {
-    const handle = openSync(unfinished, 'w', 0o600);
-    try {
-      for (const piece of writeExport(made, syntax)) writeAll(handle, Buffer.from(piece));
-      fsyncSync(handle);
-    } finally {
-      closeSync(handle);
-    }
-    renameSync(unfinished, file);
+    replaceFileSync(file, writeExport(made, syntax), { isShared: true });
   } catch (error) {
-    rmSync(unfinished, { force: true });
     throw new QuorateError('invalid-config', `${file} cannot be written: ${reasonOf(error)}`, {
       remedy: 'Give another file with --file, or free space.',
       cause: error,
