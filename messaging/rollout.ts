@@ -2,8 +2,11 @@
  * Evaluates and formats the routers' reports about applied changes, for the controllers, the command line and the
  * console. Pure.
  */
+
+import { canonicalJson } from './entity-hash.js';
 import { comparable, type Position } from './position.js';
-import type { Rollout } from './schemas/rollout.js';
+import type { Content } from './schemas/changes.js';
+import type { Rollout, UnhealthyRouters } from './schemas/rollout.js';
 import type { RouterView } from './schemas/router.js';
 import { formatCount } from './util/words.js';
 
@@ -28,30 +31,84 @@ export function applyStateOf({
   return inSync && position !== null && hasReached(applied.position, position) ? 'applied' : 'pending';
 }
 
+/**
+ * Whether an entity, which is `now`, still has the values that a change from `before` to `after` gave it. Other fields
+ * may differ. `before` is null if the change created the entity.
+ */
+export function keepsChange(before: Content | null, after: Content, now: Content): boolean {
+  const [was, set, is] = [fieldsOf(before), fieldsOf(after), fieldsOf(now)];
+  return [...was.keys(), ...set.keys()].every((key) => was.get(key) === set.get(key) || is.get(key) === set.get(key));
+}
+
+function fieldsOf(content: Content | null): ReadonlyMap<string, string> {
+  if (content === null) return new Map();
+  const entries = (part: 'tags' | 'spec') =>
+    Object.entries(content[part]).map(([key, value]) => [`${part}.${key}`, canonicalJson(value)] as const);
+  return new Map([['name', content.name], ...entries('tags'), ...entries('spec')]);
+}
+
+/** Counts the online routers whose health check fails, and lists the first `listedMax`. Undefined if there are none. */
+export function unhealthyOf(
+  online: Iterable<Pick<RouterView, 'id' | 'applied'>>,
+  listedMax: number,
+): UnhealthyRouters | undefined {
+  const all = [...online].filter(({ applied }) => applied?.health?.healthy === false);
+  const routers = all.slice(0, listedMax).map(({ id, applied }) => ({ router: id, reason: healthReasonOf(applied) }));
+  return all.length === 0 ? undefined : { count: all.length, routers };
+}
+
+export function healthReasonOf(applied: RouterView['applied']): string {
+  return applied?.health?.reason || 'no reason was given';
+}
+
 const namedMax = 3;
 
 /** `97 applied, 1 rejected (edge-7: port 8443 is in use), 2 offline (edge-8, edge-9)` */
-export function rolloutText({ counts, rejections, pending, offline }: Rollout): string {
-  const reasons = [...Map.groupBy(rejections, ({ reason }) => reason)]
-    .slice(0, namedMax)
-    .map(([reason, same]) => ({ reason, routers: same.slice(0, namedMax).map(({ router }) => router) }));
-  const unnamed = counts.rejected - reasons.reduce((sum, { routers }) => sum + routers.length, 0);
-  const why = reasons.map(({ reason, routers }) => `${routers.join(', ')}: ${reason}`);
+export function rolloutText({ counts, rejections, pending, offline, lost = [] }: Rollout): string {
+  const causes = lost.map(({ router, cause }) => ({
+    router,
+    reason: cause === 'offline' ? 'went offline' : 'restarted',
+  }));
   const parts = [
     part(counts.applied, 'applied', ''),
     part(counts.received, 'received', ''),
-    part(counts.rejected, 'rejected', [...why, ...more(unnamed)].join('; ')),
-    part(counts.pending, 'pending', names(pending, counts.pending)),
-    part(counts.offline, 'offline', names(offline, counts.offline)),
+    part(counts.superseded ?? 0, 'superseded', ''),
+    part(counts.rejected, 'rejected', reasonsText(rejections, counts.rejected)),
+    part(counts.lost ?? 0, 'lost', reasonsText(causes, counts.lost ?? 0)),
+    part(counts.pending, 'pending', namesText(pending, counts.pending)),
+    part(counts.offline, 'offline', namesText(offline, counts.offline)),
   ].flat();
   return parts.length === 0 ? 'no routers' : parts.join(', ');
+}
+
+interface RouterReason {
+  readonly router: string;
+  readonly reason: string;
+  readonly reverted?: boolean | undefined;
+}
+
+/**
+ * Groups routers by reason, and counts those of `count` that it does not name: `edge-1, edge-2: port in use; edge-7 went
+ * back to its previous config: health check failed; and 4 more`.
+ */
+export function reasonsText(listed: readonly RouterReason[], count: number): string {
+  const groups = [...Map.groupBy(listed, ({ reason, reverted }) => `${reverted === true} ${reason}`).values()]
+    .slice(0, namedMax)
+    .map((same) => same.slice(0, namedMax));
+  const texts = groups.map((same) => {
+    const back =
+      same[0]?.reverted === true ? ` went back to ${same.length === 1 ? 'its' : 'their'} previous config` : '';
+    return `${same.map(({ router }) => router).join(', ')}${back}: ${same[0]?.reason}`;
+  });
+  return [...texts, ...more(count - groups.flat().length)].join('; ');
 }
 
 function part(count: number, state: string, details: string): readonly string[] {
   return count === 0 ? [] : [`${formatCount(count)} ${state}${details === '' ? '' : ` (${details})`}`];
 }
 
-function names(ids: readonly string[], count: number): string {
+/** `edge-1, edge-2, edge-3 and 4 more` */
+export function namesText(ids: readonly string[], count: number): string {
   const named = ids.slice(0, namedMax);
   return [named.join(', '), ...more(count - named.length)].join(' ');
 }

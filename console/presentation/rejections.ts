@@ -1,8 +1,9 @@
-/** Turns the entities that routers reject into health reasons, for the console and `quorate status`. Pure. */
+/** Turns rejecting, stuck and unhealthy routers into health reasons, for the console and `quorate status`. Pure. */
 import { worstFirst } from '../../messaging/health/judge.js';
 import { type ClusterFacts, isFresh, leaderOf } from '../../messaging/health/members.js';
 import type { Reason } from '../../messaging/health/reasons.js';
 import { formatPosition } from '../../messaging/position.js';
+import { namesText, reasonsText } from '../../messaging/rollout.js';
 import type { Rejections } from '../../messaging/schemas/rollout.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { plural } from './format.js';
@@ -19,35 +20,58 @@ export function rejectingRouters(facts: ClusterFacts): number {
   return servingStatus(facts)?.routers.rejecting ?? 0;
 }
 
+/** The commands in remedies, in the syntax of the command line or of the palette. */
+export interface RouterCommands {
+  /** @param only whether the other changes of the same command must be left alone */
+  readonly undo: (change: string, only: boolean) => string;
+  readonly list: string;
+}
+
 /**
- * Adds the rejections to `reasons`.
- * @param rejecting the number of rejecting routers according to the status, which is newer than `entities`
- * @param undoCommand formats the command that undoes a change, in the syntax of the command line or of the palette
+ * Adds the routers that reject a change, are stuck or are unhealthy to `reasons`.
+ * @param entities the rejected entities. The leader's status is newer, and decides whether they are shown.
  */
-export function withRejections(
+export function withRouterReasons(
   reasons: readonly Reason[],
-  { rejecting, entities }: { readonly rejecting: number; readonly entities: Rejections['entities'] },
-  undoCommand: (change: string) => string,
+  facts: ClusterFacts,
+  entities: Rejections['entities'],
+  commands: RouterCommands,
 ): readonly Reason[] {
-  if (rejecting === 0) return reasons;
-  const about = { code: 'change-rejected', level: 'warn', node: null } as const;
-  const who = (count: number): string => `${plural(count, 'router')} ${count === 1 ? 'rejects' : 'reject'}`;
-  const own = entities.map(({ kind, name, routers, router, reason, change }): Reason => {
-    const sentence = `${who(routers)} ${kind} ${name} (${router}: ${reason})`;
-    if (change === null)
-      return { ...about, sentence, remedy: `Correct the ${kind}. Its last change can no longer be undone.` };
-    const position = formatPosition(change);
-    return {
-      ...about,
-      sentence,
-      remedy: `Correct the ${kind}, or undo its last change: ${undoCommand(position)}`,
-      change: position,
-    };
-  });
-  const unnamed: Reason = {
-    ...about,
-    sentence: `${who(rejecting)} a change.`,
-    remedy: 'The list of routers shows why.',
-  };
-  return worstFirst([...reasons, ...(own.length === 0 ? [unnamed] : own)]);
+  const { rejecting = 0, stuck, unhealthy } = servingStatus(facts)?.routers ?? {};
+  const found: Reason[] = rejecting === 0 ? [] : entities.map((entity) => rejectionReason(entity, commands));
+  const add = (code: string, sentence: string, remedy: string) =>
+    found.push({ code, level: 'warn', node: null, sentence, remedy });
+  if (rejecting > 0 && found.length === 0)
+    add('change-rejected', `${who(rejecting, 'rejects', 'reject')} a change.`, 'The list of routers shows why.');
+  if (stuck !== undefined)
+    add(
+      'routers-stuck',
+      `${who(stuck.count, 'has', 'have')} been pending for more than a minute (${namesText(stuck.routers, stuck.count)}).`,
+      `Read the router's log: its program has neither applied nor rejected a change. See ${commands.list}.`,
+    );
+  if (unhealthy !== undefined)
+    add(
+      'routers-unhealthy',
+      `${who(unhealthy.count, 'is', 'are')} unhealthy (${reasonsText(unhealthy.routers, unhealthy.count)}).`,
+      `Check the service that the router's health check tests. See ${commands.list}.`,
+    );
+  return found.length === 0 ? reasons : worstFirst([...reasons, ...found]);
+}
+
+const reachVerbs = { created: 'restores', updated: 'reverts', deleted: 'deletes' } as const;
+
+function rejectionReason(entity: Rejections['entities'][number], commands: RouterCommands): Reason {
+  const { kind, name, routers, undo } = entity;
+  const sentence = `${who(routers, 'rejects', 'reject')} ${kind} ${name} (${reasonsText([entity], 1)})`;
+  const about = { code: 'change-rejected', level: 'warn', node: null, sentence } as const;
+  if (undo === undefined) return { ...about, remedy: `Correct the ${kind}, or remove the cause on the router.` };
+  const change = formatPosition(undo.change);
+  const reach = `${reachVerbs[undo.effect]} 1 ${kind}`;
+  const remedy = `Correct the ${kind}, or undo the change (${reach}): ${commands.undo(change, undo.only)}`;
+  // The console's quick fix for `change` undoes the whole command.
+  return undo.only ? { ...about, remedy } : { ...about, remedy, change };
+}
+
+function who(count: number, singular: string, several: string): string {
+  return `${plural(count, 'router')} ${count === 1 ? singular : several}`;
 }

@@ -475,7 +475,46 @@ tests:
             exp_annotations:
               summary: "Routers of cluster c that reject a change: 2"
               description: The programs on these routers could not apply an entity, so their configuration differs from the model.
-              remedy: "`quorate routers --offline` lists them with the reason. Fix the cause, or revert the change with `quorate model undo`."
+              remedy: "`quorate status` shows the reason, and the command that undoes the change if that is safe."
       - eval_time: 11m
         alertname: QuorateRoutersRejectChange
+        exp_alerts: []
+
+  - name: stuck and unhealthy routers
+    interval: 1m
+    input_series:
+      - series: quorate_routers_stuck{cluster="c", node="n1"}
+        values: 0x2 2x4 0x4
+      - series: quorate_router_health{cluster="c", node="n1", state="unhealthy"}
+        values: 0x2 2x4 0x4
+      - series: quorate_router_health{cluster="c", node="n1", state="healthy"}
+        values: 9x12
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: QuorateRoutersStuck
+        exp_alerts: []
+      - eval_time: 5m
+        alertname: QuorateRoutersStuck
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c }
+            exp_annotations:
+              summary: "Routers of cluster c that are stuck: 2"
+              description: The programs on these routers have neither applied nor rejected a change for more than a minute.
+              remedy: "`quorate routers --offline` lists them. Read their logs: an apply handler may hang."
+      - eval_time: 10m
+        alertname: QuorateRoutersStuck
+        exp_alerts: []
+      - eval_time: 2m
+        alertname: QuorateRoutersUnhealthy
+        exp_alerts: []
+      - eval_time: 5m
+        alertname: QuorateRoutersUnhealthy
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c }
+            exp_annotations:
+              summary: "Routers of cluster c that are unhealthy: 2"
+              description: The health checks of these routers fail.
+              remedy: "`quorate routers --offline` lists them with the reason."
+      - eval_time: 10m
+        alertname: QuorateRoutersUnhealthy
         exp_alerts: []

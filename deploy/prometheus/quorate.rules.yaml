@@ -238,7 +238,27 @@ groups:
         annotations:
           summary: "Routers of cluster {{ $labels.cluster }} that reject a change: {{ $value }}"
           description: The programs on these routers could not apply an entity, so their configuration differs from the model.
-          remedy: "`quorate routers --offline` lists them with the reason. Fix the cause, or revert the change with `quorate model undo`."
+          remedy: "`quorate status` shows the reason, and the command that undoes the change if that is safe."
+
+      - alert: QuorateRoutersStuck
+        expr: max by (cluster) (quorate_routers_stuck) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Routers of cluster {{ $labels.cluster }} that are stuck: {{ $value }}"
+          description: The programs on these routers have neither applied nor rejected a change for more than a minute.
+          remedy: "`quorate routers --offline` lists them. Read their logs: an apply handler may hang."
+
+      - alert: QuorateRoutersUnhealthy
+        expr: max by (cluster) (quorate_router_health{state="unhealthy"}) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Routers of cluster {{ $labels.cluster }} that are unhealthy: {{ $value }}"
+          description: The health checks of these routers fail.
+          remedy: "`quorate routers --offline` lists them with the reason."
 
       - alert: QuorateVersionsDiffer
         expr: count by (cluster) (count by (cluster, version) (quorate_info)) > 1

@@ -82,6 +82,9 @@ export function memberReasons(
   );
 }
 
+const keepDamaged =
+  'Keep its data directory while there is no leader: it may have the newest data. Examine it with `quorate doctor --data-dir DIR`.';
+
 /** The commands that take a lost member out of the cluster. `replace` is null without a blank controller. */
 interface Retirement {
   readonly remove: string;
@@ -128,7 +131,7 @@ function outsiderReasons(row: MemberRow, leader: Leader | null, commands: Remedy
           'damaged',
           'bad',
           'has a damaged data directory.',
-          'Reset its data directory and join it again as blank.',
+          leader === null ? keepDamaged : 'Reset its data directory and join it again as blank.',
         ),
       ];
     case 'member':
@@ -181,15 +184,9 @@ function insiderReasons(
   const found = [contactReason(row, leader, replace ?? remove), catchUpReason(row)];
   const { record } = row;
   if (record?.status.state === 'damaged') {
-    found.push(
-      about(
-        row,
-        'damaged',
-        'bad',
-        'has a damaged data directory.',
-        replace === null ? `${remove}, reset its data directory, and join it again.` : `Replace it: ${replace}`,
-      ),
-    );
+    const mend =
+      replace === null ? `${remove}, reset its data directory, and join it again.` : `Replace it: ${replace}`;
+    found.push(about(row, 'damaged', 'bad', 'has a damaged data directory.', leader === null ? keepDamaged : mend));
   }
   if (record !== null && isFresh(facts, record) && record.status.ignoredSettings.length > 0) {
     found.push(

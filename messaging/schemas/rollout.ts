@@ -1,5 +1,6 @@
 /** The routers' reports about applying changes, and the leader's summaries of those reports. */
 import * as z from 'zod';
+import { identifierSchema } from '../identifiers.js';
 import { positionSchema } from '../position.js';
 import { entityIdSchema, entityKindSchema } from './model.js';
 
@@ -8,6 +9,8 @@ export const rejectionsReportedMax = 16;
 export const reasonCharactersMax = 256;
 /** Maximum number of routers or entities that an answer lists. The counts always include all of them. */
 export const rolloutListedMax = 20;
+/** A router that has been pending for longer than this is stuck. */
+export const stuckAfterMs = 60_000;
 
 export const rejectionSchema = z.object({
   kind: entityKindSchema,
@@ -74,7 +77,24 @@ const rejectedEntity = {
   id: entityIdSchema,
   /** Name of the entity, or its id if the entity no longer exists. */
   name: z.string(),
+  /** True if the router went back to its previous config. */
+  reverted: z.boolean().optional(),
 };
+
+export const lostRouterSchema = z.object({
+  router: z.string(),
+  /** Whether the router went offline, or was replaced by a new process. */
+  cause: z.enum(['offline', 'restarted']),
+});
+export type LostRouter = z.infer<typeof lostRouterSchema>;
+
+/** The online routers whose health check fails. */
+export const unhealthyRoutersSchema = z.object({
+  count: z.int(),
+  /** The first of them, each with its reason. */
+  routers: z.array(z.object({ router: z.string(), reason: z.string() })),
+});
+export type UnhealthyRouters = z.infer<typeof unhealthyRoutersSchema>;
 
 /** The progress of one change across all routers. */
 export const rolloutSchema = z.object({
@@ -91,13 +111,37 @@ export const rolloutSchema = z.object({
     pending: z.int(),
     /** Number of offline routers. Includes refused routers, and routers in the model that have never connected. */
     offline: z.int(),
+    /**
+     * Number of routers that received a later version of an entity, and did not try this one or do not say whether they
+     * did. Absent if there are none.
+     */
+    superseded: z.int().optional(),
+    /** Number of routers that were online at the write, and went offline or restarted. Absent if there are none. */
+    lost: z.int().optional(),
   }),
   /** One rejection for each of the first 20 routers that rejected the change. */
-  rejections: z.array(z.object({ router: z.string(), ...rejectedEntity, reason: z.string() })),
+  rejections: z.array(
+    z.object({
+      router: z.string(),
+      ...rejectedEntity,
+      reason: z.string(),
+      /**
+       * False until the router has tried again after the command's last write. Absent if the router does not report its
+       * retries. Final rejections are listed first.
+       */
+      final: z.boolean().optional(),
+    }),
+  ),
   /** Ids of the first 20 pending routers. */
   pending: z.array(z.string()),
   /** Ids of the first 20 offline routers. */
   offline: z.array(z.string()),
+  /** The first 20 lost routers. Present if the request asked for them, unless the leader is older than 0.4.0. */
+  lost: z.array(lostRouterSchema).optional(),
+  /** The routers whose health check fails, whatever their state. Absent if there are none. */
+  unhealthy: unhealthyRoutersSchema.optional(),
+  /** True if the change concerns routers, and none of them is online. */
+  unconfirmed: z.boolean().optional(),
 });
 export type Rollout = z.infer<typeof rolloutSchema>;
 
@@ -108,7 +152,25 @@ export const rolloutParamsSchema = z.object({
   allRejections: z.boolean().default(false),
   /** Asks pending routers to report now, instead of with their next heartbeat. */
   prompt: z.boolean().default(false),
+  /** Restricts the answer to these routers. Leaders older than 0.4.0 ignore this. */
+  routers: z.array(identifierSchema).max(10_000).optional(),
+  /**
+   * Which routers to count as lost: those that went offline or restarted before they had confirmed the change
+   * (`unconfirmed`), or at any time since it was written (`any`). By default, none are.
+   */
+  lost: z.enum(['unconfirmed', 'any']).optional(),
 });
+
+/** An undo that would end a rejection. It changes only the rejected entity. */
+export const suggestedUndoSchema = z.object({
+  /** Position of the change that caused the rejection. */
+  change: positionSchema,
+  /** True if its command changed other entities too, so that `model.undo` needs `only`. */
+  only: z.boolean(),
+  /** What the undo does to the entity. */
+  effect: z.enum(['created', 'updated', 'deleted']),
+});
+export type SuggestedUndo = z.infer<typeof suggestedUndoSchema>;
 
 export const rejectionsSchema = z.object({
   /** Number of online routers that reject at least one entity. */
@@ -122,12 +184,21 @@ export const rejectionsSchema = z.object({
       /** One of those routers, and its reason. */
       router: z.string(),
       reason: z.string(),
-      /**
-       * Position of the entity's last change, which can be passed to `model.undo`. Null if the journal no longer
-       * contains it.
-       */
+      /** Position of the change that caused the rejection, if `model.undo` can revert it without `only`; otherwise null. */
       change: positionSchema.nullable(),
+      /** Absent if no single change is known to be the cause, or if undoing it would do more harm. */
+      undo: suggestedUndoSchema.optional(),
     }),
   ),
 });
 export type Rejections = z.infer<typeof rejectionsSchema>;
+
+/** Maximum number of routers in one `routers.retry` request. */
+export const retriedAtOnceMax = 1_000;
+
+export const retryParamsSchema = z.object({ routers: z.array(identifierSchema).min(1).max(retriedAtOnceMax) });
+
+export const retryResultSchema = z.object({
+  /** The routers to which the request was sent: those that are online and reject a change. */
+  asked: z.array(z.string()),
+});

@@ -273,7 +273,7 @@ export const routerViewSchema = z.object({
   endpointsIndex: z.int(),
   /**
    * Whether the router is up to date. True if it has the leader's newest change, or if it was up to date at its last
-   * heartbeat and the next heartbeat is not overdue. Always false while `contents` is set.
+   * heartbeat and the next heartbeat is not overdue. Always false while `contents` or `stuck` is set.
    */
   inSync: z.boolean(),
   /**
@@ -281,6 +281,8 @@ export const routerViewSchema = z.object({
    * cluster. `differs` if the hashes differ, or if the router is ahead of the cluster.
    */
   contents: z.enum(['checking', 'differs']).optional(),
+  /** True if the router's program has neither applied nor rejected a change for more than a minute. */
+  stuck: z.boolean().optional(),
   ...appliedByProgram,
   lastContactMs: z.number(),
   connectedTo: z.string().nullable(),

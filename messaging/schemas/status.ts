@@ -4,6 +4,7 @@ import { nodeIdSchema } from '../identifiers.js';
 import { positionSchema, timelineSchema } from '../position.js';
 import { messageVersionSchema, versionRangeSchema } from '../protocol.js';
 import { orNewer } from './newer.js';
+import { unhealthyRoutersSchema } from './rollout.js';
 
 export const configurationSchema = z.object({
   voters: z.array(z.string()),
@@ -181,8 +182,17 @@ export const nodeStatusSchema = z.object({
   gates: z.array(z.string()).default([]),
   /** Index of the newest model change that this controller has published as leader. */
   publishedIndex: z.int(),
-  /** Numbers of online routers and of all known routers. The leader adds `rejecting` if any router rejects an entity. */
-  routers: z.object({ online: z.int(), known: z.int(), rejecting: z.int().optional() }),
+  /** Numbers of online routers and of all known routers. The leader adds the other fields if any router is affected. */
+  routers: z.object({
+    online: z.int(),
+    known: z.int(),
+    /** Number of routers that reject an entity. */
+    rejecting: z.int().optional(),
+    /** The routers that have been pending for more than a minute: their number, and the first three ids. */
+    stuck: z.object({ count: z.int(), routers: z.array(z.string()) }).optional(),
+    /** The routers whose health check fails: their number, and the first three. */
+    unhealthy: unhealthyRoutersSchema.optional(),
+  }),
   /** Counters since the controller started. Clients calculate rates from two statuses. */
   counters: z.record(z.string(), z.number()),
   /** Latencies over the last minute, in milliseconds. */

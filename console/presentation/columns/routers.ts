@@ -2,7 +2,7 @@
 import { staleAfterMs } from '../../../messaging/health/limits.js';
 import { type ClusterFacts, leaderOf } from '../../../messaging/health/members.js';
 import { comparable, type Position } from '../../../messaging/position.js';
-import { type ApplyState, applyStateOf } from '../../../messaging/rollout.js';
+import { type ApplyState, applyStateOf, healthReasonOf } from '../../../messaging/rollout.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import { formatAge, formatDuration } from '../format.js';
 import type { Level } from '../tones.js';
@@ -40,6 +40,7 @@ export function routerState(router: RouterView): Cell {
 export function routerSync(router: RouterView): Cell {
   if (router.inSync) return stateCell('ok', 'in sync');
   if (router.contents === 'differs') return stateCell('bad', 'differs');
+  if (router.stuck === true) return stateCell('warn', 'stuck');
   if (router.contents === 'checking') return stateCell('info', 'checking', 'dim');
   if (router.position === null) return stateCell('info', 'empty', 'dim');
   // The position of an offline router is unknown.
@@ -66,6 +67,22 @@ export function isRejecting(router: RouterView): boolean {
   return router.online && applyStateOf(router) === 'rejected';
 }
 
+export function hasHealthCheck({ online, applied }: RouterView): boolean {
+  return online && applied?.health !== undefined;
+}
+
+export function isUnhealthy({ online, applied }: RouterView): boolean {
+  return online && applied?.health?.healthy === false;
+}
+
+/** The result of the router's own health check, with the reason for a failure. It is unknown while the router is offline. */
+export function routerHealth(router: RouterView): Cell {
+  if (!hasHealthCheck(router)) return none;
+  return isUnhealthy(router)
+    ? stateCell('bad', `unhealthy: ${healthReasonOf(router.applied)}`)
+    : stateCell('ok', 'healthy');
+}
+
 /** The newest rejection, such as `config web: port 8443 is in use (and 2 more)`; empty if there is none. */
 export function rejectionText({ applied }: RouterView): string {
   const [newest] = applied?.rejected ?? [];
@@ -75,9 +92,9 @@ export function rejectionText({ applied }: RouterView): string {
 }
 
 /** The sync state for the command line. Every offline router that is not in sync is reported as `unknown`. */
-function syncWord({ inSync, online, contents }: RouterView): string {
+function syncWord({ inSync, online, contents, stuck }: RouterView): string {
   if (inSync) return 'in sync';
-  return online ? (contents ?? 'behind') : 'unknown';
+  return online ? (contents ?? (stuck === true ? 'stuck' : 'behind')) : 'unknown';
 }
 
 /** Dims a value if the list of routers is stale. The list's heading shows its age. */
@@ -131,6 +148,14 @@ export const routerColumns = {
     widthMax: 120,
     dropOrder: 1,
     cell: (row) => ({ text: rejectionText(row), tone: 'bad' }),
+  },
+  health: {
+    key: 'health',
+    title: 'Health',
+    width: 11,
+    widthMax: 120,
+    cell: (row, reading) => asRead(reading, routerHealth(row)),
+    by: (row) => routerHealth(row).text,
   },
   position: positionColumn,
   endpoints: {

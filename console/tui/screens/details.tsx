@@ -7,7 +7,14 @@ import type { RouterView } from '../../../messaging/schemas/router.js';
 import { joinPhrases, volatile } from '../../../messaging/util/phrase.js';
 import { entityYaml } from '../../model-files/entity-document.js';
 import { memberState } from '../../presentation/columns/members.js';
-import { newestChange, routerBehind, routerState, routerSync } from '../../presentation/columns/routers.js';
+import {
+  hasHealthCheck,
+  newestChange,
+  routerBehind,
+  routerHealth,
+  routerState,
+  routerSync,
+} from '../../presentation/columns/routers.js';
 import type { EventRow } from '../../presentation/event-row.js';
 import { formatAge, formatBytes, formatCount, formatTime, positionPhrase } from '../../presentation/format.js';
 import { glyphs, levelWords } from '../../presentation/tones.js';
@@ -68,8 +75,13 @@ function rejectionLines({ applied }: RouterView, width: number): readonly Spans[
   if (applied === undefined || applied.rejectedCount === 0) return [];
   const unlisted = applied.rejectedCount - applied.rejected.length;
   return [
-    ...applied.rejected.flatMap(({ kind, id, version, reason }) =>
-      sentenceLines(glyphs.bad, `Rejected version ${version} of ${kind} ${id}: ${reason}`, width, 'bad'),
+    ...applied.rejected.flatMap(({ kind, id, version, reason, reverted }) =>
+      sentenceLines(
+        glyphs.bad,
+        `Rejected version ${version} of ${kind} ${id}${reverted === true ? ', and went back to its previous config' : ''}: ${reason}`,
+        width,
+        'bad',
+      ),
     ),
     ...(unlisted > 0 ? sentenceLines(' ', `… and ${formatCount(unlisted)} more`, width, 'dim') : []),
     [],
@@ -85,6 +97,10 @@ const routerTroubles = {
     'The router has not applied the newest changes yet.',
     'Wait a few seconds. If this continues, read its log.',
   ],
+  stuck: [
+    "The router's program has neither applied nor rejected a change for more than a minute.",
+    'Read its log: its apply handler may hang.',
+  ],
   checking: ["The leader has not yet compared the router's model with its own.", 'Wait a few seconds.'],
   differs: [
     'The router has changes that this cluster does not have.',
@@ -95,7 +111,8 @@ const routerTroubles = {
 /** Why a router does not have the newest model, and what to do. */
 function troubleLines(view: RouterView, width: number): readonly Spans[] {
   if (view.online && view.inSync) return [];
-  const [sentence, remedy] = routerTroubles[view.online ? (view.contents ?? 'behind') : 'offline'];
+  const [sentence, remedy] =
+    routerTroubles[view.online ? (view.contents ?? (view.stuck === true ? 'stuck' : 'behind')) : 'offline'];
   return [...sentenceLines(glyphs.warn, sentence, width, 'warn'), ...remedyLines(remedy, width), []];
 }
 
@@ -121,6 +138,9 @@ function routerFields(facts: Facts, routers: RouterData, view: RouterView): read
   const since = view.lastContactMs + Math.max(0, facts.now - (routers.readAt ?? facts.now));
   return [
     { name: 'Model', value: routerSync(view).text, tone: routerSync(view).tone },
+    ...(hasHealthCheck(view)
+      ? [{ name: 'Health', value: routerHealth(view).text, tone: routerHealth(view).tone }]
+      : []),
     {
       name: 'Applied',
       value:

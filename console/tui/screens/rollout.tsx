@@ -62,13 +62,15 @@ function problemSpans(error: WireError | null): Spans {
 const fills: readonly (readonly [RolloutState, string])[] = [
   ['applied', '█'],
   ['received', '▓'],
+  ['superseded', '~'],
   ['rejected', '▒'],
   ['pending', '░'],
   ['offline', '·'],
 ];
 
 /** The bar of the counts. Every state that occurs gets at least one cell, even for a single router among thousands. */
-function barSpans({ counts }: Rollout, width: number): Spans {
+function barSpans(rollout: Rollout, width: number): Spans {
+  const counts = countsOf(rollout);
   const present = fills.filter(([state]) => counts[state] > 0);
   const total = present.reduce((sum, [state]) => sum + counts[state], 0);
   const shared = width - present.length;
@@ -81,11 +83,16 @@ function barSpans({ counts }: Rollout, width: number): Spans {
   return [{ text: ' ' }, ...parts];
 }
 
-function countSpans({ counts }: Rollout, spoken: boolean): Spans {
+function countSpans(rollout: Rollout, spoken: boolean): Spans {
+  const counts = countsOf(rollout);
   const present = fills.filter(([state]) => counts[state] > 0);
   if (present.length === 0) return [{ text: ' There are no routers.', tone: 'dim' }];
   return present.map(([state, fill]) => ({
     text: ` ${spoken ? '' : `${fill} `}${formatCount(counts[state])} ${state} `,
     tone: rolloutLevels[state],
   }));
+}
+
+function countsOf({ counts }: Rollout): Readonly<Record<RolloutState, number>> {
+  return { ...counts, superseded: counts.superseded ?? 0 };
 }

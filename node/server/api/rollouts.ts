@@ -1,21 +1,28 @@
 /**
  * Answers `routers.rollout` and `routers.rejections` from the leader's table of routers. Whether a router has reached a
- * change is decided by comparing positions. The journal is read only to find out which change a rejection belongs to.
+ * change is decided by comparing positions. The journal is read only if that does not settle the outcome.
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import { comparable, formatPosition, type Position } from '../../../messaging/position.js';
-import { hasReached } from '../../../messaging/rollout.js';
+import { hasReached, unhealthyOf } from '../../../messaging/rollout.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
-import { type Rejection, type Rejections, type Rollout, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
-import { type ChangeRow, commandIdOf, type ModelStore, positionOfRow } from '../../model/index.js';
+import {
+  type LostRouter,
+  type Rejections,
+  type Rollout,
+  rolloutListedMax,
+} from '../../../messaging/schemas/rollout.js';
+import type { ModelStore } from '../../model/index.js';
 import { type Progress, type RouterReports, readerOf } from '../routers/index.js';
-import { changesBack, changesOf, firstOf, listRemedy, metaOf } from './past-changes.js';
+import { listRemedy, metaOf } from './past-changes.js';
+import { described, type LastChange, lastChangeOf, listRejections } from './rejections.js';
+import { Command, stateAt, type Verdict } from './rollout-command.js';
 
-/** What one command changed. */
-interface Command {
-  readonly entities: ReadonlySet<string>;
-  readonly first: ChangeRow | undefined;
-}
+type Params = ApiParsedParams<'routers.rollout'>;
+type Outcome =
+  | Verdict
+  | { readonly state: 'offline' }
+  | { readonly state: 'lost'; readonly cause: LostRouter['cause'] };
 
 /** Number of journal searches whose results are cached for clients that poll. */
 const searchesKeptMax = 64;
@@ -26,7 +33,7 @@ export class Rollouts {
   readonly #model: ModelStore;
   readonly #now: () => number;
   readonly #commands = new Map<string, Promise<Command>>();
-  readonly #lastChanges = new Map<string, Promise<Position | null>>();
+  readonly #lastChanges = new Map<string, Promise<LastChange | undefined>>();
   #routerIds: { readonly ids: readonly string[]; readonly atMs: number } | null = null;
 
   constructor(model: ModelStore, now: () => number) {
@@ -34,58 +41,53 @@ export class Rollouts {
     this.#now = now;
   }
 
-  async rollout(reports: RouterReports, params: ApiParsedParams<'routers.rollout'>): Promise<Rollout> {
+  async rollout(reports: RouterReports, params: Params): Promise<Rollout> {
     const position = this.#target(params.position);
-    const routers = [...reports.progress()];
-    const mayReject = routers.some((each) => stateAt(position, each) === 'applied' && each.applied?.rejectedCount);
-    const command = mayReject && !params.allRejections ? await this.#commandAt(position) : null;
-    const rejections: Rollout['rejections'] = [];
-    const ids: Record<keyof Rollout['counts'], string[]> = {
-      applied: [],
-      received: [],
-      rejected: [],
-      pending: [],
-      offline: [],
-    };
-    for (const router of routers) {
-      const state = stateAt(position, router);
-      const rejected = state === 'applied' ? (router.applied?.rejected ?? []) : [];
-      const rejection = rejected.find((each) => command === null || this.#isCausedBy(command, position, each));
-      ids[rejection === undefined ? state : 'rejected'].push(router.id);
-      if (rejection !== undefined && rejections.length < rolloutListedMax)
-        rejections.push({ router: router.id, ...this.#described(rejection) });
-    }
+    const wanted = params.routers && new Set(params.routers);
+    const routers = [...reports.progress()].filter(({ id }) => wanted?.has(id) ?? true);
     const known = new Set(routers.map(({ id }) => id));
-    const offline = [...ids.offline, ...this.#routersOfModel().filter((id) => !known.has(id))];
-    if (params.prompt) reports.prompt(ids.pending);
+    const absent = [...(wanted ?? this.#routersOfModel())].filter((id) => !known.has(id));
+    const needsJournal = absent.length > 0 || routers.some((router) => !isPlain(router, position));
+    const command = needsJournal && !params.allRejections ? await this.#commandAt(position) : null;
+    const outcomes = routers.map((router) => ({ id: router.id, ...outcomeOf(router, position, command, params) }));
+    const idsOf = (state: Outcome['state']) => outcomes.filter((each) => each.state === state).map(({ id }) => id);
+    const [pending, offline] = [idsOf('pending'), [...idsOf('offline'), ...absent]];
+    const rejected = outcomes.filter((each) => each.state === 'rejected');
+    const lost = outcomes.filter((each) => each.state === 'lost').map(({ id, cause }) => ({ router: id, cause }));
+    const superseded = idsOf('superseded').length;
+    const online = routers.filter(({ presence }) => presence === 'online');
+    const unhealthy = unhealthyOf(online, rolloutListedMax);
+    if (params.prompt) reports.prompt([...pending, ...rejected.filter(({ final }) => !final).map(({ id }) => id)]);
     return {
       position,
       counts: {
-        applied: ids.applied.length,
-        received: ids.received.length,
-        rejected: ids.rejected.length,
-        pending: ids.pending.length,
+        applied: idsOf('applied').length,
+        received: idsOf('received').length,
+        rejected: rejected.length,
+        pending: pending.length,
         offline: offline.length,
+        ...(superseded > 0 && { superseded }),
+        ...(lost.length > 0 && { lost: lost.length }),
       },
-      rejections,
-      pending: ids.pending.slice(0, rolloutListedMax),
+      rejections: rejected
+        .sort((one, other) => certaintyOf(other) - certaintyOf(one))
+        .slice(0, rolloutListedMax)
+        .map(({ id, rejection, final }) => ({ router: id, ...described(this.#model, rejection), final })),
+      pending: pending.slice(0, rolloutListedMax),
       offline: offline.slice(0, rolloutListedMax),
+      ...(params.lost && { lost: lost.slice(0, rolloutListedMax) }),
+      ...(unhealthy && { unhealthy }),
+      ...(areAllOffline(command, offline, routers.length + absent.length) && { unconfirmed: true }),
     };
   }
 
-  async rejections(reports: RouterReports): Promise<Rejections> {
-    const all = [...reports.progress()].flatMap(({ id: router, presence, applied }) =>
-      presence === 'online' ? (applied?.rejected ?? []).map((rejection) => ({ router, rejection })) : [],
-    );
-    const groups = [...Map.groupBy(all, ({ rejection }) => keyOf(rejection)).values()];
-    const entities: Rejections['entities'] = [];
-    for (const group of groups.sort((a, b) => b.length - a.length).slice(0, rolloutListedMax)) {
-      const [first] = group;
-      if (first === undefined) continue;
-      const change = await this.#lastChangeOf(first.rejection);
-      entities.push({ ...this.#described(first.rejection), routers: group.length, router: first.router, change });
-    }
-    return { routers: new Set(all.map(({ router }) => router)).size, entities };
+  rejections(reports: RouterReports): Promise<Rejections> {
+    return listRejections(this.#model, [...reports.progress()], (rejection) => {
+      const { kind, id, version } = rejection;
+      const held = this.#model.get(kind, id);
+      const key = [metaOf(this.#model).position.timeline.id, kind, id, version, held?.version, held?.updatedAt];
+      return remembered(this.#lastChanges, key.join('/'), () => lastChangeOf(this.#model, rejection));
+    });
   }
 
   /**
@@ -105,45 +107,11 @@ export class Rollouts {
     );
   }
 
-  /**
-   * Whether the command caused the rejection. It did if it changed the rejected entity. It also did if an older entity
-   * has reached the router since the command, because a policy or a reference can bring existing entities into a
-   * router's part of the model.
-   */
-  #isCausedBy({ entities, first }: Command, target: Position, rejection: Rejection): boolean {
-    if (entities.has(keyOf(rejection))) return true;
-    const { kind, id, position } = rejection;
-    if (first === undefined || position === undefined || !comparable(position, target)) return false;
-    return position.index >= first.index && (this.#model.get(kind, id)?.updatedAt ?? first.at) < first.at;
-  }
-
-  #commandAt({ timeline, index }: Position): Promise<Command> {
-    return remembered(this.#commands, `${timeline.id}/${index}`, async () => {
-      const [last] = this.#model.changesBefore({ before: index + 1, after: index - 1, limit: 1 });
-      const entities = new Set<string>();
-      let first = last;
-      if (last === undefined) return { entities, first };
-      const id = commandIdOf(last);
-      for await (const row of changesBack(this.#model, { before: index + 1, requestText: id })) {
-        if (commandIdOf(row) !== id) continue;
-        entities.add(keyOf(row.entity));
-        first = row;
-      }
-      return { entities, first };
-    });
-  }
-
-  #lastChangeOf({ kind, id, version }: Rejection): Promise<Position | null> {
-    const held = this.#model.get(kind, id);
-    const key = [metaOf(this.#model).position.timeline.id, kind, id, version, held?.version, held?.updatedAt];
-    return remembered(this.#lastChanges, key.join('/'), async () => {
-      const row = await firstOf(changesOf(this.#model, kind, id));
-      return row === undefined ? null : positionOfRow(metaOf(this.#model), row.index);
-    });
-  }
-
-  #described({ kind, id, reason }: Rejection) {
-    return { kind, id, name: this.#model.get(kind, id)?.name ?? id, reason };
+  async #commandAt(position: Position): Promise<Command> {
+    const key = `${position.timeline.id}/${position.index}`;
+    const command = await remembered(this.#commands, key, () => Command.at(this.#model, position));
+    await command.catchUp();
+    return command;
   }
 
   #routersOfModel(): readonly string[] {
@@ -155,18 +123,51 @@ export class Rollouts {
   }
 }
 
-/**
- * Returns a router's state relative to `target`. `applied` includes routers that rejected a change on the way there.
- */
-function stateAt(target: Position, { presence, position, applied }: Progress): keyof Rollout['counts'] {
-  if (presence === 'offline') return 'offline';
-  if (!hasReached(position, target)) return 'pending';
-  if (applied === undefined) return 'received';
-  return hasReached(applied.position, target) ? 'applied' : 'pending';
+/** Whether the router's state follows from its positions alone, whatever the command changed. */
+function isPlain({ presence, position, applied, ended }: Progress, target: Position): boolean {
+  const hasMovedOn = hasReached(position, { ...target, index: target.index + 1 });
+  return presence === 'online' && ended.length === 0 && !hasMovedOn && !applied?.rejectedCount && !applied?.replaced;
 }
 
-function keyOf({ kind, id }: { readonly kind: string; readonly id: string }): string {
-  return `${kind}/${id}`;
+/** @param command null if the request is about the whole model, or if every router {@link isPlain} */
+function outcomeOf(router: Progress, target: Position, command: Command | null, { lost }: Params): Outcome {
+  const isOffline = router.presence === 'offline';
+  if (command === null) return isOffline ? { state: 'offline' } : verdictOnModel(router, target);
+  const present: Outcome = isOffline ? { state: 'offline' } : command.verdictOf(router);
+  if (lost === undefined || (present.state === 'rejected' && present.final === true)) return present;
+  for (const session of router.ended) {
+    if (!hasReached(session.until, command.first)) continue;
+    // A session that began after the write says nothing about a router that was online at the write.
+    if (lost === 'unconfirmed' && hasReached(session.from, target)) continue;
+    const { state } = command.verdictOf(session);
+    if (lost === 'any' || state === 'pending' || state === 'rejected') return { state: 'lost', cause: session.cause };
+  }
+  return present;
+}
+
+/** Counts every rejection, whichever change caused it. */
+function verdictOnModel(router: Progress, target: Position): Verdict {
+  const state = stateAt(target, router);
+  const rejection = state === 'applied' ? router.applied?.rejected[0] : undefined;
+  if (rejection === undefined) return { state };
+  const { final, retriedAt } = rejection;
+  return {
+    state: 'rejected',
+    rejection,
+    final: final === true || (retriedAt === undefined ? undefined : retriedAt !== null),
+  };
+}
+
+/** Whether routers are concerned, and all of them are offline. */
+function areAllOffline(command: Command | null, offline: readonly string[], total: number): boolean {
+  if (offline.length === 0) return false;
+  if (offline.length === total) return true;
+  const concerned = command?.concerned();
+  return concerned != null && concerned.size > 0 && offline.filter((id) => concerned.has(id)).length === concerned.size;
+}
+
+function certaintyOf({ final }: { readonly final: boolean | undefined }): number {
+  return final === undefined ? 1 : final ? 2 : 0;
 }
 
 function remembered<T>(known: Map<string, Promise<T>>, key: string, search: () => Promise<T>): Promise<T> {

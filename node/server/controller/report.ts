@@ -108,6 +108,7 @@ export class Report {
         states: routers.states(),
         syncs: routers.syncs(),
         reports: state.isLeading ? routers.reports.states() : undefined,
+        health: state.isLeading ? routers.reports.health() : undefined,
         rejections: routers.reports.rejections,
       },
       servesRouters: services.servesRouters(),

@@ -44,6 +44,8 @@ export interface ControllerFacts {
         readonly syncs: Queue;
         /** Leader only. */
         readonly reports?: Readonly<Record<ApplyState, number>>;
+        /** Leader only. */
+        readonly health?: Readonly<Record<'healthy' | 'unhealthy', number>>;
         readonly rejections?: number;
       }
     | undefined;

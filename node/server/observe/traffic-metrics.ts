@@ -152,6 +152,21 @@ export const routerMetrics: readonly Metric[] = [
     read: of(({ routers }) => (routers?.reports === undefined ? null : byLabel('state', routers.reports))),
   },
   {
+    name: 'quorate_routers_stuck',
+    type: 'gauge',
+    group: 'Routers and events',
+    help: 'Leader only: number of online routers whose program has neither applied nor rejected a change for more than a minute',
+    read: of(({ routers, status }) => (routers?.reports === undefined ? null : (status.routers.stuck?.count ?? 0))),
+  },
+  {
+    name: 'quorate_router_health',
+    type: 'gauge',
+    group: 'Routers and events',
+    labels: ['state'],
+    help: 'Leader only: number of online routers with a health check, by its result: healthy or unhealthy',
+    read: of(({ routers }) => (routers?.health === undefined ? null : byLabel('state', routers.health))),
+  },
+  {
     name: 'quorate_router_rejections_total',
     type: 'counter',
     group: 'Routers and events',

@@ -1,9 +1,11 @@
 /** The interface between a controller and its service for routers. */
+
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
 import type { AlertEvent, RouterEvent } from '../../../messaging/schemas/events.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { EndpointList, RouterView } from '../../../messaging/schemas/router.js';
+import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Subjects } from '../../../messaging/subjects.js';
 import type { ContentsReport } from './expected-contents.js';
 import type { KnownRouters } from './known.js';
@@ -98,7 +100,7 @@ export interface RouterService {
   /** Tells a router to fetch the whole model again. Routers before 0.3.0 ignore this. */
   reload(router: string): void;
   /** Router counts for the status of this controller. */
-  presence(): { readonly online: number; readonly known: number; readonly rejecting?: number };
+  presence(): NodeStatus['routers'];
   counters(): RouterServiceCounters;
   states(): RouterStates;
   /** Number of requests that are waiting for the model, and its limit. */

@@ -14,3 +14,4 @@ export { isBeyond, type Objection } from './objections.js';
 export type { Claim, Progress, RouterStates } from './presence.js';
 export type { RouterReports } from './reports.js';
 export { createRouterService } from './service.js';
+export type { Report } from './sessions.js';

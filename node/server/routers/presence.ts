@@ -11,11 +11,12 @@
 import type { WireError } from '../../../messaging/errors.js';
 import { comparable, type IndexType, type Position } from '../../../messaging/position.js';
 import { type ApplyState, applyStateOf } from '../../../messaging/rollout.js';
-import { type Applied, reasonCharactersMax } from '../../../messaging/schemas/rollout.js';
+import { type Applied, reasonCharactersMax, stuckAfterMs } from '../../../messaging/schemas/rollout.js';
 import type { Heartbeat, HelloRequest, RouterView } from '../../../messaging/schemas/router.js';
 import type { ContentsReport } from './expected-contents.js';
 import type { KnownRouter } from './known.js';
 import type { Holding } from './objections.js';
+import { type EndedSession, Sessions } from './sessions.js';
 
 export interface PresenceOptions {
   readonly heartbeatMs: number;
@@ -85,6 +86,7 @@ interface Seen {
   before: { readonly incarnation: number; heard: number } | null;
   /** Incarnation of the later of two processes with this id. It is refused while the first process is online. */
   twin: number | null;
+  readonly sessions: Sessions;
 }
 
 /** A heartbeat is overdue after this many intervals. The margin allows for the 10% jitter that routers add. */
@@ -127,6 +129,7 @@ export interface Claim {
 
 /** How far one router has got in receiving and applying changes. */
 export interface Progress extends Pick<RouterView, 'id' | 'position' | 'applied'> {
+  readonly ended: readonly EndedSession[];
   /** `unheard`: the router is known from before this controller started, and its first heartbeat is not due yet. */
   readonly presence: 'online' | 'offline' | 'unheard';
 }
@@ -147,6 +150,8 @@ export class Presence {
   #listenedUntil: number | null = null;
   /** Time on the listening clock from which the silence of routers is counted. */
   #silenceCountsFrom = 0;
+  /** The position of the controller's model that the caller passed in last. */
+  #model: Position | null = null;
 
   constructor(options: PresenceOptions) {
     this.#options = options;
@@ -165,7 +170,7 @@ export class Presence {
   /** Counts the routers in each state. */
   states(standing: Standing): RouterStates {
     const states = { 'in-sync': 0, behind: 0, refused: 0, away: 0 };
-    for (const seen of this.#routers.values()) states[stateOf(seen, standing)] += 1;
+    for (const seen of this.#routers.values()) states[stateOf(seen, standing, this.#listenedMs)] += 1;
     return states;
   }
 
@@ -193,7 +198,8 @@ export class Presence {
       told: refused === null ? { model, atMs: nowMs } : null,
     });
     seen.online = refused === null;
-    this.#compare(seen);
+    this.#model = model;
+    this.#changed(seen);
   }
 
   /**
@@ -219,7 +225,7 @@ export class Presence {
     const seen = this.#routers.get(router);
     if (seen === undefined) return;
     Object.assign(seen, { online: false, refused: refusal });
-    this.#compare(seen);
+    this.#changed(seen);
   }
 
   /** Drops the record of a retired router. */
@@ -282,7 +288,8 @@ export class Presence {
         !isBehind(heartbeat.position, standing.model),
       isOverdue: false,
     });
-    this.#compare(seen);
+    this.#model = standing.model;
+    this.#changed(seen);
     if (isLeaving) return null;
     if (isBehind(heartbeat.position, expected.model) && !this.#isComingOver(seen, expected.model, nowMs))
       return 'the model has changed';
@@ -322,7 +329,8 @@ export class Presence {
    * offline. Call this several times per heartbeat interval. A longer gap between calls counts only partly as listening
    * time, and a very long gap starts the grace period for reconnects.
    */
-  listened(untilMs: number): void {
+  listened(untilMs: number, model = this.#model): void {
+    this.#model = model;
     const { heartbeatMs, heartbeatsMissedMax } = this.#options;
     const sinceMs = this.#listenedUntil === null ? 0 : untilMs - this.#listenedUntil;
     this.#listenedMs = this.#listeningAt(untilMs);
@@ -333,7 +341,7 @@ export class Presence {
       seen.isOverdue ||= this.#listenedMs - seen.silentSince > heartbeatMs * overdueHeartbeats;
       if (!seen.online || silentMs <= heartbeatMs * heartbeatsMissedMax) continue;
       seen.online = false;
-      this.#compare(seen);
+      this.#changed(seen);
     }
   }
 
@@ -356,11 +364,12 @@ export class Presence {
     return seen?.online === true ? seen.applied : undefined;
   }
 
-  /** Number of online routers that reject an entity. */
-  get rejecting(): number {
-    let count = 0;
-    for (const { online, applied } of this.#routers.values()) if (online && applied?.rejectedCount) count += 1;
-    return count;
+  /** The online routers whose programs report, in no particular order. */
+  *reporting(): Generator<{ readonly id: string; readonly applied: Applied; readonly stuck: boolean }> {
+    for (const seen of this.#routers.values()) {
+      const { id, online, applied } = seen;
+      if (online && applied !== undefined) yield { id, applied, stuck: isStuck(seen, this.#listenedMs) };
+    }
   }
 
   /**
@@ -373,7 +382,8 @@ export class Presence {
       const { id, position, applied } = seen;
       const claim = claimOf(seen);
       const presence = seen.online ? 'online' : seen.recalled && isEarly ? 'unheard' : 'offline';
-      yield { id, presence, applied, position: claim !== null && contentsOf?.(claim) === 'differs' ? null : position };
+      const differs = claim !== null && contentsOf?.(claim) === 'differs';
+      yield { id, presence, applied, position: differs ? null : position, ended: seen.sessions.ended };
     }
   }
 
@@ -382,7 +392,8 @@ export class Presence {
     const states = { applied: 0, pending: 0, rejected: 0, received: 0 };
     for (const seen of this.#routers.values()) {
       const { online, applied, position } = seen;
-      if (online) states[applyStateOf({ applied, position, inSync: syncOf(seen, standing).inSync })] += 1;
+      if (online)
+        states[applyStateOf({ applied, position, inSync: syncOf(seen, standing, this.#listenedMs).inSync })] += 1;
     }
     return states;
   }
@@ -442,7 +453,7 @@ export class Presence {
         protocolVersion: seen.protocolVersion,
         position: seen.position,
         endpointsIndex: seen.endpoints?.index ?? 0,
-        ...syncOf(seen, standing),
+        ...syncOf(seen, standing, this.#listenedMs),
         applied: seen.applied,
         lastContactMs: Math.max(0, Math.round(nowMs - seen.heardAt)),
         connectedTo: seen.controller,
@@ -496,6 +507,7 @@ export class Presence {
       report: null,
       before: null,
       twin: null,
+      sessions: new Sessions(),
     };
     this.#routers.set(id, seen);
     this.#ids = null;
@@ -511,6 +523,11 @@ export class Presence {
   #sortedIds(): readonly string[] {
     this.#ids ??= [...this.#routers.keys()].sort((one, other) => (one < other ? -1 : 1));
     return this.#ids;
+  }
+
+  #changed(seen: Seen): void {
+    seen.sessions.observe(seen, this.#model, this.#listenedMs);
+    this.#compare(seen);
   }
 
   /**
@@ -555,7 +572,16 @@ function claimOf({ id, online, position, first }: Seen): Claim | null {
   return { id, position, isInherited: first?.timeline.id === position.timeline.id };
 }
 
-function syncOf(seen: Seen, { model, contentsOf }: Standing): Pick<RouterView, 'inSync' | 'contents'> {
+function isStuck({ sessions }: Seen, listenedMs: number): boolean {
+  return sessions.pendingMs(listenedMs) > stuckAfterMs;
+}
+
+function syncOf(seen: Seen, standing: Standing, listenedMs: number): Pick<RouterView, 'inSync' | 'contents' | 'stuck'> {
+  const sync = modelSyncOf(seen, standing);
+  return isStuck(seen, listenedMs) ? { ...sync, inSync: false, stuck: true } : sync;
+}
+
+function modelSyncOf(seen: Seen, { model, contentsOf }: Standing): Pick<RouterView, 'inSync' | 'contents'> {
   const claim = claimOf(seen);
   if (claim === null) return { inSync: false };
   const contents = contentsOf?.(claim);
@@ -565,10 +591,10 @@ function syncOf(seen: Seen, { model, contentsOf }: Standing): Pick<RouterView, '
   return { inSync: (seen.follows && !seen.isOverdue) || !isBehind(claim.position, model) };
 }
 
-function stateOf(seen: Seen, standing: Standing): keyof RouterStates {
+function stateOf(seen: Seen, standing: Standing, listenedMs: number): keyof RouterStates {
   if (seen.refused !== null) return 'refused';
   if (!seen.online) return 'away';
-  return syncOf(seen, standing).inSync ? 'in-sync' : 'behind';
+  return syncOf(seen, standing, listenedMs).inSync ? 'in-sync' : 'behind';
 }
 
 /** Binary search for the first id after `after`. */

@@ -2,9 +2,12 @@
  * Handles the reports in routers' heartbeats on the leader. It publishes events when a router rejects a change, and
  * prompts routers whose report a client is waiting for.
  */
-import type { ApplyState } from '../../../messaging/rollout.js';
+import { protocolVersion } from '../../../messaging/protocol.js';
+import { type ApplyState, unhealthyOf } from '../../../messaging/rollout.js';
 import type { RouterEvent } from '../../../messaging/schemas/events.js';
 import type { Rejection } from '../../../messaging/schemas/rollout.js';
+import type { RouterDirect } from '../../../messaging/schemas/router.js';
+import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { formatCount } from '../../../messaging/util/words.js';
 import { serviceLimits as limits } from './limits.js';
 import type { RouterModelReader } from './model-reader.js';
@@ -20,6 +23,7 @@ export interface RouterReportsOptions {
   ) => void;
   /** Asks a router to send a new hello. Routers of all versions report their position in it. */
   readonly nudge: (router: string, reason: string) => void;
+  readonly tell: (router: string, direct: RouterDirect) => void;
   readonly now: () => number;
 }
 
@@ -27,6 +31,8 @@ export interface RouterReportsOptions {
 const promptEveryMs = 1_000;
 /** Maximum number of routers that one request prompts. The next request continues with the others. */
 const promptsAtOnceMax = 1_000;
+/** Number of affected routers that the status names. */
+const namedInStatusMax = 3;
 
 export class RouterReports {
   readonly #options: RouterReportsOptions;
@@ -50,6 +56,34 @@ export class RouterReports {
 
   states(): Readonly<Record<ApplyState, number>> {
     return this.#options.presence.applyStates(this.#options.standing());
+  }
+
+  /** The routers that reject an entity, are stuck or are unhealthy, for the leader's status. */
+  troubles(): Pick<NodeStatus['routers'], 'rejecting' | 'stuck' | 'unhealthy'> {
+    const all = [...this.#options.presence.reporting()];
+    const rejecting = all.filter(({ applied }) => applied.rejectedCount > 0).length;
+    const stuck = all.filter((each) => each.stuck).map(({ id }) => id);
+    const unhealthy = unhealthyOf(all, namedInStatusMax);
+    return {
+      ...(rejecting > 0 && { rejecting }),
+      ...(stuck.length > 0 && { stuck: { count: stuck.length, routers: stuck.slice(0, namedInStatusMax) } }),
+      ...(unhealthy && { unhealthy }),
+    };
+  }
+
+  /** Number of online routers with a health check, by its result. */
+  health(): { readonly healthy: number; readonly unhealthy: number } {
+    const counts = { healthy: 0, unhealthy: 0 };
+    for (const { applied } of this.#options.presence.reporting())
+      if (applied.health !== undefined) counts[applied.health.healthy ? 'healthy' : 'unhealthy'] += 1;
+    return counts;
+  }
+
+  /** Asks those of the routers that are online and reject a change for another attempt, and returns their ids. */
+  retry(routers: readonly string[]): string[] {
+    const asked = [...new Set(routers)].filter((id) => this.#options.presence.appliedOf(id)?.rejectedCount);
+    for (const router of asked) this.#options.tell(router, { v: protocolVersion, what: 'retry' });
+    return asked;
   }
 
   prompt(routers: readonly string[]): void {

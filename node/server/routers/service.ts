@@ -86,6 +86,7 @@ class NatsRouterService implements RouterService {
       presence: this.#presence,
       standing: () => this.#standing(),
       nudge: (router, reason) => this.#nudge(router, reason),
+      tell: (router, direct) => this.#tell(router, direct),
     });
     this.#messages = new RouterMessages(shared);
     this.#answers = new RouterAnswers({
@@ -128,8 +129,7 @@ class NatsRouterService implements RouterService {
 
   presence(): ReturnType<RouterService['presence']> {
     const { online, known } = this.#presence;
-    const rejecting = this.#options.isLeader() ? this.#presence.rejecting : 0;
-    return rejecting === 0 ? { online, known } : { online, known, rejecting };
+    return { online, known, ...(this.#options.isLeader() && this.reports.troubles()) };
   }
 
   states(): RouterStates {
@@ -365,7 +365,7 @@ class NatsRouterService implements RouterService {
     const answered = (): void => {
       if (this.#asking !== asking || this.#stopped) return;
       this.#asking = null;
-      this.#presence.listened(asking.atMs);
+      this.#presence.listened(asking.atMs, this.#options.model.position());
       if (this.#options.isLeader()) this.#publishTransitions();
     };
     const unanswered = (): void => {

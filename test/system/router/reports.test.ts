@@ -5,6 +5,7 @@ import { Output } from '../../../console/cli/output/output.js';
 import {
   type ApplyHandler,
   connectRouter,
+  type EntityPatch,
   formatPosition,
   type Position,
   QuorateError,
@@ -49,13 +50,23 @@ const flags = (given: Partial<WaitSettings>): WaitSettings => ({
   ...given,
 });
 
-async function wait(position: Position | null, given: Partial<WaitSettings> = {}) {
+async function wait(
+  position: Position | null,
+  given: Partial<WaitSettings> = {},
+  client = api,
+  signal = AbortSignal.any([]),
+) {
   let printed = '';
   const stdout = { write: (text: string) => (printed += text) };
-  const io = { stdin: process.stdin, stdout, stderr: { write() {} }, env: {} };
+  const io = {
+    stdin: process.stdin,
+    stdout,
+    stderr: { write: (text: string) => /^(warning|error| {2}Undo)/.test(text) && stdout.write(text) },
+    env: {},
+  };
   const out = new Output(io, { json: false, quiet: false, noColor: true });
-  const context = { out, signal: AbortSignal.any([]), target: null };
-  const outcome = await waitForRouters(context, api, flags(given), position).catch((error: unknown) => error);
+  const context = { out, signal, target: null };
+  const outcome = await waitForRouters(context, client, flags(given), position).catch((error: unknown) => error);
   return { printed, error: outcome instanceof QuorateError ? outcome : undefined };
 }
 
@@ -156,6 +167,121 @@ test.serial('a policy that brings a bad entity into the part of a router is reje
   const spec = { type: 'Dial', routerRoles: ['@a'], serviceRoles: ['@old'] };
   const { position } = await api.request('model.create', { kind: 'policy', name: 'reach', spec });
   t.regex((await wait(position)).printed, /1 rejected \(a: port 22 is in use\)/);
+});
+
+const update = async (kind: string, id: string, patch: EntityPatch): Promise<Position> =>
+  (await api.request('model.update', { kind, id, patch })).position;
+
+/** The API as a leader of 0.3.0 answers it: without lost routers and without final rejections. */
+const olderLeader: typeof api = {
+  ...api,
+  async request(verb, params, options) {
+    const answer = await api.request(
+      verb,
+      verb === 'routers.rollout' ? { ...params, lost: undefined } : params,
+      options,
+    );
+    return JSON.parse(JSON.stringify(answer, (key, value) => (key === 'final' ? undefined : value)));
+  },
+};
+
+for (const [leader, client] of [
+  ['the leader', api],
+  ['a leader of 0.3.0', olderLeader],
+] as const)
+  test.serial(`a router that stops before it confirms is lost, and the change is undone, with ${leader}`, async (t) => {
+    const id = client === api ? 'fatal' : 'fatal-older';
+    const router = await startRouter(t, 'a', ({ entity }) => entity.id === id && new Promise(() => {}));
+    await prepareWait(client, flags({}));
+    const position = await create(id);
+    await router.close();
+    await eventually(async () => (await api.request('routers.list', {})).routers.every(({ online }) => !online), {
+      what: 'the router to be offline',
+    });
+    const { printed, error } = await wait(position, { undoOnReject: true }, client);
+    t.regex(printed, /1 lost \(a: went offline\)/);
+    t.regex(
+      error?.message ?? '',
+      /before confirming the change, so it was undone; 1 router did not confirm the restored/,
+    );
+    await t.throwsAsync(api.request('model.get', { kind: 'service', id }), { code: 'not-found' });
+    t.regex((await wait(await create(`after-${id}`))).printed, /warning: nobody has confirmed the change/);
+  });
+
+test.serial(
+  'a restart before the confirmation is known to a new leader, for the routers that are asked for',
+  async (t) => {
+    const router = await startRouter(t, 'a', ({ entity }) => entity.id === 'crash' && new Promise(() => {}));
+    await startRouter(t, 'b', () => {});
+    const position = await create('crash');
+    await eventually(() => router.model.get('service', 'crash'), { what: 'the change to arrive' });
+    await router.close();
+    await startRouter(t, 'a', () => {});
+    await cluster.transfer();
+    await allHaveReported(position);
+    t.regex((await wait(position)).error?.message ?? '', /^1 router went offline or restarted/);
+    const { counts, lost } = await api.request('routers.rollout', { position, routers: ['b', 'x'], lost: 'any' });
+    t.deepEqual([counts, lost], [{ applied: 1, received: 0, rejected: 0, pending: 0, offline: 1 }, []]);
+  },
+);
+
+test.serial('each of several overlapping changes gets the verdict on its own version', async (t) => {
+  await startRouter(t, 'a', refusesTag('bad'));
+  const good = await allHaveReported(await create('twice'));
+  const bad = await update('service', 'twice', { tags: { bad: '1' } });
+  await allHaveReported(bad);
+  t.regex((await wait(good)).printed, /^ {2}1 applied/);
+  await allHaveReported(await update('service', 'twice', { tags: { bad: null } }));
+  const { printed, error } = await wait(bad, { undoOnReject: true });
+  t.regex(printed, /^ {2}1 rejected \(a: port 1 is in use\)/);
+  t.is(error?.code, 'change-rejected');
+  const late = await startRouter(t, 'late');
+  await eventually(() => late.model.get('service', 'twice')?.version === 3, { what: 'the last version to arrive' });
+  late.onApply(() => {});
+  await eventually(async () => (await api.request('routers.rollout', { position: bad })).counts.superseded === 1, {
+    what: 'the router that never tried the version to count as superseded',
+  });
+});
+
+test.serial('a rejection that the next attempt clears does not fail the wait', async (t) => {
+  let attempts = 0;
+  await startRouter(t, 'a', ({ entity }) => {
+    if (entity.id === 'passing' && attempts++ === 0) throw new Error('busy');
+  });
+  const { printed, error } = await wait(await create('passing'));
+  t.deepEqual([printed.slice(0, 11), error, attempts], ['  1 applied', undefined, 2]);
+});
+
+test.serial('a later change of another tag is kept, and does not prevent the undo', async (t) => {
+  await create('tagged');
+  await startRouter(t, 'a', refusesTag('wrong'));
+  const bad = await update('service', 'tagged', { tags: { wrong: '1' } });
+  await allHaveReported(await update('service', 'tagged', { tags: { owner: 'bob' } }));
+  const { error } = await wait(bad, { undoOnReject: true });
+  t.regex(error?.remedy ?? '', /^The routers accepted the restored state/);
+  t.deepEqual((await api.request('model.get', { kind: 'service', id: 'tagged' })).entity.tags, { owner: 'bob' });
+});
+
+test.serial('an interrupted wait says that the change stays, and how to undo it', async (t) => {
+  await startRouter(t, 'a', ({ entity }) => entity.id === 'endless' && new Promise(() => {}));
+  const stop = new AbortController();
+  const waiting = wait(await create('endless'), {}, api, stop.signal);
+  stop.abort();
+  t.regex((await waiting).printed, /the change stays in the model.*\n {2}Undo it with: quorate model undo r/);
+});
+
+test.serial('the suggested undo reaches only the rejected entity, and never deletes a router', async (t) => {
+  await startRouter(t, 'a', refusesTag('advice'));
+  const requestId = 'deploy-0002';
+  const change = await create('one-of-two', { advice: '1' }, { requestId });
+  const draft = { kind: 'router', id: 'new', name: 'new', tags: { advice: '1' } };
+  await allHaveReported(
+    (await api.request('model.create', draft, { requestId: `${requestId}-2`, partOf: requestId })).position,
+  );
+  t.like((await api.request('routers.rejections', {})).entities, [
+    { id: 'new', change: null, undo: undefined },
+    { id: 'one-of-two', change: null, undo: { change, only: true, effect: 'deleted' } },
+  ]);
 });
 
 test.serial('a position that the cluster never had is refused', async (t) => {

@@ -40,6 +40,7 @@ export const rejected: Rejections['entities'][number] = {
   router: 'edge-7',
   reason,
   change,
+  undo: { change, only: false, effect: 'updated' },
 };
 
 export function rejectingState(given?: typeof size, routers = fleet): State {

@@ -7,7 +7,7 @@ import { gateText } from '../../../../messaging/health/version-reasons.js';
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
 import type { Rejections } from '../../../../messaging/schemas/rollout.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';
-import { rejectingRouters, withRejections } from '../../../presentation/rejections.js';
+import { rejectingRouters, withRouterReasons } from '../../../presentation/rejections.js';
 import { cells, wrap } from '../../../presentation/text.js';
 import { glyphs } from '../../../presentation/tones.js';
 import { clientSettings, watchSetting } from '../../config/common.js';
@@ -85,8 +85,10 @@ function shown(
 ): { json: unknown; lines: readonly string[] } {
   const { out } = context;
   const controllers = [...facts.nodes.values()].map((record) => record.status);
-  const rejections = { rejecting: rejectingRouters(facts), entities };
-  const found = withRejections(judged.reasons, rejections, (change) => followUp(context, 'model undo', change));
+  const found = withRouterReasons(judged.reasons, facts, entities, {
+    undo: (change, only) => `${followUp(context, 'model undo', change)}${only ? ' --only' : ''}`,
+    list: '`quorate routers --offline`',
+  });
   const reasons = withOperation(found, operations[0], facts.now).map((reason) => ({
     ...reason,
     change: undefined,

@@ -1,11 +1,14 @@
 /** `quorate routers`: shows the routers as the controllers see them. */
 
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
-import type { RouterView } from '../../../../messaging/schemas/router.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { labelColumn } from '../../../presentation/columns/entities.js';
-import { isRejecting, type RouterReading, routerColumns } from '../../../presentation/columns/routers.js';
+import {
+  hasHealthCheck,
+  isRejecting,
+  isUnhealthy,
+  type RouterReading,
+  routerColumns,
+} from '../../../presentation/columns/routers.js';
 import { byText, plural } from '../../../presentation/format.js';
 import {
   type LabelledRouter,
@@ -23,8 +26,7 @@ import { printList } from '../../output/watch.js';
 import { defineCommand } from '../command.js';
 import { tagColumnsOf, tagColumnsSetting } from '../model/tag-columns.js';
 import { withSession } from '../session.js';
-
-const pageLimit = 500;
+import { allRouters, routerEntities } from './list.js';
 
 export const routersCommand = defineCommand({
   path: ['routers'],
@@ -50,7 +52,7 @@ export const routersCommand = defineCommand({
     offline: setting({
       flag: 'offline',
       group: 'Options',
-      describe: 'Only routers that are offline, refused or not in sync, or that reject a change',
+      describe: 'Only routers that are offline, refused, unhealthy or not in sync, or that reject a change',
       schema: onOff,
     }),
     watch: watchSetting,
@@ -74,24 +76,6 @@ export const routersCommand = defineCommand({
   },
 });
 
-async function routerEntities(client: ApiClient): Promise<readonly Entity[]> {
-  const found: Entity[] = [];
-  for (;;) {
-    const page = await client.request('model.list', { kind: 'router', after: found.at(-1)?.id, limit: pageLimit });
-    found.push(...page.entities);
-    if (!page.more || page.entities.length === 0) return found;
-  }
-}
-
-async function allRouters(client: ApiClient): Promise<readonly RouterView[]> {
-  const found: RouterView[] = [];
-  for (;;) {
-    const page = await client.request('routers.list', { after: found.at(-1)?.id, limit: pageLimit });
-    found.push(...page.routers);
-    if (!page.more || page.routers.length === 0) return found;
-  }
-}
-
 function shown(
   out: Output,
   all: readonly LabelledRouter[],
@@ -105,29 +89,38 @@ function shown(
   const routers = all.filter(
     (each) =>
       (given.filter === undefined || `${each.id} ${each.version}`.includes(given.filter)) &&
-      (!given.offline || !each.online || !each.inSync || each.refused !== null || isRejecting(each)),
+      (!given.offline ||
+        !each.online ||
+        !each.inSync ||
+        each.refused !== null ||
+        isRejecting(each) ||
+        isUnhealthy(each)),
   );
   const online = all.filter((each) => each.online).length;
   const inSync = all.filter((each) => each.online && each.inSync).length;
-  const rejecting = all.filter(isRejecting).length;
+  const troubles = Object.entries({
+    'rejecting a change': all.filter(isRejecting).length,
+    stuck: all.filter((each) => each.stuck).length,
+    unhealthy: all.filter(isUnhealthy).length,
+  }).flatMap(([trouble, count]) => (count === 0 ? [] : [`, ${count} ${trouble}`]));
   const json = { known: all.length, online, inSync, routers: routers.map(withoutEntity) };
   const head =
     all.length === 0
       ? `No router ${given.selector.length === 0 ? '' : 'that matches the selector '}has connected yet.`
-      : `${plural(all.length, 'router')}, ${online} online, ${inSync} in sync${rejecting === 0 ? '' : `, ${rejecting} rejecting a change`}`;
+      : `${plural(all.length, 'router')}, ${online} online, ${inSync} in sync${troubles.join('')}`;
   const table =
     routers.length === 0
       ? []
       : tableLines(
           out,
           routers.toSorted((a, b) => byText(a.id, b.id)),
-          columns(out, tagColumnsOf(given)),
+          columns(out, tagColumnsOf(given), all.some(hasHealthCheck)),
         );
   if (out.format === 'name') return { json, lines: table };
   return { json, lines: [head, ...(table.length === 0 ? [] : ['', ...table])] };
 }
 
-function columns(out: Output, tags: readonly string[]): readonly Column<LabelledRouter>[] {
+function columns(out: Output, tags: readonly string[], showsHealth: boolean): readonly Column<LabelledRouter>[] {
   const now = Date.now();
   const shared = pickColumns(routerColumns, [
     'id',
@@ -144,5 +137,9 @@ function columns(out: Output, tags: readonly string[]): readonly Column<Labelled
     'rejected',
   ]);
   const labels = tags.map((tag) => labelColumn(tag, tag, undefined, (row: LabelledRouter) => row.entity));
-  return printedColumns<LabelledRouter, RouterReading>(out, [...shared, ...labels], { now, routers: { readAt: now } });
+  return printedColumns<LabelledRouter, RouterReading>(
+    out,
+    [...shared, ...labels, ...(showsHealth ? [routerColumns.health] : [])],
+    { now, routers: { readAt: now } },
+  );
 }

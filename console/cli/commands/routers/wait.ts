@@ -1,18 +1,19 @@
 /** `--wait` and `--undo-on-reject`: after a write, follows the change through the routers. */
 import { createHash } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { newRequestId } from '../../../../messaging/identifiers.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
-import { rolloutText } from '../../../../messaging/rollout.js';
+import { reasonsText, rolloutText } from '../../../../messaging/rollout.js';
 import type { Rollout } from '../../../../messaging/schemas/rollout.js';
 import { plural } from '../../../../messaging/util/words.js';
 import { clean } from '../../../presentation/text.js';
 import { setting } from '../../config/common.js';
 import { durationMs, formatDuration, onOff, type SettingTable, type SettingValues } from '../../config/setting.js';
-import type { CommandContext } from '../command.js';
+import { type CommandContext, followUp } from '../command.js';
 import { takeBack } from '../model/take-back.js';
+import { Baseline, isUnrelated } from './wait-baseline.js';
+import { type FollowOptions, followWrite, type WriteOutcome } from './wait-follow.js';
 import { RolloutLine } from './wait-progress.js';
 
 const waitDefaultMs = 60_000;
@@ -21,7 +22,7 @@ export const waitSettings = {
   wait: setting({
     flag: 'wait',
     group: 'Options',
-    describe: 'Wait until every online router has applied the change; fail if one rejects it',
+    describe: 'Wait until every online router has applied the change; fail if one rejects it or is lost',
     schema: onOff,
   }),
   waitTimeoutMs: setting({
@@ -35,7 +36,7 @@ export const waitSettings = {
   undoOnReject: setting({
     flag: 'undo-on-reject',
     group: 'Options',
-    describe: 'Wait for the routers, and undo the change if one rejects it',
+    describe: 'Wait for the routers, and undo the change if one rejects it or is lost',
     schema: onOff,
   }),
 } as const satisfies SettingTable;
@@ -43,17 +44,12 @@ export const waitSettings = {
 export type WaitSettings = SettingValues<typeof waitSettings> & { readonly requestId?: string | undefined };
 type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
 
-const pollMinMs = 25;
-const pollMaxMs = 500;
-/**
- * Routers normally report without being asked. After this time, the leader is asked to prompt those that have not
- * reported yet.
- */
-const promptAfterMs = 400;
-/**
- * How much longer to wait for the other routers once one has rejected the change, since the outcome is then certain.
- */
-const afterRejectionMs = 2_000;
+/** The routers that were online when each client's command prepared to wait. */
+const baselines = new WeakMap<ApiClient, Baseline>();
+/** An undo is planned again this often if an entity changes between the plan and the undo. */
+const undoAttemptsMax = 3;
+/** A plan lists at most this many obstacles, so a full list may be incomplete. */
+const obstaclesListedMax = 20;
 
 export function isWaiting({ wait, waitTimeoutMs, undoOnReject }: WaitSettings): boolean {
   return wait || undoOnReject || waitTimeoutMs !== undefined;
@@ -72,6 +68,7 @@ export async function prepareWait(client: ApiClient, given: WaitSettings): Promi
       remedy: 'Upgrade the controllers, or repeat the command without waiting for the routers.',
     });
   });
+  baselines.set(client, await Baseline.read(client));
   if (given.requestId === undefined) return;
   // Fail if an earlier run with this request id was undone. The retry would get the first run's answer and find no
   // rejection, because the undo has cleared it.
@@ -82,15 +79,17 @@ export async function prepareWait(client: ApiClient, given: WaitSettings): Promi
   if (undo !== undefined)
     throw new QuorateError(
       'change-rejected',
-      `the request ${given.requestId} was rejected by a router, and undone at ${formatPosition(undo.change.position)}`,
+      `the request ${given.requestId} was rejected by a router or made it fail, and was undone at ${formatPosition(undo.change.position)}`,
       { remedy: 'To try the change again, give another --request-id.' },
     );
 }
 
 /**
- * Waits until no online router is pending, and prints the outcome. Returns undefined at once unless a flag asks for the wait.
+ * Waits until the outcome of the change is certain, and prints it. Returns undefined at once unless a flag asks for the
+ * wait.
  * @param position of the command's last write; null if it wrote nothing, in which case the whole model is awaited
- * @throws QuorateError `change-rejected` or `timeout`, with `position`, `routers` and `undone` in its details
+ * @throws QuorateError `change-rejected` or `timeout`, with `position`, `routers` and `undone` in its
+ * details
  */
 export async function waitForRouters(
   context: Context,
@@ -100,93 +99,144 @@ export async function waitForRouters(
 ): Promise<Rollout | undefined> {
   if (!isWaiting(given)) return undefined;
   const timeoutMs = given.waitTimeoutMs ?? waitDefaultMs;
-  const routers = await follow(context, client, position, timeoutMs);
-  const { rejected, pending } = routers.counts;
-  if (rejected === 0 && pending === 0) return routers;
+  const baseline = baselines.get(client);
+  baselines.delete(client);
+  const following = () => follow(context, client, { position, timeoutMs, baseline, lost: 'unconfirmed' });
+  const { result, rollout: routers } = await (position === null
+    ? following()
+    : ifInterrupted(context, 'the change stays in the model, unconfirmed', takeBack(context, position), following));
+  if (result === 'settled') {
+    warnAbout(context, routers);
+    return routers;
+  }
   const details = { position, routers, undone: null };
-  if (rejected === 0)
+  if (result === 'timeout')
     throw new QuorateError(
       'timeout',
-      `${plural(pending, 'router')} did not confirm the change within ${formatDuration(timeoutMs)}`,
+      `${plural(routers.counts.pending, 'router')} did not confirm the change within ${formatDuration(timeoutMs)}`,
       {
         remedy: `The change stays in the model. See \`quorate routers\`.${position === null ? '' : `\n${takeBack(context, position)}`}`,
         details,
       },
     );
-  if (position === null) {
-    const named = routers.rejections.map(({ kind, name }) => `the ${kind} ${name}`)[0];
-    throw new QuorateError('change-rejected', `${plural(rejected, 'router')} rejected an earlier change of ${named}`, {
-      remedy: 'Remove the cause on the router, or find the change with `quorate model history` and undo it.',
-      details,
-    });
-  }
-  const message = `${plural(rejected, 'router')} rejected the change`;
-  if (!given.undoOnReject)
-    throw new QuorateError('change-rejected', message, { remedy: takeBack(context, position), details });
-  const undone = await undo(client, given, position).catch((error: unknown) => {
-    const { message: why, remedy } = toQuorateError(error);
-    throw new QuorateError('change-rejected', `${message}, and the undo failed: ${why}`, {
-      remedy: `${remedy}\n${takeBack(context, position)}`,
+  const code = 'change-rejected';
+  const message = failureText(routers, result, position === null);
+  if (position === null)
+    throw new QuorateError(code, message, { remedy: 'Nothing was written. See `quorate status`.', details });
+  if (!given.undoOnReject) throw new QuorateError(code, message, { remedy: takeBack(context, position), details });
+  const finishing = `Finish it with: ${followUp(context, 'model undo', formatPosition(position))}`;
+  const undone = await ifInterrupted(context, 'the undo may be incomplete', finishing, () =>
+    undoWrite(client, given, position),
+  ).catch((error: unknown) => {
+    const { code: cause, message: why, remedy } = toQuorateError(error);
+    throw new QuorateError(code, `${message}, and the undo failed: ${why}`, {
+      remedy:
+        cause === 'version-mismatch'
+          ? 'The later change may have corrected it. See `quorate status` and `quorate model history`.'
+          : `${remedy}\n${takeBack(context, position)}`,
       details,
     });
   });
   if (!context.out.json) context.out.print(`  Undone at ${formatPosition(undone)}:`);
-  await follow(context, client, undone, timeoutMs);
-  throw new QuorateError('change-rejected', `${message}, so it was undone`, {
-    remedy: 'Remove the cause, and make the change again.',
-    details: { position, routers, undone },
+  const restored = await ifInterrupted(context, 'the change was undone, unconfirmed', 'See `quorate routers`.', () =>
+    follow(context, client, { position: undone, timeoutMs }),
+  );
+  const doubt = doubtAbout(restored.rollout, routers);
+  throw new QuorateError(code, `${message}, so it was undone${doubt === null ? '' : `; ${doubt} the restored state`}`, {
+    remedy: `${doubt === null ? 'The routers accepted the restored state.' : 'Check them with `quorate routers --offline`.'} Remove the cause, and make the change again.`,
+    details: { position, routers, undone, restored: restored.rollout },
   });
 }
 
+function failureText({ counts, rejections }: Rollout, result: 'lost' | 'rejected', isEarlier: boolean): string {
+  if (result === 'lost')
+    return `${plural(counts.lost ?? 0, 'router')} went offline or restarted before confirming the change`;
+  const what = isEarlier ? `an earlier change of the ${rejections[0]?.kind} ${rejections[0]?.name}` : 'the change';
+  return `${plural(counts.rejected, 'router')} rejected ${what}`;
+}
+
+/** Says which routers have not accepted the state after an undo; null if all have. */
+function doubtAbout({ counts }: Rollout, failed: Rollout): string | null {
+  if (counts.rejected > 0) return `${plural(counts.rejected, 'router')} also rejected`;
+  const silent = counts.pending + (counts.superseded ?? 0) + Math.max(0, counts.offline - failed.counts.offline);
+  return silent === 0 ? null : `${plural(silent, 'router')} did not confirm`;
+}
+
+/** Warns about what does not fail the command, but must not be taken for a confirmation either. */
+function warnAbout({ out }: Context, { counts, unconfirmed, unhealthy }: Rollout): void {
+  const reached = counts.applied + counts.received + (counts.superseded ?? 0);
+  if (unconfirmed === true || (reached === 0 && counts.offline > 0))
+    out.warn('nobody has confirmed the change: none of the routers that it concerns is online');
+  if (counts.superseded !== undefined)
+    out.warn(`a later change replaced this one before ${plural(counts.superseded, 'router')} had confirmed it`);
+  if (unhealthy !== undefined)
+    out.warn(clean(`the health check fails on ${reasonsText(unhealthy.routers, unhealthy.count)}`));
+}
+
 /**
- * Undoes the change under a separate request id. If the undo were part of the original command, the two would cancel
- * out in the history.
+ * Runs `work`. If a signal arrives meanwhile, prints the state in which the command leaves the model. This happens at
+ * once, because the process may exit before a pending request ends.
  */
-async function undo(client: ApiClient, given: WaitSettings, position: Position): Promise<Position> {
+export async function ifInterrupted<T>(
+  { out, signal }: Context,
+  state: string,
+  remedy: string,
+  work: () => Promise<T>,
+): Promise<T> {
+  const tell = (): void => {
+    if (out.io.stderr.isTTY === true && !out.json) out.io.stderr.write('\r\u001b[K');
+    out.error(new QuorateError('stopping', `interrupted: ${state}`, { remedy }));
+  };
+  if (signal.aborted) tell();
+  signal.throwIfAborted();
+  signal.addEventListener('abort', tell);
+  try {
+    return await work();
+  } finally {
+    signal.removeEventListener('abort', tell);
+  }
+}
+
+/**
+ * Undoes the command that wrote `position`, and keeps later changes of other fields of its entities. The undo has a
+ * separate request id. If it were part of the original command, the two would cancel out in the history.
+ * @throws QuorateError `version-mismatch` if a later change has modified the same fields
+ */
+export async function undoWrite(client: ApiClient, given: WaitSettings, position: Position): Promise<Position> {
   const requestId = given.requestId === undefined ? newRequestId() : undoIdOf(given.requestId);
-  return (await client.request('model.undo', { change: formatPosition(position) }, { requestId })).position;
+  const change = formatPosition(position);
+  for (let [attempt, overwrite] = [1, 0]; ; attempt += 1) {
+    try {
+      return (await client.request('model.undo', { change, overwrite }, { requestId })).position;
+    } catch (error) {
+      if (toQuorateError(error).code !== 'version-mismatch' || attempt > undoAttemptsMax) throw error;
+      const { obstacles, position: planned } = await client.request('model.plan-undo', { change });
+      if (obstacles.length >= obstaclesListedMax) throw error;
+      for (const obstacle of obstacles)
+        if (!(await isUnrelated(client, position, obstacle, false))) throw QuorateError.fromWire(obstacle.error);
+      overwrite = planned.index;
+    }
+  }
 }
 
 function undoIdOf(requestId: string): string {
   return `undo_${createHash('sha256').update(requestId).digest('hex').slice(0, 32)}`;
 }
 
-/** Polls until the outcome is certain or the time is over, prints the last state, and returns it. */
+/** Follows a write with a progress line, and prints the last state. */
 async function follow(
   { out, signal }: Context,
   client: ApiClient,
-  written: Position | null,
-  timeoutMs: number,
-): Promise<Rollout> {
+  options: Omit<FollowOptions, 'signal' | 'onProgress'>,
+): Promise<WriteOutcome> {
   const line = new RolloutLine(out);
-  const startedAtMs = performance.now();
-  let [position, endMs] = [written ?? undefined, timeoutMs];
-  try {
-    for (;;) {
-      const prompt = performance.now() - startedAtMs >= promptAfterMs;
-      const asking = client.request(
-        'routers.rollout',
-        { position, allRejections: written === null, prompt },
-        { signal },
-      );
-      const rollout = await asking.catch((error: unknown) => {
-        throw signal.aborted || written === null ? error : notFollowed(error, written);
-      });
-      const elapsedMs = performance.now() - startedAtMs;
-      position = rollout.position;
-      if (rollout.counts.rejected > 0) endMs = Math.min(endMs, elapsedMs + afterRejectionMs);
-      if (rollout.counts.pending === 0 || elapsedMs >= endMs) {
-        line.end();
-        if (!out.json) out.print(`  ${clean(rolloutText(rollout))}`);
-        return rollout;
-      }
-      line.show(rollout);
-      await sleep(Math.min(endMs - elapsedMs, pollMaxMs, Math.max(pollMinMs, elapsedMs / 10)));
-      signal.throwIfAborted();
-    }
-  } finally {
-    line.end();
-  }
+  const outcome = await followWrite(client, { ...options, signal, onProgress: (rollout) => line.show(rollout) })
+    .catch((error: unknown) => {
+      throw signal.aborted || options.position === null ? error : notFollowed(error, options.position);
+    })
+    .finally(() => line.end());
+  if (!out.json) out.print(`  ${clean(rolloutText(outcome.rollout))}`);
+  return outcome;
 }
 
 /**

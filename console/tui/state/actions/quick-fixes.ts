@@ -3,7 +3,7 @@
 import { mayJoin, membersOf } from '../../../../messaging/health/members.js';
 import type { Reason } from '../../../../messaging/health/reasons.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';
-import { rejectingRouters, withRejections } from '../../../presentation/rejections.js';
+import { withRouterReasons } from '../../../presentation/rejections.js';
 import { commandHint, keyFor } from '../../key-bindings.js';
 import { healthOf } from '../health.js';
 import { operationsOf } from '../lists/tables.js';
@@ -25,8 +25,11 @@ export function reasonsOf(state: State): readonly Reason[] {
   const paletteKey = keyFor(state.keymap, 'palette');
   const { reasons } = healthOf(state, paletteKey);
   if (!state.connection.up) return reasons;
-  const rejections = { rejecting: rejectingRouters(state), entities: state.rejections.entities };
-  const found = withRejections(reasons, rejections, (change) => commandHint(paletteKey, `undo ${change}`));
+  const found = withRouterReasons(reasons, state, state.rejections.entities, {
+    undo: (change, only) =>
+      only ? `\`quorate model undo ${change} --only\` in a shell` : commandHint(paletteKey, `undo ${change}`),
+    list: commandHint(paletteKey, 'routers'),
+  });
   return withOperation(found, operationsOf(state)[0], state.now);
 }
 

@@ -11,11 +11,16 @@ import { applyLevels } from '../../../presentation/columns/routers.js';
 import type { Level } from '../../../presentation/tones.js';
 import type { State } from '../state.js';
 
-export type RolloutState = keyof Rollout['counts'];
+/** The screen does not ask for lost routers: it shows their present state. */
+export type RolloutState = Exclude<keyof Rollout['counts'], 'lost'>;
 
 /** Routers that need attention come first. */
-const order: readonly RolloutState[] = ['rejected', 'pending', 'offline', 'received', 'applied'];
-export const rolloutLevels: Readonly<Record<RolloutState, Level>> = { ...applyLevels, offline: 'info' };
+const order: readonly RolloutState[] = ['rejected', 'pending', 'offline', 'superseded', 'received', 'applied'];
+export const rolloutLevels: Readonly<Record<RolloutState, Level>> = {
+  ...applyLevels,
+  offline: 'info',
+  superseded: 'info',
+};
 
 export interface RolloutRow {
   readonly id: string;
@@ -63,6 +68,12 @@ function rowOf(view: RouterView, rollout: Rollout): RolloutRow {
       (isCut && rollout.rejections.some(({ kind, id: entity }) => kind === each.kind && entity === each.id)),
   );
   if (own !== undefined) return row('rejected', `${own.kind} ${own.id}: ${own.reason}`);
+  const replaced = applied.replaced?.find((each) => each.position?.index === rollout.position.index);
+  if (replaced?.reason !== undefined && isCut)
+    return row('rejected', `${replaced.kind} ${replaced.id}: ${replaced.reason}`);
+  const isUnknown = applied.completeAfter === undefined || hasReached(applied.completeAfter, rollout.position);
+  if (rollout.counts.superseded !== undefined && (replaced !== undefined || isUnknown))
+    return row('superseded', 'has received a later version');
   const [other] = applied.rejected;
   if (other === undefined) return row('applied');
   return row(isCut ? 'received' : 'applied', `rejects ${other.kind} ${other.id}: ${other.reason}`);

@@ -16,13 +16,15 @@ import { memberColumns, memberRole, memberState } from '../../../presentation/co
 import { operationColumns } from '../../../presentation/columns/operations.js';
 import {
   behindColumn,
+  hasHealthCheck,
   routerApplied,
   routerColumns,
+  routerHealth,
   routerState,
   routerSync,
 } from '../../../presentation/columns/routers.js';
 import { snapshotColumns } from '../../../presentation/columns/snapshots.js';
-import { type EventRow } from '../../../presentation/event-row.js';
+import type { EventRow } from '../../../presentation/event-row.js';
 import { type LabelledRouter, selectedRouters } from '../../../presentation/labelled-routers.js';
 import { changeText } from '../../../presentation/past-changes.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
@@ -85,18 +87,24 @@ const routers: Table<RouterView> = {
   rows: (state) => state.routers.views,
   id: (row) => row.id,
   search: (row) =>
-    `${row.id} ${routerState(row).text} ${routerSync(row).text} ${routerApplied(row).text} ${row.version} ${row.connectedTo ?? ''}`,
+    `${row.id} ${routerState(row).text} ${routerSync(row).text} ${routerApplied(row).text} ${routerHealth(row).text} ${row.version} ${row.connectedTo ?? ''}`,
   columns: columnsOfRouters,
   follows: false,
   empty: (state) =>
     state.routers.readAt === null ? 'The list of routers has not been read yet.' : 'No router has connected yet.',
 };
 
+/** The router's own screen shows the whole reason. */
+const healthColumn: Column<RouterView, State> = { ...routerColumns.health, widthMax: 40 };
+
 const routersWithTags: Table<LabelledRouter> = {
   ...routers,
   rows: routerRows,
   select: (rows, selectors) => selectedRouters(rows, parsedSelectors(selectors)),
-  columns: ({ view }) => withTagColumns(view.tagColumns.get('router') ?? []),
+  columns: ({ view, routers: { views } }) => {
+    const columns = withTagColumns(view.tagColumns.get('router') ?? []);
+    return views.some(hasHealthCheck) ? [...columns, healthColumn] : columns;
+  },
 };
 
 /** The router columns with tag columns. These come after the id, and are dropped last on a narrow screen. */

@@ -1,0 +1,140 @@
+/**
+ * Completes the answer of a leader that cannot tell the whole outcome of a change. A leader of 0.3.0 knows neither lost
+ * routers nor replaced versions, and a leader that has started since the write does not know who was online before it.
+ * The command therefore compares the routers with a list that it read before the write.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { ApiClient } from '../../../../messaging/api-client.js';
+import { formatPosition, isSamePosition, type Position } from '../../../../messaging/position.js';
+import { hasReached, keepsChange } from '../../../../messaging/rollout.js';
+import type { UndoObstacle } from '../../../../messaging/schemas/changes.js';
+import { type LostRouter, type Rollout, rolloutListedMax } from '../../../../messaging/schemas/rollout.js';
+import type { RouterView } from '../../../../messaging/schemas/router.js';
+import { allRouters } from './list.js';
+
+/** How long a router has to contact a leader that has not heard from it yet: three heartbeats. */
+const unheardMaxMs = 15_000;
+
+export class Baseline {
+  /** The routers that were online, and have not been seen to confirm the change. */
+  readonly #awaited: Map<string, RouterView>;
+  readonly #lost = new Map<string, LostRouter['cause']>();
+  #unheardSinceMs: number | undefined;
+
+  private constructor(online: readonly RouterView[]) {
+    this.#awaited = new Map(online.map((view) => [view.id, view]));
+  }
+
+  /** Call this before the write. */
+  static async read(client: ApiClient): Promise<Baseline> {
+    return new Baseline((await allRouters(client)).filter(({ online }) => online));
+  }
+
+  /** Adds the lost routers that the leader does not know of. */
+  async completed(client: ApiClient, rollout: Rollout, only?: readonly string[]): Promise<Rollout> {
+    const isOlder = rollout.lost === undefined;
+    const { counts } = rollout;
+    const total = Object.values(counts).reduce<number>((sum, count) => sum + (count ?? 0), 0);
+    if (!isOlder && counts.offline === 0 && total >= (only?.length ?? this.#awaited.size)) return rollout;
+    const views = new Map((await allRouters(client)).map((view) => [view.id, view]));
+    const wanted = only && new Set(only);
+    const unheard: string[] = [];
+    for (const [id, before] of this.#awaited) {
+      if (wanted?.has(id) === false || this.#lost.has(id)) continue;
+      const now = views.get(id);
+      if (now === undefined || (!now.online && now.position === null && now.protocolVersion === null)) unheard.push(id);
+      else if (now.refused !== null) this.#awaited.delete(id);
+      else if (isOlder && hasRestarted(before, now)) this.#lost.set(id, 'restarted');
+      else if (hasConfirmed(now, rollout.position)) this.#awaited.delete(id);
+      else if (isOlder && !now.online) this.#lost.set(id, 'offline');
+    }
+    this.#unheardSinceMs = unheard.length === 0 ? undefined : (this.#unheardSinceMs ?? performance.now());
+    if (performance.now() - (this.#unheardSinceMs ?? Infinity) > unheardMaxMs)
+      for (const id of unheard.splice(0)) this.#lost.set(id, 'offline');
+    return this.#recounted(rollout, views, unheard);
+  }
+
+  #recounted(rollout: Rollout, views: ReadonlyMap<string, RouterView>, unheard: readonly string[]): Rollout {
+    const counts = { ...rollout.counts };
+    const [pending, offline] = [new Set(rollout.pending), new Set(rollout.offline)];
+    const lost = [...(rollout.lost ?? [])];
+    const named = new Set([...lost, ...rollout.rejections].map(({ router }) => router));
+    const uncount = (id: string): void => {
+      const view = views.get(id);
+      const isOffline = offline.delete(id) || view?.online === false;
+      if (pending.delete(id)) counts.pending -= 1;
+      else if (isOffline) counts.offline = Math.max(0, counts.offline - 1);
+      else if (view !== undefined) {
+        const state = !hasConfirmed(view, rollout.position) ? 'pending' : view.applied ? 'applied' : 'received';
+        counts[state] = Math.max(0, counts[state] - 1);
+      }
+    };
+    for (const [router, cause] of this.#lost) {
+      if (named.has(router)) continue;
+      uncount(router);
+      counts.lost = (counts.lost ?? 0) + 1;
+      lost.push({ router, cause });
+    }
+    for (const id of unheard) {
+      uncount(id);
+      counts.pending += 1;
+      pending.add(id);
+    }
+    const listed = <T>(all: Iterable<T>): T[] => [...all].slice(0, rolloutListedMax);
+    return { ...rollout, counts, pending: listed(pending), offline: listed(offline), lost: listed(lost) };
+  }
+}
+
+function hasConfirmed({ position, applied }: RouterView, target: Position): boolean {
+  return hasReached(applied === undefined ? position : applied.position, target);
+}
+
+/** A router's counters and its applied position only grow, until it starts again. */
+function hasRestarted(before: RouterView, now: RouterView): boolean {
+  if (before.applied?.position != null && now.applied?.position === null) return true;
+  return ['events', 'hellos'].some((name) => (now.counters[name] ?? 0) < (before.counters[name] ?? 0));
+}
+
+/**
+ * Corrects the answer of a leader of 0.3.0, which gives the verdicts on an entity's newest version. They say nothing
+ * about the command's version if a later change has replaced its values.
+ */
+export async function withoutLaterVerdicts(client: ApiClient, rollout: Rollout): Promise<Rollout> {
+  const { position, counts } = rollout;
+  if (isSamePosition((await client.request('routers.rollout', { allRejections: true })).position, position))
+    return rollout;
+  const plan = await client.request('model.plan-undo', { change: formatPosition(position) });
+  const replaced = new Set<string>();
+  for (const obstacle of plan.obstacles)
+    if (
+      obstacle.later !== undefined &&
+      !(obstacle.kind === 'config' && (await isUnrelated(client, position, obstacle, true)))
+    )
+      replaced.add(`${obstacle.kind}/${obstacle.id}`);
+  // An empty plan means that a later change has restored the earlier values.
+  if (replaced.size === 0 && plan.counts.length > 0) return rollout;
+  const rejections = rollout.rejections.filter(
+    ({ kind, id }) => plan.counts.length > 0 && !replaced.has(`${kind}/${id}`),
+  );
+  const rejected = rejections.length === 0 ? 0 : counts.rejected - (rollout.rejections.length - rejections.length);
+  const superseded = counts.applied + counts.rejected - rejected;
+  return { ...rollout, counts: { ...counts, applied: 0, rejected, ...(superseded > 0 && { superseded }) }, rejections };
+}
+
+/**
+ * Whether the later changes of an entity have left the values that the command at `position` gave it.
+ * @param needsSameSpec if true, they must also have left every other field of the spec
+ */
+export async function isUnrelated(
+  client: ApiClient,
+  position: Position,
+  { kind, id, later }: UndoObstacle,
+  needsSameSpec: boolean,
+): Promise<boolean> {
+  if (later === undefined || later.type === 'deleted') return false;
+  const through = formatPosition(position);
+  const [own] = (await client.request('model.history', { kind, ref: id, through, limit: 1 })).changes;
+  if (own?.before === undefined || own.type === 'deleted' || own.entity.id !== id) return false;
+  const isSameSpec = isDeepStrictEqual(own.entity.spec, later.entity.spec);
+  return keepsChange(own.before, own.entity, later.entity) && (isSameSpec || (!needsSameSpec && own.before !== null));
+}

@@ -1,0 +1,95 @@
+/**
+ * Answers `routers.rejections`: which entities the routers reject, and which undo would end that. An undo is suggested
+ * only for the change that caused the rejection, and it never reaches beyond the rejected entity.
+ */
+import { isSamePosition } from '../../../messaging/position.js';
+import {
+  type Rejection,
+  type Rejections,
+  rolloutListedMax,
+  type SuggestedUndo,
+} from '../../../messaging/schemas/rollout.js';
+import { type ChangeRow, commandIdOf, type ModelStore, positionOfRow } from '../../model/index.js';
+import { type Progress, serviceLimits } from '../routers/index.js';
+import { changesBack, changesOf, firstOf, metaOf } from './past-changes.js';
+import { keyOf } from './rollout-command.js';
+
+/** The last change of an entity, and whether its command made other changes. */
+export interface LastChange {
+  readonly row: ChangeRow;
+  readonly hasOthers: boolean;
+}
+
+interface Rejecting {
+  readonly router: string;
+  readonly rejection: Rejection;
+}
+
+const undoneAs = { created: 'deleted', updated: 'updated', deleted: 'created' } as const;
+
+export async function listRejections(
+  model: ModelStore,
+  routers: readonly Progress[],
+  lastChange: (rejection: Rejection) => Promise<LastChange | undefined>,
+): Promise<Rejections> {
+  const reporting = routers.filter(({ presence, applied }) => presence === 'online' && applied !== undefined);
+  const all = reporting.flatMap(
+    ({ id, applied }) => applied?.rejected.map((rejection) => ({ router: id, rejection })) ?? [],
+  );
+  const groups = [...Map.groupBy(all, ({ rejection }) => keyOf(rejection)).values()];
+  const entities: Rejections['entities'] = [];
+  for (const group of groups.sort((a, b) => b.length - a.length).slice(0, rolloutListedMax)) {
+    const [first] = group;
+    if (first === undefined) continue;
+    const last = await lastChange(first.rejection);
+    const isSafe = last !== undefined && isCause(model, last.row, group, reporting) && isHarmless(model, last.row);
+    const undo = isSafe ? undoOf(model, last) : undefined;
+    const change = undo?.only === false ? undo.change : null;
+    entities.push({ ...described(model, first.rejection), routers: group.length, router: first.router, change, undo });
+  }
+  return { routers: new Set(all.map(({ router }) => router)).size, entities };
+}
+
+export function described(model: ModelStore, { kind, id, reason, reverted }: Rejection) {
+  return { kind, id, name: model.get(kind, id)?.name ?? id, reason, ...(reverted === true && { reverted }) };
+}
+
+export async function lastChangeOf(model: ModelStore, { kind, id }: Rejection): Promise<LastChange | undefined> {
+  const row = await firstOf(changesOf(model, kind, id));
+  if (row === undefined) return undefined;
+  const command = commandIdOf(row);
+  for await (const other of changesBack(model, { requestText: command }))
+    if (other.index !== row.index && commandIdOf(other) === command) return { row, hasOthers: true };
+  return { row, hasOthers: false };
+}
+
+function isCause(
+  model: ModelStore,
+  row: ChangeRow,
+  group: readonly Rejecting[],
+  reporting: readonly Progress[],
+): boolean {
+  const { entity, type, replaced } = row;
+  // A change of a config's tags brings the same data to the routers again, so undoing it would not help.
+  if (entity.kind === 'config' && type === 'updated' && replaced?.spec === undefined) return false;
+  const written = positionOfRow(metaOf(model), row.index);
+  const current = group.filter(({ rejection }) => rejection.version === entity.version);
+  if (current.some(({ rejection: { position } }) => position !== undefined && isSamePosition(position, written)))
+    return true;
+  // The routers started with the entity, or were given it later, so its last change may be old and unrelated. The
+  // update of a config counts as the cause only if no router has accepted it.
+  if (entity.kind !== 'config' || type !== 'updated' || current.length === 0) return false;
+  const rejecting = new Set(group.map(({ router }) => router));
+  const accepting = new Set(reporting.map(({ id }) => id).filter((id) => !rejecting.has(id)));
+  const users = model.referrers(entity.kind, entity.id, serviceLimits.routersMax);
+  return !users.some(({ kind, id }) => (kind === 'router' ? accepting.has(id) : accepting.size > 0));
+}
+
+/** Undoing a creation deletes the entity. That would cut a router off, and is refused for an entity that is in use. */
+function isHarmless(model: ModelStore, { type, entity: { kind, id } }: ChangeRow): boolean {
+  return type !== 'created' || (kind !== 'router' && model.referrers(kind, id, 1).length === 0);
+}
+
+function undoOf(model: ModelStore, { row, hasOthers }: LastChange): SuggestedUndo {
+  return { change: positionOfRow(metaOf(model), row.index), only: hasOthers, effect: undoneAs[row.type] };
+}

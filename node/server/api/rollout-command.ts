@@ -1,0 +1,207 @@
+/**
+ * The changes of one command, and the outcome that a router's report gives for them. A report belongs to one version of
+ * an entity, so this also tracks which of the command's versions have been replaced since.
+ */
+import { canonicalJson } from '../../../messaging/entity-hash.js';
+import { comparable, type Position } from '../../../messaging/position.js';
+import { hasReached, keepsChange } from '../../../messaging/rollout.js';
+import type { Applied, Rejection, ReplacedVersion } from '../../../messaging/schemas/rollout.js';
+import { type ChangeRow, commandIdOf, contentBefore, type ModelStore } from '../../model/index.js';
+import { type Report, serviceLimits } from '../routers/index.js';
+import { changesBack, metaOf } from './past-changes.js';
+
+export type Verdict =
+  | { readonly state: 'applied' | 'received' | 'pending' | 'superseded' }
+  | { readonly state: 'rejected'; readonly rejection: Rejection; readonly final: boolean | undefined };
+
+/** The command's last change of one entity. */
+interface Written extends Pick<ChangeRow, 'index' | 'type'> {
+  readonly kind: string;
+  readonly id: string;
+  readonly version: number;
+  changesSpec: boolean;
+  /** Index of the next change of the entity. */
+  replacedAt: number;
+  /**
+   * Index of the first later change that ends the effect of this one. It differs from `replacedAt` for a config whose
+   * later versions only change other tags.
+   */
+  endedAt: number;
+}
+
+/** Changes of these kinds can bring existing entities into a router's own part. */
+const selectingKinds: ReadonlySet<string> = new Set(['router', 'service', 'policy']);
+
+export class Command {
+  readonly #model: ModelStore;
+  readonly #target: Position;
+  readonly #written = new Map<string, Written>();
+  readonly #replaced = new Set<Written>();
+  #first: ChangeRow | undefined;
+  /** Index of the first later change of one of the {@link selectingKinds}. */
+  #selectedAgainAt = Infinity;
+  #readThrough: number;
+
+  private constructor(model: ModelStore, target: Position) {
+    this.#model = model;
+    this.#target = target;
+    this.#readThrough = target.index;
+  }
+
+  /** Reads the command that wrote the change at `target`, up to that change. */
+  static async at(model: ModelStore, target: Position): Promise<Command> {
+    const command = new Command(model, target);
+    const last = rowAtIndex(model, target.index);
+    if (last === undefined) return command;
+    const id = commandIdOf(last);
+    for await (const row of changesBack(model, { before: target.index + 1, requestText: id }))
+      if (commandIdOf(row) === id) command.#add(row);
+    return command;
+  }
+
+  /** Position of the command's first change. */
+  get first(): Position {
+    return { ...this.#target, index: this.#first?.index ?? this.#target.index };
+  }
+
+  /** Reads the changes that were made since the last call. */
+  async catchUp(): Promise<void> {
+    const { index } = metaOf(this.#model).position;
+    for await (const row of changesBack(this.#model, { before: index + 1, after: this.#readThrough })) {
+      if (selectingKinds.has(row.entity.kind)) this.#selectedAgainAt = Math.min(this.#selectedAgainAt, row.index);
+      const written = this.#written.get(keyOf(row.entity));
+      if (written === undefined) continue;
+      this.#replaced.add(written);
+      written.replacedAt = Math.min(written.replacedAt, row.index);
+      if (!this.#isCarriedBy(written, row)) written.endedAt = Math.min(written.endedAt, row.index);
+    }
+    this.#readThrough = Math.max(this.#readThrough, index);
+  }
+
+  /** The routers that use what the command changed, or null if any router may use it. */
+  concerned(): ReadonlySet<string> | null {
+    const routers = new Set<string>();
+    for (const { kind, id, type } of this.#written.values()) {
+      if (kind === 'configType' || (kind === 'router' && type === 'deleted')) continue;
+      const users = kind === 'config' ? this.#model.referrers(kind, id, serviceLimits.routersMax) : [{ kind, id }];
+      if (users.some((user) => user.kind !== 'router')) return null;
+      for (const user of users) routers.add(user.id);
+    }
+    return routers;
+  }
+
+  verdictOf(report: Report): Verdict {
+    const state = stateAt(this.#target, report);
+    const { applied, position } = report;
+    if (state !== 'applied' || applied === undefined || position === null) return { state };
+    const standing = applied.rejected.filter((each) => this.#isRejectedBy(each, applied));
+    const rejection = standing.find((each) => isFinal(each, this.#target)) ?? standing[0];
+    if (rejection !== undefined) return { state: 'rejected', rejection, final: isFinal(rejection, this.#target) };
+    for (const { reason, ...version } of applied.replaced ?? []) {
+      const written = this.#written.get(keyOf(version));
+      const isOwn =
+        written === undefined
+          ? this.#hasBrought(version)
+          : position.index >= written.endedAt && this.#isVersionOf(written, version, applied);
+      if (isOwn && reason !== undefined) return { state: 'rejected', rejection: { ...version, reason }, final: true };
+    }
+    for (const written of this.#replaced) {
+      if (position.index < written.replacedAt || this.#wasApplied(written, applied)) continue;
+      if (position.index >= written.endedAt) return { state: 'superseded' };
+      // The verdict on the later version with the same data stands for this one.
+      if ((applied.position?.index ?? 0) < written.replacedAt) return { state: 'pending' };
+    }
+    return { state };
+  }
+
+  #add(row: ChangeRow): void {
+    const { index, type, entity, replaced } = row;
+    const { kind, id, version } = entity;
+    const written = this.#written.get(keyOf(entity)) ?? {
+      ...{ kind, id, version, index, type },
+      ...{ changesSpec: false, replacedAt: Infinity, endedAt: Infinity },
+    };
+    written.changesSpec ||= replaced === undefined || replaced.spec !== undefined;
+    this.#written.set(keyOf(entity), written);
+    this.#first = row;
+  }
+
+  #isCarriedBy({ kind, index, type }: Written, later: ChangeRow): boolean {
+    if (kind !== 'config' || type === 'deleted' || later.type === 'deleted') return false;
+    const own = rowAtIndex(this.#model, index);
+    if (own === undefined || canonicalJson(own.entity.spec) !== canonicalJson(later.entity.spec)) return false;
+    return keepsChange(contentBefore(own) ?? null, own.entity, later.entity);
+  }
+
+  /** Whether a rejection that is still in force concerns this command. */
+  #isRejectedBy(rejection: Rejection, applied: Applied): boolean {
+    const written = this.#written.get(keyOf(rejection));
+    if (written === undefined) return this.#hasBrought(rejection);
+    const index = this.#indexOf(rejection);
+    const isLater =
+      index === undefined
+        ? written.replacedAt < Infinity && rejection.version !== written.version
+        : index >= written.replacedAt;
+    if (isLater) {
+      const isCarried = index === undefined ? written.endedAt === Infinity : index < written.endedAt;
+      return isCarried && !this.#wasApplied(written, applied);
+    }
+    // A router may keep reporting an earlier version if the command has changed only tags.
+    return rejection.version === written.version || written.changesSpec;
+  }
+
+  /** Whether a replaced version is the one that the command wrote, or a later one with the same data. */
+  #isVersionOf(written: Written, version: ReplacedVersion, applied: Applied): boolean {
+    const index = this.#indexOf(version);
+    if (index !== undefined) return index >= written.index && index < written.replacedAt;
+    // The version was in the router's initial model, which may have held an earlier entity with the same id.
+    return version.version === written.version && !this.#isCompleteFor(written, applied) && written.type !== 'deleted';
+  }
+
+  /** Whether the report proves that the router applied a version that has been replaced since. */
+  #wasApplied(written: Written, applied: Applied): boolean {
+    const isListed = (version: ReplacedVersion): boolean =>
+      keyOf(version) === keyOf(written) && this.#isVersionOf(written, version, applied);
+    return this.#isCompleteFor(written, applied) && applied.replaced?.some(isListed) !== true;
+  }
+
+  #isCompleteFor({ index }: Written, { completeAfter }: Applied): boolean {
+    return completeAfter !== undefined && !hasReached(completeAfter, { ...this.#target, index });
+  }
+
+  /**
+   * Whether the command brought an entity that it did not change to the router, as a policy or a reference can. Its
+   * arrival is attributed to the command unless a later change may have caused it.
+   */
+  #hasBrought(version: ReplacedVersion): boolean {
+    const [first, index] = [this.#first, this.#indexOf(version)];
+    if (first === undefined || index === undefined || index < first.index || index >= this.#selectedAgainAt)
+      return false;
+    return (this.#model.get(version.kind, version.id)?.updatedAt ?? first.at) < first.at;
+  }
+
+  /** Index at which the version reached the router. A version from an earlier timeline precedes every change. */
+  #indexOf({ position }: ReplacedVersion): number | undefined {
+    return position && (comparable(position, this.#target) ? position.index : -Infinity);
+  }
+}
+
+/** A router's state relative to `target`. `applied` includes routers that rejected a change on the way there. */
+export function stateAt(target: Position, { position, applied }: Report): 'applied' | 'received' | 'pending' {
+  if (!hasReached(position, target)) return 'pending';
+  if (applied === undefined) return 'received';
+  return hasReached(applied.position, target) ? 'applied' : 'pending';
+}
+
+/** Whether the router has given up, or has tried again after the command's last write. Undefined if it does not say. */
+function isFinal({ final, retriedAt }: Rejection, target: Position): boolean | undefined {
+  return final === true || (retriedAt === undefined ? undefined : hasReached(retriedAt, target));
+}
+
+function rowAtIndex(model: ModelStore, index: number): ChangeRow | undefined {
+  return model.changesBefore({ before: index + 1, after: index - 1, limit: 1 })[0];
+}
+
+export function keyOf({ kind, id }: { readonly kind: string; readonly id: string }): string {
+  return `${kind}/${id}`;
+}
