@@ -64,7 +64,12 @@ export function healthReasonOf(applied: RouterView['applied']): string {
 const namedMax = 3;
 
 /** `97 applied, 1 rejected (edge-7: port 8443 is in use), 2 offline (edge-8, edge-9)` */
-export function rolloutText({ counts, rejections, pending, offline, lost = [] }: Rollout): string {
+export function rolloutText({ counts, rejections, pending, offline }: Rollout): string {
+  return outcomeText({ counts, rejections, pending, offline });
+}
+
+/** Like {@link rolloutText}, and names the lost routers too. */
+export function outcomeText({ counts, rejections, pending, offline, lost = [] }: Omit<Rollout, 'position'>): string {
   const causes = lost.map(({ router, cause }) => ({
     router,
     reason: cause === 'offline' ? 'went offline' : 'restarted',
@@ -74,7 +79,7 @@ export function rolloutText({ counts, rejections, pending, offline, lost = [] }:
     part(counts.received, 'received', ''),
     part(counts.superseded ?? 0, 'superseded', ''),
     part(counts.rejected, 'rejected', reasonsText(rejections, counts.rejected)),
-    part(counts.lost ?? 0, 'lost', reasonsText(causes, counts.lost ?? 0)),
+    part(counts.lost ?? 0, 'lost', causes.length === 0 ? '' : reasonsText(causes, counts.lost ?? 0)),
     part(counts.pending, 'pending', namesText(pending, counts.pending)),
     part(counts.offline, 'offline', namesText(offline, counts.offline)),
   ].flat();

@@ -2,7 +2,7 @@
  * Shows the progress of `--wait` on stderr. On a terminal, one line is updated in place; elsewhere, a new line is
  * printed occasionally.
  */
-import { rolloutText } from '../../../../messaging/rollout.js';
+import { outcomeText } from '../../../../messaging/rollout.js';
 import type { Rollout } from '../../../../messaging/schemas/rollout.js';
 import { clean, cut } from '../../../presentation/text.js';
 import type { Output } from '../../output/output.js';
@@ -21,7 +21,7 @@ export class RolloutLine {
   show(rollout: Rollout): void {
     const { json, quiet, io } = this.#out;
     if (json || quiet) return;
-    const text = `  Waiting for routers: ${clean(rolloutText(rollout))}`;
+    const text = `  Waiting for routers: ${clean(outcomeText(rollout))}`;
     if (io.stderr.isTTY === true) {
       // Cut the line to the terminal's width, because a wrapped line could not be overwritten.
       io.stderr.write(`\r${cut(text, (io.stderr.columns ?? 80) - 1)}\u001b[K`);

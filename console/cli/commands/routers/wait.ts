@@ -4,7 +4,7 @@ import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { newRequestId } from '../../../../messaging/identifiers.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
-import { reasonsText, rolloutText } from '../../../../messaging/rollout.js';
+import { outcomeText, reasonsText } from '../../../../messaging/rollout.js';
 import type { Rollout } from '../../../../messaging/schemas/rollout.js';
 import { plural } from '../../../../messaging/util/words.js';
 import { clean } from '../../../presentation/text.js';
@@ -235,7 +235,7 @@ async function follow(
       throw signal.aborted || options.position === null ? error : notFollowed(error, options.position);
     })
     .finally(() => line.end());
-  if (!out.json) out.print(`  ${clean(rolloutText(outcome.rollout))}`);
+  if (!out.json) out.print(`  ${clean(outcomeText(outcome.rollout))}`);
   return outcome;
 }
 
