@@ -1,6 +1,6 @@
 /**
  * Kills real processes at random moments. Their acknowledged writes must be on disk, and their directories must open.
- * `QUORATE_KILL_ROUNDS` sets the number of rounds. `QUORATE_KILL_SEED` reproduces the timing of the kills, as far as
+ * `QUORATE_KILL_ROUNDS` sets the number of rounds. The seed reproduces the timing of the kills, as far as
  * the scheduler allows.
  */
 import { fileURLToPath } from 'node:url';
@@ -10,10 +10,11 @@ import { modelHash } from '../../../node/model/hash.js';
 import { inspectDirectory, openStorage } from '../../../node/storage/index.js';
 import { startProcess } from '../../support/process.js';
 import { seededRandom } from '../../support/random.js';
+import { testSeed } from '../../support/seed.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const rounds = Number(process.env['QUORATE_KILL_ROUNDS'] ?? 4);
-const seed = Number(process.env['QUORATE_KILL_SEED'] ?? Date.now());
+const seed = testSeed();
 const child = fileURLToPath(new URL('./kill-child.js', import.meta.url));
 
 /** The highest number that was printed after this word. */

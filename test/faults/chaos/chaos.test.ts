@@ -3,19 +3,19 @@
  * `npm run faults chaos -- --minutes N`.
  */
 import test from 'ava';
+import { testSeed } from '../../support/seed.js';
 import { describeRound } from './report.js';
 import { startChaos } from './rounds.js';
 
 const faultsMs = 20_000;
 /** Clients pause longer between requests than in the long run, because other tests share the CPUs. */
 const thinkMsMax = 200;
-const given = process.env['CHAOS_SEED'];
 
 test('five controllers on three nats-servers keep one consistent history through kills, pauses and cut routes', async (t) => {
   // The timeout is generous, because the round's own limits exclude the time spent waiting for a CPU.
   t.timeout(1_200_000);
-  const seed = given === undefined ? Date.now() % 1_000_000_000 : Number(given);
-  t.log(`seed ${seed}: CHAOS_SEED=${seed} npm test -- test/faults/chaos/chaos.test.ts`);
+  const seed = testSeed();
+  t.log(`seed ${seed}`);
   const happened: string[] = [];
   const beganAt = performance.now();
   const chaos = await startChaos(seed, (line) =>

@@ -7,6 +7,7 @@ import { createApiClient } from '../../../messaging/api-client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { permissionsOf } from '../../../messaging/nats/permissions.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
+import { testSeed } from '../../support/seed.js';
 import { eventually } from '../../support/wait.js';
 import { anySubjectOf, reaches } from './listeners.js';
 import { describeFuzz } from './report.js';
@@ -23,7 +24,6 @@ const requestsPerSecond = 300;
 const entities = 2_500;
 const readings = 8_000;
 const writesInFlood = 10;
-const given = process.env['FUZZ_SEED'];
 /** The cluster for all tests. Its election timeout is long, so that other load on the machine causes no election. */
 const running = startFuzzCluster([
   ...['--election-timeout', '2s', '--heartbeat-interval', '200ms'],
@@ -34,8 +34,8 @@ test.serial(
   'under hostile messages on every subject, no process exits, memory and logs stay bounded, and writes continue',
   async (t) => {
     t.timeout(300_000);
-    const seed = given === undefined ? Date.now() % 1_000_000_000 : Number(given);
-    t.log(`seed ${seed}: FUZZ_SEED=${seed} npm test -- test/faults/fuzz/fuzz.test.ts`);
+    const seed = testSeed();
+    t.log(`seed ${seed}`);
     const report = await runFuzz(await running, { messages, seed, say: () => undefined });
     for (const line of describeFuzz(report)) t.log(line);
     t.deepEqual(report.problems, []);

@@ -1,17 +1,17 @@
 /** A short run of random kills. For a long run, use `npm run faults kill`. */
 import test from 'ava';
+import { testSeed } from '../../support/seed.js';
 import { describeRound, describeRounds, type RoundReport } from './report.js';
 import { startKillRun } from './rounds.js';
 
 const rounds = 12;
 /** Compare the models in every third round. This divides `rounds`, so that the last round compares them. */
 const hashEvery = 3;
-const given = process.env['QUORATE_KILL_SEED'];
 
 test(`${rounds} rounds of SIGKILL at random moments lose no acknowledged write, and apply no write twice`, async (t) => {
   t.timeout(600_000);
-  const seed = given === undefined ? Date.now() % 1_000_000_000 : Number(given);
-  t.log(`again: QUORATE_KILL_SEED=${seed} npm test -- test/faults/kill/kill.test.ts`);
+  const seed = testSeed();
+  t.log(`seed ${seed}`);
   const said: string[] = [];
   const run = await startKillRun({ seed, hashEvery, say: (line) => said.push(line) });
   t.teardown(() => run.end());

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { checkoutRoot } from '../../support/checkout.js';
+import { testSeed } from '../../support/seed.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { describeCoverage, neverReached, sections } from './coverage.js';
 import { keptSchedules } from './kept.js';
@@ -13,12 +14,12 @@ import { minimise, reduce } from './reduction.js';
 import { runSchedules } from './runner.js';
 import { simulate } from './simulation.js';
 
-/** Each run uses new seeds, and logs them. */
-const firstSeed = Math.floor(Date.now() / 1_000) * 1_000;
+/** Multiplied, so that neighbouring seeds share no schedule. */
+const firstSeed = testSeed() * 1_000;
 /** One schedule in 25 reaches the rarest state listed below, so this many schedules miss it once in 200,000 runs. */
 const schedules = 300;
 
-test.serial('schedules from fresh seeds violate no invariant, and cover the expected faults and states', async (t) => {
+test.serial('random schedules violate no invariant, and cover the expected faults and states', async (t) => {
   t.timeout(600_000);
   const summary = await runSchedules({ from: firstSeed, seeds: schedules, jobs: 1, failuresMax: 1 });
   t.log(`seeds from ${firstSeed}: ${summary.schedules} schedules in ${Math.round(summary.elapsedMs)} ms`);

@@ -1,18 +1,16 @@
 /**
- * Runs a sample of the kills at each step of each workflow. The sample changes daily; `npm run faults workflows` runs
+ * Runs a sample of the kills at each step of each workflow. The seed selects the sample; `npm run faults workflows` runs
  * all of them. The kill points come from the workflows' definitions, so a new step is included automatically.
  */
 import test from 'ava';
 import { workflows } from '../../../node/workflows/index.js';
+import { testSeed } from '../../support/seed.js';
 import { cellNames, cellsOf, nameOf, selection } from './cells.js';
 import { summaryOf } from './report.js';
 import type { Row } from './round.js';
 import { runCells } from './run.js';
 
-const dayMs = 86_400_000;
-const given = process.env['QUORATE_KILL_ROTATION'];
-
-test('each step and verification of the workflows has kill points, and the daily sample rotates through them', (t) => {
+test('each step and verification of the workflows has kill points, and the sample rotates through them', (t) => {
   for (const name of cellNames.filter((each) => each !== 'recover')) {
     const { steps, verifications } = workflows[name];
     const cells = cellsOf(name);
@@ -28,8 +26,8 @@ test.serial(
   'an operation interrupted by a kill at a step completes or is rolled back, and writes continue',
   async (t) => {
     t.timeout(1_200_000);
-    const rotation = given === undefined ? Math.floor(Date.now() / dayMs) : Number(given);
-    t.log(`again: QUORATE_KILL_ROTATION=${rotation} npm test -- test/faults/workflow-kills/workflow-kills.test.ts`);
+    const rotation = testSeed();
+    t.log(`seed ${rotation}`);
     const rows: Row[] = [];
     await runCells({
       cells: selection(rotation),

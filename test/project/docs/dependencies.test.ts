@@ -29,7 +29,7 @@ function namedIn(section: string): readonly string[] {
     read('docs/design/dependencies.md')
       .split(/^## /m)
       .find((each) => each.startsWith(section)) ?? '';
-  return [...text.matchAll(/^\| `([^`]+)` \|.*\S.*\|$/gm)].map((match) => match[1] ?? '');
+  return [...text.matchAll(/^\| `([^|]+)` \|.*\S.*\|$/gm)].flatMap((match) => match[1]?.split('`, `') ?? []);
 }
 
 const sorted = (all: readonly string[]): readonly string[] => [...all].sort((a, b) => (a < b ? -1 : 1));
@@ -100,7 +100,7 @@ test('the package contains only the program, docs, deployment files and an SBOM,
   t.true(files.includes('sbom.cdx.json'));
   t.true(files.includes('dist/packed/quorate.js'));
   const allowed =
-    /^(dist\/packed\/(.*\.js|package\.json)|dist\/messaging\/.*\.(js|d\.ts)|docs\/[a-z-]+\.md|docs\/pictures\/[a-z-]+\.svg|deploy\/.*|package\.json|sbom\.cdx\.json|README\.md|LICENSE|CHANGELOG\.md)$/;
+    /^(dist\/packed\/(.*\.js|package\.json)|dist\/messaging\/.*\.(js|d\.ts)|docs\/((guides|reference|design)\/)?[a-z-]+\.md|docs\/pictures\/[a-z-]+\.svg|deploy\/.*|package\.json|sbom\.cdx\.json|README\.md|LICENSE|CHANGELOG\.md)$/;
   t.deepEqual(
     files.filter((file) => !allowed.test(file) || /test(?!ing)|\.map$/.test(file)),
     ['deploy/tcp-router/router.test.js'],

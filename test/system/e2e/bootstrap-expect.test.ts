@@ -9,11 +9,12 @@ import { startTogether } from '../../faults/kill/starts.js';
 import { startCluster } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';
 import { seededRandom } from '../../support/random.js';
+import { testSeed } from '../../support/seed.js';
 import { eventually } from '../../support/wait.js';
 
 test.serial('three controllers that start at once form one cluster, even if one is killed meanwhile', async (t) => {
   t.timeout(180_000);
-  const seed = Date.now() % 1_000_000;
+  const seed = testSeed();
   t.log(`seed ${seed}`);
   const [nats, random] = [await startNatsServer(), seededRandom(seed)];
   const { clusters, problems } = await startTogether({ nats, random, name: 'killed', killOne: true });

@@ -11,6 +11,7 @@ import { openConnection } from '../../../messaging/nats/connection.js';
 import { startNatsServer } from '../../support/nats.js';
 import { startQuorate } from '../../support/process.js';
 import { seededRandom } from '../../support/random.js';
+import { testSeed } from '../../support/seed.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
@@ -70,7 +71,7 @@ test.serial(
   'a controller killed at random moments, even during its first start, keeps every acknowledged write',
   async (t) => {
     const { url, api } = await surroundings();
-    const random = seededRandom(Number(process.env['QUORATE_TEST_SEED'] ?? Date.now()));
+    const random = seededRandom(testSeed());
     t.log(`seed ${random.seed}`);
     const directory = temporaryDirectory('killed');
     const acknowledged: string[] = [];

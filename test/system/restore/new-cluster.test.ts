@@ -12,6 +12,7 @@ import { startOperation } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';
 import { type RunningProcess, startQuorate } from '../../support/process.js';
 import { seededRandom } from '../../support/random.js';
+import { testSeed } from '../../support/seed.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { createServices, ended, sameHashes } from './support.js';
@@ -178,7 +179,7 @@ test('--restore-from refuses a missing, empty, unrelated, truncated or altered f
 
 test('a controller killed at random moments of --restore-from has the whole model after its next start', async (t) => {
   t.timeout(240_000);
-  const random = seededRandom(Number(process.env['QUORATE_TEST_SEED'] ?? Date.now()));
+  const random = seededRandom(testSeed());
   t.log(`seed ${random.seed}`);
   const { start, statusOf, leads, services } = await surroundings();
   const directory = temporaryDirectory('n1');

@@ -4,7 +4,6 @@ import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { makeAuthority, makeServerCertificate, serverDays } from '../../../console/admin/auth/certificate.js';
-
 import { createApiClient } from '../../../messaging/api-client.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
@@ -19,6 +18,7 @@ import { startNatsServer } from '../../support/nats.js';
 import { startQuorate } from '../../support/process.js';
 import { seededRandom } from '../../support/random.js';
 import { makeStore, type SecuredServer, startSecuredServer } from '../../support/secured.js';
+import { testSeed } from '../../support/seed.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
@@ -472,7 +472,7 @@ test('malformed enrolment requests are refused without flooding the log, and the
   const registrar = await startQuorate(['auth', 'serve', '--dir', secured.store.directory, '--nats', secured.url]);
   await registrar.waitForLog('accepting enrolments');
   const connection = await secured.connect(token);
-  const random = seededRandom(Date.now());
+  const random = seededRandom(testSeed());
   const subject = subjectsOf('demo').enrolment('edge-3');
   const inbox = subjectsOf('demo').inbox('enrolment', 'edge-3');
   const honest = { v: 1, publicKey: `U${'A'.repeat(55)}` };
