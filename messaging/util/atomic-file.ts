@@ -29,7 +29,7 @@ export interface ReplaceOptions {
 }
 
 /** The whole text, or its pieces. */
-type Contents = string | Iterable<string>;
+type Contents = string | Iterable<string | Uint8Array>;
 
 const privateMode = 0o600;
 
@@ -121,7 +121,7 @@ function temporaryOf(path: string, { isShared = false }: ReplaceOptions): string
   return join(dirname(path), `.${basename(path)}${isShared ? `.${process.pid}` : ''}.new`);
 }
 
-function piecesOf(contents: Contents): Iterable<string> {
+function piecesOf(contents: Contents): Iterable<string | Uint8Array> {
   return typeof contents === 'string' ? [contents] : contents;
 }
 

@@ -15,8 +15,8 @@ export interface ConfigFile {
   readonly context: string | null;
   /** The value at a dotted key, or undefined. */
   get(key: string): unknown;
-  /** Returns the location of a key, such as `quorate.yaml:3`. */
-  where(key: string): string;
+  /** Returns the location of a key, such as `quorate.yaml:3`, or of the value at the path `inside` below that key. */
+  where(key: string, inside?: readonly string[]): string;
 }
 
 /**
@@ -56,7 +56,7 @@ function configIn(text: string, path: string, knownKeys: ReadonlySet<string>): C
       `${path}: must be a YAML mapping of settings`,
       'Write it as `key: value` lines, for example `cluster: demo`.',
     );
-  const where = (key: string): string => `${path}:${document.lineOf(key.split('.'))}`;
+  const where: ConfigFile['where'] = (key, inside = []) => `${path}:${document.lineOf([...key.split('.'), ...inside])}`;
   refuseUnknownKeys(settings, '', knownKeys, where);
   return { path, title: titleOf(path), context: null, get: (key) => valueAt(settings, key), where };
 }
