@@ -154,6 +154,14 @@ export const errorTable = {
     'The change was written, but at least one router rejected it.',
     'Fix the cause on the router, correct the entity, or undo the change with `quorate model undo CHANGE`.',
   ),
+  'rollout-failed': entry(
+    'A staged rollout was stopped before it was complete.',
+    'Remove the cause that the message names, and make the change again.',
+  ),
+  'rollout-running': entry(
+    'The write conflicts with an unfinished rollout.',
+    'See `quorate rollout status`. Wait for the rollout, or end it with `quorate rollout resume`, `promote` or `abort`.',
+  ),
   'import-incomplete': entry(
     'Some entities of the file were not imported.',
     'Fix the problem of each named entity, then run the same import again. It skips entities that exist.',

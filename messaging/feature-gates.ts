@@ -58,6 +58,10 @@ export const featureGates = {
     since: 7,
     summary: 'Revoking or rotating the key of a controller runs as an operation.',
   },
+  'staged-rollouts': {
+    since: 8,
+    summary: 'Lets `--stages` give a change to a few routers first.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

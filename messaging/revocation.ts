@@ -47,3 +47,6 @@ export function pendingTokenOf({ tags }: Pick<Entity, 'tags'>): PendingToken | n
   const expiresAt = Date.parse(time);
   return Number.isNaN(expiresAt) ? null : { publicKey, expiresAt };
 }
+
+/** The tags that enrolment and revocation write. */
+export const keyTags: readonly string[] = [keyTag, replacedKeysTag, tokenTag, revokedTag];

@@ -2,10 +2,8 @@
  * The tags in which enrolment and revocation record a router's keys. A file may be older than these tags, so it is
  * never allowed to change them.
  */
-import { keyTag, replacedKeysTag, revokedTag, tokenTag } from '../../messaging/revocation.js';
+import { keyTags } from '../../messaging/revocation.js';
 import type { Entity } from '../../messaging/schemas/model.js';
-
-const keyTags: readonly string[] = [keyTag, replacedKeysTag, tokenTag, revokedTag];
 
 export function hasKeyTags({ kind, tags }: Pick<Entity, 'kind' | 'tags'>): boolean {
   return kind === 'router' && keyTags.some((tag) => tag in tags);

@@ -1,12 +1,15 @@
 /** Turns rejecting, stuck and unhealthy routers into health reasons, for the console and `quorate status`. Pure. */
+
 import { worstFirst } from '../../messaging/health/judge.js';
 import { type ClusterFacts, isFresh, leaderOf } from '../../messaging/health/members.js';
 import type { Reason } from '../../messaging/health/reasons.js';
 import { formatPosition } from '../../messaging/position.js';
 import { namesText, reasonsText } from '../../messaging/rollout.js';
 import type { Rejections } from '../../messaging/schemas/rollout.js';
+import type { RolloutSummary } from '../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { plural } from './format.js';
+import { stageText } from './stages.js';
 
 /** The status of the leader, or of the standalone controller. */
 export function servingStatus(facts: ClusterFacts): NodeStatus | undefined {
@@ -25,10 +28,12 @@ export interface RouterCommands {
   /** @param only whether the other changes of the same command must be left alone */
   readonly undo: (change: string, only: boolean) => string;
   readonly list: string;
+  /** The command that shows, continues or undoes a staged rollout. */
+  readonly rollout: (verb: 'status' | 'resume' | 'abort') => string;
 }
 
 /**
- * Adds the routers that reject a change, are stuck or are unhealthy to `reasons`.
+ * Adds an unfinished rollout, and the routers that reject a change, are stuck or are unhealthy, to `reasons`.
  * @param entities the rejected entities. The leader's status is newer, and decides whether they are shown.
  */
 export function withRouterReasons(
@@ -55,7 +60,33 @@ export function withRouterReasons(
       `${who(unhealthy.count, 'is', 'are')} unhealthy (${reasonsText(unhealthy.routers, unhealthy.count)}).`,
       `Check the service that the router's health check tests. See ${commands.list}.`,
     );
+  const rollout = servingStatus(facts)?.rollout;
+  if (rollout !== undefined) found.unshift(rolloutReason(rollout, commands));
   return found.length === 0 ? reasons : worstFirst([...reasons, ...found]);
+}
+
+function rolloutReason(
+  { title, startedBy, undoing, stage, stages, driven }: RolloutSummary,
+  { rollout }: RouterCommands,
+): Reason {
+  const what = `The rollout of ${title} by ${startedBy}`;
+  const about = { code: 'rollout-stopped', level: 'warn', node: null } as const;
+  if (undoing)
+    return { ...about, sentence: `${what} is being undone.`, remedy: `If that does not end: ${rollout('abort')}` };
+  const at = stageText(stage, stages);
+  if (driven)
+    return {
+      code: 'rollout-running',
+      level: 'info',
+      node: null,
+      sentence: `${what} is at ${at}.`,
+      remedy: `Follow it: ${rollout('status')}`,
+    };
+  return {
+    ...about,
+    sentence: `${what} stands still at ${at}: no command is driving it.`,
+    remedy: `Continue it with ${rollout('resume')}, or undo its changes with ${rollout('abort')}.`,
+  };
 }
 
 const reachVerbs = { created: 'restores', updated: 'reverts', deleted: 'deletes' } as const;

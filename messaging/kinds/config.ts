@@ -1,8 +1,8 @@
 /** Typed configuration: a `config` holds data that fits the JSON Schema of its `configType`. */
 import * as z from 'zod';
 import { type Entity, entityIdSchema } from '../schemas/model.js';
-import { document } from './document.js';
-import { defineKind, distinct, type EntityReference, type Spec } from './kind.js';
+import { document, isJsonMap, type JsonMap } from './document.js';
+import { defineKind, distinct, type EntityReference, type Spec, withoutField } from './kind.js';
 
 export const configTypeKind = defineKind({
   kind: 'configType',
@@ -18,6 +18,7 @@ export const configKind = defineKind({
   summary: 'Settings for the routers and services that refer to it. They must match the schema of its type.',
   fields: { type: entityIdSchema, data: document.default({}) },
   fixed: ['type'],
+  managed: 'next',
   references: ({ type }) => [{ kind: 'configType', id: type }],
 });
 
@@ -48,6 +49,22 @@ export function configReferences(spec: Spec): readonly EntityReference[] {
 /** The name of a config's type, which is also the id of that type. */
 export function typeOfConfig({ spec }: { readonly spec: Spec }): string {
   return String(spec['type']);
+}
+
+/** The field `next` of a shared config during a staged rollout: the new data, and the routers that already use it. */
+export interface NextData {
+  readonly data: JsonMap;
+  readonly routers: readonly string[];
+}
+
+export function nextOfConfig({ spec }: { readonly spec: Spec }): NextData | undefined {
+  const { data, routers }: JsonMap = isJsonMap(spec['next']) ? spec['next'] : {};
+  return isJsonMap(data) && Array.isArray(routers) ? { data, routers } : undefined;
+}
+
+export function withoutNext(entity: Entity): Entity {
+  const isStaged = entity.kind === 'config' && Object.hasOwn(entity.spec, 'next');
+  return isStaged ? { ...entity, spec: withoutField(entity.spec, 'next') } : entity;
 }
 
 /** Whether an entity, or a patch with this spec, needs the feature `typed-config`. */

@@ -47,9 +47,12 @@ export function defineKind<Fields extends Record<string, z.ZodType>>(given: {
   readonly summary: string;
   readonly fields: Fields;
   readonly fixed?: readonly string[];
+  /** A field that only controllers write. It is dropped from input, so that a printed entity can be read again. */
+  readonly managed?: string;
   readonly references?: (spec: z.output<z.ZodObject<Fields>>) => readonly EntityReference[];
 }): KindDefinition {
-  const { kind, plural, summary, fields, fixed = [], references } = given;
+  const { kind, plural, summary, fields, fixed = [], managed, references } = given;
+  const unmanaged = (spec: Spec): Spec => (managed === undefined ? spec : withoutField(spec, managed));
   const schema = z.strictObject(fields);
   return {
     kind,
@@ -57,11 +60,15 @@ export function defineKind<Fields extends Record<string, z.ZodType>>(given: {
     summary,
     fields,
     fixed,
-    parseSpec: (spec) => accept(kind, compiled(schema).safeParse(spec, plainWords)),
-    parsePatch: (patch) => parsePatch(kind, fields, patch),
+    parseSpec: (spec) => accept(kind, compiled(schema).safeParse(unmanaged(spec), plainWords)),
+    parsePatch: (patch) => parsePatch(kind, fields, unmanaged(patch)),
     // The cast is safe, because a stored spec was validated with `parseSpec` before it was proposed.
     references: references === undefined ? noReferences : (spec) => references(spec as z.output<z.ZodObject<Fields>>),
   };
+}
+
+export function withoutField(spec: Spec, field: string): Spec {
+  return Object.hasOwn(spec, field) ? Object.fromEntries(Object.entries(spec).filter(([key]) => key !== field)) : spec;
 }
 
 const none: readonly EntityReference[] = [];

@@ -2,6 +2,7 @@
  * The verbs of the API as a table: parameters, result, and which controller to ask. The controller's dispatcher, the
  * client and docs/reference/protocol.md are derived from it.
  */
+
 import * as z from 'zod';
 import { type WireError, wireErrorSchema } from '../errors.js';
 import { nodeIdSchema, requestIdSchema } from '../identifiers.js';
@@ -30,6 +31,7 @@ import {
 } from './operations.js';
 import { rejectionsSchema, rolloutParamsSchema, rolloutSchema } from './rollout.js';
 import { routerViewSchema } from './router.js';
+import { rolloutStartSchema, rolloutViewSchema, stagedRolloutSchema } from './stages.js';
 import { memberSchema, nodeStatusSchema } from './status.js';
 
 interface Verb {
@@ -148,6 +150,47 @@ export const apiVerbs = {
     since: 6,
     params: none,
     result: rejectionsSchema,
+  },
+  'rollout.start': {
+    summary:
+      'Records a staged rollout, and refuses other writes to its entities until it ends. Refused with `rollout-running` while another one is unfinished.',
+    to: 'leader',
+    changes: true,
+    since: 8,
+    params: rolloutStartSchema,
+    result: stagedRolloutSchema,
+  },
+  'rollout.advance': {
+    summary:
+      'Makes the writes of the next stage of a rollout. For the current stage, it completes the writes and restarts the bake time.',
+    to: 'leader',
+    takesLong: true,
+    changes: true,
+    since: 8,
+    params: z.object({ id: z.string(), stage: z.int().min(1) }),
+    result: stagedRolloutSchema,
+  },
+  'rollout.end': {
+    summary:
+      'Ends a rollout: `completed` makes its remaining writes, and `undone` reverts all of them. A rollout that has ended is returned unchanged.',
+    to: 'leader',
+    takesLong: true,
+    changes: true,
+    since: 8,
+    params: z.object({ id: z.string(), as: z.enum(['completed', 'undone']), reason: z.string().max(2_000).optional() }),
+    result: stagedRolloutSchema,
+  },
+  'rollout.get': {
+    summary: 'Returns the current or most recent staged rollout, and the progress of its stage.',
+    to: 'leader',
+    changes: false,
+    since: 8,
+    params: z.object({
+      /** Set by the command that drives the rollout. The bake time runs only while such requests keep arriving. */
+      drives: z.boolean().default(false),
+      details: z.boolean().default(false),
+    }),
+    result: rolloutViewSchema,
   },
   'model.create': {
     summary: 'Creates an entity.',

@@ -69,6 +69,8 @@ export const appliedSchema = z.object({
   completeAfter: positionSchema.optional(),
   /** Absent if the router has no health check. */
   health: routerHealthSchema.optional(),
+  /** The config types for which the program uses the staged data in `spec.next`. Only such routers get it early. */
+  configTypes: z.array(entityIdSchema).max(32).optional(),
 });
 export type Applied = z.infer<typeof appliedSchema>;
 

@@ -1,10 +1,12 @@
 /** Status that a controller publishes on `status.<node>`: on change and once a second. */
+
 import * as z from 'zod';
 import { nodeIdSchema } from '../identifiers.js';
 import { positionSchema, timelineSchema } from '../position.js';
 import { messageVersionSchema, versionRangeSchema } from '../protocol.js';
 import { orNewer } from './newer.js';
 import { unhealthyRoutersSchema } from './rollout.js';
+import { rolloutSummarySchema } from './stages.js';
 
 export const configurationSchema = z.object({
   voters: z.array(z.string()),
@@ -193,6 +195,8 @@ export const nodeStatusSchema = z.object({
     /** The routers whose health check fails: their number, and the first three. */
     unhealthy: unhealthyRoutersSchema.optional(),
   }),
+  /** The unfinished staged rollout. Only the leader reports it. */
+  rollout: rolloutSummarySchema.optional(),
   /** Counters since the controller started. Clients calculate rates from two statuses. */
   counters: z.record(z.string(), z.number()),
   /** Latencies over the last minute, in milliseconds. */

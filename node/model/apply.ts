@@ -20,6 +20,7 @@ import type { Timeline } from '../../messaging/position.js';
 import { supportedVersions, type VersionRange } from '../../messaging/protocol.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { Operation } from '../../messaging/schemas/operations.js';
+import type { StagedRollout } from '../../messaging/schemas/stages.js';
 import type { Member } from '../../messaging/schemas/status.js';
 import { applyConfChange, type ConfChange, type Configuration, type Entry, membersOf } from '../raft/index.js';
 import {
@@ -36,6 +37,7 @@ import { invariant } from './invariant.js';
 import { expiredRows, journalIndexesMax, journalSlice } from './journal.js';
 import { putOperation } from './operations.js';
 import { judgeRestore, pausesWrites } from './restore.js';
+import { putRollout, rolloutConflict, unfinishedRollout } from './rollout.js';
 import type { ChangeRow, JournalRow, ModelMeta, ModelStore } from './store.js';
 import { beginTimeline, continueTimeline } from './timeline.js';
 
@@ -60,6 +62,7 @@ export type Outcome =
   /** The entities were replaced with those of a snapshot file. The caller has already done the replacement. */
   | { readonly type: 'restored'; readonly index: number; readonly timeline: Timeline }
   | { readonly type: 'succeeded'; readonly index: number }
+  | { readonly type: 'rollout'; readonly index: number }
   | { readonly type: 'nothing'; readonly index: number };
 
 /**
@@ -99,6 +102,8 @@ class Batch {
   private writesPausedBy: string | undefined;
   /** Caches whether the gate `model-undo` is raised. Undefined until an update needs the answer. */
   private keepsReplaced: boolean | undefined;
+  /** Caches the unfinished rollout, or null if there is none. Undefined until a write needs the answer. */
+  private rollout: StagedRollout | null | undefined;
   /** Fields of the meta that only a new timeline changes. */
   private base: ModelMeta;
 
@@ -178,6 +183,13 @@ class Batch {
           ? { type: 'operation', index: this.index, revision: put.revision }
           : { type: 'refused', index: this.index, code: put.code, message: put.message };
       }
+      case 'rollout.put': {
+        const refusal = putRollout(this.store, command);
+        this.rollout = undefined;
+        return refusal === undefined
+          ? { type: 'rollout', index: this.index }
+          : { type: 'refused', index: this.index, ...refusal };
+      }
       case 'member.describe':
         if (!isMember(this.configuration, command.member.id)) return { type: 'nothing', index: this.index };
         this.store.putRecord('member', command.member.id, command.member);
@@ -210,7 +222,10 @@ class Batch {
       const message = `writes are paused by the operation ${this.writesPausedBy}`;
       return { type: 'refused', index, code: 'paused', message };
     }
-    const result = applyEntityCommand(this.store, command);
+    if (this.rollout === undefined) this.rollout = unfinishedRollout(this.store);
+    const conflict = rolloutConflict(this.store, this.rollout, command);
+    const result =
+      conflict === undefined ? applyEntityCommand(this.store, command) : ({ ok: false, ...conflict } as const);
     if (!result.ok) {
       const { code, message } = result;
       this.store.appendJournal({ index, requestId: command.requestId, type: 'refused', code, message });

@@ -12,6 +12,7 @@
  * Once the gate `json-commands` is raised, the array of an entity command is encoded as JSON, and its `format` is at
  * least the protocol version of that gate.
  */
+
 import { Decoder, Encoder } from '@msgpack/msgpack';
 import { QuorateError } from '../../messaging/errors.js';
 import { featureGates } from '../../messaging/feature-gates.js';
@@ -21,6 +22,7 @@ import type { Timeline } from '../../messaging/position.js';
 import { supportedVersions } from '../../messaging/protocol.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import type { Operation } from '../../messaging/schemas/operations.js';
+import type { RolloutPlan, StagedRollout } from '../../messaging/schemas/stages.js';
 import type { Member } from '../../messaging/schemas/status.js';
 import type { LostHistoryRecord } from './store.js';
 
@@ -39,6 +41,8 @@ export interface Stamp {
   readonly partOf?: string;
   /** For the data of a config: the hash of the schema against which the leader validated it. Needs the gate `typed-config`. */
   readonly schemaSha256?: string;
+  /** For a write of a staged rollout or of its undo: see `writerOf`. Needs the gate `staged-rollouts`. */
+  readonly rollout?: string;
 }
 
 /** The entity that an update or a deletion expects to find. */
@@ -100,6 +104,14 @@ export interface OperationPutCommand {
   readonly operation: Operation;
 }
 
+/** Writes the record of a staged rollout: see `rollout.ts`. Needs the gate `staged-rollouts`. */
+export interface RolloutPutCommand {
+  readonly type: 'rollout.put';
+  readonly rollout: StagedRollout;
+  /** The plan if the rollout starts, and otherwise null. */
+  readonly plan: RolloutPlan | null;
+}
+
 /** Updates the record of a member, for example after its upgrade. Ignored for a controller that is not a member. */
 export interface MemberDescribeCommand {
   readonly type: 'member.describe';
@@ -145,6 +157,7 @@ export type EntityCommand = CreateCommand | UpdateCommand | DeleteCommand | Impo
 export type Command =
   | EntityCommand
   | OperationPutCommand
+  | RolloutPutCommand
   | MemberDescribeCommand
   | TimelineBeginCommand
   | TimelineContinueCommand
@@ -188,6 +201,8 @@ const bracket = 0x5b;
 
 /** The data of the log entry that carries this command. */
 export function encodeCommand(command: Command): Uint8Array {
+  // A plan contains entities, which JSON preserves exactly. The last element holds the optional fields.
+  if (command.type === 'rollout.put') return Buffer.from(JSON.stringify([...layOut(command), {}]));
   return encoder.encode(layOut(command));
 }
 
@@ -197,13 +212,13 @@ export function encodeCommand(command: Command): Uint8Array {
  * encoding.
  */
 export function encodeCommandAsJson(command: EntityCommand): Uint8Array {
-  const { partOf, schemaSha256 } = command;
+  const { partOf, schemaSha256, rollout } = command;
   const createdAt = 'createdAt' in command ? command.createdAt : undefined;
   const fields = layOut(command);
   const plain = partOf === undefined && createdAt === undefined ? 'json-commands' : 'lasting-journal';
-  const gate = isAboutConfigs(command) ? 'typed-config' : plain;
+  const gate = rollout !== undefined ? 'staged-rollouts' : isAboutConfigs(command) ? 'typed-config' : plain;
   fields[0] = featureGates[gate].since;
-  if (gate !== 'json-commands') fields.push({ partOf, createdAt, schemaSha256 });
+  if (gate !== 'json-commands') fields.push({ partOf, createdAt, schemaSha256, rollout });
   return Buffer.from(JSON.stringify(fields));
 }
 
@@ -242,6 +257,8 @@ function layOut(command: Command): unknown[] {
       return [2, 'gate.raise', command.gate, command.version, command.at];
     case 'operation.put':
       return [1, 'operation.put', command.revision, command.operation];
+    case 'rollout.put':
+      return [featureGates['staged-rollouts'].since, 'rollout.put', command.rollout, command.plan];
     case 'member.describe':
       return [1, 'member.describe', command.member];
     case 'timeline.begin':
@@ -328,6 +345,8 @@ function takeUp(type: string, fields: unknown[]): Command | undefined {
       return as<GateRaiseCommand>({ type, gate: first, version: at, at: by });
     case 'operation.put':
       return as<OperationPutCommand>({ type, revision: first, operation: at });
+    case 'rollout.put':
+      return as<RolloutPutCommand>({ type, rollout: first, plan: at });
     case 'member.describe':
       return as<MemberDescribeCommand>({ type, member: first });
     case 'timeline.begin':

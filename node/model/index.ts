@@ -26,6 +26,7 @@ export { OverlayStore } from './overlay-store.js';
 export * from './prepare.js';
 export { type ModelRecovery, recoverModel } from './recovery.js';
 export * from './restore.js';
+export * from './rollout.js';
 export * from './store.js';
 export * from './timeline.js';
 export * from './undo.js';

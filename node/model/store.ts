@@ -9,9 +9,11 @@
  * Ids, kinds and keys are ASCII, so that ordering by code unit (JavaScript) and by byte (SQLite `BINARY`) is the same
  * order.
  */
+
 import type { Entity, EntityPatch, IndexType, Member, Operation, Position, Timeline } from '../../messaging/index.js';
 import type { EntityReference } from '../../messaging/kinds/kind.js';
 import type { EntityDifference } from '../../messaging/schemas/router.js';
+import type { RolloutPlan, StagedRollout } from '../../messaging/schemas/stages.js';
 import type { Configuration } from '../raft/index.js';
 
 /** The position of the model, and data that belongs to no entity. Written once for each batch. */
@@ -150,6 +152,12 @@ export interface RecordTypes {
   /** Keyed by the id of an earlier cluster whose routers an operator has adopted into this cluster. */
   readonly predecessor: Record<string, never>;
   readonly transition: TransitionRecord;
+  /** The current or most recent staged rollout: see `rollout.ts`. */
+  readonly rollout: StagedRollout;
+  /** The plan of an unfinished rollout. It is stored apart from the record, which is read far more often. */
+  readonly rolloutPlan: RolloutPlan;
+  /** Keyed by `KIND/ID` of each entity in that plan. */
+  readonly rolloutLock: Record<string, never>;
 }
 export type RecordBucket = keyof RecordTypes;
 /**

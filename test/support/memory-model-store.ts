@@ -34,6 +34,9 @@ export class MemoryModelStore implements ModelStore {
     gate: new Map(),
     predecessor: new Map(),
     transition: new Map(),
+    rollout: new Map(),
+    rolloutPlan: new Map(),
+    rolloutLock: new Map(),
   };
   /** Functions that undo the writes of the current transaction, oldest first. Undefined outside a transaction. */
   private undo: (() => void)[] | undefined;

@@ -1,4 +1,5 @@
 /** Every command, in the order in which help lists them. */
+
 import { anyText, repeated } from '../config/setting.js';
 import { authEnrolCommand, authServeCommand } from './auth/enrol.js';
 import { authAddCommand, authListCommand } from './auth/identities.js';
@@ -69,6 +70,7 @@ import {
 } from './operations/operations.js';
 import { restoreCommand } from './operations/restore.js';
 import { upgradeCommand } from './operations/upgrade.js';
+import { rolloutCommands } from './rollout/rollout.js';
 import { routersAdoptCommand } from './routers/adopt.js';
 import { routersRetireCommand } from './routers/retire.js';
 import { routerCommand } from './routers/router.js';
@@ -131,6 +133,7 @@ export const commands: readonly Command[] = [
   modelUndoCommand,
   applyCommand,
   diffCommand,
+  ...rolloutCommands,
   exportCommand,
   importCommand,
   eventsCommand,

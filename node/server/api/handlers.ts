@@ -1,4 +1,5 @@
 /** Handlers of the API's verbs. */
+
 import { basename, dirname, join, resolve } from 'node:path';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { formatPosition, type Position } from '../../../messaging/position.js';
@@ -44,6 +45,7 @@ import { Idempotency } from './idempotency.js';
 import { ModelHashes } from './model-hashes.js';
 import { answerHistory } from './past-changes.js';
 import { Rollouts } from './rollouts.js';
+import type { Leading, StagedRollouts } from './staged-rollouts.js';
 import { planUndo, runUndo } from './undo.js';
 
 /** The parts of a controller that answer requests. */
@@ -56,6 +58,7 @@ export interface HandlerParts {
     compareModelsNow(): void;
   };
   readonly report: { status(): NodeStatus };
+  readonly stagedRollouts: StagedRollouts;
   readonly restoreFiles: RestoreFiles;
   readonly recovery: Recovery;
   readonly history: History;
@@ -166,6 +169,15 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
     partOf: partOfStamp(context.requestId, context.partOf),
   });
 
+  const leading = ({ from }: RequestContext): Leading => ({
+    replica: replica(),
+    reports: routerService().reports,
+    rollouts,
+    schemas: writes.schemas,
+    write: (command) => write(command, true),
+    by: from,
+  });
+
   return {
     'status.get': () => parts.report.status(),
 
@@ -201,6 +213,11 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
       return rollouts.rollout(routerService().reports, params);
     },
     'routers.rejections': () => rollouts.rejections(routerService().reports),
+
+    'rollout.start': (params, context) => parts.stagedRollouts.start(leading(context), params),
+    'rollout.advance': (params, context) => parts.stagedRollouts.advance(leading(context), params),
+    'rollout.end': (params, context) => parts.stagedRollouts.end(leading(context), params),
+    'rollout.get': (params, context) => parts.stagedRollouts.view(leading(context), params),
 
     'model.create': (draft, context) => write(prepareCreate(draft, stamp(context))),
     'model.import': async ({ entity }, context) => {

@@ -26,7 +26,9 @@ import {
   netChanges,
   OverlayStore,
   positionOfRow,
+  rolloutConflict,
   type Stamp,
+  unfinishedRollout,
 } from '../../model/index.js';
 import { partOfStamp } from './entity-writes.js';
 import { reusedId } from './idempotency.js';
@@ -45,7 +47,7 @@ import {
 import { needsSchemaCheck, SchemaChecks } from './schema-checks.js';
 
 type Params = ApiParsedParams<'model.undo'>;
-type Store = Journal & Pick<ModelStore, 'referrers' | 'changesAfter'>;
+type Store = Journal & Pick<ModelStore, 'referrers' | 'changesAfter' | 'record'>;
 
 /** Limits on the steps and obstacles listed in a plan, to keep the answer small. */
 const stepsShownMax = 100;
@@ -76,6 +78,7 @@ export async function planUndo(
   const [commands, steps, obstacles]: [EntityCommand[], UndoStep[], UndoObstacle[]] = [[], [], []];
   const counts = new Counts();
   const room = new AnswerRoom();
+  const rollout = unfinishedRollout(store);
   for (const [place, net] of nets.entries()) {
     if (place % pieceEntities === pieceEntities - 1) await nextTurn();
     const { kind, id } = net;
@@ -100,6 +103,8 @@ export async function planUndo(
     }
     let command = inverseOf(net, now, { ...stamp, requestId, partOf: partOfStamp(requestId, stamp.requestId) });
     if (command === null) continue;
+    const conflict = rolloutConflict(store, rollout, command);
+    if (conflict !== undefined) hinder(() => refusedWith(conflict));
     // `overwrite` 0 means that nothing may be overwritten. It needs its own test, because rows of earlier timelines may
     // have negative indexes.
     if (since !== undefined && (params.overwrite === 0 || since.index > params.overwrite))

@@ -1,8 +1,10 @@
 /** Gathers a controller's status, and the facts for health and metrics, from its parts. */
+
 import { judgeHealth } from '../../../messaging/health/judge.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { SnapshotServer } from '../../member/snapshot-transfer.js';
 import { type ApiServer, requestsMax } from '../api/index.js';
+import type { StagedRollouts } from '../api/staged-rollouts.js';
 import type { ScheduledBackups } from '../backups/schedule.js';
 import type { Context } from '../context/index.js';
 import type { ControllerFacts } from '../observe/index.js';
@@ -16,6 +18,7 @@ export interface ReportParts {
   readonly watches: Watches;
   readonly services: Services;
   readonly api: ApiServer;
+  readonly stagedRollouts: StagedRollouts;
   readonly backups: ScheduledBackups | undefined;
   readonly snapshotServer: SnapshotServer;
 }
@@ -85,7 +88,8 @@ export class Report {
       },
       sequence,
     );
-    return { ...status, clusterId: state.clusterId() };
+    const rollout = state.isLeading && state.hasModel ? this.#parts.stagedRollouts.summary() : undefined;
+    return { ...status, clusterId: state.clusterId(), ...(rollout && { rollout }) };
   }
 
   facts(): ControllerFacts {

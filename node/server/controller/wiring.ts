@@ -2,6 +2,7 @@ import { silentAfterMs } from '../../../messaging/health/limits.js';
 import { SnapshotServer } from '../../member/snapshot-transfer.js';
 import { createHandlers } from '../api/handlers.js';
 import { ApiServer } from '../api/index.js';
+import { StagedRollouts } from '../api/staged-rollouts.js';
 import { SnapshotDownloads } from '../backups/downloads.js';
 import { ScheduledBackups } from '../backups/schedule.js';
 import type { Context } from '../context/index.js';
@@ -46,7 +47,8 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
   const downloads = new SnapshotDownloads(context);
   const api = new ApiServer(context);
   const services = new Services(context, { watches, replica, snapshotServer, restoreFiles, api });
-  const report = new Report(context, { watches, replica, snapshotServer, backups, api, services });
+  const stagedRollouts = new StagedRollouts(context);
+  const report = new Report(context, { watches, replica, snapshotServer, backups, api, services, stagedRollouts });
   const candidate = new Candidate(context, { credentials: watches.credentials, replica, services });
   const bootstrapLock = new BootstrapLock(context, { report });
   const earlier = new EarlierCluster(context, { board });
@@ -63,6 +65,7 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
     downloads,
     api,
     services,
+    stagedRollouts,
     report,
     candidate,
     bootstrapper,

@@ -130,6 +130,8 @@ export interface Claim {
 /** How far one router has got in receiving and applying changes. */
 export interface Progress extends Pick<RouterView, 'id' | 'position' | 'applied'> {
   readonly ended: readonly EndedSession[];
+  /** Time of the router's last message, on a monotonic clock. */
+  readonly heardAt: number;
   /** `unheard`: the router is known from before this controller started, and its first heartbeat is not due yet. */
   readonly presence: 'online' | 'offline' | 'unheard';
 }
@@ -379,11 +381,11 @@ export class Presence {
   *progress({ contentsOf }: Standing): Generator<Progress> {
     const isEarly = this.#listenedMs < this.#options.heartbeatMs * overdueHeartbeats;
     for (const seen of this.#sortedIds().flatMap((id) => this.#routers.get(id) ?? [])) {
-      const { id, position, applied } = seen;
+      const { id, position, applied, heardAt } = seen;
       const claim = claimOf(seen);
       const presence = seen.online ? 'online' : seen.recalled && isEarly ? 'unheard' : 'offline';
       const differs = claim !== null && contentsOf?.(claim) === 'differs';
-      yield { id, presence, applied, position: differs ? null : position, ended: seen.sessions.ended };
+      yield { id, presence, applied, heardAt, position: differs ? null : position, ended: seen.sessions.ended };
     }
   }
 

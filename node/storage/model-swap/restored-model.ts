@@ -3,10 +3,15 @@
  * model is complete and synced before it replaces anything. This runs in a worker thread, because it copies the whole
  * file.
  */
+
 import { constants, copyFileSync, mkdirSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
+import type { FeatureGate } from '../../../messaging/feature-gates.js';
+import { withoutNext } from '../../../messaging/kinds/config.js';
+import type { Entity } from '../../../messaging/schemas/model.js';
 import { syncFile, syncFolder } from '../../../messaging/util/atomic-file.js';
+import { rolloutBuckets } from '../../model/rollout.js';
 import type { ModelMeta } from '../../model/store.js';
 import { transitionBetween } from '../../model/transition.js';
 import { openDatabase, translate } from '../database.js';
@@ -67,7 +72,26 @@ function copy(source: string, target: string): void {
   }
 }
 
+/** Removes the data that a rollout had staged when the snapshot was taken, so that all routers use the stable data. */
+function dropStagedData(path: string): void {
+  const database = openDatabase(path, modelSchema, { synchronous: 'FULL', journalMode: 'DELETE' });
+  try {
+    const staged = database
+      .prepare<[], string>("SELECT body FROM entities WHERE kind = 'config' AND body -> '$.spec.next' IS NOT NULL")
+      .pluck();
+    const update = database.prepare("UPDATE entities SET body = ? WHERE kind = 'config' AND id = ?");
+    for (const config of staged.all().map((body): Entity => JSON.parse(body)))
+      update.run(JSON.stringify(withoutNext(config)), config.id);
+  } finally {
+    database.close();
+  }
+}
+
 function rewrite(path: string, { meta, records, replaces }: RestoredModel): void {
+  // Members of earlier versions would keep the staged data, and the models would differ.
+  const gate: FeatureGate = 'staged-rollouts';
+  if (replaces === undefined || records.some(({ bucket, key }) => bucket === 'gate' && key === gate))
+    dropStagedData(path);
   const changes = replaces === undefined ? null : differenceTo(replaces.path, path);
   // Opening the database migrates an older schema.
   const database = openDatabase(path, modelSchema, { synchronous: 'FULL', journalMode: 'DELETE' });
@@ -78,7 +102,7 @@ function rewrite(path: string, { meta, records, replaces }: RestoredModel): void
     database.exec('DELETE FROM journal; DELETE FROM records; DELETE FROM meta; DROP TABLE IF EXISTS manifest');
     database.prepare('INSERT INTO meta (id, body) VALUES (1, ?)').run(JSON.stringify(meta));
     const insert = database.prepare('INSERT INTO records (bucket, key, value) VALUES (?, ?, ?)');
-    for (const { bucket, key, value } of records) insert.run(bucket, key, value);
+    for (const { bucket, key, value } of records) if (!rolloutBuckets.includes(bucket)) insert.run(bucket, key, value);
     if (replaces !== undefined && changes !== null)
       recordTransition(database, transitionBetween(replaces.meta, meta, changes));
   } finally {

@@ -24,7 +24,7 @@ const serverRooms = [
 const belowServer = ['messaging', 'node/raft', 'node/storage', 'node/model', 'node/member', 'node/workflows'];
 
 /** The folders of `console` below the command line, from the lowest layer up. Each may import those before it. */
-const consoleRooms = ['place', 'local', 'presentation', 'model-files', 'admin', 'deploy', 'tui'].map(
+const consoleRooms = ['place', 'local', 'presentation', 'model-files', 'rollout', 'admin', 'deploy', 'tui'].map(
   (room) => `console/${room}`,
 );
 

@@ -15,6 +15,7 @@ import { type Output, styleOf } from '../../output/output.js';
 import { watch } from '../../output/watch.js';
 import { type CommandContext, defineCommand, followUp } from '../command.js';
 import { verboseSetting } from '../operations/verbose.js';
+import { rolloutCommand } from '../rollout/follow.js';
 import { withSession } from '../session.js';
 import { type ClusterView, followCluster, newestOperations, readCluster } from './cluster-view.js';
 import { memberLines } from './member-table.js';
@@ -88,6 +89,7 @@ function shown(
   const found = withRouterReasons(judged.reasons, facts, entities, {
     undo: (change, only) => `${followUp(context, 'model undo', change)}${only ? ' --only' : ''}`,
     list: '`quorate routers --offline`',
+    rollout: (verb) => `\`${rolloutCommand(context, verb)}\``,
   });
   const reasons = withOperation(found, operations[0], facts.now).map((reason) => ({
     ...reason,

@@ -1,25 +1,28 @@
 /** `quorate apply` and `quorate diff`: make the model match a set of files, or show where it differs from them. */
+
 import type { ApiClient, RequestOptions } from '../../../../messaging/api-client.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { usesConfigs } from '../../../../messaging/kinds/config.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
-import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
-import { commandOfApply } from '../../../model-files/apply-command.js';
+import { commandOfApply, prefixOf } from '../../../model-files/apply-command.js';
 import { applySetTag, patchOf, phasesOf, planApply, type Step } from '../../../model-files/apply-plan.js';
 import { atPlace, closedGate, entityRules } from '../../../model-files/entity-rules.js';
 import { filesAt, type Manifests, readManifests } from '../../../model-files/manifests.js';
-import { readModel } from '../../../model-files/read-model.js';
+import { readModel, type WholeModel } from '../../../model-files/read-model.js';
 import { type WriteCommand, Writes } from '../../../model-files/run-writes.js';
 import { formatCount, plural } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
+import { unfinishedRollout } from '../../../rollout/start.js';
 import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
 import { choice, onOff, path, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { ProgressLine } from '../../output/progress.js';
 import { always, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
 import { nameOfGiven, readGiven } from '../given-file.js';
+import { printCompleted } from '../rollout/rollout.js';
+import { continueRollout, refuseConflict, StagedChange, stageSettings, stagingOf } from '../rollout/stages.js';
 import { isWaiting, prepareWait, waitForRouters, waitSettings } from '../routers/wait.js';
 import { withSession } from '../session.js';
 import { PlanView } from './apply-view.js';
@@ -82,6 +85,7 @@ export const applyCommand = defineCommand({
     }),
     dryRun: dryRunSetting(),
     yes: yesSetting,
+    ...stageSettings,
     ...waitSettings,
     ...clientSettings,
   },
@@ -91,24 +95,42 @@ export const applyCommand = defineCommand({
       comment: 'Also delete what was removed from the folder',
       line: 'quorate apply -f fleet/ --applyset fleet --prune',
     },
+    {
+      comment: 'One router first, then a quarter, then all; undo the change if a stage fails',
+      line: 'quorate apply -f fleet/ --stages 1,25%,100% --bake 1m',
+    },
     { comment: 'Undo the change if a router rejects it', line: 'quorate apply -f web-proxy.yaml --undo-on-reject' },
   ],
   async run(context, given) {
+    const staging = stagingOf(given);
     const manifests = await readAll(given);
+    const input = { manifests: manifests.entities, set: given.set, prune: given.prune };
     return withSession(context, given, async ({ client, connection }) => {
       const { out, signal } = context;
-      const { view, leader } = await plan(context, client, manifests, given);
-      await prepareWait(client, given);
-      if (given.dryRun) return showOnly(context, view, ' Nothing was changed (--dry-run).');
-      const { steps } = view.plan;
+      const held = await readHeld(context, client);
+      const leader = held.status;
+      const unfinished = await unfinishedRollout(client, leader);
+      const continues = unfinished !== null && staging !== null && unfinished.rollout.input === prefixOf(input);
+      if (continues && !given.dryRun)
+        return printCompleted(context, await continueRollout(context, client, unfinished, given.waitTimeoutMs));
+      const view = await plan(context, held, manifests, { ...given, overwrite: given.overwrite || continues });
+      const { steps, after } = view.plan;
+      if (continues) return showOnly(context, view, ' The unfinished rollout would continue (--dry-run).');
+      refuseConflict(context, unfinished, steps, false);
+      const staged = await StagedChange.plan(context, client, leader, { steps, before: held.entities, after }, staging);
+      refuseConflict(context, unfinished, steps, staged !== null);
+      if (staged === null) await prepareWait(client, given);
+      if (given.dryRun) return showOnly(context, view, ' Nothing was changed (--dry-run).', staged);
       const deletions = steps.filter(({ type }) => type === 'deleted').length;
       const asks = deletions > 0 && !given.yes;
-      if (!out.json && steps.length > 0) out.print(view.lines(out, asks ? undefined : shownMax).join('\n'));
+      if (!out.json && steps.length > 0)
+        out.print([...view.lines(out, asks ? undefined : shownMax), ...(staged?.lines() ?? [])].join('\n'));
       if (asks) await refuseReadOnly(connection, given);
       const purpose = `apply this, and delete ${plural(deletions, 'entity')}${inTarget(context)}`;
       await confirm(out, { word: given.cluster, purpose, yes: !asks, signal });
-      const input = { manifests: manifests.entities, set: given.set, prune: given.prune, writes: steps.length };
-      const command = await commandOfApply(client, leader, input);
+      if (staged !== null)
+        return printCompleted(context, await staged.run(context, client, prefixOf(input)), view.json());
+      const command = await commandOfApply(client, leader, { ...input, writes: steps.length });
       if (command.written > 0)
         out.note(
           `Continuing an interrupted apply after ${plural(command.written, 'change')}; one undo reverts the whole apply.`,
@@ -136,7 +158,8 @@ export const diffCommand = defineCommand({
     try {
       const manifests = await readAll(given);
       const options = Object.assign({ overwrite: true }, given);
-      const { view } = await withSession(context, given, ({ client }) => plan(context, client, manifests, options));
+      const held = await withSession(context, given, ({ client }) => readHeld(context, client));
+      const view = await plan(context, held, manifests, options);
       showOnly(context, view, '');
       return view.plan.steps.length === 0 ? 0 : 1;
     } catch (error) {
@@ -159,14 +182,17 @@ async function readAll({ files, kind, set, prune }: Input): Promise<Manifests> {
   return { entities: read.flatMap(({ entities }) => entities), notes: read.flatMap(({ notes }) => notes) };
 }
 
+function readHeld({ out, signal }: CommandContext, client: ApiClient): Promise<WholeModel> {
+  const progress = new ProgressLine(out, 'Reading the model');
+  return readModel({ client, kinds, signal, onProgress: progress.show }).finally(() => progress.end());
+}
+
 async function plan(
-  { out, signal }: CommandContext,
-  client: ApiClient,
+  { out }: CommandContext,
+  held: WholeModel,
   { entities, notes }: Manifests,
   options: Input & { readonly overwrite: boolean },
-): Promise<{ readonly view: PlanView; readonly leader: NodeStatus }> {
-  const progress = new ProgressLine(out, 'Reading the model');
-  const held = await readModel({ client, kinds, signal, onProgress: progress.show }).finally(() => progress.end());
+): Promise<PlanView> {
   const rules = await entityRules(held.status, new Set(entities.map(({ kind }) => kind)));
   const made = planApply(entities, held.entities, rules, options);
   const config = made.steps.find(({ kind, entity }) => usesConfigs(kind, entity.spec));
@@ -174,13 +200,13 @@ async function plan(
   if (closed !== null) throw atPlace(`the ${config?.kind} ${config?.entity.name}`, closed);
   const allNotes = [...notes, ...made.notes];
   for (const note of allNotes) out.warn(clean(note));
-  return { view: new PlanView(Object.assign({}, made, { notes: allNotes }), held.entities), leader: held.status };
+  return new PlanView(Object.assign({}, made, { notes: allNotes }), held.entities);
 }
 
-function showOnly(context: CommandContext, view: PlanView, ending: string): void {
+function showOnly(context: CommandContext, view: PlanView, ending: string, staged: StagedChange | null = null): void {
   const { out } = context;
-  if (out.json) out.printJson(view.json());
-  else if (view.plan.steps.length > 0) out.print(view.lines(out).join('\n'));
+  if (out.json) out.printJson({ ...view.json(), ...staged?.json() });
+  else if (view.plan.steps.length > 0) out.print([...view.lines(out), ...(staged?.lines() ?? [])].join('\n'));
   out.note(`${view.counts(planned)}${inTarget(context)}.${ending}`);
 }
 

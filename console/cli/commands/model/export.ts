@@ -1,6 +1,7 @@
 /** `quorate export`: writes the whole model as text. */
 
 import { QuorateError } from '../../../../messaging/errors.js';
+import { withoutNext } from '../../../../messaging/kinds/config.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { replaceFileSync } from '../../../../messaging/util/atomic-file.js';
 import { reasonOf } from '../../../../messaging/util/text-file.js';
@@ -65,7 +66,8 @@ export const exportCommand = defineCommand({
             exportedAt: new Date().toISOString(),
             softwareVersion,
           },
-          entities,
+          // An export holds only the stable data of a config that is being rolled out.
+          entities.map(withoutNext),
         );
       } finally {
         progress.end();

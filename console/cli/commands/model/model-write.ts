@@ -1,4 +1,5 @@
 /** `quorate model create|update|edit|delete`: changes the entities of the model. */
+
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { toQuorateError } from '../../../../messaging/errors.js';
 import { nthRequestId } from '../../../../messaging/identifiers.js';
@@ -8,11 +9,14 @@ import { refuseReadOnly } from '../../../admin/read-only.js';
 import { editText } from '../../../local/editor.js';
 import { type EntityDocument, entityYaml, parseDocuments, patchOf } from '../../../model-files/entity-document.js';
 import { withoutKeyTags } from '../../../model-files/key-tags.js';
+import type { Edit } from '../../../rollout/edit-plan.js';
 import { clientSettings, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { anyText, integer, path, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
 import { nameOfGiven } from '../given-file.js';
+import { rollOutEdits, stagingOfEdits } from '../rollout/staged-edits.js';
+import { stageSettings } from '../rollout/stages.js';
 import { prepareWait, type WaitSettings, waitForRouters, waitSettings } from '../routers/wait.js';
 import { withSession } from '../session.js';
 import { getEntity, kindArgument, kinds, refArgument, type Written } from './model.js';
@@ -140,6 +144,7 @@ export const modelUpdateCommand = defineCommand({
     ...inputSettings,
     version: versionSetting,
     requestId: requestIdSetting,
+    ...stageSettings,
     ...waitSettings,
     ...clientSettings,
     yes: yesSetting,
@@ -163,29 +168,46 @@ export const modelUpdateCommand = defineCommand({
       const patch = { name: each.name, tags, spec: each.spec };
       return { kind, ref, version: given.version ?? each.version, patch };
     });
+    const staging = stagingOfEdits(
+      given,
+      updates.map(({ kind }) => kind),
+    );
     return withSession(context, given, async ({ client }) => {
       if (updates.length > 1) {
         const checking = precheckUpdates(updates, precheckOptions(context, client, given, documents));
         await context.out.during('Checking the file', checking);
       }
+      const editAt = (update: Update, place: number): Promise<Edit & { readonly name: string }> =>
+        editOf(client, update, given.requestId && nthRequestId(given.requestId, place + 1), setsWithinData(given.sets));
+      if (staging !== null && (await rollOutEdits(context, client, await Promise.all(updates.map(editAt)), staging)))
+        return;
       const report = await reporter(context, client, given, updates.length);
-      const isWithinData = setsWithinData(given.sets);
-      for (const [place, { kind, ref, version: asked, patch: wanted }] of updates.entries()) {
+      for (const [place, update] of updates.entries()) {
         context.signal.throwIfAborted();
-        const requestId = given.requestId && nthRequestId(given.requestId, place + 1);
-        const { entity } = await entityToChange(client, kind, ref, { requestId, newName: wanted.name });
-        const patch: EntityPatch = { ...wanted, name: wanted.name === entity.name ? undefined : wanted.name };
-        // A patch replaces `data` as a whole. When merging into it, require the version that was read, so that a
-        // concurrent change is not overwritten.
-        const version = asked ?? (isWithinData ? entity.version : undefined);
-        if (isWithinData && patch.spec !== undefined)
-          patch.spec['data'] = mergedData(entity.spec['data'], patch.spec['data']);
-        const updated = client.request('model.update', { kind, id: entity.id, version, patch });
-        await report('updated', await context.out.during(`Updating ${kind} ${entity.name}`, updated));
+        const { name, ...edit } = await editAt(update, place);
+        const updated = client.request('model.update', edit);
+        await report('updated', await context.out.during(`Updating ${edit.kind} ${name}`, updated));
       }
     });
   },
 });
+
+/** Finds the entity of an update, and builds its patch. `name` is the entity's name before the update. */
+async function editOf(
+  client: ApiClient,
+  { kind, ref, version: asked, patch: wanted }: Update,
+  requestId: string | undefined,
+  isWithinData: boolean,
+): Promise<Edit & { readonly name: string }> {
+  const { entity } = await entityToChange(client, kind, ref, { requestId, newName: wanted.name });
+  const patch: EntityPatch = { ...wanted, name: wanted.name === entity.name ? undefined : wanted.name };
+  // A patch replaces `data` as a whole. When merging into it, require the version that was read, so that a concurrent
+  // change is not overwritten.
+  const version = asked ?? (isWithinData ? entity.version : undefined);
+  if (isWithinData && patch.spec !== undefined)
+    patch.spec = { ...patch.spec, data: mergedData(entity.spec['data'], patch.spec['data']) };
+  return { kind, id: entity.id, name: entity.name, version, patch };
+}
 
 export const modelEditCommand = defineCommand({
   path: ['model', 'edit'],
@@ -194,9 +216,10 @@ export const modelEditCommand = defineCommand({
     'Opens it in $VISUAL or $EDITOR. If somebody else changes the entity in the meantime, nothing is overwritten.',
   changes: always,
   args: { kind: kindArgument, ref: refArgument },
-  settings: { requestId: requestIdSetting, ...waitSettings, ...clientSettings, yes: yesSetting },
+  settings: { requestId: requestIdSetting, ...stageSettings, ...waitSettings, ...clientSettings, yes: yesSetting },
   examples: [{ comment: 'With nano', line: 'EDITOR=nano quorate model edit service web' }],
   async run(context, given) {
+    const staging = stagingOfEdits(given, [given.kind]);
     return withSession(context, given, async ({ client }) => {
       const { entity } = await context.out.during('Asking the leader', getEntity(client, given.kind, given.ref));
       const report = await reporter(context, client, given, 1);
@@ -210,6 +233,7 @@ export const modelEditCommand = defineCommand({
       if (document === undefined) return;
       const patch = patchOf(entity, document);
       const { kind, id, version } = entity;
+      if (staging !== null && (await rollOutEdits(context, client, [{ kind, id, version, patch }], staging))) return;
       await report('updated', await client.request('model.update', { kind, id, version, patch }));
     });
   },

@@ -19,9 +19,13 @@ export class RolloutLine {
   }
 
   show(rollout: Rollout): void {
+    this.showText(`Waiting for routers: ${outcomeText(rollout)}`);
+  }
+
+  showText(given: string): void {
     const { json, quiet, io } = this.#out;
     if (json || quiet) return;
-    const text = `  Waiting for routers: ${clean(outcomeText(rollout))}`;
+    const text = `  ${clean(given)}`;
     if (io.stderr.isTTY === true) {
       // Cut the line to the terminal's width, because a wrapped line could not be overwritten.
       io.stderr.write(`\r${cut(text, (io.stderr.columns ?? 80) - 1)}\u001b[K`);

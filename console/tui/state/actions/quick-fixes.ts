@@ -26,6 +26,7 @@ export function reasonsOf(state: State): readonly Reason[] {
   const { reasons } = healthOf(state, paletteKey);
   if (!state.connection.up) return reasons;
   const found = withRouterReasons(reasons, state, state.rejections.entities, {
+    rollout: (verb) => (verb === 'status' ? ':rollout' : `:rollout ${verb}`),
     undo: (change, only) =>
       only ? `\`quorate model undo ${change} --only\` in a shell` : commandHint(paletteKey, `undo ${change}`),
     list: commandHint(paletteKey, 'routers'),

@@ -1,0 +1,114 @@
+/** Drives a staged rollout from the command line, and prints its progress and its outcome. */
+import type { ApiClient } from '../../../../messaging/api-client.js';
+import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
+import { namesText, outcomeText } from '../../../../messaging/rollout.js';
+import type { Rollout } from '../../../../messaging/schemas/rollout.js';
+import type { StagedRollout } from '../../../../messaging/schemas/stages.js';
+import { plural } from '../../../presentation/format.js';
+import { progressText, sparedText, stageText } from '../../../presentation/stages.js';
+import { clean } from '../../../presentation/text.js';
+import { type DriveEvent, driveRollout, stageTimeoutDefaultMs } from '../../../rollout/drive.js';
+import type { CommandContext } from '../command.js';
+import { ifInterrupted } from '../routers/wait.js';
+import { followWrite } from '../routers/wait-follow.js';
+import { RolloutLine } from '../routers/wait-progress.js';
+
+type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
+
+export interface Followed {
+  readonly rollout: StagedRollout;
+  /** The state of the routers when the last stage passed. Absent if another operator completed the rollout. */
+  readonly routers: Rollout | undefined;
+}
+
+/** How long to wait for the routers to confirm the state after an undo. */
+const restoredMaxMs = 20_000;
+
+/** Returns a command of the group `rollout` that reaches the same cluster. */
+export function rolloutCommand({ target }: Pick<CommandContext, 'target'>, verb: string): string {
+  return `quorate rollout ${verb}${target?.flags ?? ''}`;
+}
+
+/**
+ * Drives the rollout until it is complete.
+ * @param stages the routers of each stage
+ * @throws QuorateError `rollout-failed` if it was undone
+ */
+export async function followRollout(
+  context: Context,
+  client: ApiClient,
+  { rollout, stages }: { readonly rollout: StagedRollout; readonly stages: readonly (readonly string[])[] },
+  timeoutMs = stageTimeoutDefaultMs,
+): Promise<Followed> {
+  const { out, signal } = context;
+  const line = new RolloutLine(out);
+  const print = (text: string): void => {
+    line.end();
+    if (!out.json) out.print(text);
+  };
+  let [routers, hasFailed]: [Rollout | undefined, boolean] = [undefined, false];
+  const onEvent = (event: DriveEvent): void => {
+    if (event.type === 'failed') {
+      hasFailed = true;
+      print(`  ${out.style('bad', '✖')} ${clean(event.reason)}`);
+    } else if (event.type === 'stage') {
+      const added = stages[event.rollout.stage - 1] ?? [];
+      print(`  ${stageText(event.rollout.stage, stages.length)}: ${namesText(added, added.length)}`);
+    } else if (event.type === 'passed') {
+      if (event.rollout.stage === stages.length) routers = event.progress.routers;
+      print(`  ${out.style('good', '✔')} ${clean(outcomeText(event.progress.routers))}`);
+    } else line.showText(progressText(event.progress));
+  };
+  const remedy = `Continue it with the same command or with \`${rolloutCommand(context, 'resume')}\`, or undo it with \`${rolloutCommand(context, 'abort')}\`.`;
+  const ended = await ifInterrupted(context, 'the rollout stays where it is', remedy, () =>
+    driveRollout(client, rollout, { timeoutMs, signal, onEvent }),
+  )
+    .catch((error: unknown) => {
+      const { code, message } = toQuorateError(error);
+      if (signal.aborted || code === 'rollout-failed') throw error;
+      throw QuorateError.fromWire({ code, message: `the rollout stays where it is: ${message}`, remedy });
+    })
+    .finally(() => line.end());
+  if (ended.state === 'completed') {
+    if (routers === undefined)
+      out.warn(`${ended.endedBy} completed the rollout; this command did not see its last stage pass`);
+    return { rollout: ended, routers };
+  }
+  if (!hasFailed) print(`  ${out.style('bad', '✖')} ${clean(ended.reason ?? `aborted by ${ended.endedBy}`)}`);
+  const restored = await followUndo(context, client, ended, stages);
+  throw new QuorateError('rollout-failed', `the rollout was stopped and ${undoneText(ended)}; ${sparedText(ended)}`, {
+    remedy: `${restored.text} Remove the cause, and make the change again.`,
+    details: { rollout: ended, restored: restored.routers },
+  });
+}
+
+export function undoneText({ kept }: StagedRollout): string {
+  return kept === undefined ? 'undone' : 'partly undone';
+}
+
+/** Warns about the changes that an undo had to keep, and says whether the routers of the stages accepted the undo. */
+export async function followUndo(
+  { out, signal }: Context,
+  client: ApiClient,
+  { position, stage, kept = [] }: StagedRollout,
+  stages: readonly (readonly string[])[],
+): Promise<{ readonly text: string; readonly routers: Rollout | null; readonly isConfirmed: boolean }> {
+  for (const cause of kept) out.warn(`not undone: ${clean(cause)}`);
+  if (position === null) return { text: 'Nothing had been written.', routers: null, isConfirmed: true };
+  const following = followWrite(client, {
+    position,
+    timeoutMs: restoredMaxMs,
+    signal,
+    routers: stages.slice(0, stage).flat(),
+  });
+  const outcome = await out.during('Waiting for the routers', following).catch(() => null);
+  if (outcome === null)
+    return { text: "The routers' reports cannot be read; see `quorate routers`.", routers: null, isConfirmed: false };
+  const { counts, unhealthy } = outcome.rollout;
+  const isConfirmed = outcome.result === 'settled' && counts.offline === 0 && unhealthy === undefined;
+  const sick = unhealthy === undefined ? '' : `; ${plural(unhealthy.count, 'router')} still unhealthy`;
+  const text = isConfirmed
+    ? `The previous state is confirmed by ${plural(counts.applied + counts.received, 'router')}.`
+    : `After the undo: ${clean(outcomeText(outcome.rollout))}${sick}. See \`quorate routers --offline\`.`;
+  return { text, routers: outcome.rollout, isConfirmed };
+}

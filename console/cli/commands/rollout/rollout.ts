@@ -1,0 +1,170 @@
+/** `quorate rollout`: shows a staged rollout, and continues, completes or undoes it from any machine. */
+import type { ApiClient } from '../../../../messaging/api-client.js';
+import { QuorateError } from '../../../../messaging/errors.js';
+import { namesText } from '../../../../messaging/rollout.js';
+import { isUnfinished, type RolloutView } from '../../../../messaging/schemas/stages.js';
+import { refuseReadOnly } from '../../../admin/read-only.js';
+import { plural } from '../../../presentation/format.js';
+import { progressText, sparedText, stageText } from '../../../presentation/stages.js';
+import { clean } from '../../../presentation/text.js';
+import { failureOf } from '../../../rollout/drive.js';
+import type { Unfinished } from '../../../rollout/start.js';
+import { clientSettings, watchSetting, yesSetting } from '../../config/common.js';
+import { formatDuration } from '../../config/setting.js';
+import { confirm } from '../../output/confirm.js';
+import { watch } from '../../output/watch.js';
+import { always, type CommandContext, defineCommand, defineGroup, inTarget } from '../command.js';
+import { takeBack } from '../model/take-back.js';
+import { prepareWait, waitForRouters, waitSettings } from '../routers/wait.js';
+import { withSession } from '../session.js';
+import { type Followed, followUndo, rolloutCommand, undoneText } from './follow.js';
+import { continueRollout } from './stages.js';
+
+const group = defineGroup({
+  path: ['rollout'],
+  summary: 'Show, continue, complete or undo a staged rollout',
+  description: 'A rollout is started with --stages, by `quorate apply` or by an edit of a config.',
+  examples: [{ comment: 'Start a rollout', line: 'quorate apply -f fleet/ --stages 1,25%,100% --bake 1m' }],
+});
+
+const statusCommand = defineCommand({
+  path: ['rollout', 'status'],
+  summary: 'Show the current or most recent staged rollout',
+  settings: { watch: watchSetting, ...clientSettings },
+  examples: [{ comment: 'Refresh every second', line: 'quorate rollout status --watch' }],
+  async run(context, given) {
+    return withSession(context, given, async ({ client }) => {
+      const { out, signal } = context;
+      const show = async () => {
+        const view = await client.request('rollout.get', { details: true });
+        return { json: view, lines: statusLines(context, view) };
+      };
+      if (given.watch) return watch(out, { signal, show });
+      const { json, lines } = await out.during('Asking the leader', show());
+      if (out.json) out.printJson(json);
+      else out.print(lines.join('\n'));
+    });
+  },
+});
+
+const resumeCommand = defineCommand({
+  path: ['rollout', 'resume'],
+  summary: 'Continue a rollout whose command has ended',
+  description:
+    'The plan is in the model, so the files are not needed. The bake time of the current stage starts again.',
+  changes: always,
+  settings: { waitTimeoutMs: waitSettings.waitTimeoutMs, ...clientSettings, yes: yesSetting },
+  examples: [{ comment: 'Continue, stage by stage', line: 'quorate rollout resume' }],
+  async run(context, given) {
+    return withSession(context, given, async ({ client }) => {
+      printCompleted(context, await continueRollout(context, client, await unfinished(client), given.waitTimeoutMs));
+    });
+  },
+});
+
+const promoteCommand = defineCommand({
+  path: ['rollout', 'promote'],
+  summary: 'Complete a rollout at once, without its remaining stages and bake times',
+  description: 'It then waits for the routers, as --wait does.',
+  changes: always,
+  settings: { waitTimeoutMs: waitSettings.waitTimeoutMs, ...clientSettings, yes: yesSetting },
+  examples: [{ comment: 'Give the change to all routers now', line: 'quorate rollout promote' }],
+  async run(context, given) {
+    return withSession(context, given, async ({ client, connection }) => {
+      const { out, signal } = context;
+      const { id, title, stage, stages } = (await unfinished(client)).rollout;
+      const rest = stages.slice(stage).reduce((sum, count) => sum + count, 0);
+      if (!given.yes) await refuseReadOnly(connection, given);
+      const purpose = `give ${clean(title)} to ${plural(rest, 'more router')} at once${inTarget(context)}`;
+      await confirm(out, { word: given.cluster, purpose, yes: given.yes, signal });
+      const waiting = { wait: true, undoOnReject: false, waitTimeoutMs: given.waitTimeoutMs };
+      await prepareWait(client, waiting);
+      const rollout = await client.request('rollout.end', { id, as: 'completed' });
+      if (rollout.state !== 'completed')
+        throw new QuorateError(
+          'rollout-failed',
+          `the rollout had already been stopped by ${rollout.endedBy}, and is undone`,
+        );
+      printCompleted(context, { rollout, routers: await waitForRouters(context, client, waiting, rollout.position) });
+    });
+  },
+});
+
+const abortCommand = defineCommand({
+  path: ['rollout', 'abort'],
+  summary: 'Stop a rollout, and undo all that it has written',
+  changes: always,
+  settings: { ...clientSettings, yes: yesSetting },
+  examples: [{ comment: 'Return the routers of the stages to the previous state', line: 'quorate rollout abort' }],
+  async run(context, given) {
+    return withSession(context, given, async ({ client }) => {
+      const { out } = context;
+      const { rollout: found, details } = await unfinished(client);
+      const rollout = await out.during('Undoing', client.request('rollout.end', { id: found.id, as: 'undone' }));
+      if (rollout.state === 'completed')
+        throw new QuorateError('not-cancellable', `the rollout had already been completed by ${rollout.endedBy}`, {
+          remedy: rollout.position === null ? 'See `quorate model history`.' : takeBack(context, rollout.position),
+        });
+      const restored = await followUndo(context, client, rollout, details.stages);
+      const mark = restored.isConfirmed && rollout.kept === undefined ? out.style('good', '✔') : ' ';
+      if (out.json) out.printJson({ rollout, routers: restored.routers });
+      else
+        out.print(
+          `${mark} The rollout of ${clean(rollout.title)} was ${undoneText(rollout)}${inTarget(context)}; ${sparedText(rollout)}.\n  ${restored.text}`,
+        );
+      return rollout.kept === undefined && !restored.routers?.counts.rejected ? 0 : 1;
+    });
+  },
+});
+
+export const rolloutCommands = [group, statusCommand, resumeCommand, promoteCommand, abortCommand];
+
+/** Prints the outcome of a rollout that is complete. `more` is added to the JSON. */
+export function printCompleted(context: CommandContext, { rollout, routers }: Followed, more: object = {}): void {
+  const { out } = context;
+  const { position, title } = rollout;
+  if (out.json) return out.printJson({ ...more, position, routers, rollout });
+  out.print(
+    `${routers === undefined ? ' ' : out.style('good', '✔')} The rollout of ${clean(title)} is complete${inTarget(context)}`,
+  );
+  if (position !== null) out.print(out.style('dim', `  ${takeBack(context, position)}`));
+}
+
+async function unfinished(client: ApiClient): Promise<Unfinished> {
+  const { rollout, details } = await client.request('rollout.get', { details: true });
+  if (rollout !== null && details !== undefined) return { rollout, details };
+  const last = rollout === null ? '' : `; that of ${rollout.title} was ${rollout.state} by ${rollout.endedBy}`;
+  throw new QuorateError('not-found', `there is no unfinished rollout${last}`, {
+    remedy: 'Past changes are listed by `quorate model history`.',
+  });
+}
+
+function statusLines(context: CommandContext, { rollout, driven, progress, details }: RolloutView): readonly string[] {
+  const { out } = context;
+  if (rollout === null) return ['There is no staged rollout.'];
+  const { state, stage, stages, reason, kept = [] } = rollout;
+  const at = stageText(stage, stages.length);
+  const head = `Rollout of ${out.style('bold', clean(rollout.title))} by ${rollout.startedBy}`;
+  if (state === 'completed') return [`${head}: completed by ${rollout.endedBy}`];
+  if (!isUnfinished(rollout))
+    return [
+      `${head}: ${undoneText(rollout)} at ${at}; ${sparedText(rollout)}`,
+      `  ${clean(reason ?? `aborted by ${rollout.endedBy}`)}`,
+      ...kept.map((cause) => `  not undone: ${clean(cause)}`),
+    ];
+  const rows = (details?.stages ?? []).map((routers, index) => {
+    const mark = index + 1 < stage ? out.style('good', '✔') : index + 1 === stage ? '▶' : ' ';
+    return `  ${mark} stage ${index + 1}: ${namesText(routers, routers.length)}`;
+  });
+  const how = state === 'undoing' ? 'being undone' : driven ? `running, ${at}` : `standing still at ${at}`;
+  const verbs = state === 'undoing' ? ['abort'] : ['resume', 'promote', 'abort'];
+  return [
+    `${head}: ${how}, bake time ${formatDuration(rollout.bakeMs)}`,
+    ...rows,
+    ...(progress === null ? [] : [`  ${clean(progressText(progress, driven))}`]),
+    ...(progress?.state === 'failed' ? [`  ${out.style('bad', '✖')} ${clean(failureOf(progress.routers))}`] : []),
+    ...(driven
+      ? []
+      : ['No command is driving it. Run one of these:', ...verbs.map((verb) => `  ${rolloutCommand(context, verb)}`)]),
+  ];
+}

@@ -1,0 +1,64 @@
+/** Rolls out the edits of `quorate model update` and `quorate model edit` in stages. */
+import type { ApiClient } from '../../../../messaging/api-client.js';
+import { type Edit, inputOfEdits, stepsOfEdits } from '../../../rollout/edit-plan.js';
+import { unfinishedRollout } from '../../../rollout/start.js';
+import type { SettingValues } from '../../config/setting.js';
+import { type CommandContext, usageError } from '../command.js';
+import { PlanView } from '../model/apply-view.js';
+import { printCompleted } from './rollout.js';
+import {
+  continueRollout,
+  refuseConflict,
+  StagedChange,
+  type Staging,
+  type stageSettings,
+  stagingOf,
+} from './stages.js';
+
+/**
+ * Returns the stages for updates of these kinds, or null. The default in the config file applies only if a config is
+ * among them, so that it never delays the disabling of a router.
+ * @throws QuorateError `usage`
+ */
+export function stagingOfEdits(
+  given: SettingValues<typeof stageSettings> & { readonly waitTimeoutMs: number | undefined },
+  kinds: readonly string[],
+): Staging | null {
+  const staging = stagingOf(given);
+  if (kinds.includes('config')) return staging;
+  if (given.stages == null) return null;
+  throw usageError(
+    `an edit of a ${kinds[0]} cannot be staged`,
+    'Give --undo-on-reject instead, or use `quorate apply`.',
+  );
+}
+
+/** Returns false, and writes nothing, if the edits change no config's data, or concern no router. */
+export async function rollOutEdits(
+  context: CommandContext,
+  client: ApiClient,
+  edits: readonly Edit[],
+  staging: Staging,
+): Promise<boolean> {
+  const { out, signal } = context;
+  const leader = await client.request('status.get', {}, { node: 'leader' });
+  const [unfinished, input] = [await unfinishedRollout(client, leader), inputOfEdits(edits)];
+  if (unfinished?.rollout.input === input) {
+    printCompleted(context, await continueRollout(context, client, unfinished, staging.timeoutMs));
+    return true;
+  }
+  const change = await out.during('Reading the model', stepsOfEdits(client, edits, signal));
+  const { steps, before, after } = change;
+  refuseConflict(context, unfinished, steps, false);
+  if (!steps.some(({ fields }) => fields.some(({ field }) => field === 'spec.data'))) return false;
+  const staged = await StagedChange.plan(context, client, leader, change, staging);
+  if (staged === null) return false;
+  refuseConflict(context, unfinished, steps, true);
+  const view = new PlanView({ steps, unchanged: 0, notes: [], after }, before);
+  if (!out.json) out.print([...view.lines(out), ...staged.lines()].join('\n'));
+  const followed = await staged.run(context, client, input);
+  const [{ kind = '', id = '' } = {}] = edits;
+  const { entity } = await client.request('model.get', { kind, id });
+  printCompleted(context, followed, edits.length === 1 ? { entity } : {});
+  return true;
+}

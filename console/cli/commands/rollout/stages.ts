@@ -1,0 +1,185 @@
+/** `--stages` and `--bake`, for the commands that can roll a change out in stages. */
+import * as z from 'zod';
+import type { ApiClient } from '../../../../messaging/api-client.js';
+import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
+import { namesText } from '../../../../messaging/rollout.js';
+import { bakeMsMax } from '../../../../messaging/schemas/stages.js';
+import type { NodeStatus } from '../../../../messaging/schemas/status.js';
+import type { Step } from '../../../model-files/apply-plan.js';
+import { keyOf } from '../../../model-files/read-model.js';
+import { formatCount, plural } from '../../../presentation/format.js';
+import { stageText } from '../../../presentation/stages.js';
+import { clean } from '../../../presentation/text.js';
+import { planStages, type StageInput, type StagePlan } from '../../../rollout/stage-plan.js';
+import { defaultBakeMs, parseStages, type StageSize } from '../../../rollout/stage-sizes.js';
+import { requireStages, startRollout, type Unfinished } from '../../../rollout/start.js';
+import { setting } from '../../config/common.js';
+import { durationMs, formatDuration, type SettingTable, type SettingValues } from '../../config/setting.js';
+import { type CommandContext, usageError } from '../command.js';
+import { allRouters } from '../routers/list.js';
+import { type Followed, followRollout, rolloutCommand } from './follow.js';
+
+/** Undefined if the setting is not given, and null for `none`. A YAML list is read like text with commas. */
+const stagesSchema = z
+  .unknown()
+  .transform((raw, context) => {
+    try {
+      return raw === undefined ? undefined : parseStages([raw].flat().map(String).join(','));
+    } catch (error) {
+      context.addIssue({ code: 'custom', message: `is not valid: ${toQuorateError(error).message}` });
+      return z.NEVER;
+    }
+  })
+  .optional();
+const bakeSchema = z.preprocess((raw) => (raw === 0 || raw === '0' ? '0s' : raw), durationMs(0, bakeMsMax)).optional();
+
+export const stageDefaults = {
+  defaultStages: setting({
+    key: 'rollout.stages',
+    placeholder: 'LIST',
+    group: 'Options',
+    describe: 'The stages of `apply` and of edits of configs, unless --stages is given',
+    schema: stagesSchema,
+  }),
+  defaultBakeMs: setting({
+    key: 'rollout.bake',
+    placeholder: 'TIME',
+    group: 'Options',
+    describe: 'The bake time, unless --bake is given',
+    schema: bakeSchema,
+  }),
+} as const satisfies SettingTable;
+
+export const stageSettings = {
+  stages: setting({
+    flag: 'stages',
+    placeholder: 'LIST',
+    group: 'Options',
+    describe: 'Roll the change out in stages: counts, percentages or selectors, such as 1,25%,100% or site=lab,50%',
+    defaultText: 'rollout.stages in the config file, else none',
+    schema: stagesSchema,
+  }),
+  bakeMs: setting({
+    flag: 'bake',
+    placeholder: 'TIME',
+    group: 'Options',
+    describe: 'How long the routers of each stage must stay connected and healthy',
+    defaultText: `rollout.bake in the config file, else ${formatDuration(defaultBakeMs)}`,
+    schema: bakeSchema,
+  }),
+  ...stageDefaults,
+} as const satisfies SettingTable;
+
+export interface Staging {
+  readonly sizes: readonly StageSize[];
+  readonly bakeMs: number;
+  readonly timeoutMs: number | undefined;
+}
+
+/**
+ * Returns the stages that the flags or the config file ask for, or null.
+ * @throws QuorateError `usage`
+ */
+export function stagingOf(
+  given: SettingValues<typeof stageSettings> & { readonly waitTimeoutMs: number | undefined },
+): Staging | null {
+  const sizes = given.stages === undefined ? given.defaultStages : given.stages;
+  if (sizes === undefined && given.bakeMs !== undefined)
+    throw usageError('--bake needs --stages', 'Add stages, such as --stages 1,25%,100%.');
+  if (sizes == null) return null;
+  return { sizes, bakeMs: given.bakeMs ?? given.defaultBakeMs ?? defaultBakeMs, timeoutMs: given.waitTimeoutMs };
+}
+
+/** Continues the rollout that an earlier run of the same command left unfinished. */
+export function continueRollout(
+  context: CommandContext,
+  client: ApiClient,
+  { rollout, details }: Unfinished,
+  timeoutMs: number | undefined,
+): Promise<Followed> {
+  const at = stageText(rollout.stage, rollout.stages.length);
+  context.out.note(`Continuing the rollout of ${clean(rollout.title)} at ${at}, with its own stages and bake time.`);
+  return followRollout(context, client, { rollout, stages: details.stages }, timeoutMs);
+}
+
+/** Refuses steps before any of them is written, if the unfinished rollout would refuse one, or if they need stages too. */
+export function refuseConflict(
+  context: CommandContext,
+  unfinished: Unfinished | null,
+  steps: readonly Step[],
+  needsStages: boolean,
+): void {
+  if (unfinished === null) return;
+  const locked = new Set(unfinished.details.entities);
+  const step = steps.find(({ entity }) => locked.has(keyOf(entity)));
+  if (step === undefined && !needsStages) return;
+  const what = `the unfinished rollout of ${unfinished.rollout.title} by ${unfinished.rollout.startedBy}`;
+  const message =
+    step === undefined
+      ? `a new rollout cannot start before ${what} has ended`
+      : `the ${step.kind} ${step.entity.name} is part of ${what}`;
+  throw new QuorateError('rollout-running', message, {
+    remedy: `Nothing was changed. See \`${rolloutCommand(context, 'status')}\`. Wait for that rollout, or end it with \`quorate rollout resume\`, \`promote\` or \`abort\`.`,
+  });
+}
+
+/** A change with its stages. */
+export class StagedChange {
+  readonly #steps: readonly Step[];
+  readonly #planned: StagePlan;
+  readonly #staging: Staging;
+
+  private constructor(steps: readonly Step[], planned: StagePlan, staging: Staging) {
+    this.#steps = steps;
+    this.#planned = planned;
+    this.#staging = staging;
+  }
+
+  /** Returns null if the change needs no stages. */
+  static async plan(
+    { out }: CommandContext,
+    client: ApiClient,
+    leader: NodeStatus,
+    change: Pick<StageInput, 'steps' | 'before' | 'after'>,
+    staging: Staging | null,
+  ): Promise<StagedChange | null> {
+    if (staging === null || change.steps.length === 0) return null;
+    const planned = planStages({ ...change, routers: await allRouters(client), sizes: staging.sizes });
+    if (planned === null) {
+      out.note('No stages: the change concerns no router that has connected.');
+      return null;
+    }
+    requireStages(leader);
+    return new StagedChange(change.steps, planned, staging);
+  }
+
+  lines(): readonly string[] {
+    const { plan, unstaged, unable, unhealthy } = this.#planned;
+    const sizes = plan.stages.map((routers) => formatCount(routers.length)).join(' + ');
+    const total = plan.stages.flat().length;
+    const names = unstaged.map(({ kind, entity }) => `${kind} ${clean(entity.name)}`);
+    const note = (listed: readonly string[], text: string) =>
+      listed.length === 0 ? [] : [`  ${text}: ${namesText(listed, listed.length)}`];
+    return [
+      `  ${plural(plan.stages.length, 'stage')} (${sizes} ${total === 1 ? 'router' : 'routers'}), bake time ${formatDuration(this.#staging.bakeMs)}`,
+      ...note(names, 'not staged, and written for all routers with the last stage'),
+      ...note(unable, 'in the last stage, because their programs do not take part in stages'),
+      ...note(unhealthy, 'unhealthy now; their stage fails unless the change corrects that'),
+    ];
+  }
+
+  json(): Record<string, unknown> {
+    const { plan, unstaged } = this.#planned;
+    return {
+      stages: plan.stages.map((routers) => ({ routers })),
+      unstaged: unstaged.map(({ kind, entity: { id, name } }) => ({ kind, id, name })),
+    };
+  }
+
+  /** @param input a hash of the command's input */
+  async run(context: CommandContext, client: ApiClient, input: string): Promise<Followed> {
+    const { bakeMs, timeoutMs } = this.#staging;
+    const rollout = await startRollout(client, this.#steps, this.#planned, { input, bakeMs });
+    return followRollout(context, client, { rollout, stages: this.#planned.plan.stages }, timeoutMs);
+  }
+}

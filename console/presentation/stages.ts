@@ -1,0 +1,24 @@
+/** Describes a staged rollout, for the command line and the console. Pure. */
+import { outcomeText } from '../../messaging/rollout.js';
+import type { StagedRollout, StageProgress } from '../../messaging/schemas/stages.js';
+import { formatDuration } from '../../messaging/util/words.js';
+import { plural } from './format.js';
+
+/** `stage 2 of 3`. A rollout that has not begun its first stage is shown as being at that stage. */
+export function stageText(stage: number, stages: number): string {
+  return `stage ${Math.max(1, stage)} of ${stages}`;
+}
+
+/** `1 applied, 1 offline (edge-9); baking, 42 s left` */
+export function progressText({ state, bakeLeftMs, routers }: StageProgress, isDriven = true): string {
+  const counts = outcomeText(routers);
+  if (state !== 'baking' || !isDriven) return counts;
+  if (bakeLeftMs === 0) return `${counts}; baked, waiting to hear from each router`;
+  return `${counts}; baking, ${formatDuration(Math.ceil(bakeLeftMs / 1_000) * 1_000)} left`;
+}
+
+/** `199 routers never had the change` */
+export function sparedText({ stages, stage }: StagedRollout): string {
+  const spared = stages.slice(stage).reduce((sum, count) => sum + count, 0);
+  return spared === 0 ? 'it had reached its last stage' : `${plural(spared, 'router')} never had the change`;
+}

@@ -1,0 +1,46 @@
+/** Plans the rollout of updates that an operator has made by hand, on the command line or in the console. */
+import { createHash } from 'node:crypto';
+import type { ApiClient } from '../../messaging/api-client.js';
+import { canonicalJson } from '../../messaging/entity-hash.js';
+import { withoutNext } from '../../messaging/kinds/config.js';
+import type { EntityPatch } from '../../messaging/schemas/model.js';
+import type { Step } from '../model-files/apply-plan.js';
+import { entityRules } from '../model-files/entity-rules.js';
+import { Planner } from '../model-files/planner.js';
+import { readModel } from '../model-files/read-model.js';
+import { fieldChanges } from '../presentation/field-changes.js';
+import type { StageInput } from './stage-plan.js';
+
+export interface Edit {
+  readonly kind: string;
+  readonly id: string;
+  readonly version?: number | undefined;
+  readonly patch: EntityPatch;
+}
+
+/** The hash by which a command that is run again recognises its rollout. The version changes with every stage. */
+export function inputOfEdits(edits: readonly Edit[]): string {
+  const described = edits.map(({ kind, id, patch }) => [kind, id, patch]);
+  return createHash('sha256').update(canonicalJson(described)).digest('hex').slice(0, 32);
+}
+
+/** @throws QuorateError if a controller would refuse an edit */
+export async function stepsOfEdits(
+  client: ApiClient,
+  edits: readonly Edit[],
+  signal: AbortSignal,
+): Promise<Pick<StageInput, 'steps' | 'before' | 'after'>> {
+  const { entities, status } = await readModel({ client, kinds: [], signal });
+  const before = entities.map(withoutNext);
+  const planner = new Planner(await entityRules(status, new Set(edits.map(({ kind }) => kind))), before);
+  const steps: Step[] = [];
+  for (const { kind, id, version, patch } of edits) {
+    const held = planner.get(kind, id) ?? (await client.request('model.get', { kind, id })).entity;
+    const entity = planner.tryUpdate(held, patch, version);
+    const fields = fieldChanges(held, entity);
+    if (fields.length === 0) continue;
+    planner.put(entity);
+    steps.push({ type: 'updated', kind, entity, before: held, fields });
+  }
+  return { steps, before, after: planner.all() };
+}

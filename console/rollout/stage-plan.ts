@@ -1,0 +1,223 @@
+/**
+ * Divides the steps of a change into stages. Pure.
+ *
+ * - New data of a config that several routers refer to is *shared*: routers get it in their stage, through `spec.next`.
+ * - A change of a router, or of a config that only one router refers to, is written in that router's stage.
+ * - New configs and config types concern nobody until something refers to them, so they are written first.
+ * - Everything else reaches all routers at once, and is written with the last stage.
+ */
+import { QuorateError } from '../../messaging/errors.js';
+import { configIdsOf, typeOfConfig } from '../../messaging/kinds/config.js';
+import { findKind } from '../../messaging/kinds/index.js';
+import type { Entity } from '../../messaging/schemas/model.js';
+import type { RouterView } from '../../messaging/schemas/router.js';
+import { type PlannedWrite, type RolloutPlan, refuseLargePlan } from '../../messaging/schemas/stages.js';
+import { patchOf, type Step } from '../model-files/apply-plan.js';
+import { Concerned } from '../model-files/concerned.js';
+import { keyOf } from '../model-files/read-model.js';
+import type { StageSize } from './stage-sizes.js';
+
+export interface StageInput {
+  readonly steps: readonly Step[];
+  /** The whole model before and after the steps. */
+  readonly before: readonly Entity[];
+  readonly after: readonly Entity[];
+  readonly routers: readonly RouterView[];
+  readonly sizes: readonly StageSize[];
+}
+
+export interface StagePlan {
+  readonly plan: RolloutPlan;
+  /** The steps that reach several routers at once, with the last stage. */
+  readonly unstaged: readonly Step[];
+  /** Online routers that get the change last, because their programs cannot take part in stages. */
+  readonly unable: readonly string[];
+  /** Online routers whose health check already fails. */
+  readonly unhealthy: readonly string[];
+}
+
+type Placement =
+  | { readonly type: 'first' | 'last' }
+  | { readonly type: 'own'; readonly router: string }
+  | { readonly type: 'shared'; readonly routers: readonly string[] };
+
+interface Placed {
+  readonly step: Step;
+  readonly placement: Placement;
+  readonly concerned: ReadonlySet<string>;
+}
+
+/**
+ * Returns null if the steps concern no router that has ever connected, so that there is nothing to protect.
+ * @throws QuorateError `check-failed` if no router can confirm the first stage, or `too-large`
+ */
+export function planStages(input: StageInput): StagePlan | null {
+  const placed = placeSteps(input);
+  const views = new Map(input.routers.map((view) => [view.id, view]));
+  const all = [...new Set(placed.flatMap(({ concerned }) => [...concerned]))].sort(byNumbers);
+  if (!all.some((id) => views.has(id))) return null;
+  const staged = Map.groupBy(
+    placed.flatMap((each) => stagedRouters(each.placement).map((router) => ({ router, ...each }))),
+    ({ router }) => router,
+  );
+  const canTakePart = (id: string): boolean => {
+    const types = views.get(id)?.applied?.configTypes ?? [];
+    const needed = staged.get(id)?.filter(({ placement }) => placement.type === 'shared') ?? [];
+    return (
+      views.get(id)?.applied !== undefined && needed.every(({ step }) => types.includes(typeOfConfig(step.entity)))
+    );
+  };
+  const online = all.filter((id) => views.get(id)?.online === true);
+  const affected = online.filter((id) => staged.has(id));
+  if (!(affected.length > 0 ? affected : online).some(canTakePart))
+    throw nobodyConfirms(online.length, affected.length);
+  const unhealthy = online.filter((id) => views.get(id)?.applied?.health?.healthy === false);
+  const changesOf = (id: string): string =>
+    (staged.get(id) ?? []).flatMap(({ step, placement }) => (placement.type === 'shared' ? step.entity.id : [])).join();
+  const sick = new Set(unhealthy);
+  const able = affected.filter(canTakePart);
+  const candidates = [false, true].flatMap((isSick) =>
+    interleaved(
+      able.filter((id) => sick.has(id) === isSick),
+      changesOf,
+    ),
+  );
+  const away = all.filter((id) => staged.has(id) && views.get(id)?.online !== true && canTakePart(id));
+  const stages = chooseStages(input, all, candidates, away);
+  const writes = assignStages(placed, stages);
+  const plan = { stages, writes };
+  refuseLargePlan(plan);
+  const early = new Set(stages.slice(0, -1).flat());
+  const isUnstaged = ({ placement, concerned }: Placed): boolean =>
+    placement.type === 'shared'
+      ? !placement.routers.some((id) => early.has(id))
+      : placement.type === 'last' && concerned.size > 0;
+  return {
+    plan,
+    unstaged: placed.filter(isUnstaged).map(({ step }) => step),
+    unable: affected.filter((id) => !canTakePart(id)),
+    unhealthy,
+  };
+}
+
+const byNumbers = new Intl.Collator('en', { numeric: true }).compare;
+
+function stagedRouters(placement: Placement): readonly string[] {
+  return placement.type === 'shared' ? placement.routers : placement.type === 'own' ? [placement.router] : [];
+}
+
+function placeSteps({ steps, before, after }: StageInput): readonly Placed[] {
+  const [was, will] = [new Concerned(before), new Concerned(after)];
+  const references = after.flatMap((router) =>
+    router.kind === 'router' ? configIdsOf(router).map((id) => ({ id, router: router.id })) : [],
+  );
+  const holders = Map.groupBy(references, ({ id }) => id);
+  return steps.map((step) => {
+    const { type, kind, entity } = step;
+    const concerned = new Set([
+      ...(step.before === null ? [] : was.routersOf(step.before)),
+      ...(type === 'deleted' ? [] : will.routersOf(entity)),
+    ]);
+    const place = (placement: Placement): Placed => ({ step, placement, concerned });
+    if (type === 'deleted') return place({ type: 'last' });
+    if (kind === 'router') return place({ type: 'own', router: entity.id });
+    if (type === 'created') return place({ type: kind === 'config' || kind === 'configType' ? 'first' : 'last' });
+    const routers = kind === 'config' ? (holders.get(entity.id)?.map(({ router }) => router) ?? []) : [];
+    const [router] = routers;
+    if (router !== undefined && concerned.size === 1) return place({ type: 'own', router });
+    const changesData = step.fields.some(({ field }) => field === 'spec.data');
+    return place(router !== undefined && changesData ? { type: 'shared', routers } : { type: 'last' });
+  });
+}
+
+/** Takes one router of each group in turn, so that even a small stage tries as many different changes as it can. */
+function interleaved(ids: readonly string[], groupOf: (id: string) => string): readonly string[] {
+  return [...Map.groupBy(ids, groupOf).values()]
+    .flatMap((group) => group.map((id, turn) => ({ id, turn })))
+    .sort((one, other) => one.turn - other.turn)
+    .map(({ id }) => id);
+}
+
+/**
+ * @param candidates the online routers that can confirm a stage, in the order in which they are chosen
+ * @param away the offline routers that could. Only a selector puts them into an early stage.
+ */
+function chooseStages(
+  { sizes, after }: StageInput,
+  all: readonly string[],
+  candidates: readonly string[],
+  away: readonly string[],
+): string[][] {
+  const entities = new Map(after.flatMap((entity) => (entity.kind === 'router' ? [[entity.id, entity]] : [])));
+  const taken = new Set<string>();
+  const stages: string[][] = [];
+  for (const size of candidates.length === 0 ? [] : sizes) {
+    const free = candidates.filter((id) => !taken.has(id));
+    let stage: string[];
+    if (size.type === 'selector') {
+      const matches = (id: string): boolean => [entities.get(id) ?? []].flat().some(size.selects);
+      if (stages.length === 0 ? !free.some(matches) : ![...entities.keys()].some(matches))
+        throw selectsNobody(size.text, stages.length === 0);
+      stage = [...free, ...(stages.length === 0 ? [] : away.filter((id) => !taken.has(id)))].filter(matches);
+    } else {
+      const wanted = size.type === 'count' ? size.amount : Math.ceil((all.length * size.amount) / 100);
+      stage = free.slice(0, Math.max(0, wanted - taken.size));
+    }
+    for (const id of stage) taken.add(id);
+    if (stage.length > 0) stages.push(stage);
+  }
+  const rest = all.filter((id) => !taken.has(id));
+  return rest.length > 0 ? [...stages, rest] : stages;
+}
+
+/** Gives each step its stage. A step never comes before an earlier step that it depends on. */
+function assignStages(placed: readonly Placed[], stages: readonly (readonly string[])[]): PlannedWrite[] {
+  const stageOfRouter = new Map(stages.flatMap((routers, at) => routers.map((id) => [id, at + 1] as const)));
+  /** The stage in which an entity was last written, was created, or gave up a name. */
+  const [written, created, freed] = [new Map<string, number>(), new Map<string, number>(), new Map<string, number>()];
+  return placed.map(({ step, placement }): PlannedWrite => {
+    const { type, kind, entity, before, fields } = step;
+    const own = placement.type === 'own' ? stageOfRouter.get(placement.router) : undefined;
+    const references = findKind(kind)?.references(entity.spec) ?? [];
+    const stage = Math.max(
+      placement.type === 'first' ? 1 : (own ?? stages.length),
+      written.get(keyOf(entity)) ?? 1,
+      freed.get(`${kind}/${entity.name}`) ?? 1,
+      ...references.map((reference) => created.get(keyOf(reference)) ?? 1),
+    );
+    written.set(keyOf(entity), stage);
+    if (before === null) created.set(keyOf(entity), stage);
+    else if (type === 'deleted' || before.name !== entity.name) freed.set(`${kind}/${before.name}`, stage);
+    const { id, name, tags, spec } = entity;
+    const patch = type === 'created' ? { name, tags, spec } : type === 'updated' ? patchOf(fields) : {};
+    return {
+      stage,
+      type,
+      kind,
+      id,
+      version: before?.version,
+      patch,
+      ...(placement.type === 'shared' && { shared: true }),
+    };
+  });
+}
+
+function nobodyConfirms(online: number, affected: number): QuorateError {
+  const cause =
+    online === 0
+      ? 'none of the routers that it concerns is online'
+      : affected === 0
+        ? 'none of the routers that it concerns reports what it applies'
+        : 'none of the online routers that it concerns takes its config through `onConfig` or the agent';
+  return new QuorateError('check-failed', `no router can confirm the first stage of this change: ${cause}`, {
+    remedy:
+      'Nothing was changed. See `quorate routers`. To give the change to all routers at once, add `--stages none`.',
+  });
+}
+
+function selectsNobody(selector: string, isFirst: boolean): QuorateError {
+  const what = isFirst ? 'no online router that the change concerns and that can confirm it' : 'no router';
+  return new QuorateError('check-failed', `the stage ${selector} selects ${what}`, {
+    remedy: 'Nothing was changed. Try the selector with `quorate routers -l SELECTOR`, or give other stages.',
+  });
+}

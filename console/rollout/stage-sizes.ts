@@ -1,0 +1,47 @@
+/** Parses the value of `--stages`, such as `1,25%,100%` or `site=lab,50%`. Pure. */
+import { QuorateError } from '../../messaging/errors.js';
+import { stagesMax } from '../../messaging/schemas/stages.js';
+import { parseSelector, type Selector } from '../presentation/selector.js';
+
+/** Counts and percentages include the routers of earlier stages. A selector adds the routers that it matches. */
+export type StageSize = { readonly text: string } & (
+  | { readonly type: 'count' | 'percent'; readonly amount: number }
+  | { readonly type: 'selector'; readonly selects: Selector }
+);
+
+export const defaultBakeMs = 30_000;
+
+/**
+ * Returns the stages before the last one, which always has all remaining routers. Returns null for `none`.
+ * @throws QuorateError `usage`
+ */
+export function parseStages(text: string): readonly StageSize[] | null {
+  if (/^(none|off|false)$/i.test(text.trim())) return null;
+  const sizes = text.split(/,(?![^(]*\))/).map((item) => parseSize(item.trim()));
+  const last = sizes.at(-1);
+  const early = last?.type === 'percent' && last.amount === 100 ? sizes.slice(0, -1) : sizes;
+  if (early.length >= stagesMax) throw refusal(`there are more than ${stagesMax} stages`);
+  for (const [at, size] of sizes.entries()) {
+    const before = sizes.slice(0, at).findLast(({ type }) => type === size.type);
+    if (before?.type !== 'selector' && size.type !== 'selector' && before !== undefined && before.amount >= size.amount)
+      throw refusal(`the stage ${size.text} is not larger than ${before.text}; each size includes the earlier stages`);
+  }
+  return early;
+}
+
+function parseSize(text: string): StageSize {
+  if (text === '') throw refusal('a stage is empty');
+  if (!/^[-+\d.\s]+%?$/.test(text))
+    return { type: 'selector', text, selects: parseSelector(text.replaceAll('&', ',')) };
+  const [type, amount] = text.endsWith('%')
+    ? (['percent', Number(text.slice(0, -1))] as const)
+    : (['count', Number(text)] as const);
+  if (amount > 0 && (type === 'percent' ? amount <= 100 : Number.isSafeInteger(amount))) return { type, text, amount };
+  throw refusal(`the stage ${text} is neither a number of routers nor a percentage up to 100%`);
+}
+
+function refusal(message: string): QuorateError {
+  return new QuorateError('usage', message, {
+    remedy: 'List counts, percentages or selectors, such as 1,25%,100% or site=lab,50%. `none` turns stages off.',
+  });
+}

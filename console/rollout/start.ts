@@ -1,0 +1,42 @@
+/** Finds an unfinished rollout, and starts a new one. */
+import type { ApiClient } from '../../messaging/api-client.js';
+import { QuorateError } from '../../messaging/errors.js';
+import { newRequestId } from '../../messaging/identifiers.js';
+import { isUnfinished, type RolloutView, type StagedRollout } from '../../messaging/schemas/stages.js';
+import type { NodeStatus } from '../../messaging/schemas/status.js';
+import type { Step } from '../model-files/apply-plan.js';
+import { plural } from '../presentation/format.js';
+import type { StagePlan } from './stage-plan.js';
+
+export interface Unfinished extends Required<Pick<RolloutView, 'details'>> {
+  readonly rollout: StagedRollout;
+}
+
+/** Asks only a leader whose status shows a rollout, so this works with earlier releases and their credentials. */
+export async function unfinishedRollout(client: ApiClient, leader: NodeStatus): Promise<Unfinished | null> {
+  if (leader.rollout === undefined) return null;
+  const { rollout, details } = await client.request('rollout.get', { details: true });
+  return rollout !== null && details !== undefined && isUnfinished(rollout) ? { rollout, details } : null;
+}
+
+/** @throws QuorateError `gate-closed` */
+export function requireStages({ gates }: NodeStatus): void {
+  if (gates.includes('staged-rollouts')) return;
+  throw new QuorateError('gate-closed', 'stages need the feature staged-rollouts, which is not enabled yet', {
+    remedy: 'Nothing was changed. Upgrade all controllers, or give `--stages none`.',
+  });
+}
+
+export function startRollout(
+  client: ApiClient,
+  steps: readonly Step[],
+  { plan }: StagePlan,
+  given: { readonly input: string; readonly bakeMs: number },
+): Promise<StagedRollout> {
+  // The rollout is named after a shared config if it has one, because that is the change that the stages protect from.
+  const shared = plan.writes.findIndex((write) => write.shared === true);
+  const step = steps[Math.max(0, shared)];
+  const more = steps.length > 1 ? ` and ${plural(steps.length - 1, 'other change')}` : '';
+  const title = `${step?.kind} ${step?.entity.name}${more}`;
+  return client.request('rollout.start', { id: newRequestId(), title, plan, ...given });
+}

@@ -1,0 +1,127 @@
+/** A staged rollout: its plan, its record in the model, and the leader's view of its current stage. */
+
+import * as z from 'zod';
+import { QuorateError } from '../errors.js';
+import { positionSchema } from '../position.js';
+import { formatCount } from '../util/words.js';
+import { entityIdSchema, entityKindSchema, entityPatchSchema } from './model.js';
+import { rolloutSchema } from './rollout.js';
+
+export const stagesMax = 20;
+export const bakeMsMax = 86_400_000;
+/** Maximum size of a plan as JSON. It leaves room for the record in the same log entry. */
+const planBytesMax = 480 * 1024;
+
+export const plannedWriteSchema = z.object({
+  /** The stage that makes this write, counted from 1. */
+  stage: z.int().min(1),
+  type: z.enum(['created', 'updated', 'deleted']),
+  kind: entityKindSchema,
+  id: entityIdSchema,
+  /** The version that the entity must have when the rollout starts. Absent for a new entity. */
+  version: z.int().min(1).optional(),
+  /** The changes. For a new entity, its whole content; for a deletion, empty. */
+  patch: entityPatchSchema,
+  /** Set for a shared config whose new data the routers of earlier stages get through `spec.next`. */
+  shared: z.boolean().optional(),
+});
+export type PlannedWrite = z.infer<typeof plannedWriteSchema>;
+
+export const rolloutPlanSchema = z.object({
+  /** The routers that each stage adds. */
+  stages: z.array(z.array(entityIdSchema)).min(1).max(stagesMax),
+  /** The writes of one stage are made in this order. */
+  writes: z.array(plannedWriteSchema).min(1),
+});
+export type RolloutPlan = z.infer<typeof rolloutPlanSchema>;
+
+/** @throws QuorateError `too-large` */
+export function refuseLargePlan(plan: RolloutPlan): void {
+  const bytes = Buffer.byteLength(JSON.stringify(plan));
+  if (bytes <= planBytesMax) return;
+  throw new QuorateError(
+    'too-large',
+    `the changes of this rollout have ${formatCount(bytes)} bytes; the limit is ${formatCount(planBytesMax)}`,
+    { remedy: 'Nothing was changed. Roll out the files in several parts, or give `--stages none`.' },
+  );
+}
+
+export const rolloutStartSchema = z.object({
+  /** Identifies the rollout, and the command of its writes in the history. */
+  id: z.uuid(),
+  /** What is rolled out, such as `config web`. */
+  title: z.string().min(1).max(300),
+  /** A hash of the command's input, by which the same command recognises its rollout. */
+  input: z.string().max(64),
+  /** How long the routers of a stage must stay connected and healthy. */
+  bakeMs: z.number().min(0).max(bakeMsMax),
+  plan: rolloutPlanSchema,
+});
+
+export const stagedRolloutSchema = z.object({
+  id: z.string(),
+  title: z.string(),
+  input: z.string(),
+  bakeMs: z.number(),
+  /** Counts the writes of this record, for compare-and-set. */
+  revision: z.int(),
+  state: z.enum(['running', 'undoing', 'completed', 'undone']),
+  startedBy: z.string(),
+  startedAt: z.number(),
+  /** Number of routers that each stage adds. */
+  stages: z.array(z.int()),
+  /** The newest stage that has begun, or 0. */
+  stage: z.int(),
+  /** The newest stage whose writes are complete, or 0. */
+  written: z.int(),
+  /** Position of the newest write, including those of an undo. Null before the first. */
+  position: positionSchema.nullable(),
+  /** The routers that were offline when their stage began. They are not waited for. */
+  offline: z.array(z.string()),
+  /** The operator who ended the rollout, or began to undo it. */
+  endedBy: z.string().optional(),
+  /** Why the rollout was undone. */
+  reason: z.string().optional(),
+  /** The first changes that the undo could not revert, each with the cause. */
+  kept: z.array(z.string()).optional(),
+});
+export type StagedRollout = z.infer<typeof stagedRolloutSchema>;
+
+export function isUnfinished({ state }: Pick<StagedRollout, 'state'>): boolean {
+  return state === 'running' || state === 'undoing';
+}
+
+export const stageProgressSchema = z.object({
+  /**
+   * `waiting` until every router has applied the change and is healthy, then `baking`. `passed` once the bake time is
+   * over and every router has been heard from again. `failed` if a router rejected the change, is lost or is unhealthy.
+   */
+  state: z.enum(['waiting', 'baking', 'passed', 'failed']),
+  bakeLeftMs: z.number(),
+  /** The routers of the stages so far. `unhealthy` lists only those that have applied the change. */
+  routers: rolloutSchema,
+});
+export type StageProgress = z.infer<typeof stageProgressSchema>;
+
+export const rolloutViewSchema = z.object({
+  /** The current rollout, or else the most recent one. Null if there was none since the last restore. */
+  rollout: stagedRolloutSchema.nullable(),
+  /** Whether a command is driving the rollout. If none is, the rollout stays where it is. */
+  driven: z.boolean(),
+  /** Null unless the rollout is running, and the writes of its stage are complete. */
+  progress: stageProgressSchema.nullable(),
+  /** The routers of each stage, and the entities that the rollout changes as `KIND/ID`. Only with `details`. */
+  details: z.object({ stages: z.array(z.array(z.string())), entities: z.array(z.string()) }).optional(),
+});
+export type RolloutView = z.infer<typeof rolloutViewSchema>;
+
+/** An unfinished rollout, in the leader's status. */
+export const rolloutSummarySchema = z.object({
+  title: z.string(),
+  startedBy: z.string(),
+  undoing: z.boolean(),
+  stage: z.int(),
+  stages: z.int(),
+  driven: z.boolean(),
+});
+export type RolloutSummary = z.infer<typeof rolloutSummarySchema>;

@@ -1,0 +1,100 @@
+/**
+ * The state machine's side of a staged rollout. It stores the record and the plan, allows one unfinished rollout at a
+ * time, and decides which writes conflict with it. It never advances a rollout: an operator's command does.
+ */
+import { keyTags } from '../../messaging/revocation.js';
+import { isUnfinished, type PlannedWrite, type StagedRollout } from '../../messaging/schemas/stages.js';
+import { type EntityCommand, type RolloutPutCommand, subjectOf } from './commands.js';
+import type { ModelStore, RecordBucket } from './store.js';
+
+/** The only key of the buckets `rollout` and `rolloutPlan`. */
+export const rolloutKey = 'current';
+/** A restore ends a rollout by dropping the records of these buckets. */
+export const rolloutBuckets: readonly string[] = ['rollout', 'rolloutPlan', 'rolloutLock'] satisfies RecordBucket[];
+
+export interface RolloutRefusal {
+  readonly code: 'rollout-running' | 'version-mismatch' | 'invalid-entity';
+  readonly message: string;
+}
+
+export function unfinishedRollout(store: Pick<ModelStore, 'record'>): StagedRollout | null {
+  const rollout = store.record('rollout', rolloutKey);
+  return rollout !== undefined && isUnfinished(rollout) ? rollout : null;
+}
+
+export function lockKeyOf({ kind, id }: { readonly kind: string; readonly id: string }): string {
+  return `${kind}/${id}`;
+}
+
+/**
+ * The id that a write must carry to count as the rollout's own. It changes when the undo begins, so a delayed write of
+ * a stage cannot follow the undo.
+ */
+export function writerOf({ id, state }: StagedRollout): string {
+  return state === 'undoing' ? `undo_${id}` : id;
+}
+
+/** Starts a rollout, or writes the next revision of its record. */
+export function putRollout(store: ModelStore, { rollout, plan }: RolloutPutCommand): RolloutRefusal | undefined {
+  const stored = store.record('rollout', rolloutKey);
+  if (plan === null) {
+    if (stored?.id !== rollout.id || stored.revision + 1 !== rollout.revision)
+      return { code: 'version-mismatch', message: `the rollout of ${rollout.title} was changed in the meantime` };
+  } else {
+    if (stored?.id === rollout.id) return undefined;
+    if (stored !== undefined && isUnfinished(stored))
+      return {
+        code: 'rollout-running',
+        message: `the rollout of ${stored.title} by ${stored.startedBy} is unfinished`,
+      };
+    const writes = Map.groupBy(plan.writes, lockKeyOf);
+    const outdated = [...writes.values()].find(([first]) => first !== undefined && !isCurrent(store, first))?.[0];
+    if (outdated !== undefined)
+      return {
+        code: 'version-mismatch',
+        message: `the ${outdated.kind} ${outdated.id} was changed after the rollout was planned`,
+      };
+    store.putRecord('rolloutPlan', rolloutKey, plan);
+    for (const key of writes.keys()) store.putRecord('rolloutLock', key, {});
+  }
+  store.putRecord('rollout', rolloutKey, rollout);
+  if (isUnfinished(rollout)) return undefined;
+  store.deleteRecord('rolloutPlan', rolloutKey);
+  for (const { key } of store.records('rolloutLock')) store.deleteRecord('rolloutLock', key);
+  return undefined;
+}
+
+function isCurrent(store: ModelStore, { kind, id, version }: PlannedWrite): boolean {
+  return store.get(kind, id)?.version === version;
+}
+
+/** Returns the refusal of a write that conflicts with the unfinished rollout, or that belongs to one that has ended. */
+export function rolloutConflict(
+  store: Pick<ModelStore, 'record'>,
+  rollout: StagedRollout | null,
+  command: EntityCommand,
+): RolloutRefusal | undefined {
+  const subject = subjectOf(command);
+  if (command.rollout !== undefined) {
+    if (rollout !== null && writerOf(rollout) === command.rollout) return undefined;
+    return { code: 'version-mismatch', message: 'the rollout was ended in the meantime' };
+  }
+  // Only the undo of a single write of a past rollout can set this field. No command would ever remove it again.
+  if (subject.kind === 'config' && subject.spec?.['next'] != null)
+    return {
+      code: 'invalid-entity',
+      message: `the config ${subject.id} cannot return to the middle of a rollout; undo the whole rollout instead`,
+    };
+  if (rollout === null || changesKeys(command) || store.record('rolloutLock', lockKeyOf(subject)) === undefined)
+    return undefined;
+  return {
+    code: 'rollout-running',
+    message: `the ${subject.kind} ${subject.id} is part of an unfinished rollout by ${rollout.startedBy}`,
+  };
+}
+
+/** The enrolment and the revocation of a router must never wait for a rollout. */
+function changesKeys(command: EntityCommand): boolean {
+  if (command.type !== 'update' || command.kind !== 'router') return false;
+  return Object.keys(command.patch.tags ?? {}).some((tag) => keyTags.includes(tag));
+}

@@ -1,0 +1,105 @@
+/**
+ * Judges the current stage of a rollout by the routers' reports. The judgement exists only in the leader's memory, and
+ * only while a command keeps asking for it. A change of leader or a pause of the command therefore restarts the bake
+ * time.
+ */
+import { hasReached, unhealthyOf } from '../../../messaging/rollout.js';
+import { type LostRouter, type Rollout, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
+import type { StagedRollout, StageProgress } from '../../../messaging/schemas/stages.js';
+import type { Progress } from '../routers/index.js';
+
+/** A command that has not asked for this long no longer drives its rollout. */
+const drivenForMs = 10_000;
+/** How long a rejection must last if the router does not report its retries. Routers of 0.3.0 retry after a second. */
+const unreportedRetryMs = 3_000;
+/** Routers normally report without being asked. After this time, the leader prompts those that have not. */
+const promptAfterMs = 1_000;
+
+export class StageWatch {
+  /** Identifies the rollout, its stage and the leadership. */
+  readonly #key: string;
+  readonly #beganAtMs: number;
+  /** The sessions of routers that had ended before this watch began. */
+  readonly #endedBefore: WeakSet<object>;
+  #askedAtMs: number;
+  #rejectedSinceMs: number | undefined;
+  #bakingSinceMs: number | undefined;
+  /** When each router had last been heard as the bake time ended. */
+  #heardAtEnd: ReadonlyMap<string, number> | undefined;
+
+  constructor(key: string, routers: Iterable<Progress>, nowMs: number) {
+    this.#key = key;
+    this.#beganAtMs = nowMs;
+    this.#askedAtMs = nowMs;
+    this.#endedBefore = new WeakSet([...routers].flatMap(({ ended }) => ended));
+  }
+
+  isDriven(nowMs: number): boolean {
+    return nowMs - this.#askedAtMs < drivenForMs;
+  }
+
+  covers(key: string, nowMs: number): boolean {
+    return key === this.#key && this.isDriven(nowMs);
+  }
+
+  asked(nowMs: number): void {
+    this.#askedAtMs = nowMs;
+  }
+
+  shouldPrompt(nowMs: number): boolean {
+    return nowMs - this.#beganAtMs >= promptAfterMs;
+  }
+
+  /** The routers that have restarted during this watch, or are offline although they were online for their stage. */
+  lostAmong(routers: readonly Progress[], { offline }: StagedRollout): readonly LostRouter[] {
+    const excused = new Set(offline);
+    return routers.flatMap(({ id, presence, ended }): LostRouter[] => {
+      const cause = ended.find((session) => !this.#endedBefore.has(session))?.cause;
+      if (cause !== undefined) return [{ router: id, cause }];
+      return presence === 'offline' && !excused.has(id) ? [{ router: id, cause: 'offline' }] : [];
+    });
+  }
+
+  /**
+   * @param outcome the state of the routers of the stages so far
+   * @returns the progress, and the routers that must be heard from before the stage can pass
+   */
+  judge(
+    { bakeMs }: StagedRollout,
+    outcome: Rollout,
+    routers: readonly Progress[],
+    nowMs: number,
+  ): { readonly progress: StageProgress; readonly unheard: readonly string[] } {
+    const online = routers.filter(({ presence }) => presence === 'online');
+    // The health of a router that is still pending may be the very fault that the change corrects.
+    const reached = online.filter(({ applied }) => hasReached(applied?.position ?? null, outcome.position));
+    const judged = { ...outcome, unhealthy: unhealthyOf(reached, rolloutListedMax) };
+    const verdict = this.#verdict(judged, nowMs);
+    this.#bakingSinceMs = verdict === 'good' ? (this.#bakingSinceMs ?? nowMs) : undefined;
+    const bakeLeftMs = Math.max(0, Math.ceil((this.#bakingSinceMs ?? nowMs) + bakeMs - nowMs));
+    const result = (state: StageProgress['state'], unheard: readonly string[] = []) => ({
+      progress: { state, bakeLeftMs, routers: judged },
+      unheard,
+    });
+    if (verdict !== 'good' || bakeLeftMs > 0) {
+      this.#heardAtEnd = undefined;
+      return result(verdict === 'good' ? 'baking' : verdict);
+    }
+    if (bakeMs === 0) return result('passed');
+    // A router that has died counts as online for three more heartbeats, so its silence proves nothing.
+    const heardAtEnd = this.#heardAtEnd ?? new Map(online.map(({ id, heardAt }) => [id, heardAt]));
+    this.#heardAtEnd = heardAtEnd;
+    const unheard = online.filter(({ id, heardAt }) => heardAt === heardAtEnd.get(id)).map(({ id }) => id);
+    return result(unheard.length === 0 ? 'passed' : 'baking', unheard);
+  }
+
+  #verdict({ counts, rejections, unhealthy }: Rollout, nowMs: number): 'good' | 'waiting' | 'failed' {
+    this.#rejectedSinceMs = counts.rejected > 0 ? (this.#rejectedSinceMs ?? nowMs) : undefined;
+    const hasLasted = nowMs - (this.#rejectedSinceMs ?? nowMs) >= unreportedRetryMs;
+    if (counts.lost !== undefined || rejections.some(({ final }) => final ?? hasLasted)) return 'failed';
+    if (counts.rejected > 0) return 'waiting';
+    if (unhealthy !== undefined) return 'failed';
+    const isConfirmed = counts.applied + counts.received + (counts.superseded ?? 0) > 0 || counts.offline === 0;
+    return counts.pending === 0 && isConfirmed ? 'good' : 'waiting';
+  }
+}

@@ -1,0 +1,165 @@
+/**
+ * Makes the writes of one stage of a rollout, and of its undo. They are ordinary changes with request ids that follow
+ * from the plan, so another leader or another command can repeat them safely.
+ */
+import { isRetryable, QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { nthRequestId } from '../../../messaging/identifiers.js';
+import { configIdsOf, type NextData, nextOfConfig } from '../../../messaging/kinds/config.js';
+import { isJsonMap } from '../../../messaging/kinds/document.js';
+import { withoutField } from '../../../messaging/kinds/kind.js';
+import { keyTags, revokedTag } from '../../../messaging/revocation.js';
+import type { PlannedWrite, RolloutPlan, StagedRollout } from '../../../messaging/schemas/stages.js';
+import {
+  type EntityCommand,
+  type ModelStore,
+  prepareCreate,
+  prepareDelete,
+  prepareUpdate,
+  type Stamp,
+  subjectOf,
+  writerOf,
+} from '../../model/index.js';
+import { partOfStamp } from './entity-writes.js';
+import { changesBack, firstOf } from './past-changes.js';
+import { needsSchemaCheck, type SchemaChecks } from './schema-checks.js';
+import { planUndo } from './undo.js';
+
+export interface StageWriteParts {
+  readonly model: ModelStore;
+  readonly schemas: SchemaChecks;
+  /** Proposes a command that has passed `schemas`, and throws if the state machine refuses it. */
+  readonly write: (command: EntityCommand) => Promise<unknown>;
+}
+
+/** Maximum number of writes in flight. */
+const underWayMax = 256;
+const keptListedMax = 20;
+
+/** Converts a planned write to a command. The entity is locked, so the command expects no version. */
+export function commandOf({ type, kind, id, patch }: PlannedWrite, stamp: Stamp): EntityCommand {
+  if (type === 'deleted') return prepareDelete({ kind, id }, stamp);
+  if (type === 'updated') return prepareUpdate({ kind, id, patch }, stamp);
+  const { name = '', spec = {} } = patch;
+  const tags = Object.entries(patch.tags ?? {}).filter((tag): tag is [string, string] => tag[1] !== null);
+  return prepareCreate({ kind, id, name, tags: Object.fromEntries(tags), spec }, stamp);
+}
+
+export class StageWrites {
+  readonly #parts: StageWriteParts;
+  readonly #rollout: StagedRollout;
+  readonly #plan: RolloutPlan;
+  readonly #author: Pick<Stamp, 'at' | 'by'>;
+
+  constructor(parts: StageWriteParts, rollout: StagedRollout, plan: RolloutPlan, author: Pick<Stamp, 'at' | 'by'>) {
+    this.#parts = parts;
+    this.#rollout = rollout;
+    this.#plan = plan;
+    this.#author = author;
+  }
+
+  /** Makes the writes of all stages up to the current one that are not complete yet. */
+  async writeStage(): Promise<void> {
+    const { stage, written } = this.#rollout;
+    const due = this.#plan.writes.flatMap((planned, at) =>
+      planned.stage > written && planned.stage <= stage ? [this.#commandAt(planned, at)] : [],
+    );
+    // Each batch has one kind, because the check of a config needs its type in the model.
+    let batch: EntityCommand[] = [];
+    for (const command of due) {
+      if (batch.length === underWayMax || subjectOf(batch[0] ?? command).kind !== subjectOf(command).kind) {
+        await this.#writeAll(batch);
+        batch = [];
+      }
+      batch.push(command);
+    }
+    await this.#writeAll(batch);
+    // This follows the other writes, which may have changed the configs that a router refers to.
+    if (stage < this.#plan.stages.length) await this.#widen();
+  }
+
+  /** Reverts the writes so far. Returns the changes that had to stay, each with the cause. */
+  async undo(): Promise<readonly string[]> {
+    const { model, write } = this.#parts;
+    const kept: string[] = [];
+    const keep = (error: unknown): void => {
+      if (isRetryable(error)) throw error;
+      kept.push(toQuorateError(error).message);
+    };
+    const commands = (await this.#inverses().catch(keep)) ?? [];
+    const revert = async (command: EntityCommand): Promise<unknown> => {
+      const router = command.type === 'delete' && command.kind === 'router' && model.get('router', command.id);
+      if (!router || !keyTags.some((tag) => Object.hasOwn(router.tags, tag)))
+        return write(this.#keepingRevocation(command));
+      throw new QuorateError('still-referenced', `the new router ${router.name} stays, because it records keys`);
+    };
+    for (let from = 0; from < commands.length; from += underWayMax)
+      await Promise.all(commands.slice(from, from + underWayMax).map((command) => revert(command).catch(keep)));
+    // The staged data must go even if the journal no longer has the rollout's writes.
+    for (const [at, { id, shared }] of this.#plan.writes.entries())
+      if (shared === true && model.get('config', id)?.spec['next'] !== undefined)
+        await write(this.#setNext(id, null, at));
+    return kept.slice(0, keptListedMax);
+  }
+
+  async #inverses(): Promise<readonly EntityCommand[]> {
+    const { model, schemas } = this.#parts;
+    const row = await firstOf(changesBack(model, { requestText: this.#rollout.id }));
+    if (row === undefined && this.#rollout.position === null) return [];
+    // The entities are locked, so a later change can only be that of a router's keys, which the undo leaves alone.
+    const params = { change: row?.requestId ?? this.#rollout.id, only: false, overwrite: Number.MAX_SAFE_INTEGER };
+    return (await planUndo(model, params, this.#stamp(1), schemas)).commands;
+  }
+
+  #commandAt(planned: PlannedWrite, at: number): EntityCommand {
+    const command = this.#keepingRevocation(commandOf(planned, this.#stamp(at + 1)));
+    if (planned.shared !== true || command.type !== 'update') return command;
+    return { ...command, patch: { ...command.patch, spec: { ...command.patch.spec, next: null } } };
+  }
+
+  /** A router that was revoked during the rollout must stay disabled. */
+  #keepingRevocation(command: EntityCommand): EntityCommand {
+    if (command.type !== 'update' || command.kind !== 'router' || command.patch.spec === undefined) return command;
+    if (this.#parts.model.get('router', command.id)?.tags[revokedTag] === undefined) return command;
+    return { ...command, patch: { ...command.patch, spec: withoutField(command.patch.spec, 'disabled') } };
+  }
+
+  /** Gives the new data of each shared config to its routers in the stages so far. */
+  async #widen(): Promise<void> {
+    const { model, schemas, write } = this.#parts;
+    const references = this.#plan.stages
+      .slice(0, this.#rollout.stage)
+      .flat()
+      .flatMap((router) => configIdsOf(model.get('router', router) ?? { spec: {} }).map((id) => ({ id, router })));
+    const holders = Map.groupBy(references, ({ id }) => id);
+    const commands: EntityCommand[] = [];
+    for (const [at, planned] of this.#plan.writes.entries()) {
+      const [config, data] = [planned.shared && model.get('config', planned.id), planned.patch.spec?.['data']];
+      const routers = holders.get(planned.id)?.map(({ router }) => router) ?? [];
+      if (!config || !isJsonMap(data) || routers.length === (nextOfConfig(config)?.routers.length ?? 0)) continue;
+      await schemas.checked(model, commandOf(planned, this.#stamp(1)));
+      commands.push(this.#setNext(planned.id, { data, routers }, at));
+    }
+    await Promise.all(commands.map(write));
+  }
+
+  /** Each stage has its own range of request numbers, after those of the planned writes. */
+  #setNext(id: string, next: NextData | null, at: number): EntityCommand {
+    const stamp = this.#stamp((this.#rollout.stage + 1) * this.#plan.writes.length + at + 1);
+    return { type: 'update', ...stamp, kind: 'config', id, version: null, patch: { spec: { next } } };
+  }
+
+  async #writeAll(commands: readonly EntityCommand[]): Promise<void> {
+    const { model, schemas, write } = this.#parts;
+    const open = commands.filter(({ requestId }) => (model.outcomeOf(requestId)?.type ?? 'refused') === 'refused');
+    const checked = await Promise.all(
+      open.map((each) => (needsSchemaCheck(each) ? schemas.checked(model, each) : each)),
+    );
+    await Promise.all(checked.map(write));
+  }
+
+  #stamp(number: number): Stamp {
+    const rollout = writerOf(this.#rollout);
+    const requestId = nthRequestId(rollout, number);
+    return { ...this.#author, requestId, partOf: number === 1 ? undefined : partOfStamp(requestId, rollout), rollout };
+  }
+}

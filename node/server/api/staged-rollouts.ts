@@ -1,0 +1,260 @@
+/**
+ * Answers the verbs `rollout.*`. The leader makes the writes of a stage when it is asked to, and reports how the routers
+ * fare. It never moves a rollout by itself, so a rollout stands still if its command is killed.
+ */
+import { QuorateError } from '../../../messaging/errors.js';
+import { comparable } from '../../../messaging/position.js';
+import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
+import { type Rollout, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
+import {
+  isUnfinished,
+  type RolloutPlan,
+  type RolloutSummary,
+  type RolloutView,
+  refuseLargePlan,
+  type StagedRollout,
+  type StageProgress,
+} from '../../../messaging/schemas/stages.js';
+import { readBarrier, refusalOf } from '../../member/callers/requests.js';
+import type { Clock } from '../../member/clock.js';
+import type { ProposalOutcome, Replica } from '../../member/replica.js';
+import { encodeCommand, lockKeyOf, type ModelStore, rolloutKey, unfinishedRollout } from '../../model/index.js';
+import { lastChangeOf } from '../../model/transition.js';
+import type { RouterReports } from '../routers/index.js';
+import { metaOf } from './past-changes.js';
+import type { Rollouts } from './rollouts.js';
+import { StageWatch } from './stage-watch.js';
+import { commandOf, type StageWriteParts, StageWrites } from './stage-writes.js';
+
+/** What a request needs of the running controller. */
+export interface Leading extends Omit<StageWriteParts, 'model'> {
+  readonly replica: Replica;
+  readonly reports: RouterReports;
+  readonly rollouts: Rollouts;
+  /** The operator who made the request. */
+  readonly by: string;
+}
+
+export class StagedRollouts {
+  readonly #storage: { readonly model: ModelStore };
+  readonly #clock: Clock;
+  #watch: StageWatch | undefined;
+  #plan: { readonly id: string; readonly plan: RolloutPlan } | undefined;
+  /** Requests that change the rollout run one at a time, so that a retry does not compete with its first attempt. */
+  #queue: Promise<unknown> = Promise.resolve();
+
+  constructor({ storage, clock }: { readonly storage: { readonly model: ModelStore }; readonly clock: Clock }) {
+    this.#storage = storage;
+    this.#clock = clock;
+  }
+
+  summary(): RolloutSummary | undefined {
+    const rollout = unfinishedRollout(this.#storage.model);
+    if (rollout === null) return undefined;
+    const { title, startedBy, state, stage, stages } = rollout;
+    return { title, startedBy, undoing: state === 'undoing', stage, stages: stages.length, driven: this.#isDriven() };
+  }
+
+  start(leading: Leading, { plan, ...given }: ApiParsedParams<'rollout.start'>): Promise<StagedRollout> {
+    return this.#inTurn(leading, async () => {
+      if (this.#storage.model.record('gate', 'staged-rollouts') === undefined)
+        throw new QuorateError('gate-closed', 'stages need the feature staged-rollouts, which is not enabled yet');
+      const [startedBy, startedAt] = [leading.by, this.#clock.now()];
+      checkPlan(plan);
+      for (const planned of plan.writes) commandOf(planned, { requestId: given.id, at: startedAt, by: startedBy });
+      const stages = plan.stages.map((routers) => routers.length);
+      const begun = { revision: 1, state: 'running', stage: 0, written: 0, position: null } as const;
+      const rollout = await this.#put(leading, { ...given, ...begun, startedBy, startedAt, stages, offline: [] }, plan);
+      this.#beginWatch(leading, rollout);
+      return rollout;
+    });
+  }
+
+  advance(leading: Leading, { id, stage }: ApiParsedParams<'rollout.advance'>): Promise<StagedRollout> {
+    return this.#inTurn(leading, async () => {
+      const rollout = this.#named(id);
+      if (rollout.state !== 'running' || stage < rollout.stage) return rollout;
+      if (stage > Math.min(rollout.written + 1, rollout.stages.length))
+        throw new QuorateError('invalid-request', `stage ${stage} is not the next stage of the rollout`);
+      return this.#writeThrough(leading, rollout, stage);
+    });
+  }
+
+  end(leading: Leading, { id, as, reason }: ApiParsedParams<'rollout.end'>): Promise<StagedRollout> {
+    return this.#inTurn(leading, async () => {
+      let rollout = this.#named(id);
+      if (!isUnfinished(rollout)) return rollout;
+      const endedBy = leading.by;
+      if (as === 'completed' && rollout.state === 'running') {
+        rollout = await this.#writeThrough(leading, rollout, rollout.stages.length);
+        return this.#update(leading, rollout, { state: 'completed', endedBy });
+      }
+      if (rollout.state === 'running')
+        rollout = await this.#update(leading, rollout, { state: 'undoing', endedBy, reason });
+      const kept = await this.#writesOf(leading, rollout).undo();
+      const position = rollout.stage === 0 ? null : this.#position();
+      return this.#update(leading, rollout, { state: 'undone', position, ...(kept.length > 0 && { kept: [...kept] }) });
+    });
+  }
+
+  async view(leading: Leading, { drives, details }: ApiParsedParams<'rollout.get'>): Promise<RolloutView> {
+    await readBarrier(leading.replica);
+    const rollout = this.#storage.model.record('rollout', rolloutKey) ?? null;
+    if (rollout === null || !isUnfinished(rollout)) return { rollout, driven: false, progress: null };
+    const { stages, writes } = this.#planOf(rollout);
+    const isWritten = rollout.state === 'running' && rollout.stage > 0 && rollout.written === rollout.stage;
+    const progress = isWritten ? await this.#progress(leading, rollout, drives) : null;
+    const more = details ? { details: { stages, entities: writes.map(lockKeyOf) } } : {};
+    return { rollout, driven: this.#isDriven(), progress, ...more };
+  }
+
+  async #writeThrough(leading: Leading, given: StagedRollout, stage: number): Promise<StagedRollout> {
+    let rollout = given;
+    this.#beginWatch(leading, { ...rollout, stage });
+    if (stage > rollout.stage) {
+      const present = [...leading.reports.progress()].filter(({ presence }) => presence !== 'offline');
+      const online = new Set(present.map(({ id }) => id));
+      const added = this.#planOf(rollout).stages.slice(rollout.stage, stage).flat();
+      const offline = [...rollout.offline, ...added.filter((id) => !online.has(id))];
+      rollout = await this.#update(leading, rollout, { stage, offline });
+    }
+    if (rollout.written === stage) return rollout;
+    await this.#writesOf(leading, rollout).writeStage();
+    this.#watch?.asked(this.#clock.monotonicMs());
+    return this.#update(leading, rollout, { written: stage, position: this.#position() });
+  }
+
+  async #progress(leading: Leading, rollout: StagedRollout, drives: boolean): Promise<StageProgress> {
+    const { reports } = leading;
+    const nowMs = this.#clock.monotonicMs();
+    const key = this.#keyOf(leading, rollout);
+    const watch = this.#watch?.covers(key, nowMs) ? this.#watch : new StageWatch(key, reports.progress(), nowMs);
+    if (drives) {
+      this.#watch = watch;
+      watch.asked(nowMs);
+    }
+    const ids = new Set(this.#planOf(rollout).stages.slice(0, rollout.stage).flat());
+    // A router that is disabled, perhaps by this very rollout, is refused by the controllers. It is not lost.
+    for (const { id, presence } of reports.progress())
+      if (presence !== 'online' && ids.has(id) && this.#storage.model.get('router', id)?.spec['disabled'] === true)
+        ids.delete(id);
+    const current = () => [...reports.progress()].filter(({ id }) => ids.has(id));
+    const routers = current();
+    const outcome = await this.#outcome(
+      leading,
+      rollout,
+      ids,
+      watch.lostAmong(routers, rollout),
+      drives && watch.shouldPrompt(nowMs),
+    );
+    const { progress, unheard } = watch.judge(rollout, withUnknown(outcome, ids, routers, rollout), current(), nowMs);
+    if (drives) reports.prompt(unheard);
+    return progress;
+  }
+
+  async #outcome(
+    { rollouts, reports }: Leading,
+    rollout: StagedRollout,
+    ids: ReadonlySet<string>,
+    lost: NonNullable<Readonly<Rollout['lost']>>,
+    prompt: boolean,
+  ): Promise<Rollout> {
+    const gone = new Set(lost.map(({ router }) => router));
+    // After a migration or a recovery, rejections can no longer be traced to the rollout's writes, so all of them count.
+    const position =
+      rollout.position !== null && comparable(rollout.position, this.#position()) ? rollout.position : undefined;
+    const routers = [...ids].filter((id) => !gone.has(id));
+    const outcome = await rollouts.rollout(reports, {
+      position,
+      allRejections: position === undefined,
+      prompt,
+      routers,
+    });
+    if (lost.length === 0) return outcome;
+    return { ...outcome, counts: { ...outcome.counts, lost: lost.length }, lost: lost.slice(0, rolloutListedMax) };
+  }
+
+  #beginWatch(leading: Leading, rollout: StagedRollout): void {
+    this.#watch = new StageWatch(this.#keyOf(leading, rollout), leading.reports.progress(), this.#clock.monotonicMs());
+  }
+
+  #keyOf({ replica }: Leading, { id, stage }: StagedRollout): string {
+    return [id, stage, replica.leadership().term, this.#position().timeline.id].join(' ');
+  }
+
+  #isDriven(): boolean {
+    return this.#watch?.isDriven(this.#clock.monotonicMs()) === true;
+  }
+
+  #position() {
+    return lastChangeOf(metaOf(this.#storage.model));
+  }
+
+  #named(id: string): StagedRollout {
+    const rollout = this.#storage.model.record('rollout', rolloutKey);
+    if (rollout?.id === id) return rollout;
+    throw new QuorateError('not-found', `there is no rollout ${id}`, { remedy: 'See `quorate rollout status`.' });
+  }
+
+  #planOf({ id }: StagedRollout): RolloutPlan {
+    const plan = this.#plan?.id === id ? this.#plan.plan : this.#storage.model.record('rolloutPlan', rolloutKey);
+    if (plan === undefined) throw new QuorateError('not-found', `the rollout ${id} has ended`);
+    this.#plan = { id, plan };
+    return plan;
+  }
+
+  #writesOf({ schemas, write, by }: Leading, rollout: StagedRollout): StageWrites {
+    const parts = { model: this.#storage.model, schemas, write };
+    return new StageWrites(parts, rollout, this.#planOf(rollout), { at: this.#clock.now(), by });
+  }
+
+  #inTurn<Result>({ replica }: Leading, work: () => Promise<Result>): Promise<Result> {
+    const result = this.#queue.then(() => readBarrier(replica)).then(work);
+    this.#queue = result.catch(() => undefined);
+    return result;
+  }
+
+  #update(leading: Leading, rollout: StagedRollout, changes: Partial<StagedRollout>): Promise<StagedRollout> {
+    return this.#put(leading, { ...rollout, ...changes, revision: rollout.revision + 1 }, null);
+  }
+
+  async #put({ replica }: Leading, rollout: StagedRollout, plan: RolloutPlan | null): Promise<StagedRollout> {
+    // A migration fails if an entry is applied while it copies the model.
+    if (this.#storage.model.meta()?.writesPausedBy !== undefined) throw new QuorateError('paused');
+    const data = encodeCommand({ type: 'rollout.put', rollout, plan });
+    const proposed = await new Promise<ProposalOutcome>((resolve) => replica.propose(data, resolve));
+    if (!proposed.ok) throw proposed.error;
+    if (proposed.entry.outcome.type !== 'rollout') throw refusalOf(proposed.entry.outcome);
+    return this.#named(rollout.id);
+  }
+}
+
+/** @throws QuorateError `too-large` | `invalid-request` */
+function checkPlan(plan: RolloutPlan): void {
+  refuseLargePlan(plan);
+  const last = plan.stages.length;
+  const wrong = plan.writes.find(
+    ({ stage, shared, kind, type }) =>
+      stage > last || (shared && (stage < last || kind !== 'config' || type !== 'updated')),
+  );
+  if (wrong !== undefined)
+    throw new QuorateError('invalid-request', `the write of the ${wrong.kind} ${wrong.id} does not fit the stages`);
+}
+
+/** Counts as pending the routers that were online for their stage, and that this leader has not heard of yet. */
+function withUnknown(
+  outcome: Rollout,
+  ids: ReadonlySet<string>,
+  known: readonly { readonly id: string }[],
+  { offline }: StagedRollout,
+): Rollout {
+  const accounted = new Set([...known.map(({ id }) => id), ...offline]);
+  const unknown = [...ids].filter((id) => !accounted.has(id));
+  const { counts } = outcome;
+  return {
+    ...outcome,
+    counts: { ...counts, pending: counts.pending + unknown.length, offline: counts.offline - unknown.length },
+    pending: [...outcome.pending, ...unknown].slice(0, rolloutListedMax),
+    offline: outcome.offline.filter((id) => accounted.has(id)),
+  };
+}
