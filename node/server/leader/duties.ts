@@ -82,7 +82,7 @@ export class LeaderDuties {
 
   /** Compares the models of the members now. A difference raises an alarm. */
   compareModelsNow(): void {
-    this.#modelWatch.compareNow();
+    this.#modelWatch.requested();
   }
 
   /** Stops the duties when leadership is lost or the member stops. */
@@ -96,6 +96,7 @@ export class LeaderDuties {
 
   close(): void {
     this.stop();
+    this.#modelWatch.close();
     this.#stopListening();
   }
 

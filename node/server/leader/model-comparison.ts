@@ -1,8 +1,8 @@
 /**
  * The leader compares the members' models on a schedule, and immediately when it suspects a difference. A difference
- * raises an alarm, which is cleared only by a comparison that includes all members. The alarm is persisted, and a
- * former leader keeps it until the next leader has raised it too, so that neither a restart nor an election makes the
- * cluster look healthy.
+ * raises an alarm, which is cleared only by a comparison that includes all members. Neither a restart nor an election
+ * may make the cluster look healthy, so the alarm is persisted, a former leader keeps it until the next leader has
+ * raised it too, and followers remember it in case the leader dies.
  */
 
 import { type ModelComparison, minorityOf } from '../../../messaging/model-comparison.js';
@@ -25,6 +25,9 @@ export class ModelWatch {
   readonly #context: Context;
   readonly #parts: ModelWatchParts;
   #cancel: (() => void) | undefined;
+  #isClosed = false;
+  /** The alarm in the last status of the leader, while this controller follows. */
+  #alarmOfLeader: Alarm | undefined;
   #comparing = false;
   /** Whether a comparison was requested while another was running. */
   #isAskedAgain = false;
@@ -44,6 +47,8 @@ export class ModelWatch {
   start(): void {
     this.stop();
     this.#unverified.forgetOld();
+    if (this.#alarmOfLeader !== undefined) this.#raise(this.#alarmOfLeader);
+    this.#alarmOfLeader = undefined;
     this.#next(this.#isAlarmed ? 0 : this.#soonMs);
   }
 
@@ -54,6 +59,12 @@ export class ModelWatch {
     if (this.#comparing) return;
     this.#cancel();
     this.#next(0);
+  }
+
+  /** Compares now at an operator's request. Members that the comparison misses are compared again soon. */
+  requested(): void {
+    for (const node of this.#members()) this.#unverified.add(node);
+    this.compareNow();
   }
 
   membersChanged(): void {
@@ -78,8 +89,13 @@ export class ModelWatch {
     const leads = this.#cancel !== undefined;
     this.#unverified.heard(status);
     if (!this.#comparing && this.#unverified.isDue(status)) this.compareNow();
-    const found = node === this.#context.nodeId ? undefined : alarms.find(({ code }) => code === alarmKey);
-    if (found !== undefined && !leads && raft?.role === 'leader') this.#clear();
+    const isOwn = node === this.#context.nodeId;
+    const found = isOwn ? undefined : alarms.find(({ code }) => code === alarmKey);
+    // Ignore a leader of an earlier term. Otherwise two former leaders could each leave the alarm to the other.
+    if (!leads && !isOwn && raft?.role === 'leader' && raft.term >= this.#context.storage.raft.hardState().term) {
+      this.#alarmOfLeader = found;
+      if (found !== undefined) this.#clear();
+    }
     if (found !== undefined && leads && !this.#isAlarmed) {
       this.#raise(found);
       this.compareNow();
@@ -92,6 +108,12 @@ export class ModelWatch {
   stop(): void {
     this.#cancel?.();
     this.#cancel = undefined;
+  }
+
+  /** Call this before the storage is closed. The result of a running comparison is then dropped. */
+  close(): void {
+    this.stop();
+    this.#isClosed = true;
   }
 
   get #isAlarmed(): boolean {
@@ -120,10 +142,11 @@ export class ModelWatch {
       void this.#compare(members, cancel).then((missed) => {
         ended(missed);
         this.#comparing = false;
+        if (this.#isAskedAgain) return this.compareNow();
         // Schedule nothing if the schedule was stopped or restarted during the comparison.
         if (this.#cancel !== cancel) return;
         const isInDoubt = this.#isAlarmed || this.#suspects.size > 0;
-        this.#next(this.#isAskedAgain ? 0 : isInDoubt ? this.#soonMs : this.#everyMs);
+        this.#next(isInDoubt ? this.#soonMs : this.#everyMs);
       });
     });
     this.#cancel = cancel;
@@ -139,7 +162,9 @@ export class ModelWatch {
         return [];
       }
       const comparison = await compare(members);
-      if (this.#cancel === cancel) this.#judge(comparison);
+      // A difference counts even if leadership was lost meanwhile. The next leader takes the alarm over.
+      const isMember = !this.#isClosed && this.#members().includes(this.#context.nodeId);
+      if (this.#cancel === cancel || (isMember && comparison.groups.length > 1)) this.#judge(comparison);
       return comparison.missing.map(({ node }) => node);
     } catch (error) {
       log.warn('models-not-compared', 'the models of the members could not be compared', {

@@ -15,9 +15,9 @@ import { fakeContext, type Given } from '../../support/context.js';
 
 const members = ['n1', 'n2', 'n3'];
 
-function statusOf(node: string, { incarnation = 1, alarm = '', role = 'follower' } = {}): NodeStatus {
+function statusOf(node: string, { incarnation = 1, alarm = '', role = 'follower', term = 2 } = {}): NodeStatus {
   const alarms = alarm === '' ? [] : [{ code: alarm, severity: 'error', message: alarm, remedy: '', since: 0 }];
-  const changes = { incarnation, alarms, held: { entities: 1 }, raft: { role, leader: 'n1' } };
+  const changes = { incarnation, alarms, held: { entities: 1 }, raft: { role, term, leader: 'n1' } };
   return { ...nodeStatus(node, 'member', null), ...changes } as NodeStatus;
 }
 
@@ -33,9 +33,14 @@ function watchOf(hashes: Record<string, string>, notes: Notes = {}) {
   };
   const clock = { ...systemClock, after, monotonicMs: () => time.now() };
   const seen = { comparisons: 0, logCodes: [] as string[], events: [] as unknown[] };
+  const comparisons = { takeMs: 0 };
   const meta = { ...metaAt(5), configuration: initialConfiguration(members) };
   const storage: Given<Context['storage']> = {
-    raft: { notes: () => notes, note: (changes) => void Object.assign(notes, changes) },
+    raft: {
+      notes: () => notes,
+      note: (changes) => void Object.assign(notes, changes),
+      hardState: () => ({ term: 2, vote: '', commit: 5 }),
+    },
     model: { meta: () => meta },
   };
   const context = fakeContext({
@@ -48,11 +53,13 @@ function watchOf(hashes: Record<string, string>, notes: Notes = {}) {
   const watch = new ModelWatch(context, {
     compare: async () => {
       seen.comparisons++;
-      const groups = Map.groupBy(Object.keys(hashes), (node) => hashes[node] ?? '');
+      const answering = { ...hashes };
+      if (comparisons.takeMs > 0) await new Promise<void>((resolve) => after(comparisons.takeMs, resolve));
+      const groups = Map.groupBy(Object.keys(answering), (node) => answering[node] ?? '');
       return {
         position: statusOf('n1').position,
         groups: [...groups].map(([sha256, nodes]) => ({ sha256, nodes })),
-        missing: members.filter((node) => !(node in hashes)).map((node) => ({ node, reason: 'away' })),
+        missing: members.filter((node) => !(node in answering)).map((node) => ({ node, reason: 'away' })),
       };
     },
   });
@@ -61,7 +68,7 @@ function watchOf(hashes: Record<string, string>, notes: Notes = {}) {
     await time.pass(1_000);
   };
   const isAlarmed = (): boolean => alarms.list().some(({ code }) => code === 'model-differs');
-  return { watch, time, notes, seen, hear, isAlarmed };
+  return { watch, time, notes, seen, comparisons, hear, isAlarmed };
 }
 
 /** A leader that has found the models equal, after which the model of n3 has changed unnoticed. */
@@ -142,6 +149,65 @@ test('a new leader takes over the alarm model-differs, and ends it only when all
   hashes['n3'] = 'a';
   await time.pass(30_000);
   t.false(isAlarmed());
+});
+
+test('a new leader raises the alarm model-differs of a leader that has died, unless that leader had cleared it', async (t) => {
+  for (const [lastAlarm, expected] of [
+    ['model-differs', true],
+    ['', false],
+  ] as const) {
+    const { watch, hear, isAlarmed } = watchOf({ n1: 'a', n3: 'a' });
+    await hear(statusOf('n2', { role: 'leader', alarm: 'model-differs' }));
+    await hear(statusOf('n2', { role: 'leader', alarm: lastAlarm }));
+    t.false(isAlarmed());
+    watch.start();
+    await hear(statusOf('n3'));
+    t.is(isAlarmed(), expected);
+  }
+});
+
+test('a former leader does not hand the alarm model-differs back to the leader of an earlier term', async (t) => {
+  const { hear, isAlarmed } = watchOf({}, { modelsDiffer: { message: 'n3 differs', remedy: '' } });
+  await hear(statusOf('n2', { role: 'leader', alarm: 'model-differs', term: 1 }));
+  t.true(isAlarmed());
+});
+
+test('a difference is reported even if leadership is lost during the comparison, but not after the member has stopped', async (t) => {
+  for (const [end, expected] of [
+    ['stop', true],
+    ['close', false],
+  ] as const) {
+    const { watch, time, comparisons, isAlarmed } = await afterUnseenChange();
+    comparisons.takeMs = 2_000;
+    watch.compareNow();
+    await time.pass(1_000);
+    watch[end]();
+    await time.pass(2_000);
+    t.is(isAlarmed(), expected, end);
+  }
+});
+
+test('a comparison that is requested while one from an earlier term is running follows that one', async (t) => {
+  const { watch, time, hashes, comparisons, isAlarmed } = await afterUnseenChange();
+  hashes['n3'] = 'a';
+  comparisons.takeMs = 2_000;
+  watch.compareNow();
+  await time.pass(1_000);
+  watch.start();
+  hashes['n3'] = 'b';
+  watch.compareNow();
+  await time.pass(5_000);
+  t.true(isAlarmed());
+});
+
+test('a comparison that an operator has requested is repeated if it missed a member', async (t) => {
+  const { watch, time, hear, hashes, isAlarmed } = await afterUnseenChange();
+  delete hashes['n3'];
+  watch.requested();
+  await time.pass(2_000);
+  hashes['n3'] = 'b';
+  await hear(statusOf('n3'));
+  t.true(isAlarmed());
 });
 
 test('a follower has diverged if it has committed an entry that its leader lacks', (t) => {

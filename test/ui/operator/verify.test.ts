@@ -5,7 +5,7 @@ import test from 'ava';
 import Database from 'better-sqlite3';
 import type { ClusterEvent } from '../../../messaging/index.js';
 import { callQuorate } from '../../support/cli.js';
-import { startCluster, type TestCluster } from '../../support/cluster.js';
+import { startCluster, steadyLeader, type TestCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 import { startLoad } from '../../system/e2e/load.js';
 import { writeEntities } from './directories.js';
@@ -14,7 +14,7 @@ let cluster: TestCluster;
 const timeoutMs = 300_000;
 
 test.before(async () => {
-  cluster = await startCluster({ controllers: 3, env: { QUORATE_COMPARE_EVERY: '1h' } });
+  cluster = await startCluster({ controllers: 3, nodeArguments: steadyLeader, env: { QUORATE_COMPARE_EVERY: '1h' } });
   await writeEntities(cluster, 20);
 });
 
@@ -119,11 +119,17 @@ test.serial('a member with one changed row is named by verify, the alarm and the
   t.deepEqual(told.differing, [victim]);
   t.is(told.agreeing.length, 2);
 
-  const raised = new RegExp(`^${await cluster.leader()}: the model of ${victim} differs from that of`);
-  await cluster.waitUntil(() => alarms().some((alarm) => raised.test(alarm)), 'the alarm');
-  t.is(events[0]?.message?.includes(`the model of ${victim} differs`), true);
+  const raised = `the model of ${victim} differs from that of`;
+  await eventually(
+    async () => {
+      const leader = await cluster.leader();
+      return alarms().some((alarm) => alarm.startsWith(`${leader}: ${raised}`));
+    },
+    { what: 'the alarm of the leader', timeoutMs: 90_000 },
+  );
+  const event = await eventually(() => events.find(({ message }) => message?.includes(raised)), { what: 'the event' });
   t.deepEqual(
-    events[0]?.peers?.map((peer) => peer.id),
+    event.peers?.map((peer) => peer.id),
     [victim],
   );
 
