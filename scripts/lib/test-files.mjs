@@ -1,32 +1,55 @@
-// Lists the files that AVA runs for the whole suite.
+// Lists the files that AVA runs for a tier.
 //
 // AVA starts a process for each file, which costs more than most unit tests do. Synchronous tests without hooks cannot
 // disturb each other, so such files are imported by one file for each folder, and share its process.
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { root } from './say.mjs';
+import { alone, rankOf, tierOf } from './tiers.mjs';
 
-const built = path.join(root, 'dist', 'test');
-const units = path.join(root, 'dist', 'units');
+const units = path.join('dist', 'units');
+
+/** The compiled file of a source file, both relative to the checkout. */
+export const builtFrom = (source) => path.join('dist', source.replace(/\.tsx?$/, '.js'));
+
+const built = (file) => builtFrom(path.join('test', file));
 
 const isSynchronous = (file) =>
-  !/\b(async|await)\b|\btest\.(before|after)/.test(readFileSync(path.join(built, file), 'utf8'));
+  !/\b(async|await)\b|\btest\.(before|after)/.test(readFileSync(path.join(root, built(file)), 'utf8'));
 
 function importAll(folder, files) {
-  mkdirSync(units, { recursive: true });
-  writeFileSync(path.join(units, `${folder}.js`), files.map((file) => `import '../test/${file}';\n`).join(''));
+  const write = (name, lines) => writeFileSync(path.join(root, units, name), `${lines.join('\n')}\n`);
+  mkdirSync(path.join(root, units), { recursive: true });
+  write(
+    `${folder}.js`,
+    files.map((file) => `import '${path.relative(units, built(file))}';`),
+  );
   // AVA requires all tests to be declared synchronously, but Ink loads asynchronously, so import Ink first.
   const modules = [...(folder === 'console' ? ['ink'] : []), `./${folder}.js`];
-  const importer = path.join(units, `${folder}.test.js`);
-  writeFileSync(importer, modules.map((name) => `await import('${name}');\n`).join(''));
-  return importer;
+  write(
+    `${folder}.test.js`,
+    modules.map((name) => `await import('${name}');`),
+  );
+  return path.join(units, `${folder}.test.js`);
 }
 
-export function testFiles() {
-  const all = readdirSync(built, { recursive: true }).filter((file) => file.endsWith('.test.js'));
+/** The source files of a tier, relative to `test/`. */
+export function sourcesOf(tier) {
+  return readdirSync(path.join(root, 'test'), { recursive: true })
+    .filter((file) => /\.test\.tsx?$/.test(file) && tierOf(file, isSynchronous(file)) === tier)
+    .sort();
+}
+
+/** The files to pass to AVA: those that may run at the same time, in the order of their start, and the others. */
+export function testFiles(tier) {
+  const all = sourcesOf(tier);
+  if (tier === 'long') {
+    const together = all.filter((file) => !alone.includes(file)).sort((one, other) => rankOf(one) - rankOf(other));
+    return { together: together.map(built), alone: alone.map(built) };
+  }
   const byFolder = Map.groupBy(all.filter(isSynchronous), (file) => path.basename(path.dirname(file)));
-  return [
-    ...all.filter((file) => !isSynchronous(file)).map((file) => path.join(built, file)),
-    ...[...byFolder].map(([folder, files]) => importAll(folder, files)),
-  ].map((file) => path.relative(root, file));
+  const shared = [...byFolder].map(([folder, files]) => importAll(folder, files));
+  // In reverse order, the slow files of `ui` and `system` start before the short ones of `core`.
+  const separate = all.filter((file) => !isSynchronous(file)).reverse();
+  return { together: [...separate.map(built), ...shared], alone: [] };
 }

@@ -24,7 +24,10 @@ const requestsPerSecond = 300;
 const entities = 2_500;
 const readings = 8_000;
 const writesInFlood = 10;
-/** The cluster for all tests. Its election timeout is long, so that other load on the machine causes no election. */
+/**
+ * The cluster for all tests. The floods must cause no election, so this file runs alone (`scripts/lib/tiers.mjs`), and the
+ * election timeout is long enough for a machine on which the flood, the NATS server and three controllers share two cores.
+ */
 const running = startFuzzCluster([
   ...['--election-timeout', '2s', '--heartbeat-interval', '200ms'],
   ...['--requests-per-second', String(requestsPerSecond)],
