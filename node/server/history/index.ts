@@ -20,6 +20,7 @@ import type { Reading } from '../limits/answers.js';
 import type { LastRun } from '../publish/events.js';
 import type { StatusBoard } from '../watch/status-board.js';
 import { readPage } from './page.js';
+import { RetentionClock } from './retention-clock.js';
 import { HistorySync } from './sync.js';
 
 export const historyLimitsDefault: HistoryLimits = { keepMs: 30 * 24 * 3_600_000, eventsMax: 100_000 };
@@ -37,6 +38,8 @@ const writtenMax = 200;
 const waitingMax = 20_000;
 /** Name of the mark that records when this controller was last running. */
 const runMark = '.run';
+/** Name of the mark that stores the retention clock. */
+const retentionMark = '.retention';
 const eventBytesMax = 64 * 1024;
 /** Delay before the file is tried again after it could not be opened or written. */
 const againAfterMs = 5_000;
@@ -54,6 +57,7 @@ export class History {
   /** `#arrived` holds raw events. `#unwritten` holds events that are parsed but not written yet. */
   readonly #arrived: string[] = [];
   readonly #unwritten: HistoryRow[] = [];
+  #retention: RetentionClock | undefined;
   #againAtMs = 0;
   #lastRun: LastRun | null = null;
   #stopped = false;
@@ -166,9 +170,16 @@ export class History {
   }
 
   #prune(): void {
-    const oldest = this.#context.clock.now() - this.#limits.keepMs;
-    const more = this.#attempt((store) => store.prune({ oldest, eventsMax: this.#limits.eventsMax }, writtenMax));
-    if (more === true) this.#stopTimers.push(this.#context.clock.after(writeEveryMs, () => this.#prune()));
+    const { clock } = this.#context;
+    const { keepMs, eventsMax } = this.#limits;
+    const more = this.#attempt((store) => {
+      // A file from an earlier release has no retention clock, which then starts where the last run ended.
+      this.#retention ??= new RetentionClock(clock, store.mark(retentionMark)?.seq ?? this.#lastRun?.endedAt);
+      const now = this.#retention.advance(store.oldest());
+      store.setMark(retentionMark, { store: '', seq: now });
+      return store.prune({ oldest: now - keepMs, eventsMax }, writtenMax);
+    });
+    if (more === true) this.#stopTimers.push(clock.after(writeEveryMs, () => this.#prune()));
   }
 
   /** Runs `work` on the store, which is opened on first use. On failure, logs a warning and returns undefined. */
