@@ -2,8 +2,10 @@
  * The texts that describe an operation: its findings, impact, steps and history. The command line and the console only
  * lay them out. A state or an outcome that only a newer version knows is shown as neutral. Pure.
  */
+
 import type { ClusterFacts } from '../../messaging/health/members.js';
 import type { Finding, Impact, OperationView, StepRecord } from '../../messaging/schemas/operations.js';
+import { type Moment, wallTime } from '../../messaging/util/steady-time.js';
 import { capital, formatCount, formatDuration, formatTime, plural } from './format.js';
 import { ofName } from './of-name.js';
 import { glyphs, type Level } from './tones.js';
@@ -17,14 +19,15 @@ export interface Remark {
   readonly tone: Emphasis;
 }
 
-export type Observation = Pick<ClusterFacts, 'connection' | 'now'>;
+export type Observation = Pick<ClusterFacts, 'connection' | keyof Moment>;
 
 /**
- * The time up to which the cluster's state is known. It stops at a disconnect, so that running operations do not appear
+ * The timestamp up to which the cluster's state is known. It stops at a disconnect, so that running operations do not appear
  * to continue.
  */
-export function knownUntil({ connection, now }: Observation): number {
-  return connection.up ? now : connection.since;
+export function knownUntil(observation: Observation): number {
+  const { connection, now } = observation;
+  return wallTime(observation, connection.up ? now : connection.since);
 }
 
 export function titleOf(operation: Pick<OperationView, 'parameters' | 'title'>): string {

@@ -4,6 +4,7 @@
  */
 
 import type { ConfigurationView, NodeStatus, ProgressView } from '../schemas/status.js';
+import type { Moment } from '../util/steady-time.js';
 import { byText } from '../util/words.js';
 import { goneAfterMs, silentAfterMs, staleAfterMs } from './limits.js';
 
@@ -34,8 +35,8 @@ export interface Connection {
   readonly server?: string | undefined;
 }
 
-export interface ClusterFacts {
-  readonly now: number;
+/** All local times in the facts are steady times, so setting the system clock changes no age. */
+export interface ClusterFacts extends Moment {
   /**
    * When this process began to listen. Null if the facts come from a single round of requests, which every reachable controller
    * has answered.

@@ -1,6 +1,8 @@
 /** Columns of the table of backup schedules. */
+
 import { type ClusterFacts, isFresh, type MemberRow } from '../../../messaging/health/members.js';
 import { formatPosition } from '../../../messaging/position.js';
+import { wallTime } from '../../../messaging/util/steady-time.js';
 import { formatAge, formatBytes, formatDuration } from '../format.js';
 import { type Cell, type Column, none, numberCell, stateCell } from './column.js';
 import { memberColumns } from './members.js';
@@ -25,7 +27,7 @@ export function backupState(row: MemberRow, now: number): Cell {
  * countdown, because that controller may not make the next backup.
  */
 function backupAsHeard(row: MemberRow, facts: ClusterFacts): Cell {
-  const cell = backupState(row, facts.now);
+  const cell = backupState(row, wallTime(facts));
   return backupOf(row) === null || isHeard(row, facts) ? cell : stateCell('info', `was ${cell.plain}`, 'dim');
 }
 
@@ -48,7 +50,7 @@ export const backupColumns: readonly Column<MemberRow, ClusterFacts>[] = [
     align: 'right',
     cell: (row, facts) => {
       const last = backupOf(row)?.last ?? null;
-      return last === null ? none : { text: formatAge(Math.max(0, facts.now - last.at)) };
+      return last === null ? none : { text: formatAge(Math.max(0, wallTime(facts) - last.at)) };
     },
     by: (row) => backupOf(row)?.last?.at ?? 0,
   },
@@ -82,7 +84,7 @@ export const backupColumns: readonly Column<MemberRow, ClusterFacts>[] = [
     cell: (row, facts) => {
       const backup = backupOf(row);
       if (backup === null || !isHeard(row, facts)) return none;
-      return { text: backup.nextAt <= facts.now ? 'due' : formatDuration(backup.nextAt - facts.now) };
+      return { text: backup.nextAt <= wallTime(facts) ? 'due' : formatDuration(backup.nextAt - wallTime(facts)) };
     },
     by: (row) => backupOf(row)?.nextAt ?? 0,
   },

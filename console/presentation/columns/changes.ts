@@ -1,6 +1,8 @@
 /** Columns of the table of past changes of the model. */
+
 import { formatPosition } from '../../../messaging/position.js';
 import type { PastChange } from '../../../messaging/schemas/changes.js';
+import { type Moment, wallTime } from '../../../messaging/util/steady-time.js';
 import { formatAge, formatTime } from '../format.js';
 import { changeText } from '../past-changes.js';
 import { type Columns, none } from './column.js';
@@ -31,7 +33,7 @@ export const changeColumns = {
     width: 7,
     align: 'right',
     dropOrder: 1,
-    cell: (row, { now }) => ({ text: formatAge(Math.max(0, now - row.at)) }),
+    cell: (row, moment) => ({ text: formatAge(Math.max(0, wallTime(moment) - row.at)) }),
     by: (row) => -row.at,
   },
   who: {
@@ -50,4 +52,4 @@ export const changeColumns = {
     cell: (row) => ({ text: changeText(row) }),
     by: changeText,
   },
-} satisfies Columns<PastChange, { readonly now: number }>;
+} satisfies Columns<PastChange, Moment>;

@@ -1,9 +1,11 @@
 /** Columns of the table of incidents. */
+
 import { type Incident, inSeconds, isOutage } from '../../../messaging/history/incidents.js';
+import { type Moment, wallTime } from '../../../messaging/util/steady-time.js';
 import { formatDuration, formatTime } from '../format.js';
 import type { Column } from './column.js';
 
-export const incidentColumns: readonly Column<Incident, { readonly now: number }>[] = [
+export const incidentColumns: readonly Column<Incident, Moment>[] = [
   {
     key: 'started',
     title: 'Started',
@@ -17,8 +19,9 @@ export const incidentColumns: readonly Column<Incident, { readonly now: number }
     restless: true,
     width: 8,
     align: 'right',
-    cell: ({ startedAt, endedAt }, { now }) => ({
-      text: endedAt === null ? formatDuration(Math.max(0, now - startedAt)) : inSeconds(endedAt - startedAt),
+    cell: ({ startedAt, endedAt }, moment) => ({
+      text:
+        endedAt === null ? formatDuration(Math.max(0, wallTime(moment) - startedAt)) : inSeconds(endedAt - startedAt),
     }),
     by: ({ startedAt, endedAt }) => (endedAt ?? Number.MAX_SAFE_INTEGER) - startedAt,
   },

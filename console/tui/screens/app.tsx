@@ -3,9 +3,11 @@
  * and returns when the operator quits. Changes need a typed confirmation. The console needs only an API client and its
  * connection, and never imports the controller's code.
  */
+
 import { randomUUID } from 'node:crypto';
 import type { ApiClient } from '../../../messaging/index.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
+import { currentMoment } from '../../../messaging/util/steady-time.js';
 import { readHistory, saveFile, writeHistory } from '../files.js';
 import { defaultKeymap, type Keymap } from '../key-bindings.js';
 import type { Clusters, Origin } from '../state/clusters.js';
@@ -58,7 +60,7 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
     client: options.client,
     connection: options.connection,
     initial: initialState({
-      now: Date.now(),
+      ...currentMoment(),
       cluster: options.cluster,
       origin: options.origin,
       operator: options.operator,

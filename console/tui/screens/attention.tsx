@@ -2,6 +2,7 @@
 
 import { phraseOf } from '../../../messaging/health/reason.js';
 import { volatile } from '../../../messaging/util/phrase.js';
+import { wallTime } from '../../../messaging/util/steady-time.js';
 import { formatAge } from '../../presentation/format.js';
 import { glyphs } from '../../presentation/tones.js';
 import type { QuickFix } from '../state/actions/quick-fixes.js';
@@ -22,10 +23,10 @@ export function Attention({ quickFixes }: { readonly quickFixes: readonly QuickF
 
 /** A reason with its code and age, the remedy, and the keys for it. */
 function quickFixLines(viewport: Viewport, { reason, number }: QuickFix): readonly Spans[] {
-  const { width, now } = viewport;
+  const { width } = viewport;
   const tone = reason.level === 'info' ? 'plain' : reason.level;
   const [first = [], ...rest] = sentenceLines(glyphs[reason.level], phraseOf(reason), width - 4, tone, reason.level);
-  const since = reason.since == null ? '' : `, raised ${formatAge(Math.max(0, now - reason.since))} ago`;
+  const since = reason.since == null ? '' : `, raised ${formatAge(Math.max(0, wallTime(viewport) - reason.since))} ago`;
   return [
     justify(first, quickFixSpans(viewport, number), width),
     ...rest,

@@ -1,6 +1,7 @@
 import { formatPosition } from '../../../messaging/position.js';
 import type { PastChange, UndoObstacle, UndoPlan } from '../../../messaging/schemas/changes.js';
 import { volatile } from '../../../messaging/util/phrase.js';
+import { wallTime } from '../../../messaging/util/steady-time.js';
 import { formatAge, formatCount, formatTime } from '../../presentation/format.js';
 import { changeText, countsText, fieldsOf, fieldsOfStep, undoPartsText } from '../../presentation/past-changes.js';
 import { glyphs } from '../../presentation/tones.js';
@@ -26,7 +27,7 @@ export function pastChangeLines(viewport: Viewport, change: PastChange): readonl
     { name: 'By', value: by },
     {
       name: 'At',
-      value: volatile(formatAge(Math.max(0, viewport.now - at)), (age) => `${formatTime(at)}, ${age} ago`),
+      value: volatile(formatAge(Math.max(0, wallTime(viewport) - at)), (age) => `${formatTime(at)}, ${age} ago`),
     },
     { name: 'Request', value: requestId },
   ];

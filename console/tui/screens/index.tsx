@@ -68,12 +68,12 @@ function targetOf(state: State): Target {
   return { cluster, origin, withheld: withheldBy(state), barred: barredBy(state) };
 }
 
-function factsOf({ now, startedAt, cluster, connection, nodes }: State): Facts {
-  return { now, startedAt, cluster, connection, nodes };
+function factsOf({ now, wallOffsetMs, startedAt, cluster, connection, nodes }: State): Facts {
+  return { now, wallOffsetMs, startedAt, cluster, connection, nodes };
 }
 
-function recordsOf({ operations, connection, now, cluster, origin }: State): Records {
-  return { operations, connection, now, cluster, origin };
+function recordsOf({ operations, connection, now, wallOffsetMs, cluster, origin }: State): Records {
+  return { operations, connection, now, wallOffsetMs, cluster, origin };
 }
 
 function Body({ state }: { readonly state: State }) {

@@ -7,6 +7,7 @@ import { formatPosition } from '../../../messaging/position.js';
 import type { NodeStatus, ProgressView } from '../../../messaging/schemas/status.js';
 import { joinPhrases, volatile } from '../../../messaging/util/phrase.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
+import { wallTime } from '../../../messaging/util/steady-time.js';
 import { memberRole, memberState } from '../../presentation/columns/members.js';
 import {
   countsInWords,
@@ -73,7 +74,7 @@ export function memberLines(viewport: Viewport, facts: Facts, row: MemberRow): r
     title,
     ...attention,
     ...bringBack,
-    ...fieldLines(identityFields(status, viewport.now), width),
+    ...fieldLines(identityFields(status, wallTime(viewport)), width),
     [],
     ...section('Raft', width, raft === null ? [] : fieldLines(raftFields(row, raft), width)),
     ...section('Followers', width, raft === null || !row.leads ? [] : progressLines(raft)),
@@ -82,7 +83,7 @@ export function memberLines(viewport: Viewport, facts: Facts, row: MemberRow): r
       ...fieldLines(latencyFields(status), width),
     ]),
     ...section('Storage', width, fieldLines(storageFields(status), width)),
-    ...section('Backups', width, fieldLines(backupFields(status, viewport.now), width)),
+    ...section('Backups', width, fieldLines(backupFields(status, wallTime(viewport)), width)),
     ...section('Counters since its start', width, counterLines(status.counters, 'controller', width)),
   ];
 }

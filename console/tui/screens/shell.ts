@@ -3,10 +3,12 @@
  * reducer, performs the resulting effects, and triggers redraws. Messages from the cluster are queued until the next
  * frame (frames.ts), while keys are handled at once.
  */
+
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { toQuorateError } from '../../../messaging/errors.js';
 import { type NatsConnection, NatsEvents } from '../../../messaging/nats/connection.js';
 import type { QuorateEvent } from '../../../messaging/schemas/events.js';
+import { currentMoment } from '../../../messaging/util/steady-time.js';
 import { isReadOnly } from '../../admin/read-only.js';
 import type { Clusters } from '../state/clusters.js';
 import { eventsMax, tickMs } from '../state/limits.js';
@@ -143,7 +145,7 @@ class Stepper {
 
   #step(messages: readonly Message[]): void {
     if (this.#stopped) return;
-    const [next, effects] = reduceAll(this.#state, [{ type: 'tick', now: Date.now() }, ...messages]);
+    const [next, effects] = reduceAll(this.#state, [{ type: 'tick', ...currentMoment() }, ...messages]);
     this.#state = next;
     for (const effect of effects) this.#perform(effect);
   }

@@ -28,7 +28,7 @@ import { errorLines } from './details.js';
 import { keyLine, sentenceLines, TextScreen } from './text.js';
 
 /** The parts of the state that are needed to draw the record of an operation. */
-export type Records = Pick<State, 'operations' | 'connection' | 'now' | 'cluster' | 'origin'>;
+export type Records = Pick<State, 'operations' | 'connection' | 'now' | 'wallOffsetMs' | 'cluster' | 'origin'>;
 
 interface WorkflowProps {
   readonly dialog: WorkflowOverlay;

@@ -1,4 +1,5 @@
 /** Inputs and outputs of the console's reducer, as data: `reduce` takes messages and returns effects. */
+
 import type {
   ApiParams,
   ApiResult,
@@ -8,6 +9,7 @@ import type {
   QuorateEvent,
   WireError,
 } from '../../../messaging/index.js';
+import type { Moment } from '../../../messaging/util/steady-time.js';
 
 import type { ClusterLook, ContextView } from './clusters.js';
 
@@ -112,7 +114,7 @@ export type Message =
   | ({ readonly type: 'mouse' } & MousePress)
   | Answered
   /** The reducer's only clock. Sent before the other messages of the same moment. */
-  | { readonly type: 'tick'; readonly now: number }
+  | ({ readonly type: 'tick' } & Moment)
   | { readonly type: 'resize'; readonly columns: number; readonly rows: number }
   /** A text was drawn whose last page begins at this line. */
   | { readonly type: 'text-drawn'; readonly lastPageTop: number }

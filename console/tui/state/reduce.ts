@@ -3,6 +3,7 @@
  * pure: time arrives as ticks and answers arrive as messages, so the same messages always lead to the same screen.
  */
 
+import type { Moment } from '../../../messaging/util/steady-time.js';
 import { rebaseChange, takeEdited, takeWritten } from './actions/change.js';
 import { takeUndone, takeUndoPlan } from './actions/undo.js';
 import { pollOperation, takeOperationRecord, takePlan, takeStarted } from './actions/workflow.js';
@@ -34,7 +35,7 @@ import { type State, withView } from './state.js';
 export function reduce(state: State, message: Message): Step<State> {
   switch (message.type) {
     case 'tick':
-      return tick(state, message.now);
+      return tick(state, message);
     case 'resize':
       return [{ ...state, size: { columns: message.columns, rows: message.rows } }, []];
     case 'text-drawn':
@@ -143,9 +144,8 @@ function connection(state: State, up: boolean, server: string | undefined): Step
   return [changed, up ? [{ type: 'collect' }] : []];
 }
 
-/** Advances the time. The console's time never runs backwards, whatever the system clock does. */
-function tick(given: State, now: number): Step<State> {
-  const passed: State = { ...given, now: Math.max(given.now, now) };
+function tick(given: State, { now, wallOffsetMs }: Moment): Step<State> {
+  const passed: State = { ...given, now: Math.max(given.now, now), wallOffsetMs };
   const { flash } = passed.view;
   const faded = flash !== null && flash.until <= passed.now ? withView(passed, { flash: null }) : passed;
   return poll(countSeconds(faded));

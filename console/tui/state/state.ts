@@ -12,6 +12,7 @@ import type {
   WireError,
 } from '../../../messaging/index.js';
 import type { Rejections, Rollout } from '../../../messaging/schemas/rollout.js';
+import type { Moment } from '../../../messaging/util/steady-time.js';
 import type { EventRow } from '../../presentation/event-row.js';
 import type { Level } from '../../presentation/tones.js';
 import { commandHint, defaultKeymap, type Keymap, keyFor } from '../key-bindings.js';
@@ -234,8 +235,8 @@ export interface View {
   readonly history: readonly string[];
 }
 
-export interface State {
-  readonly now: number;
+/** Times that the console takes itself are steady times. Times from controllers are timestamps: see `wallTime`. */
+export interface State extends Moment {
   readonly startedAt: number;
   readonly cluster: string;
   readonly origin: Origin;
@@ -273,8 +274,7 @@ export interface State {
   readonly view: View;
 }
 
-export interface StartingPoint {
-  readonly now: number;
+export interface StartingPoint extends Moment {
   readonly cluster: string;
   readonly origin?: Origin | undefined;
   readonly operator: string;

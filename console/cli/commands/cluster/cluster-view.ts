@@ -1,4 +1,5 @@
 /** The cluster as the command line sees it: the collected statuses, and the health that the console also shows. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { type Health, judgeHealth } from '../../../../messaging/health/judge.js';
@@ -13,6 +14,7 @@ import {
 import type { NatsConnection } from '../../../../messaging/nats/connection.js';
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
+import { currentMoment, steadyNow } from '../../../../messaging/util/steady-time.js';
 
 export interface ClusterView {
   readonly facts: ClusterFacts;
@@ -55,9 +57,10 @@ async function collectStatuses(client: ApiClient): Promise<readonly NodeStatus[]
 
 /** Turns statuses that were collected just now into facts for judging the cluster's health. */
 export function factsOf(statuses: readonly NodeStatus[], cluster: string): ClusterFacts {
-  const now = Date.now();
+  const { now, wallOffsetMs } = currentMoment();
   return {
     now,
+    wallOffsetMs,
     startedAt: null,
     cluster,
     connection: { up: true, since: now, lastHeardAt: now },
@@ -89,13 +92,13 @@ export async function followCluster(
   connection: NatsConnection,
   cluster: string,
 ): Promise<ClusterFollower> {
-  const startedAt = Date.now();
+  const startedAt = steadyNow();
   const nodes = new Map<string, HeardStatus>();
   let lastHeardAt: number | null = null;
   const hear = (status: NodeStatus): void => {
     const before = nodes.get(status.node);
-    if (before !== undefined && isOvertaken(status, before, Date.now())) return;
-    lastHeardAt = Date.now();
+    if (before !== undefined && isOvertaken(status, before, steadyNow())) return;
+    lastHeardAt = steadyNow();
     nodes.set(status.node, heard(status, lastHeardAt, nodes.get(status.node)));
   };
   const stop = client.watchStatus(hear);
@@ -104,7 +107,7 @@ export async function followCluster(
   void (async () => {
     for await (const change of connection.status()) {
       const up: boolean = change.type === 'reconnect' ? true : change.type === 'disconnect' ? false : isUp;
-      if (up !== isUp) upSince = Date.now();
+      if (up !== isUp) upSince = steadyNow();
       isUp = up;
     }
   })();
@@ -113,7 +116,7 @@ export async function followCluster(
     stop,
     view: () =>
       viewOf({
-        now: Date.now(),
+        ...currentMoment(),
         startedAt,
         cluster,
         connection: { up: isUp, since: upSince, lastHeardAt },

@@ -6,6 +6,7 @@ import type { Reason } from '../../../../messaging/health/reasons.js';
 import { gateText } from '../../../../messaging/health/version-reasons.js';
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
 import type { Rejections } from '../../../../messaging/schemas/rollout.js';
+import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';
 import { rejectingRouters, withRouterReasons } from '../../../presentation/rejections.js';
 import { cells, wrap } from '../../../presentation/text.js';
@@ -91,7 +92,7 @@ function shown(
     list: '`quorate routers --offline`',
     rollout: (verb) => `\`${rolloutCommand(context, verb)}\``,
   });
-  const reasons = withOperation(found, operations[0], facts.now).map((reason) => ({
+  const reasons = withOperation(found, operations[0], wallTime(facts)).map((reason) => ({
     ...reason,
     change: undefined,
     remedy: remedyOf(context, reason),
@@ -99,7 +100,7 @@ function shown(
   const health = { ...judged, brief: undefined, reasons };
   const view = { facts, health, rows };
   const told = operations.filter(({ id }) => reasons.some(({ operation }) => operation === id));
-  const json = { at: facts.now, cluster: facts.cluster, health, operations: told, controllers };
+  const json = { at: wallTime(facts), cluster: facts.cluster, health, operations: told, controllers };
   return {
     json,
     lines: [

@@ -1,4 +1,5 @@
 /** `quorate support-bundle`: collects everything that remote support needs in one archive, without secrets. */
+
 import { Buffer } from 'node:buffer';
 import { open, stat, writeFile } from 'node:fs/promises';
 import os from 'node:os';
@@ -14,6 +15,7 @@ import { readHistory } from '../../../../messaging/history/read.js';
 import { supportedVersions } from '../../../../messaging/protocol.js';
 import type { QuorateEvent } from '../../../../messaging/schemas/events.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
+import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import { clockStamp, formatBytes, plural } from '../../../presentation/format.js';
 import { clientSettings, setting, yesSetting } from '../../config/common.js';
@@ -252,7 +254,7 @@ async function gather(
 
 async function statusOf(client: ApiClient, cluster: string) {
   const { health, facts } = await readCluster(client, cluster);
-  return { at: facts.now, health, controllers: [...facts.nodes.values()].map((record) => record.status) };
+  return { at: wallTime(facts), health, controllers: [...facts.nodes.values()].map((record) => record.status) };
 }
 
 /** The recent events, and the incidents that they form. */

@@ -1,6 +1,8 @@
 /** The demo without the console: prints a status line each second, and the events in between. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { endOf } from '../../../../messaging/testing/process.js';
+import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { formatClock } from '../../../presentation/format.js';
 import { glyphs } from '../../../presentation/tones.js';
 import type { Output } from '../../output/output.js';
@@ -37,10 +39,10 @@ export async function showHeadless(options: HeadlessOptions): Promise<void> {
       .catch(() => null);
     if (signal.aborted) break;
     const controllers = [...facts.nodes.values()].map((record) => record.status);
-    if (out.json) out.printJsonLine({ type: 'status', at: facts.now, health, routers, controllers });
+    if (out.json) out.printJsonLine({ type: 'status', at: wallTime(facts), health, routers, controllers });
     else
       out.print(
-        `${out.style('dim', formatClock(facts.now))}  ${glyphs[health.level]} ${health.sentence}; ${routers === null ? 'routers unknown' : `${routers.inSync} of ${routers.known} routers in sync`}`,
+        `${out.style('dim', formatClock(wallTime(facts)))}  ${glyphs[health.level]} ${health.sentence}; ${routers === null ? 'routers unknown' : `${routers.inSync} of ${routers.known} routers in sync`}`,
       );
     await sleep(everyMs, undefined, { signal }).catch(() => undefined);
   }

@@ -1,6 +1,8 @@
 /** The three lines above every screen: the path and the clock, the cluster's health, and a warning about insecure connections. */
+
 import { useIsScreenReaderEnabled } from 'ink';
 import type { Health } from '../../../../messaging/health/judge.js';
+import { wallTime } from '../../../../messaging/util/steady-time.js';
 import type { ContextMark } from '../../../presentation/context-mark.js';
 import { formatClock } from '../../../presentation/format.js';
 import { cells } from '../../../presentation/text.js';
@@ -23,9 +25,10 @@ export interface HeaderProps {
 }
 
 export function Header({ cluster, mark, crumbs, operator, restriction, health, insecurity }: HeaderProps) {
-  const { width, now } = useViewport();
+  const viewport = useViewport();
+  const { width } = viewport;
   // Hide the clock from screen readers, because reading it every second would drown out everything else.
-  const clock = useIsScreenReaderEnabled() ? '' : `  ${formatClock(now)} `;
+  const clock = useIsScreenReaderEnabled() ? '' : `  ${formatClock(wallTime(viewport))} `;
   const left: Spans = [{ text: ' Quorate ', tone: 'heading' }, ...clusterSpans(cluster, mark), ...crumbSpans(crumbs)];
   const right: Spans = [
     { text: operator, tone: 'dim' },

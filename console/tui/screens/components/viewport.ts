@@ -1,19 +1,20 @@
 /**
  * The context that every screen needs besides its own data: the available space, the time, and the keys for its hints.
  */
+
 import { createContext, useContext } from 'react';
+import type { Moment } from '../../../../messaging/util/steady-time.js';
 import { type Action, keysIn } from '../../key-bindings.js';
 import { contextsOf, keyHere } from '../../state/input/keys.js';
 import { bodyRows } from '../../state/layout.js';
 import type { State } from '../../state/state.js';
 
-export interface Viewport {
+export interface Viewport extends Moment {
   readonly width: number;
   /** Number of rows between the header and the footer. */
   readonly height: number;
   /** First visible line of a text screen. */
   readonly scroll: number;
-  readonly now: number;
   /** The operator's key for an action. */
   readonly keyOf: (action: Action) => string;
   /** The keys for those of the given actions that are available on this screen. */
@@ -26,6 +27,7 @@ export function viewportOf(state: State): Viewport {
     height: bodyRows(state),
     scroll: state.view.scroll,
     now: state.now,
+    wallOffsetMs: state.wallOffsetMs,
     keyOf: (action) => keyHere(state, action),
     keysOf: (actions) => keysIn(state.keymap, contextsOf(state), actions),
   };

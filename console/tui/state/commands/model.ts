@@ -1,7 +1,9 @@
 /** Commands that change and export the model, and show its past changes. */
+
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import type { PastChange } from '../../../../messaging/schemas/changes.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
+import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { clockStamp } from '../../../presentation/format.js';
 import { changeText } from '../../../presentation/past-changes.js';
 import { beginCreate, beginDelete, beginUpdate } from '../actions/change.js';
@@ -97,7 +99,7 @@ function undoCommands(state: State): readonly Command[] {
 }
 
 function exportModel(state: State): Step<State> {
-  const fileName = `quorate-${state.cluster}-model-${clockStamp(state.now)}.json`;
+  const fileName = `quorate-${state.cluster}-model-${clockStamp(wallTime(state))}.json`;
   return flashed(state, 'info', `Reading the whole model, to write it to ${fileName} ...`, [
     { type: 'export', fileName },
   ]);

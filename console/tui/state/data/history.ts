@@ -2,10 +2,12 @@
  * The controllers' history of events. It is read when the console starts, after a reconnect and every minute. In
  * between, the events that the console receives are added to it.
  */
+
 import { type Incident, incidentsOf, inSeconds, isOutage } from '../../../../messaging/history/incidents.js';
 import { historyKindOf, historyKinds } from '../../../../messaging/history/kinds.js';
 import { incidentKinds, isWithoutHistory, withoutHistory } from '../../../../messaging/history/read.js';
 import { type Phrase, volatile } from '../../../../messaging/util/phrase.js';
+import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { type EventRow, eventRowOf } from '../../../presentation/event-row.js';
 import { formatAge } from '../../../presentation/format.js';
 import { historyPollMs, historyRetryMs, historyRowsMax } from '../limits.js';
@@ -45,8 +47,8 @@ export function takeHistory(state: State, { outcome }: Extract<Answer, { verb: '
     return { ...state, history: failed({ ...state.history, isPartial: true }, state.now, error, pauseMs) };
   }
   const { events, keptSince, more } = outcome.value;
-  const rows = events.map((event) => eventRowOf(event, state.now));
-  const completeSince = Math.max(state.history.completeSince, more ? (rows.at(-1)?.at ?? state.now) : 0);
+  const rows = events.map((event) => eventRowOf(event, wallTime(state)));
+  const completeSince = Math.max(state.history.completeSince, more ? (rows.at(-1)?.at ?? wallTime(state)) : 0);
   const history = answered({ ...state.history, keptSince, completeSince }, state.now, historyPollMs);
   // If the other request of this poll has failed, keep its error and the time of its retry.
   const { isPartial, error, notBefore } = state.history;
@@ -120,9 +122,8 @@ export interface LastIncident extends Phrase {
 export function lastIncidentOf(state: State): LastIncident | null {
   const [incident] = knownIncidents(state);
   if (incident === undefined) return null;
-  const { now } = state;
   const { title, startedAt, endedAt } = incident;
-  const ago = formatAge(Math.max(0, now - startedAt));
+  const ago = formatAge(Math.max(0, wallTime(state) - startedAt));
   return endedAt === null
     ? { ...volatile(ago, (age) => `Incident for ${age}: ${title}`), lasts: true }
     : {

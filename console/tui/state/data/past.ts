@@ -1,8 +1,10 @@
 /** Backfills the events and the charts with the controllers' records of the minutes before the console started. */
+
 import { isRetryable, QuorateError } from '../../../../messaging/errors.js';
 import { isFresh, leaderOf } from '../../../../messaging/health/members.js';
 import { sinceOf } from '../../../../messaging/schemas/api.js';
-import { type EventRow } from '../../../presentation/event-row.js';
+import { steadyTime, wallTime } from '../../../../messaging/util/steady-time.js';
+import type { EventRow } from '../../../presentation/event-row.js';
 import { eventsMax, historyRetryMs, seriesMax } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
@@ -16,8 +18,8 @@ const pastMs = seriesMax * 1_000;
 /** Adds the recent events from the history to the events that the console has received. */
 export function withPastEvents(state: State, { outcome }: Extract<Answer, { verb: 'history.list' }>): State {
   if (!outcome.ok) return state;
-  const { events, history, now } = state;
-  const recent = [...history.rare, ...history.frequent].filter(({ at }) => at >= now - pastMs);
+  const { events, history } = state;
+  const recent = [...history.rare, ...history.frequent].filter(({ at }) => at >= wallTime(state) - pastMs);
   const known = new Set(events.rows.map(({ key }) => key));
   const added = recent.filter(({ key }) => !known.has(key));
   const rows =
@@ -28,11 +30,13 @@ export function withPastEvents(state: State, { outcome }: Extract<Answer, { verb
 }
 
 /** Events per second up to the console's start. Seconds for which events may be missing get no value. */
-function pastCounts({ history, now, startedAt }: State, rows: readonly EventRow[]): Series {
-  const secondOf = (at: number): number => Math.floor(at / 1_000);
+function pastCounts(state: State, rows: readonly EventRow[]): Series {
+  const { history, startedAt } = state;
+  const now = wallTime(state);
+  const secondOf = (timestamp: number): number => Math.floor(steadyTime(state, timestamp) / 1_000);
   const first = secondOf(Math.max(now - pastMs, history.completeSince, history.keptSince ?? now)) + 1;
   const bySecond = Map.groupBy(rows, ({ at }) => secondOf(at));
-  return Array.from({ length: Math.max(0, secondOf(startedAt) + 1 - first) }, (_, offset) => ({
+  return Array.from({ length: Math.max(0, Math.floor(startedAt / 1_000) + 1 - first) }, (_, offset) => ({
     second: first + offset,
     value: bySecond.get(first + offset)?.length ?? 0,
   }));

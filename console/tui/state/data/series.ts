@@ -4,7 +4,7 @@
 import { seriesMax } from '../limits.js';
 
 export interface Point {
-  /** Seconds since 1970, by the console's clock. */
+  /** Steady time in seconds. */
   readonly second: number;
   readonly value: number;
 }

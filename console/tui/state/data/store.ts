@@ -3,6 +3,7 @@
 import { ageOf, heard, isOvertaken } from '../../../../messaging/health/members.js';
 import { readingsOf } from '../../../../messaging/health/readings.js';
 import type { NodeStatus, QuorateEvent } from '../../../../messaging/index.js';
+import { wallTime } from '../../../../messaging/util/steady-time.js';
 import type { EventRow } from '../../../presentation/event-row.js';
 import { eventRowOf } from '../../../presentation/event-row.js';
 import { eventsMax, nodesMax, silentAfterMs } from '../limits.js';
@@ -43,7 +44,7 @@ export function takeEvents(state: State, published: readonly QuorateEvent[]): St
   const known = new Set(state.events.rows.map((row) => row.key));
   const added: EventRow[] = [];
   for (const event of published) {
-    const row = eventRowOf(event, state.now);
+    const row = eventRowOf(event, wallTime(state));
     if (known.has(row.key)) continue;
     known.add(row.key);
     added.push(row);

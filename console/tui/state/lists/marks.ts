@@ -3,6 +3,7 @@
  * the cursor and `w` writes the whole list.
  */
 
+import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { clockStamp, plural } from '../../../presentation/format.js';
 import { flashed } from '../input/navigation.js';
 import { marksMax, savedRowsMax } from '../limits.js';
@@ -52,7 +53,7 @@ export function saveRows(state: State, list: ListName): Step<State> {
   const values = marked.length > 0 ? marked : shownRows<ListName>(state, list).rows.slice(0, savedRowsMax).map(saidBy);
   if (values.length === 0) return flashed(state, 'info', 'There is no row to write to a file.');
   const name = list.replace('overview.', '');
-  const fileName = `quorate-${state.cluster}-${name}-${clockStamp(state.now)}.jsonl`;
+  const fileName = `quorate-${state.cluster}-${name}-${clockStamp(wallTime(state))}.jsonl`;
   const text = `${values.map((value) => JSON.stringify(value)).join('\n')}\n`;
   return flashed(state, 'info', `Writing ${plural(values.length, 'row')} to ${fileName} ...`, [
     { type: 'save', fileName, text },
