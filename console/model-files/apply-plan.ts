@@ -1,21 +1,22 @@
 /** Plans the writes that make the model match the files. Pure. */
+import { createHash } from 'node:crypto';
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
 import { configIdsOf } from '../../messaging/kinds/config.js';
 import { findKind, type Spec } from '../../messaging/kinds/index.js';
+import { merge, patchBetween } from '../../messaging/model/patch.js';
+import { checkVersion } from '../../messaging/model/rules.js';
 import { revokedTag } from '../../messaging/revocation.js';
-import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
+import type { Entity } from '../../messaging/schemas/model.js';
 import { policySides } from '../../messaging/selection.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
 import { type FieldChange, fieldChanges } from '../presentation/field-changes.js';
 import { atPlace, type EntityRules } from './entity-rules.js';
-import { hasKeyTags } from './key-tags.js';
+import { applySetTag, hasKeyTags } from './key-tags.js';
 import { idFromName } from './made-id.js';
 import type { Manifest } from './manifests.js';
-import { byReferences, merged, Planner } from './planner.js';
+import { byReferences, Planner } from './planner.js';
 import { keyOf } from './read-model.js';
 
-/** The tag that names the set to which an entity belongs. */
-export const applySetTag = 'quorate.applyset';
 /** Quorate itself manages the tags with this prefix, so a file cannot change or remove them on an existing entity. */
 const reservedPrefix = 'quorate.';
 
@@ -28,11 +29,15 @@ export interface Step {
   readonly before: Entity | null;
   /** The fields that change. For a new entity, these are the fields that the file sets. */
   readonly fields: readonly FieldChange[];
+  /** The version that the entity must have for the write to succeed; undefined for a new entity. */
+  readonly version: number | undefined;
 }
 
 export interface ApplyPlan {
-  /** The steps, in the order in which they are written. */
+  /** One step for each entity that changes, in the order in which they are written. */
   readonly steps: readonly Step[];
+  /** The same steps, and between them the renames to temporary names that free a name for another entity. */
+  readonly writes: readonly Step[];
   readonly unchanged: number;
   readonly notes: readonly string[];
   /** The whole model after the steps. */
@@ -58,6 +63,12 @@ export function planApply(
   return new ApplyPlanning(held, rules, options).plan(manifests);
 }
 
+interface Match {
+  readonly manifest: Manifest;
+  /** The entity that the manifest describes; undefined for a new one. */
+  readonly held: Entity | undefined;
+}
+
 class ApplyPlanning {
   readonly #rules: EntityRules;
   readonly #options: ApplyOptions;
@@ -65,6 +76,10 @@ class ApplyPlanning {
   readonly #notes: string[] = [];
   /** The manifest of each entity that the files describe, by its kind and id. */
   readonly #described = new Map<string, Manifest>();
+  /** The members of the set that will be deleted, by kind and id. */
+  #pruned: ReadonlyMap<string, Entity> = new Map();
+  readonly #steps: Step[] = [];
+  readonly #writes: Step[] = [];
 
   constructor(held: readonly Entity[], rules: EntityRules, options: ApplyOptions) {
     this.#rules = rules;
@@ -73,31 +88,45 @@ class ApplyPlanning {
   }
 
   plan(manifests: readonly Manifest[]): ApplyPlan {
-    // Within a kind, updates come before creations, because a new entity may use a name that an update frees.
-    const matched = this.#matched(manifests).sort(
-      (a, b) =>
-        byReferences(a.manifest.kind, b.manifest.kind) || Number(a.held === undefined) - Number(b.held === undefined),
-    );
-    const steps = matched.flatMap(({ manifest, held }) => {
+    const matched = this.#matched(manifests);
+    this.#pruned = new Map(this.#surplus().map((entity) => [keyOf(entity), entity]));
+    for (const { manifest, held } of inWritingOrder(matched)) {
       try {
+        this.#freeName(manifest, held);
         const step = held === undefined ? this.#create(manifest) : this.#update(manifest, held);
-        if (step !== null) this.#planner.put(step.entity);
-        return step ?? [];
+        if (step === null) continue;
+        this.#planner.put(step.entity);
+        this.#add(step);
       } catch (error) {
         throw located(manifest, toQuorateError(error));
       }
-    });
-    const unchanged = manifests.length - steps.length;
-    return { steps: [...steps, ...this.#prune()], unchanged, notes: this.#notes, after: this.#planner.all() };
+    }
+    const unchanged = manifests.length - this.#steps.length;
+    this.#prune();
+    return { steps: this.#steps, writes: this.#writes, unchanged, notes: this.#notes, after: this.#planner.all() };
+  }
+
+  #add(step: Step): void {
+    this.#steps.push(step);
+    this.#writes.push(step);
   }
 
   /** Finds each entity by its id if the file gives one, and otherwise by its name. */
-  #matched(manifests: readonly Manifest[]): { readonly manifest: Manifest; readonly held: Entity | undefined }[] {
+  #matched(manifests: readonly Manifest[]): readonly Match[] {
     const givenIds = new Set(manifests.flatMap(({ kind, id }) => (id === undefined ? [] : keyOf({ kind, id }))));
+    const givenNames = new Set(manifests.flatMap(({ kind, id, name }) => (id === undefined ? `${kind}/${name}` : [])));
+    // A member of the set that the files no longer describe may have the id that a new entity derives from its name. It
+    // is then updated, which gives the same model as deleting it and creating the new one.
+    const replaced = (kind: string, name: string): Entity | undefined => {
+      const held = this.#planner.get(kind, idFromName(kind, name));
+      const isSurplus = held !== undefined && this.#mayPrune(held) && !givenNames.has(`${kind}/${held.name}`);
+      return isSurplus && !hasKeyTags(held) ? held : undefined;
+    };
     const names = new Map<string, Manifest>();
     return manifests.map((manifest) => {
       const { kind, id, name } = manifest;
-      const found = id === undefined ? this.#planner.named(kind, name) : this.#planner.get(kind, id);
+      const found =
+        id === undefined ? (this.#planner.named(kind, name) ?? replaced(kind, name)) : this.#planner.get(kind, id);
       const held = id === undefined && found !== undefined && givenIds.has(keyOf(found)) ? undefined : found;
       const key = keyOf({ kind, id: id ?? held?.id ?? idFromName(kind, name) });
       const other = names.get(`${kind}/${name}`) ?? this.#described.get(key);
@@ -114,6 +143,25 @@ class ApplyPlanning {
     });
   }
 
+  /**
+   * Gives a temporary name to the entity that has the wanted name, if that entity is renamed or deleted later. It
+   * cannot be deleted first, because other entities may refer to it until the new one exists.
+   */
+  #freeName({ kind, name }: Manifest, held: Entity | undefined): void {
+    const holder = this.#planner.named(kind, name);
+    if (holder === undefined || holder.id === held?.id) return;
+    if (!this.#described.has(keyOf(holder)) && !this.#pruned.has(keyOf(holder))) return;
+    const entity = this.#planner.tryUpdate(holder, { name: temporaryName(holder) }, undefined);
+    this.#planner.put(entity);
+    const fields = fieldChanges(holder, entity);
+    this.#writes.push({ type: 'updated', kind, entity, before: holder, fields, version: holder.version });
+  }
+
+  /** The entity as it is at this point of the plan, which may be under a temporary name. */
+  #current(held: Entity): Entity {
+    return this.#planner.get(held.kind, held.id) ?? held;
+  }
+
   #create(manifest: Manifest): Step {
     const { kind, name, id = idFromName(kind, name) } = manifest;
     const tags = this.#inSet(manifest.tags);
@@ -121,7 +169,7 @@ class ApplyPlanning {
     const spec = this.#rules.checkNew({ kind, id: manifest.id, name, tags, spec: given });
     const entity = this.#planner.tryCreate({ kind, id, name, tags, spec });
     const fields = fieldChanges(null, { tags, spec: given });
-    return { type: 'created', kind, entity, before: null, fields };
+    return { type: 'created', kind, entity, before: null, fields, version: undefined };
   }
 
   #update(manifest: Manifest, held: Entity): Step | null {
@@ -131,24 +179,19 @@ class ApplyPlanning {
     const own = Object.entries(manifest.tags).filter((tag) => !isReserved(tag));
     const tags = this.#inSet(Object.fromEntries([...own, ...Object.entries(held.tags).filter(isReserved)]));
     const spec = this.#rules.checkNew({ kind, id, name, tags, spec: this.#specOf(manifest, tags) });
-    const fields = fieldChanges(
-      { name: held.name, tags: held.tags, spec: comparedFields(held, spec) },
-      { name, tags, spec },
-    );
+    const before = { name: held.name, tags: held.tags, spec: comparedFields(held, spec) };
+    const fields = fieldChanges(before, { name, tags, spec });
     if (fields.length === 0) return null;
-    const version = this.#options.overwrite ? undefined : manifest.version;
-    return {
-      type: 'updated',
-      kind,
-      entity: this.#planner.tryUpdate(held, patchOf(fields), version),
-      before: held,
-      fields,
-    };
+    const outdated = checkVersion(held, this.#options.overwrite ? null : (manifest.version ?? null));
+    if (outdated !== undefined) throw new QuorateError(outdated.code, outdated.message);
+    const current = this.#current(held);
+    const entity = this.#planner.tryUpdate(current, patchBetween(before, { name, tags, spec }), undefined);
+    return { type: 'updated', kind, entity, before: held, fields, version: current.version };
   }
 
   #inSet(tags: Manifest['tags']): Manifest['tags'] {
     const { set } = this.#options;
-    return set === undefined ? tags : merged(tags, { [applySetTag]: set });
+    return set === undefined ? tags : merge(tags, { [applySetTag]: set });
   }
 
   #refuseOtherSet({ kind, name, tags }: Entity): void {
@@ -162,9 +205,11 @@ class ApplyPlanning {
 
   /** The spec from the file, with references by name resolved to ids. */
   #specOf({ kind, name, spec: given }: Manifest, tags: Manifest['tags']): Spec {
-    const spec = merged({}, withoutEmptyConfigs(given));
-    const idOf = (of: string, ref: string): string =>
-      (this.#planner.get(of, ref) ?? this.#planner.named(of, ref))?.id ?? ref;
+    const spec = merge({}, withoutEmptyConfigs(given));
+    const idOf = (of: string, ref: string): string => {
+      const byId = this.#pruned.has(keyOf({ kind: of, id: ref })) ? undefined : this.#planner.get(of, ref);
+      return (byId ?? this.#planner.named(of, ref))?.id ?? ref;
+    };
     const resolve = (field: string, one: (item: string) => string): void => {
       const items = spec[field];
       if (Array.isArray(items)) spec[field] = items.map((item) => (typeof item === 'string' ? one(item) : item));
@@ -179,26 +224,68 @@ class ApplyPlanning {
     return spec;
   }
 
-  #prune(): readonly Step[] {
+  #mayPrune({ tags }: Entity): boolean {
     const { set, prune } = this.#options;
-    if (!prune || set === undefined) return [];
-    const surplus = this.#planner
-      .all()
-      .filter((each) => each.tags[applySetTag] === set && !this.#described.has(keyOf(each)));
+    return prune && set !== undefined && tags[applySetTag] === set;
+  }
+
+  /** The entities to delete, in the order in which they can be deleted. */
+  #surplus(): readonly Entity[] {
+    const surplus = this.#planner.all().filter((each) => this.#mayPrune(each) && !this.#described.has(keyOf(each)));
     // Routers with key tags are not pruned. Controllers accept a router that is not in the model, so deleting its
     // entity would not revoke its keys, and would remove an existing revocation from the model.
     for (const { id, name } of surplus.filter(hasKeyTags))
       this.#notes.push(
         `the router ${name} is not deleted, because its entity records its keys: quorate routers retire ${shellOperands(id)}`,
       );
-    const deleted = surplus.filter((each) => !hasKeyTags(each)).sort((a, b) => byReferences(b.kind, a.kind));
-    try {
-      this.#planner.deleteAll(deleted);
-    } catch (error) {
-      throw atPlace('--prune', toQuorateError(error));
-    }
-    return deleted.map((entity) => ({ type: 'deleted', kind: entity.kind, entity, before: entity, fields: [] }));
+    return surplus.filter((each) => !hasKeyTags(each)).sort((a, b) => byReferences(b.kind, a.kind));
   }
+
+  #prune(): void {
+    for (const entity of this.#pruned.values()) {
+      const { version } = this.#current(entity);
+      try {
+        this.#planner.delete(entity);
+      } catch (error) {
+        throw atPlace('--prune', toQuorateError(error));
+      }
+      this.#add({ type: 'deleted', kind: entity.kind, entity, before: entity, fields: [], version });
+    }
+  }
+}
+
+/**
+ * Orders the entities so that each is written after those that it refers to, and after the one whose name it takes.
+ * Only renames that form a cycle, such as a swap, cannot be ordered in this way.
+ */
+function inWritingOrder(matched: readonly Match[]): readonly Match[] {
+  const byOldName = new Map(
+    matched.flatMap((each) =>
+      each.held === undefined ? [] : [[`${each.held.kind}/${each.held.name}`, each] as const],
+    ),
+  );
+  const isNew = ({ held }: Match): number => Number(held === undefined);
+  const seen = new Set<Match>();
+  return matched
+    .toSorted((a, b) => byReferences(a.manifest.kind, b.manifest.kind) || isNew(a) - isNew(b))
+    .flatMap((first) => {
+      const chain: Match[] = [];
+      let next: Match | undefined = first;
+      while (next !== undefined && !seen.has(next)) {
+        seen.add(next);
+        chain.push(next);
+        next = byOldName.get(`${next.manifest.kind}/${next.manifest.name}`);
+      }
+      return chain.reverse();
+    });
+}
+
+/** Leaves room for the suffix of a temporary name within the 256 characters of a name. */
+const keptNameLengthMax = 200;
+
+function temporaryName({ id, name, version }: Entity): string {
+  const mark = createHash('sha256').update(`${id}/${version}`).digest('hex').slice(0, 8);
+  return `${name.slice(0, keptNameLengthMax).toWellFormed()}-replaced-${mark}`;
 }
 
 function isRevoked({ kind, tags }: Pick<Entity, 'kind' | 'tags'>): boolean {
@@ -218,21 +305,7 @@ function comparedFields({ kind, spec }: Entity, wanted: Spec): Spec {
 
 /** An empty list of configs means the same as none. */
 function withoutEmptyConfigs(spec: Spec): Spec {
-  return Array.isArray(spec['configs']) && configIdsOf({ spec }).length === 0 ? merged(spec, { configs: null }) : spec;
-}
-
-/** Builds the patch for these changes to the name, the tags and the top-level fields of the spec. */
-export function patchOf(fields: readonly FieldChange[]): EntityPatch {
-  const within = (prefix: string): readonly (readonly [string, unknown])[] =>
-    fields.flatMap(({ field, after }) =>
-      field.startsWith(prefix) ? [[field.slice(prefix.length), after ?? null]] : [],
-    );
-  const name = fields.find(({ field }) => field === 'name');
-  return {
-    name: name === undefined ? undefined : String(name.after),
-    tags: Object.fromEntries(within('tags.').map(([key, value]) => [key, value === null ? null : String(value)])),
-    spec: Object.fromEntries(within('spec.')),
-  };
+  return Array.isArray(spec['configs']) && configIdsOf({ spec }).length === 0 ? merge(spec, { configs: null }) : spec;
 }
 
 const remedies: Readonly<Record<string, string>> = {

@@ -5,6 +5,7 @@
 import * as z from 'zod';
 import { QuorateError } from '../../messaging/errors.js';
 import { isJsonMap } from '../../messaging/kinds/document.js';
+import { merge, patchBetween } from '../../messaging/model/patch.js';
 import {
   type Entity,
   type EntityPatch,
@@ -102,16 +103,6 @@ export function patchOf(entity: Entity, document: EntityDocument): EntityPatch {
       remedy: 'Create a new entity, and delete this one.',
     });
   }
-  return {
-    name: document.name,
-    tags: { ...removedKeys(entity.tags, document.tags ?? {}), ...document.tags },
-    spec: { ...removedKeys(entity.spec, document.spec ?? {}), ...document.spec },
-  };
-}
-
-function removedKeys(
-  before: Readonly<Record<string, unknown>>,
-  after: Readonly<Record<string, unknown>>,
-): Record<string, null> {
-  return Object.fromEntries(Object.keys(before).flatMap((key) => (key in after ? [] : [[key, null]])));
+  const { name = entity.name, tags = {}, spec = {} } = document;
+  return patchBetween(entity, { name, tags: merge({}, tags), spec: merge({}, spec) });
 }

@@ -2,16 +2,13 @@
 
 import { QuorateError, validate } from '../../messaging/errors.js';
 import { type FeatureGate, featureGates } from '../../messaging/feature-gates.js';
-import { configReferences } from '../../messaging/kinds/config.js';
 import { invalidData, invalidSchema } from '../../messaging/kinds/config-refusal.js';
 import { isJsonMap } from '../../messaging/kinds/document.js';
 import { findKind, kindNamed, type Spec } from '../../messaging/kinds/index.js';
 import type { SchemaChecker } from '../../messaging/kinds/json-schema.js';
-import type { EntityReference } from '../../messaging/kinds/kind.js';
-import { checkId, checkImportedVersion, checkName, checkTags } from '../../messaging/kinds/labels.js';
+import { checkLabels, checkPatchedLabels } from '../../messaging/kinds/labels.js';
 import { type Entity, type EntityPatch, entityDraftSchema } from '../../messaging/schemas/model.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
-import { policySides } from '../../messaging/selection.js';
 import { compiled } from '../../messaging/util/compiled-schema.js';
 import { softwareVersion } from '../../messaging/version.js';
 
@@ -55,12 +52,10 @@ export async function entityRules(leader: Pick<NodeStatus, 'version'>, kinds: It
     return Object.assign({}, spec, definition[how](Object.fromEntries(known)));
   };
   return {
-    checkNew({ kind, id, name, tags, spec, version = 1 }) {
+    checkNew(draft) {
+      const { kind, name, tags, spec } = draft;
       validate(compiled(entityDraftSchema), { kind, name, tags, spec }, 'invalid-entity', kind);
-      checkName(kind, name);
-      checkId(kind, id, name);
-      checkTags(kind, tags);
-      checkImportedVersion(kind, version);
+      checkLabels(draft);
       const whole = parsed(kind, spec, 'parseSpec');
       const { schema } = whole;
       const problem = kind === 'configType' && isJsonMap(schema) ? schemas?.checkSchema(schema) : null;
@@ -68,8 +63,7 @@ export async function entityRules(leader: Pick<NodeStatus, 'version'>, kinds: It
       return whole;
     },
     checkPatch(kind, patch) {
-      if (patch.name !== undefined) checkName(kind, patch.name);
-      checkTags(kind, patch.tags ?? {});
+      checkPatchedLabels(kind, patch);
       return parsed(kind, patch.spec ?? {}, 'parsePatch');
     },
     checkData({ name, spec: { schema } }, data) {
@@ -77,17 +71,6 @@ export async function entityRules(leader: Pick<NodeStatus, 'version'>, kinds: It
       if (problem != null) throw invalidData(name, problem);
     },
   };
-}
-
-/** The entities that a valid spec, or a part of a spec, refers to by id. These entities must exist. */
-export function referencesOf(kind: string, spec: Spec): readonly EntityReference[] {
-  if (kind === 'config') return typeof spec['type'] === 'string' ? [{ kind: 'configType', id: spec['type'] }] : [];
-  if (kind !== 'policy') return configReferences(spec);
-  return Object.entries(policySides).flatMap(([side, selected]) => {
-    const roles: unknown = spec[side];
-    const named = Array.isArray(roles) ? roles.map(String).filter((role) => role.startsWith('@')) : [];
-    return named.map((role) => ({ kind: selected, id: role.slice(1) }));
-  });
 }
 
 /** Adds the location in the file to an error, and a note that nothing was changed. */

@@ -1,9 +1,12 @@
 /**
- * The tags in which enrolment and revocation record a router's keys. A file may be older than these tags, so it is
- * never allowed to change them.
+ * The tags that a file is not allowed to set. Enrolment and revocation record a router's keys in tags, and a file may
+ * be older than these. The tag of a set allows `--prune` to delete the entity, and a file may be a copy of a member.
  */
 import { keyTags } from '../../messaging/revocation.js';
 import type { Entity } from '../../messaging/schemas/model.js';
+
+/** The tag that names the set to which an entity belongs. */
+export const applySetTag = 'quorate.applyset';
 
 export function hasKeyTags({ kind, tags }: Pick<Entity, 'kind' | 'tags'>): boolean {
   return kind === 'router' && keyTags.some((tag) => tag in tags);

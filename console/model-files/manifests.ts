@@ -5,12 +5,12 @@ import { readdirSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { QuorateError } from '../../messaging/errors.js';
 import { isJsonMap } from '../../messaging/kinds/document.js';
+import { merge } from '../../messaging/model/patch.js';
 import { reasonOf } from '../../messaging/util/text-file.js';
 import { type EntityDocument, readDocument } from './entity-document.js';
 import type { Draft } from './entity-rules.js';
 import { exportFormat } from './export-file.js';
 import { linesOfText, streamExport } from './export-stream.js';
-import { merged } from './planner.js';
 import { looksLikeTable } from './read-source.js';
 import { readTable } from './table.js';
 import { type YamlDocument, yamlDocuments, yamlError } from './typed-yaml.js';
@@ -139,7 +139,7 @@ function manifestOf(
   const { kind = given, name = id } = document;
   if (kind === undefined) throw refusal(`${placeOf()}: the entity has no kind`, 'Write `kind:`, or give --kind.');
   if (name === undefined) throw refusal(`${placeOf()}: the ${kind} has no name`, 'Write `name:`.');
-  return { kind, id, name, version, tags: merged({}, tags), spec: merged({}, spec), placeOf };
+  return { kind, id, name, version, tags: merge({}, tags), spec: merge({}, spec), placeOf };
 }
 
 function refusal(message: string, remedy: string): QuorateError {

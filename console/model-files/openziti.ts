@@ -12,13 +12,13 @@
 import * as z from 'zod';
 import { identifierPattern } from '../../messaging/identifiers.js';
 import type { SchemaChecker } from '../../messaging/kinds/json-schema.js';
+import { merge } from '../../messaging/model/patch.js';
 import { entityIdSchema } from '../../messaging/schemas/model.js';
 import { firstProblem, plainWords } from '../../messaging/util/schema-problem.js';
 import { invalidImport } from './invalid-import.js';
 import { isCutOff, madeFrom } from './made-id.js';
 import { configSchema, configTypeSchema, OpenZitiConfigs } from './openziti-configs.js';
 import { type RouterPolicy, RouterRoles } from './openziti-routers.js';
-import { merged } from './planner.js';
 import type { Remark, Source, Wanted } from './source.js';
 import { asNumber, asText, asTruth } from './spec-values.js';
 
@@ -342,7 +342,7 @@ class Translation {
       id,
       name,
       tags: this.#tags(kind, name, tags ?? {}),
-      spec: merged({}, spec),
+      spec: merge({}, spec),
       entity: null,
     });
   }

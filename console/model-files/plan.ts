@@ -6,8 +6,9 @@
 import { canonicalJson } from '../../messaging/entity-hash.js';
 import { toQuorateError } from '../../messaging/errors.js';
 import { usesConfigs } from '../../messaging/kinds/config.js';
+import { referencesOf } from '../../messaging/model/rules.js';
 import type { Entity } from '../../messaging/schemas/model.js';
-import { type EntityRules, referencesOf } from './entity-rules.js';
+import type { EntityRules } from './entity-rules.js';
 import { invalidImport } from './invalid-import.js';
 import { withoutKeyTags } from './key-tags.js';
 import { byReferences, Planner } from './planner.js';

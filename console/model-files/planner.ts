@@ -1,5 +1,5 @@
 /**
- * Simulates writes on a copy of the model before any of them is sent, applying the rules that depend on other entities.
+ * Simulates writes on a copy of the model before any of them is sent, with the rules of the state machine.
  * `apply`, `import`, `model create -f` and `model update -f` decide what to write, and this class predicts how a
  * controller would answer. Pure.
  *
@@ -7,14 +7,23 @@
  * may change the model between the plan and the writes, so the controllers validate each write again. The timestamps of
  * a planned entity are meaningless.
  */
-import { canonicalJson } from '../../messaging/entity-hash.js';
 import { QuorateError } from '../../messaging/errors.js';
-import { configIdsOf, typeOfConfig } from '../../messaging/kinds/config.js';
-import { findKind } from '../../messaging/kinds/index.js';
-import { invalid } from '../../messaging/kinds/kind.js';
-import { checkTags, defaultId } from '../../messaging/kinds/labels.js';
+import { typeOfConfig } from '../../messaging/kinds/config.js';
+import type { EntityReference } from '../../messaging/kinds/kind.js';
+import { defaultId } from '../../messaging/kinds/labels.js';
+import { patched } from '../../messaging/model/patch.js';
+import {
+  checkDeletion,
+  checkReferences,
+  checkUnique,
+  checkUpdate,
+  checkVersion,
+  type ModelLookup,
+  type Refusal,
+  referencesOf,
+} from '../../messaging/model/rules.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
-import { type Draft, type EntityRules, referencesOf } from './entity-rules.js';
+import type { Draft, EntityRules } from './entity-rules.js';
 import { keyOf } from './read-model.js';
 
 /** Entities that others refer to come first. */
@@ -28,10 +37,13 @@ export function byReferences(a: string, b: string): number {
   return placeOf(a) - placeOf(b);
 }
 
-export class Planner {
+export class Planner implements ModelLookup {
   readonly #rules: EntityRules;
   readonly #byId = new Map<string, Entity>();
   readonly #byName = new Map<string, Entity>();
+  /** The entities that refer to each entity. Built on first use, and dropped when an entity is added or replaced. */
+  #referrers: Map<string, Entity[]> | null = null;
+  #placeholders = 0;
 
   constructor(rules: EntityRules, held: Iterable<Entity> = []) {
     this.#rules = rules;
@@ -46,12 +58,24 @@ export class Planner {
     return this.#byName.get(keyOf({ kind, id: name }));
   }
 
+  idOfName(kind: string, name: string): string | undefined {
+    return this.named(kind, name)?.id;
+  }
+
+  /** This requires a complete copy of the model. */
+  referrers(kind: string, id: string, limit: number): readonly EntityReference[] {
+    this.#referrers ??= referrersIn(this.#byId.values());
+    const known = this.#referrers.get(keyOf({ kind, id })) ?? [];
+    return known.filter((each) => this.#byId.has(keyOf(each))).slice(0, limit);
+  }
+
   all(): readonly Entity[] {
     return [...this.#byId.values()];
   }
 
   put(entity: Entity): void {
     this.remove(entity);
+    this.#referrers = null;
     this.#byId.set(keyOf(entity), entity);
     this.#byName.set(keyOf({ kind: entity.kind, id: entity.name }), entity);
   }
@@ -68,12 +92,10 @@ export class Planner {
    * @throws QuorateError `already-exists` | `name-taken` | `reference-missing` | `invalid-entity`
    */
   tryCreate({ kind, name, tags, spec, id = defaultId(kind, name) }: Draft): Entity {
-    if (id !== undefined && this.get(kind, id) !== undefined)
-      throw new QuorateError('already-exists', `there is already a ${kind} with the id ${id}`);
     // If the leader will assign the id, use a placeholder. It is not a valid id, so nothing can refer to it.
-    const entity = { kind, id: id ?? `(${name})`, name, version: 1, createdAt: 0, updatedAt: 0, tags, spec };
-    this.#refuseTakenName(entity);
-    this.#checkReferences(entity, spec);
+    const planned = id ?? `(new ${++this.#placeholders})`;
+    const entity = { kind, id: planned, name, version: 1, createdAt: 0, updatedAt: 0, tags, spec };
+    refuse(kind, checkUnique(this, entity) ?? checkReferences(this, entity, referencesOf(kind, spec)));
     if (kind === 'config') this.#checkData(entity);
     return entity;
   }
@@ -84,58 +106,19 @@ export class Planner {
    */
   tryUpdate(held: Entity, patch: EntityPatch, version: number | undefined): Entity {
     const { kind } = held;
-    if (version !== undefined && version !== held.version)
-      throw new QuorateError(
-        'version-mismatch',
-        `the ${kind} ${held.name} has version ${held.version}, not ${version}`,
-      );
+    refuse(kind, checkVersion(held, version ?? null));
     const changed = this.#rules.checkPatch(kind, patch);
-    const [tags, spec] = [merged(held.tags, patch.tags ?? {}), merged(held.spec, changed)];
-    const entity = Object.assign({}, held, { name: patch.name ?? held.name, version: held.version + 1, tags, spec });
-    checkTags(kind, tags);
-    const textOf = (of: Entity, field: string): string => canonicalJson(field === 'name' ? of.name : of.spec[field]);
-    const fixed = findKind(kind)?.fixed.find((field) => textOf(held, field) !== textOf(entity, field));
-    if (fixed !== undefined) throw invalid(kind, fixed, `cannot be changed; create another ${kind} instead`);
-    if (entity.name !== held.name) this.#refuseTakenName(entity);
-    this.#checkReferences(entity, changed);
+    const content = patched(held, { name: patch.name, tags: patch.tags, spec: changed });
+    const entity = Object.assign({}, held, content, { version: held.version + 1 });
+    refuse(kind, checkUpdate(this, held, entity, referencesOf(kind, entity.spec)));
     if (kind === 'config' && 'data' in changed) this.#checkData(entity);
     return entity;
   }
 
-  /**
-   * Removes the entities together. This requires a complete copy of the model. @throws QuorateError `still-referenced`
-   */
-  deleteAll(entities: readonly Entity[]): void {
-    const gone = new Map(entities.map((entity) => [keyOf(entity), entity]));
-    for (const entity of entities) this.remove(entity);
-    for (const { kind, name, spec } of gone.size === 0 ? [] : this.#byId.values()) {
-      const [used] = referencesOf(kind, spec).flatMap((each) => gone.get(keyOf(each)) ?? []);
-      if (used !== undefined)
-        throw new QuorateError('still-referenced', `the ${used.kind} ${used.name} is used by the ${kind} ${name}`);
-    }
-  }
-
-  #refuseTakenName({ kind, name }: Entity): void {
-    if (this.named(kind, name) !== undefined)
-      throw new QuorateError('name-taken', `there is already a ${kind} called ${name}`);
-  }
-
-  #checkReferences({ kind }: Entity, spec: Entity['spec']): void {
-    const missing = referencesOf(kind, spec).find((each) => this.get(each.kind, each.id) === undefined);
-    if (missing !== undefined)
-      throw new QuorateError(
-        'reference-missing',
-        `the ${kind} refers to the ${missing.kind} ${missing.id}, which does not exist`,
-        { remedy: 'Create that entity in an earlier document, or correct the reference.', details: { missing } },
-      );
-    const configs = configIdsOf({ spec }).flatMap((id) => this.get('config', id) ?? []);
-    for (const [type, [one, other]] of configs.length < 2 ? [] : Map.groupBy(configs, typeOfConfig))
-      if (other !== undefined)
-        throw invalid(
-          kind,
-          'configs',
-          `${one?.id} and ${other.id} are both of the type ${type}, and only one of each type is allowed`,
-        );
+  /** Removes the entity from a complete copy of the model. @throws QuorateError `still-referenced` */
+  delete(entity: Entity): void {
+    refuse(entity.kind, checkDeletion(this, entity));
+    this.remove(entity);
   }
 
   #checkData(config: Entity): void {
@@ -144,11 +127,20 @@ export class Planner {
   }
 }
 
-/** Merges `patch` into `base` key by key. A null value deletes the key. */
-export function merged<Value>(
-  base: Readonly<Record<string, Value>>,
-  patch: Readonly<Record<string, Value | null>>,
-): Record<string, Value> {
-  const entries = [...new Map([...Object.entries(base), ...Object.entries(patch)])];
-  return Object.fromEntries(entries.filter((entry): entry is [string, Value] => entry[1] !== null));
+function referrersIn(entities: Iterable<Entity>): Map<string, Entity[]> {
+  const referrers = new Map<string, Entity[]>();
+  for (const entity of entities) {
+    for (const key of referencesOf(entity.kind, entity.spec).map(keyOf)) {
+      const known = referrers.get(key) ?? [];
+      referrers.set(key, known);
+      known.push(entity);
+    }
+  }
+  return referrers;
+}
+
+function refuse(kind: string, refusal: Refusal | undefined): void {
+  if (refusal === undefined) return;
+  const { code, message, field } = refusal;
+  throw new QuorateError(code, message, field === undefined ? {} : { details: { kind, field } });
 }

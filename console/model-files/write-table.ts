@@ -2,6 +2,7 @@
  * Writes the model as a table for spreadsheets, with one column for each field and tag. Text values are preserved when
  * a spreadsheet saves the table again.
  */
+import { ownValue } from '../../messaging/model/patch.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import { textCell, writeRow } from './csv.js';
 import { toJson } from './serialize.js';
@@ -29,7 +30,7 @@ export function tableOf(entities: readonly Entity[]): Table {
         textCell(id),
         textCell(name),
         ...[...fields].map((field) => valueCell(spec[field])),
-        ...sorted.map((key) => (tags[key] === undefined ? '' : textCell(tags[key]))),
+        ...sorted.map((key) => valueCell(ownValue(tags, key))),
       ]),
   };
 }

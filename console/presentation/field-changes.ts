@@ -1,6 +1,7 @@
 /** The differences between two versions of an entity, field by field. Pure. */
 import { canonicalJson } from '../../messaging/entity-hash.js';
 import { isJsonMap, shortened } from '../../messaging/kinds/document.js';
+import { ownValue } from '../../messaging/model/patch.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 
 /** The fields of an entity that an operator writes. */
@@ -72,5 +73,9 @@ function keyed(
   after: Readonly<Record<string, unknown>>,
 ): readonly FieldChange[] {
   const keys = [...new Set([...Object.keys(before), ...Object.keys(after)])];
-  return keys.map((key) => ({ field: `${part}.${key}`, before: before[key], after: after[key] ?? undefined }));
+  return keys.map((key) => ({
+    field: `${part}.${key}`,
+    before: ownValue(before, key) ?? undefined,
+    after: ownValue(after, key) ?? undefined,
+  }));
 }

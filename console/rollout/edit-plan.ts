@@ -40,7 +40,7 @@ export async function stepsOfEdits(
     const fields = fieldChanges(held, entity);
     if (fields.length === 0) continue;
     planner.put(entity);
-    steps.push({ type: 'updated', kind, entity, before: held, fields });
+    steps.push({ type: 'updated', kind, entity, before: held, fields, version: held.version });
   }
   return { steps, before, after: planner.all() };
 }

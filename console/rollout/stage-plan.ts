@@ -9,10 +9,11 @@
 import { QuorateError } from '../../messaging/errors.js';
 import { configIdsOf, typeOfConfig } from '../../messaging/kinds/config.js';
 import { findKind } from '../../messaging/kinds/index.js';
+import { patchBetween } from '../../messaging/model/patch.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { RouterView } from '../../messaging/schemas/router.js';
 import { type PlannedWrite, type RolloutPlan, refuseLargePlan } from '../../messaging/schemas/stages.js';
-import { patchOf, type Step } from '../model-files/apply-plan.js';
+import type { Step } from '../model-files/apply-plan.js';
 import { Concerned } from '../model-files/concerned.js';
 import { keyOf } from '../model-files/read-model.js';
 import type { StageSize } from './stage-sizes.js';
@@ -176,7 +177,7 @@ function assignStages(placed: readonly Placed[], stages: readonly (readonly stri
   /** The stage in which an entity was last written, was created, or gave up a name. */
   const [written, created, freed] = [new Map<string, number>(), new Map<string, number>(), new Map<string, number>()];
   return placed.map(({ step, placement }): PlannedWrite => {
-    const { type, kind, entity, before, fields } = step;
+    const { type, kind, entity, before, version } = step;
     const own = placement.type === 'own' ? stageOfRouter.get(placement.router) : undefined;
     const references = findKind(kind)?.references(entity.spec) ?? [];
     const stage = Math.max(
@@ -189,13 +190,13 @@ function assignStages(placed: readonly Placed[], stages: readonly (readonly stri
     if (before === null) created.set(keyOf(entity), stage);
     else if (type === 'deleted' || before.name !== entity.name) freed.set(`${kind}/${before.name}`, stage);
     const { id, name, tags, spec } = entity;
-    const patch = type === 'created' ? { name, tags, spec } : type === 'updated' ? patchOf(fields) : {};
+    const patch = before === null ? { name, tags, spec } : patchBetween(before, entity);
     return {
       stage,
       type,
       kind,
       id,
-      version: before?.version,
+      version,
       patch,
       ...(placement.type === 'shared' && { shared: true }),
     };

@@ -1,5 +1,5 @@
 /** The rules for the name and the tags of an entity, which are the same for all kinds. */
-import { entityIdSchema } from '../schemas/model.js';
+import { type EntityPatch, entityIdSchema } from '../schemas/model.js';
 import { invalid, isCleanText } from './kind.js';
 
 /**
@@ -10,7 +10,29 @@ export const tagsMax = 64;
 const tagValueLengthMax = 1_024;
 const tagKeyPattern = /^[A-Za-z0-9_.:/-]{1,128}$/;
 
-export function checkName(kind: string, name: string): void {
+/** Checks the name, id, tags and version of a new entity. @throws QuorateError `invalid-entity` */
+export function checkLabels(entity: {
+  readonly kind: string;
+  readonly id?: string | undefined;
+  readonly name: string;
+  readonly tags: Readonly<Record<string, string>>;
+  /** Only an imported entity brings a version. */
+  readonly version?: number | undefined;
+}): void {
+  const { kind, id, name, tags, version = 1 } = entity;
+  checkName(kind, name);
+  checkId(kind, id, name);
+  checkTags(kind, tags);
+  if (version > importedVersionMax) throw invalid(kind, 'version', `is greater than ${importedVersionMax}`);
+}
+
+/** Checks the name and the tags that a patch sets. @throws QuorateError `invalid-entity` */
+export function checkPatchedLabels(kind: string, { name, tags }: EntityPatch): void {
+  if (name !== undefined) checkName(kind, name);
+  if (tags !== undefined) checkTags(kind, tags);
+}
+
+function checkName(kind: string, name: string): void {
   if (!isCleanText(name)) throw invalid(kind, 'name', 'contains a control character or a damaged character');
   if (name.trim() !== name || name === '') throw invalid(kind, 'name', 'is empty, or begins or ends with a space');
 }
@@ -23,7 +45,7 @@ export function defaultId(kind: string, name: string): string | undefined {
   return kind === 'configType' || (kind === 'config' && entityIdSchema.safeParse(name).success) ? name : undefined;
 }
 
-export function checkId(kind: string, id: string | undefined, name: string): void {
+function checkId(kind: string, id: string | undefined, name: string): void {
   if (kind !== 'configType') return;
   if (!entityIdSchema.safeParse(name).success)
     throw invalid(kind, 'name', 'must be 1 to 128 of the characters A-Z a-z 0-9 _ . -');
@@ -36,16 +58,13 @@ export function checkId(kind: string, id: string | undefined, name: string): voi
  */
 const importedVersionMax = 2 ** 52;
 
-export function checkImportedVersion(kind: string, version: number): void {
-  if (version > importedVersionMax) throw invalid(kind, 'version', `is greater than ${importedVersionMax}`);
-}
-
 export function checkTags(kind: string, tags: Readonly<Record<string, string | null>>): void {
   const entries = Object.entries(tags);
   if (entries.length > tagsMax) throw invalid(kind, 'tags', `has more than ${tagsMax} tags`);
   for (const [key, value] of entries) {
     // Many decoders treat the key `__proto__` in a special way.
-    if (!tagKeyPattern.test(key) || key === '__proto__')
+    if (key === '__proto__') throw invalid(kind, `tags.${key}`, 'this key is not allowed; choose another');
+    if (!tagKeyPattern.test(key))
       throw invalid(kind, `tags.${key}`, 'the key must be 1 to 128 of the characters A-Z a-z 0-9 _ . : / -');
     if (value !== null && (value.length > tagValueLengthMax || !isCleanText(value))) {
       throw invalid(

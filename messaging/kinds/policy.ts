@@ -18,7 +18,8 @@ export const policyKind = defineKind({
   references: (spec) => {
     const found: EntityReference[] = [];
     for (const [side, kind] of Object.entries(policySides) as [PolicySide, string][]) {
-      for (const role of spec[side]) if (role.startsWith('@')) found.push({ kind, id: role.slice(1) });
+      // A file that is being planned may omit a side, which then selects nothing.
+      for (const role of spec[side] ?? []) if (role.startsWith('@')) found.push({ kind, id: role.slice(1) });
     }
     return found;
   },

@@ -1,15 +1,20 @@
 /** Creates, updates and deletes entities. Each function returns the change to record, or the refusal. */
 import { canonicalJson } from '../../messaging/entity-hash.js';
 import { findKind, type KindDefinition } from '../../messaging/kinds/index.js';
-import { tagsMax } from '../../messaging/kinds/labels.js';
+import { merge, ownValue, patched } from '../../messaging/model/patch.js';
+import {
+  checkDeletion,
+  checkReferences,
+  checkUnique,
+  checkUpdate,
+  checkVersion,
+  type Refusal,
+} from '../../messaging/model/rules.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import type { CreateCommand, DeleteCommand, EntityCommand, ImportCommand, UpdateCommand } from './commands.js';
-import { brokenConfigRule, changedFixedField } from './config-rules.js';
-import { merge, ownValue } from './entity-history.js';
+import { brokenConfigRule } from './config-rules.js';
 import { invariant } from './invariant.js';
-import { byCodeUnit, type ChangeRow, type EntityReference, type EntityStore } from './store.js';
-
-const referrersNamedMax = 3;
+import { byCodeUnit, type ChangeRow, type EntityStore } from './store.js';
 
 export type EntityChange =
   | {
@@ -79,23 +84,21 @@ function importEntity(store: EntityStore, command: ImportCommand): EntityChange 
   const held = store.get(kind, id);
   if (held === undefined) return insert(store, entity, command);
   if (canonicalJson(held) === canonicalJson(entity)) return { ok: true, type: 'unchanged', entity: held };
-  return refuse('already-exists', `there is already a ${kind} with the id ${id}, and it is different`);
+  return refuse({
+    code: 'already-exists',
+    message: `there is already a ${kind} with the id ${id}, and it is different`,
+  });
 }
 
 function insert(store: EntityStore, entity: Entity, command: EntityCommand): EntityChange {
-  const { kind, id, name, spec } = entity;
+  const { kind, id, spec } = entity;
   const references = definitionOf(kind).references(spec);
-  const missing = firstMissing(store, references);
-  const broken =
-    missing === undefined ? brokenConfigRule(store, entity, command) : referenceMissing(kind, name, missing);
+  const broken = checkReferences(store, entity, references) ?? brokenConfigRule(store, entity, command);
   // The id and name are nearly always unused, so insert first, and look for a conflict only after a failure.
   if (broken === undefined && store.insert(entity, references)) return { ok: true, type: 'created', entity };
-  if (store.get(kind, id) !== undefined)
-    return refuse('already-exists', `there is already a ${kind} with the id ${id}`);
-  const holder = store.idOfName(kind, name);
-  if (holder !== undefined) return nameTaken(kind, name, holder);
-  invariant(broken !== undefined, () => `the store refused the new ${kind} ${id}`);
-  return refuse(broken.code, broken.message);
+  const refusal = checkUnique(store, entity) ?? broken;
+  invariant(refusal !== undefined, () => `the store refused the new ${kind} ${id}`);
+  return refuse(refusal);
 }
 
 function update(store: EntityStore, command: UpdateCommand): EntityChange {
@@ -104,18 +107,8 @@ function update(store: EntityStore, command: UpdateCommand): EntityChange {
   const found = findForChange(store, command);
   if (!found.ok) return found;
   const before = found.entity;
-  const name = patch.name ?? before.name;
-  if (name !== before.name) {
-    const holder = store.idOfName(kind, name);
-    if (holder !== undefined) return nameTaken(kind, name, holder);
-  }
-  const tags = patch.tags === undefined ? before.tags : merge(before.tags, patch.tags);
-  if (Object.keys(tags).length > tagsMax)
-    return refuse('invalid-entity', `${kind}: tags: has more than ${tagsMax} tags`);
-  const spec = patch.spec === undefined ? before.spec : merge(before.spec, patch.spec);
+  const { name, tags, spec } = patched(before, patch);
   const references = definition.references(spec);
-  const missing = firstMissing(store, references);
-  if (missing !== undefined) return referenceMissing(kind, name, missing);
   // The clocks of successive leaders may differ, but an entity's timestamps must never decrease.
   const updatedAt = Math.max(command.at, before.updatedAt);
   const entity: Entity = {
@@ -128,8 +121,8 @@ function update(store: EntityStore, command: UpdateCommand): EntityChange {
     tags,
     spec,
   };
-  const broken = changedFixedField(definition, before, entity) ?? brokenConfigRule(store, entity, command);
-  if (broken !== undefined) return refuse(broken.code, broken.message);
+  const broken = checkUpdate(store, before, entity, references) ?? brokenConfigRule(store, entity, command);
+  if (broken !== undefined) return refuse(broken);
   store.replace(entity, references);
   return { ok: true, type: 'updated', entity, replaced: replacedBy(patch, before) };
 }
@@ -152,14 +145,8 @@ function remove(store: EntityStore, command: DeleteCommand): EntityChange {
   const { kind, id } = command;
   const found = findForChange(store, command);
   if (!found.ok) return found;
-  const referrers = store.referrers(kind, id, referrersNamedMax);
-  if (referrers.length > 0) {
-    const names = referrers.map((each) => `${each.kind} ${store.get(each.kind, each.id)?.name ?? each.id}`).join(', ');
-    return refuse(
-      'still-referenced',
-      `the ${kind} ${found.entity.name} is used by ${names}${referrers.length === referrersNamedMax ? ' and perhaps others' : ''}`,
-    );
-  }
+  const refusal = checkDeletion(store, found.entity);
+  if (refusal !== undefined) return refuse(refusal);
   store.delete(kind, id);
   return { ok: true, type: 'deleted', entity: found.entity };
 }
@@ -170,12 +157,11 @@ function findForChange(
 ): { readonly ok: true; readonly entity: Entity } | (EntityChange & { readonly ok: false }) {
   const { kind, id, version, createdAt } = command;
   const entity = store.get(kind, id);
-  if (entity === undefined) return refuse('not-found', `there is no ${kind} with the id ${id}`);
-  if (version !== null && version !== entity.version) {
-    return refuse('version-mismatch', `the ${kind} ${entity.name} has version ${entity.version}, not ${version}`);
-  }
+  if (entity === undefined) return refuse({ code: 'not-found', message: `there is no ${kind} with the id ${id}` });
+  const outdated = checkVersion(entity, version);
+  if (outdated !== undefined) return refuse(outdated);
   if (createdAt !== undefined && createdAt !== entity.createdAt)
-    return refuse('version-mismatch', `the ${kind} ${entity.name} was deleted and created again`);
+    return refuse({ code: 'version-mismatch', message: `the ${kind} ${entity.name} was deleted and created again` });
   return { ok: true, entity };
 }
 
@@ -192,21 +178,6 @@ function definitionOf(kind: string): KindDefinition {
   return definition;
 }
 
-function firstMissing(store: EntityStore, references: readonly EntityReference[]): EntityReference | undefined {
-  return references.find((each) => store.get(each.kind, each.id) === undefined);
-}
-
-function refuse(code: string, message: string): EntityChange & { readonly ok: false } {
+function refuse({ code, message }: Refusal): EntityChange & { readonly ok: false } {
   return { ok: false, code, message };
-}
-
-function nameTaken(kind: string, name: string, holder: string): EntityChange {
-  return refuse('name-taken', `there is already a ${kind} called ${name}, with the id ${holder}`);
-}
-
-function referenceMissing(kind: string, name: string, missing: EntityReference): EntityChange & { readonly ok: false } {
-  return refuse(
-    'reference-missing',
-    `the ${kind} ${name} refers to the ${missing.kind} ${missing.id}, which does not exist`,
-  );
 }

@@ -2,11 +2,9 @@
  * Reads the history of entities from the journal: the values that a change replaced, and the changes made by one
  * command. The journal is bounded (`journalIndexesMax`), so the oldest changes of an entity may be missing.
  */
-import type { Entity, EntityPatch } from '../../messaging/index.js';
+import type { Entity } from '../../messaging/index.js';
+import { type Content, patched } from '../../messaging/model/patch.js';
 import type { ChangeRow } from './store.js';
-
-/** The fields of an entity that an operator sets. The state machine sets versions and times. */
-export type Content = Pick<Entity, 'name' | 'tags' | 'spec'>;
 
 export function contentOf({ name, tags, spec }: Entity): Content {
   return { name, tags, spec };
@@ -30,32 +28,6 @@ export function contentBefore({ type, entity, replaced }: ChangeRow, earlier?: C
 
 export function contentAfter({ type, entity }: ChangeRow): Content | null {
   return type === 'deleted' ? null : contentOf(entity);
-}
-
-export function patched(content: Content, patch: EntityPatch): Content {
-  return {
-    name: patch.name ?? content.name,
-    tags: merge(content.tags, patch.tags ?? {}),
-    spec: merge(content.spec, patch.spec ?? {}),
-  };
-}
-
-/** Merges `patch` into a copy of `base`, key by key. A null value deletes the key. */
-export function merge<Value>(
-  base: Readonly<Record<string, Value>>,
-  patch: Readonly<Record<string, Value | null>>,
-): Record<string, Value> {
-  const merged = { ...base };
-  for (const [key, value] of Object.entries(patch)) {
-    if (value === null) delete merged[key];
-    else merged[key] = value;
-  }
-  return merged;
-}
-
-/** Returns the value of an own property, or null. Inherited properties such as `constructor` count as missing. */
-export function ownValue<Value>(values: Readonly<Record<string, Value>>, key: string): Value | null {
-  return Object.hasOwn(values, key) ? (values[key] ?? null) : null;
 }
 
 const numberedUuid = /^([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})-\d{1,9}$/;

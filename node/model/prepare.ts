@@ -5,7 +5,7 @@
  */
 import type { ApiParsedParams, Entity, EntityPatch } from '../../messaging/index.js';
 import { kindNamed } from '../../messaging/kinds/index.js';
-import { checkId, checkImportedVersion, checkName, checkTags, defaultId } from '../../messaging/kinds/labels.js';
+import { checkLabels, checkPatchedLabels, defaultId } from '../../messaging/kinds/labels.js';
 import type { CreateCommand, DeleteCommand, ImportCommand, Stamp, UpdateCommand } from './commands.js';
 
 /**
@@ -15,9 +15,7 @@ import type { CreateCommand, DeleteCommand, ImportCommand, Stamp, UpdateCommand 
  */
 export function prepareCreate(draft: ApiParsedParams<'model.create'>, stamp: Stamp): CreateCommand {
   const kind = kindNamed(draft.kind);
-  checkName(draft.kind, draft.name);
-  checkId(draft.kind, draft.id, draft.name);
-  checkTags(draft.kind, draft.tags);
+  checkLabels(draft);
   return {
     type: 'create',
     ...stamp,
@@ -33,8 +31,7 @@ export function prepareCreate(draft: ApiParsedParams<'model.create'>, stamp: Sta
 export function prepareUpdate(params: ApiParsedParams<'model.update'>, stamp: Stamp): UpdateCommand {
   const kind = kindNamed(params.kind);
   const { name, tags, spec } = params.patch;
-  if (name !== undefined) checkName(params.kind, name);
-  if (tags !== undefined) checkTags(params.kind, tags);
+  checkPatchedLabels(params.kind, params.patch);
   const patch: EntityPatch = { name, tags, spec: spec === undefined ? undefined : { ...kind.parsePatch(spec) } };
   return { type: 'update', ...stamp, kind: params.kind, id: params.id, version: params.version ?? null, patch };
 }
@@ -48,9 +45,6 @@ export function prepareDelete(params: ApiParsedParams<'model.delete'>, stamp: St
 /** @throws QuorateError `unknown-kind` | `invalid-entity` */
 export function prepareImport(given: Entity, stamp: Stamp): ImportCommand {
   const kind = kindNamed(given.kind);
-  checkName(given.kind, given.name);
-  checkId(given.kind, given.id, given.name);
-  checkTags(given.kind, given.tags);
-  checkImportedVersion(given.kind, given.version);
+  checkLabels(given);
   return { type: 'import', ...stamp, entity: { ...given, spec: { ...kind.parseSpec(given.spec) } } };
 }

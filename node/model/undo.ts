@@ -3,9 +3,10 @@
  * it like any other write, and an undo can itself be undone.
  */
 import { canonicalJson } from '../../messaging/entity-hash.js';
-import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
+import { type Content, patchBetween, patched } from '../../messaging/model/patch.js';
+import type { Entity } from '../../messaging/schemas/model.js';
 import type { EntityCommand, Expectation, Stamp } from './commands.js';
-import { type Content, contentAfter, contentBefore, contentOf, ownValue, patched } from './entity-history.js';
+import { contentAfter, contentBefore, contentOf } from './entity-history.js';
 import type { ChangeRow } from './store.js';
 
 /**
@@ -18,26 +19,57 @@ export interface NetChange {
   /** See `contentBefore`. */
   readonly before: Content | null | undefined;
   readonly after: Content | null;
-  /** The last of the changes. */
+  /** The command's last change of the entity. */
   readonly last: ChangeRow;
 }
 
 /**
  * Returns the net changes of one command in the order in which to undo them. The last change comes first, because its
- * entity may refer to entities that were created before it.
+ * entity may refer to entities that were created before it. A rename that freed a name for another entity is not
+ * combined with later changes, because it can be undone only after that entity has given the name back.
  * @param rows the changes of one command, newest first
  * @param earlier the change before the oldest of `rows`. It is used only if it changed the same entity.
  */
 export function netChanges(rows: readonly ChangeRow[], earlier?: ChangeRow): readonly NetChange[] {
   const byEntity = Map.groupBy(rows, ({ entity }) => `${entity.kind}/${entity.id}`);
-  return [...byEntity.values()].flatMap((changes) => {
-    const [last, first] = [changes[0], changes.find((row, at) => !continues(row, changes[at + 1]))];
-    if (last === undefined || first === undefined) return [];
+  const takenNames = new Map(
+    rows
+      .flatMap((row) =>
+        formerName(row) === row.entity.name ? [] : [[`${row.entity.kind}/${row.entity.name}`, row.entity.id] as const],
+      )
+      .reverse(),
+  );
+  const passesNameOn = (row: ChangeRow): boolean => {
+    const name = formerName(row);
+    return (
+      name !== undefined &&
+      name !== row.entity.name &&
+      (takenNames.get(`${row.entity.kind}/${name}`) ?? row.entity.id) !== row.entity.id
+    );
+  };
+  const nets = new Map<ChangeRow, NetChange>();
+  for (const changes of byEntity.values()) {
+    const [last] = changes;
+    if (last === undefined) continue;
     const { kind, id } = last.entity;
     const isSame = earlier?.entity.kind === kind && earlier.entity.id === id;
-    const before = contentBefore(first, isSame ? earlier : undefined);
-    return [{ kind, id, before, after: contentAfter(last), last }];
-  });
+    let newest = last;
+    for (const [at, row] of changes.entries()) {
+      const previous = changes[at + 1];
+      const isFirst = previous === undefined || !continues(row, previous);
+      if (!isFirst && !passesNameOn(previous)) continue;
+      const before = isFirst ? contentBefore(row, isSame ? earlier : undefined) : contentAfter(previous);
+      nets.set(newest, { kind, id, before, after: contentAfter(newest), last });
+      if (isFirst) break;
+      newest = previous;
+    }
+  }
+  return rows.flatMap((row) => nets.get(row) ?? []);
+}
+
+/** The name of the entity before the change; undefined if the change created it. */
+function formerName({ type, entity, replaced }: ChangeRow): string | undefined {
+  return type === 'created' ? undefined : (replaced?.name ?? entity.name);
 }
 
 /** Whether the entity was unchanged between the change `earlier` and the change `row`. */
@@ -77,26 +109,4 @@ export function isInverse(row: ChangeRow, { kind, id, before, after, last }: Net
   const restored = contentOf(row.entity);
   const expected = row.type === 'created' || after === null ? before : patched(restored, patchBetween(after, before));
   return canonicalJson(restored) === canonicalJson(expected);
-}
-
-function patchBetween(from: Content, to: Content): EntityPatch {
-  const [tags, spec] = [differing(from.tags, to.tags), differing(from.spec, to.spec)];
-  return {
-    ...(from.name === to.name ? {} : { name: to.name }),
-    ...(Object.keys(tags).length === 0 ? {} : { tags }),
-    ...(Object.keys(spec).length === 0 ? {} : { spec }),
-  };
-}
-
-/** Returns the patch that turns `from` into `to`. A key that is missing in `to` gets the value null. */
-function differing<Value>(
-  from: Readonly<Record<string, Value>>,
-  to: Readonly<Record<string, Value>>,
-): Record<string, Value | null> {
-  const keys = [...new Set([...Object.keys(from), ...Object.keys(to)])];
-  return Object.fromEntries(
-    keys
-      .filter((key) => canonicalJson(ownValue(from, key)) !== canonicalJson(ownValue(to, key)))
-      .map((key) => [key, ownValue(to, key)]),
-  );
 }

@@ -72,7 +72,7 @@ export async function planUndo(
 ): Promise<Undo> {
   const rows = await rowsOf(store, params);
   const nets = netChanges(rows, await changeBefore(store, rows));
-  const later = new LaterChanges(store, nets);
+  const later = new LaterChanges(store, nets, stamp.requestId);
   await later.readPast();
   const overlay = new OverlayStore(store);
   const [commands, steps, obstacles]: [EntityCommand[], UndoStep[], UndoObstacle[]] = [[], [], []];
@@ -232,12 +232,14 @@ async function changeBefore(store: Store, rows: readonly ChangeRow[]): Promise<C
 class LaterChanges {
   readonly #store: Store;
   readonly #nets: readonly NetChange[];
+  readonly #undoId: string;
   readonly #keys: ReadonlySet<string>;
   readonly #last = new Map<string, ChangeRow>();
   /** All changes up to this position were read. */
   seenThrough: Position;
 
-  constructor(store: Store, nets: readonly NetChange[]) {
+  constructor(store: Store, nets: readonly NetChange[], undoId: string) {
+    this.#undoId = undoId;
     this.#store = store;
     this.#nets = nets;
     this.#keys = new Set(nets.map(keyOf));
@@ -270,6 +272,8 @@ class LaterChanges {
   }
 
   #note(row: ChangeRow): void {
+    // A retried undo finds its own first steps, and may have a second step for the same entity.
+    if (commandIdOf(row) === this.#undoId) return;
     const key = keyOf(row.entity);
     const known = this.#last.get(key);
     if (this.#keys.has(key) && (known === undefined || row.index > known.index)) this.#last.set(key, row);

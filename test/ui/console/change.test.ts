@@ -108,7 +108,7 @@ test('after a version conflict, the edit is reapplied to the new version and mus
   t.is(changeOf(again)?.phase.step, 'shown');
   t.is(changeOf(again)?.input.text, '', 'the name has to be typed again');
   const [, [request]] = confirmed(again);
-  t.like(request?.params, { version: 4, patch: { spec: { address: 'mine' }, tags: { team: 'theirs' } } });
+  t.like(request?.params, { version: 4, patch: { spec: { address: 'mine' }, tags: undefined } });
 });
 
 test('a write that timed out is retried with the same request id', (t) => {

@@ -116,7 +116,7 @@ test.serial('apply refuses invalid input with its file, line and cause, and writ
     [fine + proxy('banana'), /bad\.yaml:9: config: data\.listen: must be integer \(rule `type` of proxy\.v1\)/],
     [fine + proxyType.replace('65535', '1'), /bad\.yaml:7: configType: schema: cannot be changed/],
     [`${fine}kind: configType\nname: t\nspec: { schema: { typ: object } }`, /:6: .*typ is not a keyword/],
-    [`${fine}kind: router\nname: r\nspec:\n  configs: [none]`, /:4: the router refers to the config none/],
+    [`${fine}kind: router\nname: r\nspec:\n  configs: [none]`, /:4: the router r refers to the config none/],
     [`${fine}kind: router\nname: r\nspec:\n  cost: 1\n  cots: 5`, /:8: router: cots: is not a known field/],
     [`${fine}kind: router\nname: edge-1\nversion: 9`, /:6: the router edge-1 has version 1, not 9/],
     [`${fine}kind: service\nname: fine`, /:4: bad\.yaml:1 has a service with the same name/],
@@ -138,7 +138,7 @@ test.serial('apply refuses invalid input with its file, line and cause, and writ
   await run('apply -f user.yaml');
   t.regex(
     (await run('apply -f fleet/types --applyset fleet --prune --yes')).stderr,
-    /edge-2 is used by the policy outside/,
+    /edge-2 is used by policy outside/,
   );
   await run('model delete policy outside --yes');
 });

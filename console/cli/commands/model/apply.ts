@@ -4,11 +4,13 @@ import type { ApiClient, RequestOptions } from '../../../../messaging/api-client
 import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { usesConfigs } from '../../../../messaging/kinds/config.js';
+import { patchBetween } from '../../../../messaging/model/patch.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { commandOfApply, prefixOf } from '../../../model-files/apply-command.js';
-import { applySetTag, patchOf, phasesOf, planApply, type Step } from '../../../model-files/apply-plan.js';
+import { phasesOf, planApply, type Step } from '../../../model-files/apply-plan.js';
 import { atPlace, closedGate, entityRules } from '../../../model-files/entity-rules.js';
+import { applySetTag } from '../../../model-files/key-tags.js';
 import { filesAt, type Manifests, readManifests } from '../../../model-files/manifests.js';
 import { readModel, type WholeModel } from '../../../model-files/read-model.js';
 import { type WriteCommand, Writes } from '../../../model-files/run-writes.js';
@@ -114,10 +116,11 @@ export const applyCommand = defineCommand({
       if (continues && !given.dryRun)
         return printCompleted(context, await continueRollout(context, client, unfinished, given.waitTimeoutMs));
       const view = await plan(context, held, manifests, { ...given, overwrite: given.overwrite || continues });
-      const { steps, after } = view.plan;
+      const { steps, writes, after } = view.plan;
       if (continues) return showOnly(context, view, ' The unfinished rollout would continue (--dry-run).');
       refuseConflict(context, unfinished, steps, false);
-      const staged = await StagedChange.plan(context, client, leader, { steps, before: held.entities, after }, staging);
+      const change = { steps: writes, before: held.entities, after };
+      const staged = await StagedChange.plan(context, client, leader, change, staging);
       refuseConflict(context, unfinished, steps, staged !== null);
       if (staged === null) await prepareWait(client, given);
       if (given.dryRun) return showOnly(context, view, ' Nothing was changed (--dry-run).', staged);
@@ -130,12 +133,12 @@ export const applyCommand = defineCommand({
       await confirm(out, { word: given.cluster, purpose, yes: !asks, signal });
       if (staged !== null)
         return printCompleted(context, await staged.run(context, client, prefixOf(input)), view.json());
-      const command = await commandOfApply(client, leader, { ...input, writes: steps.length });
+      const command = await commandOfApply(client, leader, { ...input, writes: writes.length });
       if (command.written > 0)
         out.note(
           `Continuing an interrupted apply after ${plural(command.written, 'change')}; one undo reverts the whole apply.`,
         );
-      const position = await carryOut(context, client, steps, command);
+      const position = await carryOut(context, client, writes, command);
       if (!out.json) out.print(outcomeLine(context, view, position, isWaiting(given)));
       const routers = await waitForRouters(context, client, given, position);
       if (out.json) out.printJson(Object.assign(view.json(), { position, routers }));
@@ -252,15 +255,14 @@ async function carryOut(
  */
 async function write(
   client: ApiClient,
-  { type, entity, before, fields }: Step,
+  { type, entity, before, version }: Step,
   options: RequestOptions,
 ): Promise<Position> {
   const { kind, id, name, tags, spec } = entity;
-  const version = before?.version;
-  if (type === 'created')
-    return (await client.request('model.create', { kind, id, name, tags, spec }, options)).position;
+  if (before === null) return (await client.request('model.create', { kind, id, name, tags, spec }, options)).position;
   if (type === 'deleted') return (await client.request('model.delete', { kind, id, version }, options)).position;
-  return (await client.request('model.update', { kind, id, version, patch: patchOf(fields) }, options)).position;
+  return (await client.request('model.update', { kind, id, version, patch: patchBetween(before, entity) }, options))
+    .position;
 }
 
 function stopped(

@@ -6,15 +6,10 @@ import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { usesConfigs } from '../../../../messaging/kinds/config.js';
 import { defaultId } from '../../../../messaging/kinds/labels.js';
+import { merge } from '../../../../messaging/model/patch.js';
+import { referencesOf } from '../../../../messaging/model/rules.js';
 import type { EntityPatch } from '../../../../messaging/schemas/model.js';
-import {
-  atPlace,
-  closedGate,
-  type Draft,
-  type EntityRules,
-  entityRules,
-  referencesOf,
-} from '../../../model-files/entity-rules.js';
+import { atPlace, closedGate, type Draft, type EntityRules, entityRules } from '../../../model-files/entity-rules.js';
 import { Planner } from '../../../model-files/planner.js';
 
 export interface Update {
@@ -96,11 +91,13 @@ export async function precheckUpdates(updates: readonly Update[], options: Prech
     { kind, id: ref },
     { kind, name: ref },
     { kind, name: patch.name ?? ref },
-    ...referencesOf(kind, patch.spec ?? {}),
   ]);
   await fetchInto(planner, named, options);
-  const types = planner.all().flatMap(({ kind, spec }) => (kind === 'config' ? referencesOf(kind, spec) : []));
-  await fetchInto(planner, types, options);
+  const referred = updates.flatMap(({ kind, ref, patch }) => {
+    const held = planner.named(kind, ref) ?? planner.get(kind, ref);
+    return referencesOf(kind, merge(held?.spec ?? {}, patch.spec ?? {}));
+  });
+  await fetchInto(planner, referred, options);
   checkEach(updates, options, ({ kind, ref, version, patch }) => {
     const held = planner.named(kind, ref) ?? planner.get(kind, ref);
     if (held === undefined) throw new QuorateError('not-found', `there is no ${kind} ${ref}`);

@@ -54,7 +54,7 @@ export async function rollOutEdits(
   const staged = await StagedChange.plan(context, client, leader, change, staging);
   if (staged === null) return false;
   refuseConflict(context, unfinished, steps, true);
-  const view = new PlanView({ steps, unchanged: 0, notes: [], after }, before);
+  const view = new PlanView({ steps, writes: steps, unchanged: 0, notes: [], after }, before);
   if (!out.json) out.print([...view.lines(out), ...staged.lines()].join('\n'));
   const followed = await staged.run(context, client, input);
   const [{ kind = '', id = '' } = {}] = edits;
