@@ -1,6 +1,7 @@
 /** The router's side of an enrolment: creates a key pair, submits the public key, and waits until NATS accepts it. */
 
-import { existsSync, renameSync, rmSync } from 'node:fs';
+import { renameDurably } from '../../../messaging/util/atomic-file.js';
+import { existsSync, rmSync } from 'node:fs';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
 import { asRequestError, type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
 import { formatCreds, userClaimsOf, writeSecretFile as write } from '../../../messaging/nats/creds.js';
@@ -83,7 +84,7 @@ async function enrolSeed(token: EnrolmentToken, own: Credentials & { nkeySeedFil
   const { byHand = false } = await submit().catch((error: unknown) => {
     if (toQuorateError(error).details?.['isRevoked'] !== true) throw error;
     // The seed may still be valid in another cluster, so keep it.
-    renameSync(nkeySeedFile, `${nkeySeedFile}.revoked`);
+    renameDurably(nkeySeedFile, `${nkeySeedFile}.revoked`);
     publicKey = keyIn(nkeySeedFile);
     return submit();
   });

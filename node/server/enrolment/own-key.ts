@@ -4,7 +4,8 @@
  * NATS has accepted the new creds.
  */
 
-import { accessSync, constants, realpathSync, renameSync, rmSync } from 'node:fs';
+import { renameDurably } from '../../../messaging/util/atomic-file.js';
+import { accessSync, constants, realpathSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import { type ConnectionOptions, type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
@@ -83,7 +84,7 @@ export class OwnKey {
     try {
       writeSecretFile(beside, formatCreds({ jwt, seed }));
       await this.#tryToConnect({ credsFile: beside });
-      renameSync(beside, file);
+      renameDurably(beside, file);
       this.#next = undefined;
     } finally {
       rmSync(beside, { force: true });
