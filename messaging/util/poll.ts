@@ -22,14 +22,24 @@ export interface PollOptions {
  */
 export async function pollUntil<T>(
   look: () => Promise<T | false | undefined> | T | false | undefined,
-  { timeoutMs, everyMs, signal, clock }: PollOptions,
+  options: PollOptions,
 ): Promise<T | undefined> {
+  const isFound = (value: T | false | undefined): value is T => value !== undefined && value !== false;
+  const last = await pollLast(() => look(), isFound, options);
+  return isFound(last) ? last : undefined;
+}
+
+/** Like `pollUntil`, for a caller that needs the last result even if it is not final. Attempts are numbered from 1. */
+export async function pollLast<T>(
+  look: (attempt: number) => Promise<T> | T,
+  isFinal: (value: T, attempt: number) => boolean,
+  { timeoutMs, everyMs, signal, clock }: PollOptions,
+): Promise<T> {
   const now = (): number => clock?.monotonicMs() ?? performance.now();
   const deadline = now() + timeoutMs;
-  for (;;) {
-    const found = await look();
-    if (found !== undefined && found !== false) return found;
-    if (now() >= deadline) return undefined;
+  for (let attempt = 1; ; attempt += 1) {
+    const value = await look(attempt);
+    if (isFinal(value, attempt) || now() >= deadline) return value;
     const pauseMs = typeof everyMs === 'number' ? everyMs : everyMs();
     if (clock === undefined) await sleep(pauseMs, undefined, { signal });
     else await new Promise<void>((resolve) => clock.after(pauseMs, resolve));

@@ -1,6 +1,5 @@
 /** The router's side of an enrolment: creates a key pair, submits the public key, and waits until NATS accepts it. */
 
-import { renameDurably } from '../../../messaging/util/atomic-file.js';
 import { existsSync, rmSync } from 'node:fs';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
 import { asRequestError, type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
@@ -9,7 +8,9 @@ import { createKeyPair, publicKeyOf } from '../../../messaging/nats/nkeys.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import { enrolmentReplySchema } from '../../../messaging/schemas/enrolment.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
+import { renameDurably } from '../../../messaging/util/atomic-file.js';
 import { makeDirectory } from '../../../messaging/util/make-directory.js';
+import { pollUntil } from '../../../messaging/util/poll.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
 import { obtainCreds } from './key-request.js';
@@ -78,28 +79,29 @@ function refuseOtherRouter(token: EnrolmentToken, directory: string): void {
 
 async function enrolSeed(token: EnrolmentToken, own: Credentials & { nkeySeedFile: string }, now: number) {
   const { nkeySeedFile } = own;
-  let publicKey = keyIn(nkeySeedFile);
-  if (await isTaken(own)) return publicKey;
-  const submit = async () => handIn(await withToken(token, own, `${nkeySeedFile}.token`, now), token, publicKey);
+  let publicKey = readOrCreateKey(nkeySeedFile);
+  if (await isAccepted(own)) return publicKey;
+  const submit = async () =>
+    submitKey(await connectWithToken(token, own, `${nkeySeedFile}.token`, now), token, publicKey);
   const { byHand = false } = await submit().catch((error: unknown) => {
     if (toQuorateError(error).details?.['isRevoked'] !== true) throw error;
     // The seed may still be valid in another cluster, so keep it.
     renameDurably(nkeySeedFile, `${nkeySeedFile}.revoked`);
-    publicKey = keyIn(nkeySeedFile);
+    publicKey = readOrCreateKey(nkeySeedFile);
     return submit();
   });
-  if (byHand && !(await isTaken(own)))
+  if (byHand && !(await isAccepted(own)))
     throw new QuorateError('operation-failed', 'the key is recorded, but the NATS servers do not have it yet', {
       remedy: `${copyRemedy} Then run the same command again.`,
     });
-  await untilTaken(own);
+  await waitUntilAccepted(own);
   return publicKey;
 }
 
 async function enrolCreds(token: EnrolmentToken, own: Credentials & { credsFile: string }, now: number) {
   const { credsFile } = own;
-  if (existsSync(credsFile) && (await isTaken(own))) return userClaimsOf(readTextFile(credsFile))?.sub ?? '';
-  const connection = await withToken(token, own, `${credsFile}.token`, now);
+  if (existsSync(credsFile) && (await isAccepted(own))) return userClaimsOf(readTextFile(credsFile))?.sub ?? '';
+  const connection = await connectWithToken(token, own, `${credsFile}.token`, now);
   try {
     return await obtainCreds({ cluster: token.cluster, router: token.router, connection, seed: token.seed, own });
   } finally {
@@ -114,7 +116,7 @@ const copyRemedy =
  * Returns the public key of the seed in this file, and creates a seed if there is no file.
  * @throws QuorateError `invalid-config` if the file does not contain a seed
  */
-function keyIn(seedFile: string): string {
+function readOrCreateKey(seedFile: string): string {
   if (existsSync(seedFile)) {
     const known = publicKeyOf(readTextFile(seedFile));
     if (known !== null) return known;
@@ -130,7 +132,7 @@ function keyIn(seedFile: string): string {
 type Credentials = Parameters<typeof openConnection>[0];
 
 /** Whether NATS accepts these credentials. @throws QuorateError `nats-unreachable` if no server answers. */
-async function isTaken(own: Credentials): Promise<boolean> {
+async function isAccepted(own: Credentials): Promise<boolean> {
   try {
     await (await openConnection(own)).close();
     return true;
@@ -140,19 +142,16 @@ async function isTaken(own: Credentials): Promise<boolean> {
   }
 }
 
-async function untilTaken(own: Credentials): Promise<void> {
-  const deadline = performance.now() + acceptedMaxMs;
+async function waitUntilAccepted(own: Credentials): Promise<void> {
   // Until a server has loaded the new key, it refuses the connection.
-  while (!(await isTaken(own).catch(() => false))) {
-    if (performance.now() > deadline)
-      throw new QuorateError('timeout', 'the key was submitted, but NATS does not accept it yet', {
-        remedy: 'Check that `quorate auth serve` can reload the NATS servers, then try again. The key is kept.',
-      });
-    await new Promise((resolve) => setTimeout(resolve, acceptedPollMs));
-  }
+  const attempt = (): Promise<boolean> => isAccepted(own).catch(() => false);
+  if (!(await pollUntil(attempt, { timeoutMs: acceptedMaxMs, everyMs: acceptedPollMs })))
+    throw new QuorateError('timeout', 'the key was submitted, but NATS does not accept it yet', {
+      remedy: 'Check that `quorate auth serve` can reload the NATS servers, then try again. The key is kept.',
+    });
 }
 
-async function handIn(connection: NatsConnection, token: EnrolmentToken, publicKey: string) {
+async function submitKey(connection: NatsConnection, token: EnrolmentToken, publicKey: string) {
   const subjects = subjectsOf(token.cluster);
   try {
     const body = JSON.stringify({ v: protocolVersion, publicKey });
@@ -176,7 +175,12 @@ async function handIn(connection: NatsConnection, token: EnrolmentToken, publicK
  * Connects with the token's key. The key is written to `file` temporarily, because connections read seeds only from
  * files.
  */
-async function withToken(token: EnrolmentToken, own: Credentials, file: string, now: number): Promise<NatsConnection> {
+async function connectWithToken(
+  token: EnrolmentToken,
+  own: Credentials,
+  file: string,
+  now: number,
+): Promise<NatsConnection> {
   const { jwt, seed, expiresAt } = token;
   if (expiresAt <= now)
     throw new QuorateError('enrolment-refused', `the token expired at ${new Date(expiresAt).toISOString()}`);

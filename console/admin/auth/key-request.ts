@@ -1,6 +1,6 @@
 /** The router's side of a key request in operator mode: the router creates a key, and asks the leader to sign it. */
+
 import { existsSync, rmSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { isRetryable, QuorateError, validate } from '../../../messaging/errors.js';
 import {
   asRequestError,
@@ -14,6 +14,7 @@ import { createKeyPair, publicKeyOf, signText } from '../../../messaging/nats/nk
 import { protocolVersion } from '../../../messaging/protocol.js';
 import { type EnrolmentRequest, enrolmentReplySchema, provenText } from '../../../messaging/schemas/enrolment.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
+import { retryWhile } from '../../../messaging/util/poll.js';
 
 export interface KeyExchange {
   readonly cluster: string;
@@ -43,7 +44,7 @@ export async function obtainCreds({ cluster, router, connection, seed, own }: Ke
   const publicKey = publicKeyOf(next) ?? '';
   const text = provenText(cluster, router, publicKey);
   const proof = { by: publicKeyOf(seed) ?? '', signature: signText(seed, text), possession: signText(next, text) };
-  const jwt = await ask(connection, subjectsOf(cluster).enrolment(router), {
+  const jwt = await requestJwt(connection, subjectsOf(cluster).enrolment(router), {
     v: protocolVersion,
     publicKey,
     proof,
@@ -65,22 +66,23 @@ export async function obtainCreds({ cluster, router, connection, seed, own }: Ke
   return publicKey;
 }
 
-async function ask(connection: NatsConnection, subject: string, request: EnrolmentRequest): Promise<string> {
-  const deadline = performance.now() + answerMaxMs;
-  for (;;) {
-    try {
-      const answer = await connection.request(subject, JSON.stringify(request), { timeout: attemptMaxMs });
-      const reply = validate(enrolmentReplySchema, answer.json(), 'internal', 'the answer is not understood');
-      if (!reply.ok) throw QuorateError.fromWire(reply.error);
-      return reply.jwt ?? '';
-    } catch (error) {
-      const failure = asRequestError(error, 'the new key');
-      // Also retry on `version-mismatch`, which means that the router's entity was changed concurrently.
-      if (!isRetryable(failure) && failure.code !== 'version-mismatch') throw failure;
-      if (performance.now() > deadline)
-        throw ['timeout', 'no-responders'].includes(failure.code) ? unanswered() : failure;
-    }
-    await sleep(retryAfterMs);
+async function requestJwt(connection: NatsConnection, subject: string, request: EnrolmentRequest): Promise<string> {
+  const attempt = async (): Promise<string> => {
+    const answer = await connection.request(subject, JSON.stringify(request), { timeout: attemptMaxMs });
+    const reply = validate(enrolmentReplySchema, answer.json(), 'internal', 'the answer is not understood');
+    if (!reply.ok) throw QuorateError.fromWire(reply.error);
+    return reply.jwt ?? '';
+  };
+  const isTransient = (error: unknown): boolean => {
+    const failure = asRequestError(error, 'the new key');
+    // Also retry on `version-mismatch`, which means that the router's entity was changed concurrently.
+    return isRetryable(failure) || failure.code === 'version-mismatch';
+  };
+  try {
+    return await retryWhile(attempt, isTransient, { timeoutMs: answerMaxMs, everyMs: retryAfterMs });
+  } catch (error) {
+    const failure = asRequestError(error, 'the new key');
+    throw ['timeout', 'no-responders'].includes(failure.code) ? unanswered() : failure;
   }
 }
 

@@ -2,13 +2,14 @@
  * Makes nats-server reload its accounts in a deployment with static keys. The server then immediately closes the
  * connections of revoked keys.
  */
+
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { tryLogin } from '../../../messaging/nats/login-trial.js';
 import { createKeyPair, publicKeyOf } from '../../../messaging/nats/nkeys.js';
+import { pollLast } from '../../../messaging/util/poll.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
 import { commandLineOf } from '../../local/command-line.js';
 import { type Access, commonOptions } from './access.js';
@@ -66,26 +67,40 @@ export async function changeAndReload(
     if (!done.done && !isUnchanged) return { reload: done, seen: null, servers: [] };
     const isComplete = reloadsAll(store, changed);
     const beganAt = performance.now();
-    const deadline = beganAt + effectMaxMs;
-    for (let attempt = 1; ; attempt += 1) {
-      const servers = await Promise.all(
+    const testAll = (): Promise<readonly ServerEffect[]> =>
+      Promise.all(
         access.servers.map(async (server) => ({
           server,
           state: states[(await tryLogin(server, { ...commonOptions(access), nkeySeedFile })).outcome],
         })),
       );
-      const has = (state: ServerEffect['state']): boolean => servers.some((each) => each.state === state);
-      if (!has('outdated') && !has('away')) return { reload: done.done ? done : copiedByHand, seen: true, servers };
-      if (!done.done) return { reload: done, seen: null, servers };
+    const isPointlessToWait = (servers: readonly ServerEffect[], attempt: number): boolean => {
       // Once one server has the change, wait for the others only if the reload reaches them all. A signal reaches only
       // the server on this machine.
-      const mayFollow = has('outdated') || attempt < awayAttemptsMin || performance.now() - beganAt < awayAfterMs;
-      if (has('applied') && !(isComplete && mayFollow)) return { reload: done, seen: null, servers };
-      // A server that has just reloaded its configuration may answer slowly, so keep trying until the deadline.
-      if (performance.now() > deadline) return { reload: done, seen: has('outdated') ? false : null, servers };
-      await sleep(effectPollMs);
-    }
+      const mayFollow =
+        has(servers, 'outdated') || attempt < awayAttemptsMin || performance.now() - beganAt < awayAfterMs;
+      return !done.done || (has(servers, 'applied') && !(isComplete && mayFollow));
+    };
+    // A server that has just reloaded its configuration may answer slowly, so keep trying until the deadline.
+    const { servers, isAbandoned } = await pollLast(
+      async (attempt) => {
+        const servers = await testAll();
+        return { servers, isAbandoned: isPointlessToWait(servers, attempt) };
+      },
+      ({ servers, isAbandoned }) => isAbandoned || allApplied(servers),
+      { timeoutMs: effectMaxMs, everyMs: effectPollMs },
+    );
+    if (allApplied(servers)) return { reload: done.done ? done : copiedByHand, seen: true, servers };
+    return { reload: done, seen: !isAbandoned && has(servers, 'outdated') ? false : null, servers };
   });
+}
+
+function has(servers: readonly ServerEffect[], state: ServerEffect['state']): boolean {
+  return servers.some((each) => each.state === state);
+}
+
+function allApplied(servers: readonly ServerEffect[]): boolean {
+  return servers.every(({ state }) => state === 'applied');
 }
 
 function hashOfAccounts(deployment: Deployment): string {

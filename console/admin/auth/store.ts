@@ -6,10 +6,10 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError, validate } from '../../../messaging/errors.js';
 import { writeSecretFile } from '../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../messaging/nats/nkeys.js';
+import { pollUntil } from '../../../messaging/util/poll.js';
 import { shellWord } from '../../../messaging/util/shell-word.js';
 import { readTextFile, reasonOf } from '../../../messaging/util/text-file.js';
 import { type Certificate, makeAuthority, makeServerCertificate } from './certificate.js';
@@ -194,14 +194,10 @@ export class AuthStore {
 
   async #lock(): Promise<() => void> {
     const path = join(this.directory, 'auth.lock');
-    const deadline = performance.now() + lockMaxMs;
-    while (!tryLock(path)) {
-      if (performance.now() > deadline)
-        throw new QuorateError('overloaded', `another process is changing ${this.directory}`, {
-          remedy: `Try again when it has finished. If no such process is running: rm ${shellWord(path)}`,
-        });
-      await sleep(lockPollMs);
-    }
+    if (!(await pollUntil(() => tryLock(path), { timeoutMs: lockMaxMs, everyMs: lockPollMs })))
+      throw new QuorateError('overloaded', `another process is changing ${this.directory}`, {
+        remedy: `Try again when it has finished. If no such process is running: rm ${shellWord(path)}`,
+      });
     return () => rmSync(path, { force: true });
   }
 }

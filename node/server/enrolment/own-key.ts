@@ -4,7 +4,6 @@
  * NATS has accepted the new creds.
  */
 
-import { renameDurably } from '../../../messaging/util/atomic-file.js';
 import { accessSync, constants, realpathSync, rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
@@ -13,6 +12,8 @@ import { fileIdOf, readCreds, readSeed } from '../../../messaging/nats/credentia
 import { formatCreds, userClaimsOf, writeSecretFile } from '../../../messaging/nats/creds.js';
 import { createKeyPair, type KeyPair, publicKeyOf } from '../../../messaging/nats/nkeys.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
+import { renameDurably } from '../../../messaging/util/atomic-file.js';
+import { pollUntil } from '../../../messaging/util/poll.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { Context } from '../context/index.js';
 
@@ -103,13 +104,11 @@ export class OwnKey {
     await connection.flush().catch(() => undefined);
     const before = connection.info;
     await connection.reconnect();
-    const deadline = clock.monotonicMs() + reconnectMaxMs;
     const isNew = (): boolean =>
       connection.info?.client_id !== before?.client_id || connection.info?.server_id !== before?.server_id;
-    while (!(isNew() && (await connection.rtt().catch(() => null)) !== null)) {
-      if (clock.monotonicMs() > deadline) throw new QuorateError('timeout', `${nodeId} did not reconnect in time`);
-      await new Promise<void>((resolve) => clock.after(reconnectPollMs, resolve));
-    }
+    const isUsable = async (): Promise<boolean> => isNew() && (await connection.rtt().catch(() => null)) !== null;
+    if (!(await pollUntil(isUsable, { timeoutMs: reconnectMaxMs, everyMs: reconnectPollMs, clock })))
+      throw new QuorateError('timeout', `${nodeId} did not reconnect in time`);
   }
 
   #keyInFile(): string | null {

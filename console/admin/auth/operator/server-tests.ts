@@ -1,9 +1,11 @@
 /** Tests whether the servers and leaf nodes enforce a push. A server counts as `applied` only after it has refused a revoked key. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { NatsConnection } from '../../../../messaging/nats/connection.js';
 import { type TrialKeys, tryRevocation } from '../../../../messaging/nats/revocation-trial.js';
 import { addressOf } from '../../../../messaging/nats/server-order.js';
+import { pollLast, pollUntil } from '../../../../messaging/util/poll.js';
 import { type Access, commonOptions, withControllers } from '../access.js';
 import { type Leaf, type OperatorDeployment, serversOf } from '../deployment.js';
 import { awayAttemptsMin, leafLabel, type ServerEffect } from '../effect.js';
@@ -19,6 +21,7 @@ export interface Pushed {
 
 const effectMaxMs = 3_000;
 const effectPollMs = 50;
+const effectPoll = { timeoutMs: effectMaxMs, everyMs: effectPollMs };
 /** Timeout of a test that a controller runs. The controller waits for two connections to each server. */
 const controllerTrialMaxMs = 6_000;
 const controllerTrialApartMs = 250;
@@ -60,17 +63,16 @@ export async function testLeaf(
   // A generated leaf node always sends its greeting before the TLS handshake, regardless of the cluster's servers.
   const options = commonOptions({ ...access, tlsFirst: false });
   const isConfirmed = (await confirming).includes(leafServerName(leaf.name));
-  const deadline = performance.now() + effectMaxMs;
-  for (;;) {
+  const test = async (): Promise<ServerEffect['state']> => {
     const { state, name } = await tryRevocation(address, keys, options);
     // From this machine, the address may lead to a different server, for example if two sites use the same private
     // network.
     const isThisLeaf = name === leafServerName(leaf.name);
-    if (state === 'applied' && isThisLeaf) return { server, state };
-    if (!isConfirmed) return { server, state: 'away' };
-    if (performance.now() > deadline) return { server, state: isThisLeaf ? 'outdated' : 'untested' };
-    await sleep(effectPollMs);
-  }
+    if (state === 'applied' && isThisLeaf) return state;
+    if (!isConfirmed) return 'away';
+    return isThisLeaf ? 'outdated' : 'untested';
+  };
+  return { server, state: await pollLast(test, (state) => state === 'applied' || state === 'away', effectPoll) };
 }
 
 /**
@@ -118,19 +120,17 @@ async function askOthers(
   hosts: readonly string[],
 ): Promise<ReadonlyMap<string, 'untested' | 'outdated'>> {
   const states = new Map<string, 'untested' | 'outdated'>();
-  const deadline = performance.now() + effectMaxMs;
-  for (;;) {
+  const isComplete = async (): Promise<boolean> => {
     const inUse = [...(await jwtsInUse(connection, trust))].filter(([name]) => !testedNames.includes(name));
     // A server without clients will use the JWT that it has stored.
     const idle = inUse.filter(([, jwt]) => jwt === null).map(([name]) => name);
     const stored = idle.length === 0 ? [] : await send(connection, trust.accountJwt, idle);
     for (const [name, jwt] of inUse)
       states.set(name, jwt === trust.accountJwt || stored.includes(name) ? 'untested' : 'outdated');
-    const isComplete =
-      withoutServers(hosts, [...states.keys()]).length === 0 && ![...states.values()].includes('outdated');
-    if (isComplete || performance.now() > deadline) return states;
-    await sleep(effectPollMs);
-  }
+    return withoutServers(hosts, [...states.keys()]).length === 0 && ![...states.values()].includes('outdated');
+  };
+  await pollUntil(isComplete, effectPoll);
+  return states;
 }
 
 /**
