@@ -3,6 +3,7 @@
  * router created. It must run on the machine that has the folder of `quorate auth`, because nats-server's configuration
  * is written to that folder.
  */
+
 import { createApiClient } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
 import type { Msg } from '../../../messaging/nats/connection.js';
@@ -10,6 +11,7 @@ import { isPublicUserKey } from '../../../messaging/nats/nkeys.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import { type EnrolmentReply, enrolmentRequestSchema } from '../../../messaging/schemas/enrolment.js';
 import { isOwnInbox, subjectPatternsOf, subjectsOf, subjectToken } from '../../../messaging/subjects.js';
+import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { accessTo, connectAs, registrar } from './access.js';
 import { enrolled, registrarName } from './deployment.js';
 import { markEnrolled } from './model-mark.js';
@@ -41,14 +43,14 @@ export async function runRegistrar(options: RegistrarOptions): Promise<void> {
   const connection = await connectAs(access, registrar, true);
   const client = createApiClient({ connection, cluster: deployment.cluster, from: registrarName });
   const sayRefusal = atMostEvery(refusalSaidEveryMs, say);
-  let waiting = 0;
-  let last = Promise.resolve();
+  // Handle one enrolment at a time, because each writes the configuration of nats-server.
+  const queue = new SerialQueue(waitingMax);
   const stopped = new Promise<void>((resolve) => {
     if (signal.aborted) resolve();
     else signal.addEventListener('abort', () => resolve(), { once: true });
   });
 
-  async function take(message: Msg): Promise<void> {
+  async function handle(message: Msg): Promise<void> {
     const router = subjectToken(message.subject, 1);
     try {
       const { publicKey } = requestIn(message);
@@ -71,20 +73,11 @@ export async function runRegistrar(options: RegistrarOptions): Promise<void> {
       if (error !== null) return;
       const router = subjectToken(message.subject, 1);
       if (!isOwnInbox(subjects, message.reply, ['enrolment'], router)) return;
-      if (waiting >= waitingMax) {
+      if (!queue.add(() => handle(message)))
         answer(message, { v: protocolVersion, ok: false, error: new QuorateError('overloaded').toWire() });
-        return;
-      }
-      waiting += 1;
-      // Handle one enrolment at a time, because each writes the configuration of nats-server.
-      last = last
-        .then(() => take(message))
-        .finally(() => {
-          waiting -= 1;
-        });
     },
   });
-  const tidying = setInterval(() => void tidy(store, say), tidyEveryMs);
+  const tidying = setInterval(() => void removeExpiredTokens(store, say), tidyEveryMs);
   await connection.flush();
   say(`accepting enrolments for the cluster ${deployment.cluster}`);
   if (!reloadsAll(store, deployment))
@@ -93,7 +86,7 @@ export async function runRegistrar(options: RegistrarOptions): Promise<void> {
     );
   await stopped;
   clearInterval(tidying);
-  await last;
+  await queue.drained();
   await connection.close();
 }
 
@@ -129,7 +122,7 @@ function answer(message: Msg, reply: EnrolmentReply): void {
   message.respond(JSON.stringify(reply));
 }
 
-async function tidy(store: AuthStore, say: (sentence: string) => void): Promise<void> {
+async function removeExpiredTokens(store: AuthStore, say: (sentence: string) => void): Promise<void> {
   try {
     const now = Date.now();
     if (store.read().enrolments.every(({ expiresAt }) => expiresAt > now)) return;

@@ -3,6 +3,7 @@
  * each later key by the previous one. A key is recorded in the model before its JWT is sent, so that a token works only
  * once and a revocation finds every key. The signing key can create only routers, and cannot revoke keys.
  */
+
 import { parseJson } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
 import { isIdentifier, newRequestId } from '../../../messaging/identifiers.js';
@@ -14,6 +15,7 @@ import { protocolVersion } from '../../../messaging/protocol.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import { type EnrolmentReply, enrolmentRequestSchema, provenText } from '../../../messaging/schemas/enrolment.js';
 import { isOwnInbox, subjectPatternsOf, subjectToken } from '../../../messaging/subjects.js';
+import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import type { RequestContext } from '../../member/callers/requests.js';
 import type { Context } from '../context/index.js';
 import { SenderLimits } from '../limits/senders.js';
@@ -40,10 +42,9 @@ export function answerEnrolments(context: Context, model: ModelAccess): void {
   if (config.routerSigningKeyFile === undefined) return;
   const signingKeyFile = config.routerSigningKeyFile;
   const limits = new SenderLimits({ ...routerLimits, now: () => clock.monotonicMs() });
-  let waiting = 0;
-  let last = Promise.resolve();
+  const queue = new SerialQueue(waitingMax);
 
-  async function take(message: Msg, router: string): Promise<void> {
+  async function handle(message: Msg, router: string): Promise<void> {
     // Yield to the event loop between requests.
     await new Promise<void>((resolve) => clock.after(0, resolve));
     try {
@@ -51,8 +52,6 @@ export function answerEnrolments(context: Context, model: ModelAccess): void {
       answer(message, { v: protocolVersion, ok: true, jwt });
     } catch (error) {
       refuse(message, error);
-    } finally {
-      waiting -= 1;
     }
   }
 
@@ -64,9 +63,7 @@ export function answerEnrolments(context: Context, model: ModelAccess): void {
       // Drop a request that exceeds the rate limit. The router retries if it gets no answer.
       if (limits.take(router) > 0) return;
       if (message.data.length > requestBytesMax) return refuse(message, new QuorateError('too-large'));
-      if (waiting >= waitingMax) return refuse(message, new QuorateError('overloaded'));
-      waiting += 1;
-      last = last.then(() => take(message, router));
+      if (!queue.add(() => handle(message, router))) refuse(message, new QuorateError('overloaded'));
     },
   });
 }
