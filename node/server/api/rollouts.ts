@@ -2,6 +2,7 @@
  * Answers `routers.rollout` and `routers.rejections` from the leader's table of routers. Whether a router has reached a
  * change is decided by comparing positions. The journal is read only if that does not settle the outcome.
  */
+
 import { QuorateError } from '../../../messaging/errors.js';
 import { comparable, formatPosition, type Position } from '../../../messaging/position.js';
 import { hasReached, unhealthyOf } from '../../../messaging/rollout.js';
@@ -12,6 +13,7 @@ import {
   type Rollout,
   rolloutListedMax,
 } from '../../../messaging/schemas/rollout.js';
+import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import type { ModelStore } from '../../model/index.js';
 import { type Progress, type RouterReports, readerOf } from '../routers/index.js';
 import { listRemedy, metaOf } from './past-changes.js';
@@ -32,8 +34,8 @@ const routerIdsKeptMs = 10_000;
 export class Rollouts {
   readonly #model: ModelStore;
   readonly #now: () => number;
-  readonly #commands = new Map<string, Promise<Command>>();
-  readonly #lastChanges = new Map<string, Promise<LastChange | undefined>>();
+  readonly #commands = new BoundedMap<string, Promise<Command>>(searchesKeptMax);
+  readonly #lastChanges = new BoundedMap<string, Promise<LastChange | undefined>>(searchesKeptMax);
   #routerIds: { readonly ids: readonly string[]; readonly atMs: number } | null = null;
 
   constructor(model: ModelStore, now: () => number) {
@@ -173,7 +175,6 @@ function certaintyOf({ final }: { readonly final: boolean | undefined }): number
 function remembered<T>(known: Map<string, Promise<T>>, key: string, search: () => Promise<T>): Promise<T> {
   const found = known.get(key);
   if (found !== undefined) return found;
-  if (known.size >= searchesKeptMax) known.delete(known.keys().next().value ?? '');
   const searching = search();
   known.set(key, searching);
   searching.catch(() => known.delete(key));

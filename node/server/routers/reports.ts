@@ -2,12 +2,14 @@
  * Handles the reports in routers' heartbeats on the leader. It publishes events when a router rejects a change, and
  * prompts routers whose report a client is waiting for.
  */
+
 import { protocolVersion } from '../../../messaging/protocol.js';
 import { type ApplyState, unhealthyOf } from '../../../messaging/rollout.js';
 import type { RouterEvent } from '../../../messaging/schemas/events.js';
 import type { Rejection } from '../../../messaging/schemas/rollout.js';
 import type { RouterDirect } from '../../../messaging/schemas/router.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import { formatCount } from '../../../messaging/util/words.js';
 import { serviceLimits as limits } from './limits.js';
 import type { RouterModelReader } from './model-reader.js';
@@ -37,7 +39,7 @@ const namedInStatusMax = 3;
 export class RouterReports {
   readonly #options: RouterReportsOptions;
   /** The published rejections of each router that has any. A new leader publishes unresolved rejections again. */
-  readonly #published = new Map<string, readonly Rejection[]>();
+  readonly #published = new BoundedMap<string, readonly Rejection[]>(limits.routersMax);
   readonly #promptedAtMs = new Map<string, number>();
   #rejections = 0;
 
@@ -109,7 +111,6 @@ export class RouterReports {
       this.#published.delete(router);
       return this.#publish(router, 'router-rejection-cleared', `router ${router} no longer rejects anything`);
     }
-    if (before === undefined && this.#published.size >= limits.routersMax) this.#published.clear();
     this.#published.set(router, applied.rejected);
     const known = new Set(before?.map(versionKeyOf));
     const [first, ...others] = applied.rejected.filter((each) => !known.has(versionKeyOf(each)));

@@ -1,4 +1,5 @@
 /** `quorate events`: shows live events, and past events that the controllers have stored. */
+
 import * as z from 'zod';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
@@ -8,6 +9,7 @@ import { formatPosition, type Position } from '../../../../messaging/position.js
 import { protocolVersion } from '../../../../messaging/protocol.js';
 import type { EntityChangeEvent, QuorateEvent } from '../../../../messaging/schemas/events.js';
 import { entityTypeOfKind, type ModelChange } from '../../../../messaging/schemas/model.js';
+import { BoundedMap } from '../../../../messaging/util/bounded-map.js';
 import { eventRowOf } from '../../../presentation/event-row.js';
 import { formatCount, formatTime } from '../../../presentation/format.js';
 import { fitted } from '../../../presentation/text.js';
@@ -153,16 +155,12 @@ const pastEventsMax = 50_000;
 const keysMax = 10_000;
 
 function eventPrinter(out: Output, wanted: Wanted, end: () => void): (event: QuorateEvent) => void {
-  const seen = new Set<string>();
+  const seen = new BoundedMap<string, true>(keysMax);
   let shown = 0;
   return (event) => {
     const row = eventRowOf(event, Date.now());
     if (seen.has(row.key) || !matches(event, wanted) || shown === wanted.count) return;
-    seen.add(row.key);
-    for (const oldest of seen) {
-      if (seen.size <= keysMax) break;
-      seen.delete(oldest);
-    }
+    seen.set(row.key, true);
     if (out.json) out.printJsonLine(event);
     else out.print(eventLine(out, event));
     shown += 1;
