@@ -36,6 +36,15 @@ export interface Applied {
   readonly servers: readonly ServerEffect[];
 }
 
+export function isConfirmed(applied: Applied): boolean {
+  return applied.seen === true;
+}
+
+/** The result as commands print it with `--json`. */
+export function appliedJson(applied: Applied): object {
+  return applied;
+}
+
 export function serversIn({ servers }: Pick<Applied, 'servers'>, state: ServerEffect['state']): readonly string[] {
   return servers.filter((each) => each.state === state).map(({ server }) => server);
 }

@@ -1,10 +1,12 @@
 /** `quorate auth add` and `quorate auth list`: the identities that may connect. */
+
 import { QuorateError } from '../../../../messaging/errors.js';
 import { isPublicUserKey } from '../../../../messaging/nats/nkeys.js';
 import { type OperatorAccess, operatorAccesses } from '../../../../messaging/nats/permissions.js';
 import { keyTag, pendingTokenOf, replacedKeysOf } from '../../../../messaging/revocation.js';
 import { type Access, keyPathOf, withControllers } from '../../../admin/auth/access.js';
 import { type Deployment, type Identity, isOperatorMode, known } from '../../../admin/auth/deployment.js';
+import { appliedJson } from '../../../admin/auth/effect.js';
 import { addKey } from '../../../admin/auth/keys.js';
 import { allOfKind, markEnrolled } from '../../../admin/auth/model-mark.js';
 import { setting, watchSetting, yesSetting } from '../../config/common.js';
@@ -79,7 +81,15 @@ export const authAddCommand = defineFolderCommand({
     const jwtFile = isOperator && seedFile === null ? folder.store.jwtFile(given) : undefined;
     const { publicKey } = known(folder.store.read(), role, name);
     if (out.json)
-      return out.printJson({ role, name, access: access ?? null, publicKey, seedFile, jwtFile, ...applied });
+      return out.printJson({
+        role,
+        name,
+        access: access ?? null,
+        publicKey,
+        seedFile,
+        jwtFile,
+        ...appliedJson(applied),
+      });
     const who = `${role} ${name}${access === undefined ? '' : ` (${access})`}`;
     const outcome = { done: `${who} may connect`, pending: `${who} may connect to the servers that have the change` };
     out.print(

@@ -1,10 +1,12 @@
 /** `quorate auth leaf`: the configuration of a leaf node for a site of routers. */
+
 import * as z from 'zod';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { shellOperands, shellWord } from '../../../../messaging/util/shell-word.js';
 import { listed } from '../../../../messaging/util/words.js';
 import type { Access } from '../../../admin/auth/access.js';
 import { type Deployment, inOperatorMode } from '../../../admin/auth/deployment.js';
+import { appliedJson } from '../../../admin/auth/effect.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { hostSchema } from '../../../admin/auth/host.js';
 import { operatorMode } from '../../../admin/auth/keys.js';
@@ -145,7 +147,7 @@ async function dropOldLinks(out: Output, access: Access, name: string): Promise<
     done: `the earlier links of leaf node ${name} are revoked`,
     pending: `earlier links of leaf node ${name} may still work on servers that lack the change`,
   };
-  if (out.json) out.printJson({ name, ...applied });
+  if (out.json) out.printJson({ name, ...appliedJson(applied) });
   else out.print(appliedLines(out, access, applied, outcome).join('\n'));
   return exitCodeOf(access, applied);
 }

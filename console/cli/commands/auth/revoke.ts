@@ -14,6 +14,7 @@ import {
   wasRevoked,
   withRevocation,
 } from '../../../admin/auth/deployment.js';
+import { appliedJson } from '../../../admin/auth/effect.js';
 import { operatorMode, type Revoked, revokeKeys } from '../../../admin/auth/keys.js';
 import { changeAndReload } from '../../../admin/auth/reload.js';
 import { yesSetting } from '../../config/common.js';
@@ -123,7 +124,7 @@ function report(
   const again = (options = ''): string =>
     `quorate auth revoke ${role} ${shellOperands(name, `${flagsOf(access).dirAndNats}${options}`)}`;
   if (out.json) {
-    out.printJson({ role, name, ...applied, seen, model: isUntold ? 'not-told' : marked });
+    out.printJson({ role, name, ...appliedJson({ ...applied, seen }), model: isUntold ? 'not-told' : marked });
     return code;
   }
   const [first = '', ...rest] = appliedLines(out, access, applied, {
@@ -171,7 +172,7 @@ export const authPushCommand = defineFolderCommand({
     const { replaced, ...applied } = await out.during('Pushing', pushing);
     refuseWithoutEffect(access, applied, 'the accounts are not in effect');
     const isUnread = replaced instanceof QuorateError;
-    if (out.json) out.printJson({ ...applied, replacedKeys: isUnread ? null : replaced });
+    if (out.json) out.printJson({ ...appliedJson(applied), replacedKeys: isUnread ? null : replaced });
     else
       out.print(
         [

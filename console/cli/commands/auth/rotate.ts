@@ -6,6 +6,7 @@ import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { type Access, flagsOf, keyPathOf } from '../../../admin/auth/access.js';
 import { identityOf, isOperatorMode, known } from '../../../admin/auth/deployment.js';
 import type { Applied } from '../../../admin/auth/effect.js';
+import { appliedJson } from '../../../admin/auth/effect.js';
 import { addNextKey, dropOldKey } from '../../../admin/auth/keys.js';
 import { setting } from '../../config/common.js';
 import { onOff } from '../../config/setting.js';
@@ -114,7 +115,7 @@ function report(out: Output, access: Access, given: RotateSettings, applied: Rec
   const code = isPushed ? exitCodeOf(access, applied) : 0;
   if (out.json) {
     const { publicKey } = known(access.store.read(), role, name);
-    out.printJson({ role, name, publicKey, seedFile, oldKeyIsGood: keepOld, ...applied });
+    out.printJson({ role, name, publicKey, seedFile, oldKeyIsGood: keepOld, ...appliedJson(applied) });
     return code;
   }
   const hasNew = `${who} has a new key, ${seedFile === '' ? 'which it created and stored itself' : `in ${seedFile}`}`;
