@@ -21,7 +21,7 @@ export function withSettings(text: string, path: string, settings: Readonly<Reco
     return document.toString() === before ? text : document.toString();
   } catch (error) {
     throw new QuorateError('invalid-config', `${path} is not a YAML mapping of settings`, {
-      remedy: 'Correct it, or remove it to have it written again.',
+      remedy: 'Correct it, or move it away to have it written again, without your own settings.',
       cause: error,
     });
   }

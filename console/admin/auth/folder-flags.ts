@@ -52,6 +52,7 @@ export function routerHasKey(router: string): FolderError {
   return new FolderError(
     'already-exists',
     `router ${router} already has a key`,
-    ({ dirAndNats }) => `Revoke it first: \`quorate auth revoke router ${shellOperands(router, dirAndNats)}\`.`,
+    ({ dirAndNats }) =>
+      `Give a new router another name. To replace that key, revoke it first, which disconnects the router that uses it: \`quorate auth revoke router ${shellOperands(router, dirAndNats)}\`.`,
   );
 }

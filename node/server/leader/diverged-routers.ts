@@ -74,7 +74,7 @@ export class DivergedRouters {
       severity: 'warning',
       message: `${named} ${objections.length === 1 ? 'does' : 'do'} not follow this cluster: ${first.id} ${heldInWords(first)}`,
       remedy:
-        'If that data still exists, start its controllers or restore its newest backup (`quorate restore FILE`). To make the routers discard their model and follow this cluster instead: `quorate routers adopt`.',
+        'If that data still exists, start its controllers, or replace the whole model of this cluster with its newest backup (`quorate restore FILE`). To make the routers discard their model and follow this cluster instead: `quorate routers adopt`.',
     });
   }
 

@@ -251,7 +251,7 @@ export class LostHistory {
       severity: 'warning',
       message,
       remedy:
-        'No action is needed on the routers. If data is missing in the cluster, restore the newest backup: `quorate restore FILE`.',
+        'No action is needed on the routers. If data is missing in the cluster, make those changes again, or restore a backup that contains them. A restore discards all changes made since that backup, so check it first: `quorate restore FILE --dry-run`.',
       summary: 'routers had changes that this cluster does not have; a new timeline began',
       fields: {
         found: message,

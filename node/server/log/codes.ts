@@ -149,7 +149,7 @@ export const logCodes = {
     meaning:
       'Another cluster with this name has more voters, or is older. This cluster therefore answers no requests and serves no routers.',
     remedy:
-      'Stop this controller, make it blank with `quorate reset --data-dir DIR` and join it, or stop the other cluster.',
+      'Decide which cluster has the data to keep. To give up the data of this one, stop this controller, make it blank with `quorate reset --data-dir DIR` (a backup is kept), and join it. Otherwise stop the other cluster.',
   },
   'left-behind': {
     level: 'warn',
@@ -184,7 +184,8 @@ export const logCodes = {
     level: 'warn',
     meaning:
       'Routers had changes that this cluster does not have, because its controllers were started from older copies. A new timeline began, and all routers reload the model.',
-    remedy: 'If data is missing in the cluster, restore the newest backup: `quorate restore FILE`.',
+    remedy:
+      'If data is missing in the cluster, make those changes again, or restore a backup that contains them, which discards all later changes: `quorate restore FILE --dry-run`.',
   },
   'router-differs': {
     level: 'warn',

@@ -111,7 +111,7 @@ export class Candidate {
     const { config, state } = this.#context;
     if (state.now !== 'blank') {
       throw new QuorateError('check-failed', `${config.nodeId} is not blank: it is ${state.now}`, {
-        remedy: `Make it blank first (stop it, then \`quorate reset --data-dir ${shellWord(config.dataDirectory)}\`), or join another controller.`,
+        remedy: `Join another controller. If the data of this one is no longer needed, make it blank instead: stop it, then \`quorate reset --data-dir ${shellWord(config.dataDirectory)}\`.`,
       });
     }
   }

@@ -20,7 +20,8 @@ export const adoptionUnderstood: Check = {
 
 export const whatRoutersLose: Check = {
   name: 'what-routers-lose',
-  remedy: 'To keep those entities, start their controllers again, or first restore a backup: `quorate restore FILE`.',
+  remedy:
+    'To keep those entities, start their controllers again, or first replace the whole model of this cluster with their backup: `quorate restore FILE`.',
   answer: ({ adoption }) => {
     const routers = adoption?.routers ?? [];
     if (routers.length === 0)

@@ -92,7 +92,10 @@ export const candidateBlank = ofCandidate({
       case 'member':
         return candidate.clusterId === facts.clusterId
           ? fail(`${target} reports that it is a member of this cluster`)
-          : fail(`${target} is a member of another cluster (${candidate.clusterId}): it was started with --bootstrap`);
+          : fail(
+              `${target} is a member of another cluster (${candidate.clusterId}): it was started with --bootstrap`,
+              'If that cluster holds no data that you need, stop the controller, make it blank with `quorate reset --data-dir DIR`, and start it without --bootstrap. Otherwise join another controller.',
+            );
       case 'removed':
         return fail(
           `${target} was removed from a cluster`,

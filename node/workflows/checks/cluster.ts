@@ -80,7 +80,7 @@ export const oneCluster: Check = {
 export const oneTimeline: Check = {
   name: 'one-timeline',
   remedy:
-    'Remove the member whose timeline differs, make it blank with `quorate reset --data-dir DIR`, and join it again.',
+    'The member whose timeline differs may hold changes that the others lack, so save its model with `quorate snapshot save FILE --node ID`. Then remove it, make it blank with `quorate reset --data-dir DIR`, and join it again.',
   answer: (facts, { target, parameters }) => {
     // Ignore the member that is leaving, because its removal is the remedy for a different timeline.
     const leaving = parameters.workflow === 'remove' || parameters.workflow === 'replace' ? target : undefined;

@@ -80,7 +80,7 @@ export const clockRight: Check = {
 export const clusterIdFree: Check = {
   name: 'cluster-id-free',
   remedy:
-    'Stop the other controllers, and make them blank with `quorate reset --data-dir DIR`. Then you can join them.',
+    'Stop the other controllers, and make them blank with `quorate reset --data-dir DIR`, which moves their models to a backup; nothing of them is migrated. Then you can join them.',
   answer: ({ heard, clusterId, cluster, leader, mode }) => {
     // Ignore members of this controller's own new cluster, so that the remedy does not advise resetting them.
     const isFellow = (id: string): boolean => mode?.standalone === false && id === clusterId;
