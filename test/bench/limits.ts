@@ -1,5 +1,5 @@
 /**
- * `npm run bench limits`: measures the figures of docs/guides/operations.md that no other benchmark covers: the disk space per
+ * `npm run bench limits`: measures the figures of docs/reference/limits.md that no other benchmark covers: the disk space per
  * entity, the cost of a write as members are added two at a time, and the largest entity and event.
  */
 import { readdirSync, statSync } from 'node:fs';

@@ -117,7 +117,7 @@ export function isOperatorMode(deployment: Deployment): deployment is OperatorDe
 export function inOperatorMode(deployment: Deployment, what: string): OperatorDeployment {
   if (isOperatorMode(deployment)) return deployment;
   throw new QuorateError('invalid-config', `${what} needs NATS's operator mode, and this deployment has static keys`, {
-    remedy: 'Move the deployment to operator mode: docs/guides/security.md, "From static keys to operator mode".',
+    remedy: 'Move the deployment to operator mode: docs/guides/static-keys.md, "From static keys to operator mode".',
   });
 }
 

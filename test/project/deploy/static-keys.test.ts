@@ -1,4 +1,4 @@
-/** Runs the commands for static keys in docs/guides/security.md verbatim, with the packed package, on four machines. */
+/** Runs the commands for static keys in docs/guides/static-keys.md verbatim, with the packed package, on four machines. */
 import test from 'ava';
 import { Machines, machinesRefused } from '../hosts/machines.js';
 import { blocksOf, Reader } from '../hosts/manual.js';
@@ -15,7 +15,7 @@ const title = 'with static keys on two hosts, a router enrols, and is revoked on
   for (const address of ['10.0.0.21', '10.0.0.22', '10.0.0.23']) await machines.at(address, 'none');
   await installRemoteShell(machines, operator);
   const reader = new Reader(machines, operator);
-  const [block, ...others] = blocksOf('security.md').filter(({ heading }) => heading === 'Static keys');
+  const [block, ...others] = blocksOf('static-keys.md');
   t.deepEqual(others, []);
   t.regex(await reader.follow(block ?? { heading: '', lines: [] }), /✔ router edge-7/);
   t.regex(await operator.succeed('quorate auth revoke router edge-7 --dir auth'), /^✔.*\n.*tested on 2 servers/);
