@@ -1,4 +1,4 @@
-/** Every command, in the order in which help lists them. */
+/** Every command, in the order of the manual page. help/topics.ts arranges the top-level commands for the help. */
 
 import { anyText, repeated } from '../config/setting.js';
 import { authEnrolCommand, authServeCommand } from './auth/enrol.js';
@@ -82,7 +82,7 @@ export const root: Command = defineGroup({
   path: [],
   summary: 'Runs, shows and changes a replicated group of controllers for NATS-connected routers',
   description:
-    'Every setting can be given as a flag, as an environment variable, or in a YAML config file, in that order of precedence. Exit codes: 0 done, 1 refused or failed, 2 usage or configuration, 129, 130 and 143 terminated by SIGHUP, SIGINT and SIGTERM.',
+    'A setting is taken from its flag, from the environment variable that the help names, or from a YAML config file, in that order of precedence. Exit codes: 0 done, 1 refused or failed, 2 usage or configuration, 129, 130 and 143 terminated by SIGHUP, SIGINT and SIGTERM.',
   examples: [
     { comment: 'A whole cluster on this machine, to try things out', line: 'quorate demo' },
     { comment: 'Is the cluster healthy?', line: 'quorate status --context demo' },

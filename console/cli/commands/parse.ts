@@ -4,6 +4,7 @@ import { didYouMean, nearest } from '../../presentation/suggest.js';
 import type { Setting } from '../config/setting.js';
 import { type Command, commandLine, usageError } from './command.js';
 import { allSettings, childrenOf } from './help/help.js';
+import { negationRemedy, type Switch, withPlainBooleans } from './switches.js';
 
 export interface ParsedLine {
   readonly command: Command;
@@ -16,6 +17,19 @@ export interface ParsedLine {
 }
 
 const secretFlags: ReadonlySet<string> = new Set(['password', 'pass', 'token', 'seed']);
+const questions: readonly Switch[] = [{ flag: 'help', alias: 'h' }, { flag: 'version' }];
+
+/** Other words for commands. They are accepted wherever the command's own word is. */
+const synonyms: ReadonlyMap<string, string> = new Map([
+  ['backup', 'snapshot'],
+  ['enroll', 'enrol'],
+]);
+/** Commands that print a list, and therefore also accept a following `list`. */
+const lists: ReadonlySet<string> = new Set(['members', 'routers']);
+
+function switchesOf(commands: readonly Command[]): readonly Switch[] {
+  return [...commands.flatMap(allSettings).filter((each) => each.placeholder === undefined), ...questions];
+}
 
 /**
  * Splits the command line into words and flags. Flags may come before the command, so this step accepts the flags of
@@ -50,7 +64,7 @@ export function splitLine(args: readonly string[], commands: readonly Command[])
 }
 
 export function parseLine(args: readonly string[], root: Command, commands: readonly Command[]): ParsedLine {
-  const { argv, error } = splitLine(args, commands);
+  const { argv, error } = splitLine(withPlainBooleans(args, switchesOf(commands)), commands);
   if (error !== null) throw usageError(error.message, '`quorate --help` lists the commands.');
   const { _: words, help, version, ...given } = argv;
   const { command, rest } = findCommand(words.map(String), root, commands);
@@ -71,7 +85,8 @@ export function findCommand(
     const children = childrenOf(command, commands);
     const [word] = rest;
     if (word === undefined || children.length === 0) return { command, rest };
-    const child = children.find((each) => each.path.at(-1) === word);
+    if (listsItself(command, word)) return { command, rest: rest.slice(1) };
+    const child = children.find((each) => isCalled(each, word));
     if (child === undefined) {
       const names = children.map((each) => each.path.at(-1) ?? '');
       const line = commandLine(command.path);
@@ -87,9 +102,23 @@ export function findCommand(
   }
 }
 
-/** Finds the full path when the group was left out, such as `quorate join` for `quorate members join`. */
+export function isCalled({ path }: Command, word: string): boolean {
+  return path.at(-1) === (synonyms.get(word) ?? word);
+}
+
+function listsItself({ path }: Command, word: string): boolean {
+  return word === 'list' && lists.has(path.join(' '));
+}
+
+/**
+ * Finds the full path when the group was left out, as in `quorate join`, or was confused with its singular or plural,
+ * as in `quorate router list`.
+ */
 function homeOf(word: string, group: Command, commands: readonly Command[]): string | undefined {
-  const homes = commands.filter((each) => each.path.length > group.path.length + 1 && each.path.at(-1) === word);
+  const singular = ({ path }: Command): string | undefined => path[0]?.replace(/s$/, '');
+  const homes = commands
+    .filter((each) => group.path.length === 0 || singular(each) === singular(group))
+    .filter((each) => (each.path.length > 1 && isCalled(each, word)) || listsItself(each, word));
   if (homes.length === 0) return undefined;
   return `Did you mean ${homes.map((each) => `\`${commandLine(each.path)}\``).join(' or ')}?`;
 }
@@ -111,7 +140,8 @@ function refuseUnknownFlags(given: Readonly<Record<string, unknown>>, command: C
       const meant = nearest(name, [...taken.keys()]);
       throw usageError(
         `\`${line}\` has no option ${shown}`,
-        meant === undefined ? `\`${line} --help\` lists its options.` : `Did you mean --${meant}?`,
+        negationRemedy(name, switchesOf([command])) ??
+          (meant === undefined ? `\`${line} --help\` lists its options.` : `Did you mean --${meant}?`),
       );
     }
     if (setting.placeholder === undefined) continue;

@@ -184,8 +184,8 @@ export const clientSettings = {
     group: 'Connection',
     completes: 'context',
     describe:
-      'Context with the connection options; `quorate context list` shows them all. The context in use also applies together with a config file that has no connection options, unless that file was given explicitly',
-    defaultText: 'the one in use, if there is no config file',
+      'Context with the connection options; `quorate context list` shows them all. A config file that is named with --config or QUORATE_CONFIG sets the context in use aside. A file in a default location does so only if it has connection options',
+    defaultText: 'the one in use, unless a config file sets it aside',
     schema: text(contextNameSchema).optional(),
   }),
   as: setting({
@@ -227,8 +227,9 @@ export const yesSetting = setting({
   schema: onOff,
 });
 
+/** `--dry-run`. The values `client` and `server` are accepted because kubectl requires one of them. */
 export const dryRunSetting = (describe = 'Only show what it would do'): Setting<boolean> =>
-  setting({ flag: 'dry-run', group: 'Options', describe, schema: onOff });
+  setting({ flag: 'dry-run', alsoTrue: ['client', 'server'], group: 'Options', describe, schema: onOff });
 
 /** `--i-understand NAME`, which is required in addition to --yes to confirm an irreversible action. */
 export const understoodSetting = (placeholder: string, describe: string): Setting<string | undefined> =>

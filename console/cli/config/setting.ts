@@ -15,6 +15,8 @@ export interface Setting<T> {
   readonly key?: string;
   /** Name of the value in the help. A setting without a placeholder is a boolean switch. */
   readonly placeholder?: string;
+  /** Further values that turn a boolean flag on, in lower case. */
+  readonly alsoTrue?: readonly string[];
   readonly repeatable?: boolean;
   /** One sentence without a full stop. */
   readonly describe: string;
@@ -130,17 +132,19 @@ export function formatDuration(ms: number): string {
   return ms % 1000 === 0 ? `${ms / 1000}s` : `${ms}ms`;
 }
 
-const truths = new Set(['1', 'true', 'yes', 'on']);
-const falsehoods = new Set(['0', 'false', 'no', 'off']);
+const truths = new Set(['1', 'true', 't', 'yes', 'y', 'on']);
+const falsehoods = new Set(['0', 'false', 'f', 'no', 'n', 'off']);
+
+/** Reads the usual spellings of true and false. Undefined for any other text. */
+export function booleanOf(given: string): boolean | undefined {
+  const word = given.trim().toLowerCase();
+  return truths.has(word) ? true : falsehoods.has(word) ? false : undefined;
+}
 
 /** A switch; off by default. */
 export const onOff: z.ZodType<boolean> = z
   .preprocess(
-    (raw) => {
-      if (typeof raw !== 'string') return raw;
-      const word = raw.trim().toLowerCase();
-      return truths.has(word) ? true : falsehoods.has(word) ? false : raw;
-    },
+    (raw) => (typeof raw === 'string' || typeof raw === 'number' ? (booleanOf(String(raw)) ?? raw) : raw),
     z.boolean({ error: 'must be true or false' }),
   )
   .default(false);

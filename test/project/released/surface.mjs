@@ -176,13 +176,10 @@ function surface() {
  * further change is detected. A difference that breaks a program or a script does not belong here.
  */
 const explained = [
-  // 0.2.0 documented a default that broke scripts for 0.1.0. The wording and behaviour are those of 0.1.0, which
-  // replay.ts tests.
+  // The releases word this default differently. The behaviour is that of 0.3.0, which open.sh tests.
   {
     where: 'commands › COMMON OPTIONS › --context NAME',
-    holds: (was, is) =>
-      was.includes('unless a config file names the cluster') &&
-      is === 'default: the one in use, if there is no config file; env: QUORATE_CONTEXT',
+    holds: (_was, is) => is === 'default: the one in use, unless a config file sets it aside; env: QUORATE_CONTEXT',
   },
   // Optional fields were added at the end of a Raft message. The old fields keep their positions, and old code
   // compiles.

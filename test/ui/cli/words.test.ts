@@ -1,6 +1,8 @@
 /** Reading the words of the command line, and completing them. */
 import test from 'ava';
 import { completeWords } from '../../../console/cli/commands/help/completion.js';
+import { childrenOf } from '../../../console/cli/commands/help/help.js';
+import { byTopic } from '../../../console/cli/commands/help/topics.js';
 import { commands, root } from '../../../console/cli/commands/index.js';
 import { parseLine } from '../../../console/cli/commands/parse.js';
 
@@ -35,6 +37,26 @@ test('short flags, - as a file name and repeated flags are parsed, and numeric v
   t.like(read('model create --name a --set x=1 --set y=2'), { flags: { set: ['x=1', 'y=2'] } });
 });
 
+test('the words that people type for a command are accepted', (t) => {
+  for (const [line, path, words] of [
+    ['members list', 'members', ''],
+    ['members list remove ctrl1', 'members', 'remove ctrl1'],
+    ['routers list', 'routers', ''],
+    ['router enroll', 'router enrol', ''],
+    ['auth enroll backup', 'auth enrol', 'backup'],
+    ['backup save enroll', 'snapshot save', 'enroll'],
+  ] as const)
+    t.deepEqual([read(line).command.path.join(' '), read(line).words.join(' ')], [path, words]);
+  t.deepEqual(complete('backup', 'sa'), ['save']);
+});
+
+test('the help lists every command once, by task, with the everyday commands first', (t) => {
+  const topics = byTopic(childrenOf(root, commands)).map(([, members]) => members.map(({ path }) => path.join()));
+  t.is(topics[0]?.[0], 'status');
+  t.is(topics.flat().length, childrenOf(root, commands).length);
+  t.deepEqual(topics.at(-1), ['version', 'completion', 'man', 'help'], 'a new command needs a place in topics.ts');
+});
+
 test('a mistyped command or option is refused with a suggestion or remedy', (t) => {
   const slips: readonly (readonly [string, string, string])[] = [
     ['statsu', '`quorate` has no command "statsu"', 'Did you mean "status"?'],
@@ -45,6 +67,12 @@ test('a mistyped command or option is refused with a suggestion or remedy', (t) 
       'Did you mean `quorate members remove` or `quorate deploy remove` or `quorate context remove`?',
     ],
     ['members jion ctrl4', '`quorate members` has no command "jion"', 'Did you mean "join"?'],
+    ['router list', '`quorate router` has no command "list"', 'Did you mean `quorate routers`?'],
+    ['router retire a', '`quorate router` has no command "retire"', 'Did you mean `quorate routers retire`?'],
+    ['routers enroll', '`quorate routers` has no command "enroll"', 'Did you mean `quorate router enrol`?'],
+    ['enroll', '`quorate` has no command "enroll"', 'Did you mean `quorate router enrol` or `quorate auth enrol`?'],
+    ['apply --no-dry-run', '`quorate apply` has no option --no-dry-run', 'Leave it out, or give --dry-run=false.'],
+    ['events --follow', '`quorate events` has no option --follow', 'Leave it out, or give --no-follow=false.'],
     ['status --clutser x', '`quorate status` has no option --clutser', 'Did you mean --cluster?'],
     ['status --dry-run', '`quorate status` has no option --dry-run', '`quorate status --help` lists its options.'],
     ['status --cluster', '--cluster needs a value', 'Give it as --cluster NAME.'],

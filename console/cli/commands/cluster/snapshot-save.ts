@@ -25,13 +25,13 @@ export const snapshotSaveCommand = defineCommand({
   path: ['snapshot', 'save'],
   summary: 'Save a snapshot of the model to a file on this machine',
   description:
-    'A controller writes a new snapshot while it keeps serving, and sends it through NATS. The file gets its name only after it was checked against its checksums on this machine. A snapshot from the leader holds every write that was acknowledged before the command began. With --node, it holds what that controller has applied, and needs no quorum. Needs the credentials of an administrator.',
+    'The file ends up on the machine where you run this command; `quorate snapshot create` leaves one on a controller instead. A controller writes a new snapshot while it keeps serving, and sends it through NATS. The file gets its name only after it was checked against its checksums on this machine. A snapshot from the leader holds every write that was acknowledged before the command began. With --node, it holds what that controller has applied, and needs no quorum. Needs the credentials of an administrator.',
   args: {
     file: argument({
       placeholder: 'FILE',
       required: true,
       completes: 'file',
-      describe: 'The file to write',
+      describe: 'The file to write, on this machine',
       schema: anyText,
     }),
   },

@@ -33,7 +33,7 @@ export const nodeSetting = (describe: string, defaultText: string) =>
 
 export const snapshotGroup = defineGroup({
   path: ['snapshot'],
-  summary: 'Write the model to one file, and examine such files',
+  summary: 'Back up the model to one file, and examine such files (alias: backup)',
   examples: [
     { comment: 'A snapshot, on this machine', line: 'quorate snapshot save backup.snapshot' },
     { comment: 'A snapshot, on the leader', line: 'quorate snapshot create' },
@@ -42,9 +42,9 @@ export const snapshotGroup = defineGroup({
 
 export const snapshotCreateCommand = defineCommand({
   path: ['snapshot', 'create'],
-  summary: 'Write a snapshot to a file on a controller',
+  summary: "Write a snapshot to a file on a controller's machine",
   description:
-    'The controller writes the file to its own disk while it keeps serving. The file holds the model, its position in the history, and checksums.',
+    'The controller writes the file to its own backup directory while it keeps serving. To get a file on the machine where you run the command, use `quorate snapshot save`. The file holds the model, its position in the history, and checksums.',
   changes: always,
   settings: {
     node: nodeSetting('The controller that writes it', 'the leader'),

@@ -6,7 +6,7 @@
 import type { Asked, Completes, Setting } from '../../config/setting.js';
 import { choice } from '../../config/setting.js';
 import { argument, type Command, defineCommand } from '../command.js';
-import { splitLine } from '../parse.js';
+import { isCalled, splitLine } from '../parse.js';
 import { allSettings, childrenOf } from './help.js';
 
 const shells = ['bash', 'zsh', 'fish'] as const;
@@ -138,7 +138,7 @@ function placeOf(
   let command = root;
   let count = 0;
   for (const word of splitLine(words, commands).argv._) {
-    const child = childrenOf(command, commands).find((each) => each.path.at(-1) === word);
+    const child = childrenOf(command, commands).find((each) => isCalled(each, String(word)));
     if (child === undefined) count += 1;
     else command = child;
   }

@@ -4,6 +4,7 @@ import { cells, fitted, wrap } from '../../../presentation/text.js';
 import { configSetting, outputSettings } from '../../config/common.js';
 import type { Setting, SettingGroup, SettingTable } from '../../config/setting.js';
 import { type Command, commandLine } from '../command.js';
+import { byTopic } from './topics.js';
 
 export interface HelpOptions {
   readonly width: number;
@@ -30,14 +31,7 @@ export function renderHelp(command: Command, commands: readonly Command[], optio
       ? []
       : command.description.split('\n').flatMap((line) => wrap(line, options.width)),
     section('Usage', usageLines(command, commands), options),
-    section(
-      'Commands',
-      rows(
-        childrenOf(command, commands).map((each) => [each.path.at(-1) ?? '', each.summary]),
-        options.width,
-      ),
-      options,
-    ),
+    ...commandSections(command, commands, options),
     section(
       'Arguments',
       rows(
@@ -54,6 +48,18 @@ export function renderHelp(command: Command, commands: readonly Command[], optio
     .filter((lines) => lines.length > 0)
     .map((lines) => lines.join('\n'))
     .join('\n\n')}\n`;
+}
+
+function commandSections(command: Command, commands: readonly Command[], options: HelpOptions): (readonly string[])[] {
+  const children = childrenOf(command, commands);
+  const nameOf = ({ path }: Command): string => path.at(-1) ?? '';
+  // The summaries of all topics begin in the same column.
+  const left = Math.max(0, ...children.map((each) => nameOf(each).length));
+  const topics = command.path.length === 0 ? byTopic(children) : [['Commands', children] as const];
+  return topics.map(([title, members]) => {
+    const pairs = members.map((each) => [nameOf(each).padEnd(left), each.summary] as const);
+    return section(title, rows(pairs, options.width), options);
+  });
 }
 
 export function childrenOf(command: Command, commands: readonly Command[]): readonly Command[] {
