@@ -10,9 +10,11 @@ import { createContext, Script } from 'node:vm';
 import { Ajv, type ErrorObject, type Options, type ValidateFunction } from 'ajv';
 import { Ajv2019 } from 'ajv/dist/2019.js';
 import { Ajv2020 } from 'ajv/dist/2020.js';
+import draft04 from 'ajv-draft-04';
 import { RE2JS } from 're2js';
-import * as z from 'zod';
+import { BoundedMap } from '../util/bounded-map.js';
 import { isJsonMap, type JsonMap, shortened } from './document.js';
+import { formats, isAnnotation, withOrdinaryKeys } from './schema-keywords.js';
 
 /** `field` is a path such as `data.listen`; `rule` is the keyword of JSON Schema. */
 export interface SchemaProblem {
@@ -27,29 +29,18 @@ const compiledMax = 64;
 
 const draft7 = 'json-schema.org/draft-07/schema';
 const dialects = new Map<string, new (options: Options) => Ajv>([
+  ['json-schema.org/draft-04/schema', draft04.default],
+  // Draft-07 only adds keywords to draft-06.
+  ['json-schema.org/draft-06/schema', Ajv],
   [draft7, Ajv],
   ['json-schema.org/draft/2019-09/schema', Ajv2019],
   ['json-schema.org/draft/2020-12/schema', Ajv2020],
 ]);
 
-const formatSchemas = {
-  ipv4: z.ipv4(),
-  ipv6: z.ipv6(),
-  hostname: z.hostname(),
-  uri: z.url(),
-  email: z.email(),
-  uuid: z.guid(),
-  date: z.iso.date(),
-  'date-time': z.iso.datetime({ offset: true }),
-};
-const formats = Object.fromEntries(
-  Object.entries(formatSchemas).map(([name, schema]) => [name, (text: string) => schema.safeParse(text).success]),
-);
-
 export class SchemaChecker {
   readonly #msMax: number;
-  /** Cache of compiled validators, keyed by the schema's JSON, oldest first. */
-  readonly #compiled = new Map<string, ValidateFunction>();
+  /** Cache of compiled validators, keyed by the schema's JSON. */
+  readonly #compiled = new BoundedMap<string, ValidateFunction>(compiledMax);
   /** Validators of the schemas themselves, by dialect. */
   readonly #metas = new Map<string, Ajv>();
 
@@ -62,14 +53,20 @@ export class SchemaChecker {
     const dialect = dialectOf(schema);
     const Dialect = dialects.get(dialect);
     if (Dialect === undefined)
-      return { field: 'schema.$schema', message: 'must name JSON Schema draft-07, 2019-09 or 2020-12' };
-    const meta = this.#metas.get(dialect) ?? new Dialect({ logger: false, ownProperties: true });
+      return {
+        field: 'schema.$schema',
+        message: `must name JSON Schema draft-04, draft-06, draft-07, 2019-09 or 2020-12; remove it to use draft-07`,
+      };
+    const meta = this.#metas.get(dialect) ?? withOrdinaryKeys(new Dialect({ logger: false, ownProperties: true }));
     this.#metas.set(dialect, meta);
     // The meta-schema is compiled at its first use. Trigger that here, so that it does not count against the time
     // limit.
-    meta.validateSchema({});
+    void meta.validateSchema({});
     return this.#bounded('schema', () => {
-      if (meta.validateSchema(withoutDialect(schema)) !== true) return problemOf('schema', meta.errors?.[0]);
+      if (meta.validateSchema(withoutDialect(schema)) !== true) {
+        const problem = problemOf('schema', meta.errors?.[0]);
+        return { ...problem, message: `${problem.message}; correct it, or name the schema's own draft in $schema` };
+      }
       // Validating an empty object detects circular references.
       this.#validatorOf(schema)({});
       return null;
@@ -91,7 +88,6 @@ export class SchemaChecker {
     const known = this.#compiled.get(key);
     if (known !== undefined) return known;
     const made = compile(schema);
-    if (this.#compiled.size === compiledMax) this.#compiled.delete(this.#compiled.keys().next().value ?? '');
     this.#compiled.set(key, made);
     return made;
   }
@@ -110,14 +106,21 @@ export class SchemaChecker {
 const callWork = new Script('work()');
 const workplace = createContext({});
 
+/** A refusal whose message already says how to adapt the schema. */
+class Unsupported extends Error {}
+
 function failureText(error: unknown, msMax: number): string {
   const { code, missingRef, message } = isJsonMap(error) ? error : ({} as JsonMap);
   if (code === 'ERR_SCRIPT_EXECUTION_TIMEOUT')
     return `takes more than ${msMax} ms to check; use a schema with fewer alternatives and references`;
-  if (error instanceof RangeError) return 'cannot be checked: references of the schema go round in a circle';
+  if (error instanceof RangeError)
+    return 'cannot be checked: references of the schema go round in a circle; remove one, or move it into `properties` or `items`';
   if (typeof missingRef === 'string')
-    return `the $ref ${missingRef} is not within the schema, and other documents are never fetched`;
-  return String(message ?? error);
+    return `the $ref ${shortened(missingRef, 120)} is not within the schema, and other documents are never fetched; copy its target into \`definitions\` and refer to that, or remove the $ref`;
+  const text = String(message ?? error);
+  if (text.includes('keyword "id"'))
+    return 'id is a keyword of draft-04 only; rename it to $id, or name draft-04 in $schema';
+  return error instanceof Unsupported ? text : `${shortened(text, 200)}; correct or remove that part of the schema`;
 }
 
 function dialectOf({ $schema = draft7 }: JsonMap): string {
@@ -147,8 +150,8 @@ function compile(schema: JsonMap): ValidateFunction {
   });
   // An asynchronous validator returns a promise, which would count as success.
   ajv.removeKeyword('$async');
-  if (schema['$async'] !== undefined) throw new Error('$async is not a keyword of JSON Schema');
-  return ajv.compile(withoutDialect(schema));
+  if (schema['$async'] !== undefined) throw new Unsupported('$async is not a keyword of JSON Schema; remove it');
+  return withOrdinaryKeys(ajv).compile(withoutDialect(schema));
 }
 
 /**
@@ -165,19 +168,24 @@ function formatsNamedIn(schema: JsonMap): Record<string, true> {
  */
 function refuseUnknownKeyword(warning: unknown): void {
   const keyword = /unknown keyword: "(.*)"/s.exec(String(warning))?.[1];
-  if (keyword !== undefined && !keyword.startsWith('x-'))
-    throw new Error(`${keyword} is not a keyword of this draft of JSON Schema; begin a keyword of your own with x-`);
+  if (keyword === undefined || isAnnotation(keyword)) return;
+  throw new Unsupported(
+    `${shortened(keyword)} is not a keyword of this draft of JSON Schema; correct it, name the draft that has it in $schema, or begin a keyword of your own with x-`,
+  );
 }
 
 function linearPattern(pattern: string): { test(text: string): boolean; toString(): string } {
-  if (pattern.length > patternLengthMax) throw new Error(`a pattern has more than ${patternLengthMax} characters`);
+  if (pattern.length > patternLengthMax)
+    throw new Unsupported(
+      `a pattern has more than ${patternLengthMax} characters; split it with \`anyOf\`, or use \`enum\``,
+    );
   try {
     const compiled = RE2JS.compile(RE2JS.translateRegExp(pattern));
     // Ajv distinguishes patterns by the result of `toString`.
     return { test: (text) => compiled.test(text), toString: () => pattern };
   } catch (cause) {
-    throw new Error(
-      `the pattern ${shortened(pattern)} is not valid in the syntax of RE2, which has no lookaround and no backreferences`,
+    throw new Unsupported(
+      `the pattern ${shortened(pattern)} is not valid in the syntax of RE2, which has no lookaround, backreferences or counts above 1000; rewrite it, for example (?!x) as \`not\` with a pattern of its own`,
       { cause },
     );
   }
@@ -201,14 +209,6 @@ function problemOf(root: string, error: ErrorObject | undefined): SchemaProblem 
       };
     case 'propertyNames':
       return { field: at(params['propertyName']), message: 'is not an allowed name', rule };
-    case 'enum':
-      return {
-        field: at(),
-        message: `must be one of ${shortened(JSON.stringify(params['allowedValues']), 200)}`,
-        rule,
-      };
-    case 'const':
-      return { field: at(), message: `must be ${shortened(JSON.stringify(params['allowedValue']), 200)}`, rule };
     default:
       return { field: at(), message: shortened(message, 200), rule };
   }

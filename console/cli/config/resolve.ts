@@ -37,7 +37,11 @@ export function resolveSettings<Table extends SettingTable>(table: Table, source
     }
     const parsed = setting.schema.safeParse(given?.raw, plainWords);
     if (parsed.success) values[name] = parsed.data;
-    else problems.push({ message: describeProblem(setting, given, parsed.error.issues[0]), remedy: remedyOf(setting) });
+    else {
+      const [issue] = parsed.error.issues;
+      const message = insideProblem(setting, sources.file, issue) ?? describeProblem(setting, given, issue);
+      problems.push({ message, remedy: remedyOf(setting) });
+    }
   }
   const [first, ...rest] = problems;
   if (first !== undefined) {
@@ -88,6 +92,18 @@ interface Issue {
   readonly path: readonly PropertyKey[];
 }
 
+/** Describes a problem within a map that only the config file can hold, with the inner key and its line. */
+function insideProblem(
+  { key, flag, env }: Setting<unknown>,
+  file: ConfigFile | null,
+  issue: Issue | undefined,
+): string | undefined {
+  if (key === undefined || flag !== undefined || env !== undefined || file === null || issue === undefined)
+    return undefined;
+  const inside = issue.path.map(String);
+  return `${file.where(key, inside)}: ${[key, ...inside].join('.')} ${issue.message}`;
+}
+
 function describeProblem(setting: Setting<unknown>, given: Given | undefined, issue: Issue | undefined): string {
   const raw = given?.raw;
   const item = Array.isArray(raw) && typeof issue?.path[0] === 'number' ? raw[issue.path[0]] : raw;
@@ -100,7 +116,7 @@ function withoutCredentials(shown: string | undefined): string | undefined {
 }
 
 function remedyOf(setting: Setting<unknown>): string {
-  const name = setting.flag === undefined ? (setting.env ?? '') : `--${setting.flag}`;
+  const name = setting.flag === undefined ? (setting.env ?? setting.key ?? '') : `--${setting.flag}`;
   return `${name}${setting.placeholder === undefined ? '' : ` ${setting.placeholder}`}: ${lowerFirst(setting.describe)}.`;
 }
 

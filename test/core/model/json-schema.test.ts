@@ -1,6 +1,6 @@
 import test from 'ava';
 import { canonicalJson } from '../../../messaging/entity-hash.js';
-import type { JsonMap } from '../../../messaging/kinds/document.js';
+import { document, type JsonMap, schemaDocument } from '../../../messaging/kinds/document.js';
 import { SchemaChecker, type SchemaProblem } from '../../../messaging/kinds/json-schema.js';
 
 const checker = new SchemaChecker(30_000);
@@ -20,14 +20,17 @@ test('a validation error names the path and the violated rule', (t) => {
   t.regex(value({ allOf: [{ pattern: '^a' }, { pattern: 'b$' }] }, 'ac'), /"b\$" \[pattern\]/);
 });
 
-test('schemas of three JSON Schema drafts are accepted, and an invalid schema is refused with the cause', (t) => {
+test('schemas of five JSON Schema drafts are accepted, and an invalid schema is refused with the cause', (t) => {
   const check = (schema: JsonMap): string => inWords(checker.checkSchema(schema));
   const tree = { definitions: { node: { items: { $ref: '#/definitions/node' } } }, $ref: '#/definitions/node' };
   t.is(check(tree), 'ok');
   t.is(check({ $schema: 'http://json-schema.org/draft-07/schema#', $id: 'urn:a:b', 'x-owner': 'net' }), 'ok');
   t.is(check({ $schema: 'https://json-schema.org/draft/2019-09/schema', unevaluatedProperties: false }), 'ok');
   t.is(check({ $schema: 'https://json-schema.org/draft/2020-12/schema', prefixItems: [{}] }), 'ok');
-  t.regex(check({ $schema: 'http://json-schema.org/draft-04/schema#' }), /must name JSON Schema/);
+  t.is(check({ $schema: 'http://json-schema.org/draft-04/schema#', id: 'urn:a:b', examples: [] }), 'ok');
+  t.is(check({ $schema: 'http://json-schema.org/draft-06/schema#', markdownDescription: 'a' }), 'ok');
+  t.regex(check({ $schema: 'http://json-schema.org/draft-03/schema#' }), /must name JSON Schema.*; remove it/);
+  t.regex(check({ id: 'urn:a:b' }), /rename it to \$id/);
   t.regex(check({ properties: { a: { maximun: 1 } } }), /maximun is not a keyword/);
   t.regex(check({ required: 'a' }), /^schema\.required: must be array/);
   t.regex(check({ $ref: 'urn:a:b' }), /not within the schema, and other documents are never fetched/);
@@ -37,9 +40,60 @@ test('schemas of three JSON Schema drafts are accepted, and an invalid schema is
   t.regex(check({ $async: true }), /not a keyword/);
 });
 
+test('anchors and the limits of draft-04 are enforced', (t) => {
+  const $schema = 'https://json-schema.org/draft/2020-12/schema';
+  const anchored = { $schema, $defs: { p: { $anchor: 'port', type: 'integer' } }, items: { $ref: '#port' } };
+  t.is(checker.checkSchema(anchored), null);
+  t.like(checker.checkData(anchored, [80, 'x']), { field: 'data.1', rule: 'type' });
+  const below = { $schema: 'http://json-schema.org/draft-04/schema#', maximum: 5, exclusiveMaximum: true };
+  t.deepEqual([checker.checkData(below, 4), checker.checkData(below, 5)?.message], [null, 'must be < 5']);
+});
+
+test('the limits of a schema may be those of an int64, but data may not be that large', (t) => {
+  const int64 = { minimum: -(2 ** 63), maximum: 2 ** 63 };
+  t.true(schemaDocument.safeParse({ properties: { v: int64 } }).success);
+  t.is(value(int64, Number.MAX_SAFE_INTEGER), 'ok');
+  t.false(document.safeParse(int64).success);
+  for (const schema of [{ const: 2 ** 63 }, { maximum: 1e21 }, { maximum: Number.NaN }])
+    t.regex(schemaDocument.safeParse(schema).error?.message ?? '', /remove it/);
+});
+
+test('no checked format accepts white space, and other formats are ignored', (t) => {
+  for (const [format, text] of Object.entries({
+    uri: 'http://127.0.0.1/a',
+    email: 'a@example.org',
+    hostname: 'example.org',
+    ipv6: '::1',
+    'date-time': '2026-01-01T00:00:00Z',
+  })) {
+    t.is(value({ format }, text), 'ok');
+    for (const bad of [`${text}\n`, ` ${text}`, text.replace(/[Ta]|(?<=:):/, '\n')])
+      t.regex(value({ format }, bad), /\[format\]$/, bad);
+  }
+  t.is(value({ format: 'duration' }, '30s'), 'ok');
+});
+
+test('no key is special when values are compared or properties are counted', (t) => {
+  for (const key of Object.getOwnPropertyNames(Object.prototype)) {
+    const map = (inner: number) => ({ [key]: { inner } });
+    t.is(checker.checkSchema({ enum: [map(1), map(2)] }), null, key);
+    for (const schema of [{ const: map(1) }, { enum: [map(1)] }]) {
+      t.is(value(schema, map(1)), 'ok', key);
+      t.regex(value(schema, map(2)), /^data\.v: must be/, key);
+    }
+    t.is(value({ uniqueItems: true }, [map(1), map(2)]), 'ok', key);
+    t.regex(value({ uniqueItems: true }, [map(1), map(1)]), /duplicate items/, key);
+    t.regex(value({ uniqueItems: true, items: { type: 'string' } }, [key, key]), /duplicate items/, key);
+    t.is(value({ dependencies: { [key]: ['other'] } }, {}), 'ok', key);
+    const $schema = 'https://json-schema.org/draft/2020-12/schema';
+    const closed = { $schema, anyOf: [{ properties: { a: {} } }, { required: ['b'] }], unevaluatedProperties: false };
+    t.is(checker.checkData(closed, { a: 1 }), null);
+    t.like(checker.checkData(closed, { a: 1, [key]: 1 }), { field: `data.${key}` });
+  }
+});
+
 test('a key such as toString in a schema or in data causes an ordinary validation error', (t) => {
   t.like(checker.checkSchema({ $schema: { toString: 1 } }), { field: 'schema.$schema' });
-  t.like(checker.checkSchema({ enum: [{ toString: 1 }, { toString: 2 }] }), { field: 'schema' });
   t.like(checker.checkData({ propertyNames: { maxLength: 4 } }, { port: 1, toString: 2 }), {
     field: 'data.toString',
     rule: 'propertyNames',
