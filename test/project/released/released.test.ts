@@ -57,14 +57,14 @@ test('a program written for the first release still compiles, and behaves the sa
 });
 
 test('data of every release still opens: voters, an unfinished join, a standalone controller, a router, keys, exports', async (t) => {
-  t.timeout(600_000);
+  t.timeout(900_000);
   // The stored files name a fixed port, so wait while it is in use, for example by another run of this test.
   const { code, stdout, stderr } = await eventually(
     async () => {
-      const finished = await runProcess('bash', [file('open.sh'), checkoutRoot], { timeoutMs: 500_000 });
+      const finished = await runProcess('bash', [file('open.sh'), checkoutRoot], { timeoutMs: 800_000 });
       return finished.code !== 2 && finished;
     },
-    { what: 'port 24222 to be free', timeoutMs: 550_000, intervalMs: 2_000 },
+    { what: 'port 24222 to be free', timeoutMs: 850_000, intervalMs: 2_000 },
   );
   t.is(code, 0, stdout + stderr);
   t.log(stdout.trimEnd().split('\n').length, 'checks');

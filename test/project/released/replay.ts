@@ -17,6 +17,8 @@ const files: Readonly<Record<string, string>> = {
   'one-line.json':
     '{"services":[{"name":"z"}],"configTypes":[{"name":"t","schema":{"required":["port","name","type","host"]}}]}',
   'routers.csv': 'name;cost;disabled\nedge-1;5;yes\n',
+  'typed.yaml':
+    'kind: configType\nname: port.v1\nspec: { schema: { properties: { port: { maximum: 65535 } } } }\n---\nkind: config\nname: port\nspec: { type: port.v1, data: { port: 80 } }\n',
   'quiet.yaml': 'logLevel: info\n',
   'typo.yaml': 'clustr: x\n',
 };
@@ -64,6 +66,12 @@ const script: readonly Step[] = [
   { line: 'status', typesOnly: true },
   { line: 'members', typesOnly: true },
   { line: 'routers', typesOnly: true },
+  { line: 'diff -f typed.yaml', typesOnly: true, since: '0.3.0' },
+  { line: 'apply -f typed.yaml --applyset ports --dry-run', typesOnly: true, since: '0.3.0' },
+  { line: 'apply -f typed.yaml --applyset ports --yes', typesOnly: true, since: '0.3.0' },
+  { line: 'diff -f typed.yaml --applyset ports --prune', typesOnly: true, since: '0.3.0' },
+  { line: 'model update config port --set data.port=70000', since: '0.3.0' },
+  { line: 'model get config port', since: '0.3.0' },
   { line: 'context add other --cluster other', typesOnly: true },
   { line: 'model get policy p --config quiet.yaml --timeout 1s', brokenIn: '0.2.0' },
 ];

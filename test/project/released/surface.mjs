@@ -24,7 +24,7 @@ if (
 const ownNode = inside('node_modules/.bin/node');
 const node = existsSync(ownNode) ? ownNode : process.execPath;
 const run = (...args) =>
-  execFileSync(node, args, { encoding: 'utf8', env: { ...process.env, COLUMNS: '100', NO_COLOR: '1' } });
+  execFileSync(node, args, { encoding: 'utf8', cwd: inside(), env: { ...process.env, COLUMNS: '100', NO_COLOR: '1' } });
 
 /**
  * The commands, parsed from `quorate man`. For example: `{ "members join": { "usage": "members join ID [options]",
@@ -152,17 +152,21 @@ function tables(name, keep) {
 const type = ([, cell = '', note = '']) =>
   `${cell.replace(/\]\([^)]*\)/g, ']')}${/may be left out/.test(note) ? ', may be left out' : ''}${/default (`[^`]*`)/.exec(note)?.[0].replace(/^/, ', ') ?? ''}`;
 
+/** The run-time type of each export of an entry point. It is imported through `exports` in package.json, as in a program. */
+function values(entry) {
+  const types = 'Object.fromEntries(Object.entries(all).map(([name, value]) => [name, typeof value]))';
+  return JSON.parse(
+    run('--input-type=module', '-e', `import * as all from '${entry}'; console.log(JSON.stringify(${types}))`),
+  );
+}
+
 function surface() {
   return {
     commands: commands(),
     exports: declarations(inside('dist/messaging/index.d.ts')),
-    values: JSON.parse(
-      run(
-        '--input-type=module',
-        '-e',
-        `import * as all from ${JSON.stringify(`file://${inside('dist/messaging/index.js')}`)}; console.log(JSON.stringify(Object.fromEntries(Object.entries(all).map(([name, value]) => [name, typeof value]))))`,
-      ),
-    ),
+    values: values('quorate'),
+    testingExports: declarations(inside('dist/messaging/testing/index.d.ts')),
+    testingValues: values('quorate/testing'),
     protocol: tables('protocol', type),
     json: tables('json', type),
     configKeys: tables('cli', ([, , flag = '']) => flag),
@@ -181,6 +185,8 @@ const explained = [
     where: 'commands › COMMON OPTIONS › --context NAME',
     holds: (_was, is) => is === 'default: the one in use, unless a config file sets it aside; env: QUORATE_CONTEXT',
   },
+  // The default image follows the releases of nats-server, and is not a promise.
+  { where: 'commands › deploy plan › --nats-image IMAGE', holds: (_was, is) => is.startsWith('default: ') },
   // Optional fields were added at the end of a Raft message. The old fields keep their positions, and old code
   // compiles.
   { where: 'exports › raftLayouts', holds: (was, is) => is.startsWith(`${was.slice(0, -'];'.length)}, `) },
