@@ -25,8 +25,15 @@ export async function sourcesOf(
   const file = isClient ? await inContext({ flags, env, file: found }, config !== undefined, choose) : found;
   const sources = { flags, env, file: file ?? (await load(hostFileFor(command, { flags, env, file }))) };
   if (command.settings['credsFile'] !== connectionSettings.credsFile) return sources;
-  const all = withNatsTools(sources, isClient);
+  const all = await withFittingNatsTools(sources, isClient);
   return isClient ? await withNameOfCreds(all) : all;
+}
+
+async function withFittingNatsTools(own: Sources, isClient: boolean): Promise<Sources> {
+  const all = withNatsTools(own, isClient);
+  if ((all.fallback?.size ?? 0) === 0 || sourceOf(connectionSettings.nats, own) === undefined) return all;
+  const { withoutForeignVariables } = await import('./foreign-variables.js');
+  return withoutForeignVariables(own, all);
 }
 
 /**

@@ -8,10 +8,12 @@ import path from 'node:path';
 import test from 'ava';
 import * as z from 'zod';
 import { makeAuthority, makeServerCertificate } from '../../../console/admin/auth/certificate.js';
+import { statusCommand } from '../../../console/cli/commands/cluster/status.js';
 import { connectionSettings } from '../../../console/cli/config/common.js';
 import { withContext } from '../../../console/cli/config/contexts.js';
 import { withNatsTools } from '../../../console/cli/config/nats-tools.js';
 import { resolveSettings, type Sources } from '../../../console/cli/config/resolve.js';
+import { sourcesOf } from '../../../console/cli/config/sources.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { serverListsOf } from '../../../messaging/router/servers.js';
 import { findingSchema } from '../../../messaging/schemas/operations.js';
@@ -132,6 +134,28 @@ async function startController(connection: readonly string[], mode = '--standalo
     timeoutMs: 60_000,
   });
 }
+
+test.serial('with --nats, the NATS variables apply unless only a login without them succeeds', async (t) => {
+  const stranger = written('stranger.pem', makeAuthority('other', Date.now()).certificate);
+  const plain = await startNatsServer();
+  const users = 'users: [{ user: bob, password: secret }, { user: guest, password: guest }]';
+  const secure = await startNatsServer({ config: `tls { ${tls} }\nauthorization { ${users} }\nno_auth_user: guest` });
+  const ignored = async (flags: Sources['flags'], env: NodeJS.ProcessEnv) =>
+    (await sourcesOf(statusCommand, flags, { XDG_CONFIG_HOME: folder, ...env })).ignored;
+  const foreign = { NATS_CA: stranger, NATS_CREDS: '/missing.creds', NATS_USER: 'bob' };
+  for (const [name, value] of Object.entries(foreign))
+    t.deepEqual(await ignored({ nats: plain.url }, { [name]: value }), [name]);
+  const bob = { NATS_USER: 'bob', NATS_PASSWORD: 'secret' };
+  t.is(await ignored({ nats: secure.url }, { NATS_CA: trusting[1] }), undefined, 'it is needed');
+  t.is(await ignored({ nats: secure.url, 'tls-ca': trusting[1] }, bob), undefined, 'both logins would succeed');
+  t.is(await ignored({ nats: secure.url }, { NATS_CA: stranger }), undefined, 'both logins fail');
+  t.is(await ignored({}, { NATS_URL: plain.url, NATS_CA: stranger }), undefined, 'it belongs to NATS_URL');
+
+  await startController(['--nats', plain.url]);
+  const { code, stderr } = await callQuorate(['model', 'list', '--nats', plain.url], { env: { NATS_CA: stranger } });
+  t.is(code, 0);
+  t.regex(stderr, /^warning: ignoring NATS_CA/);
+});
 
 const isOldest = execFileSync(toolPath('nats-server'), ['--version'], { encoding: 'utf8' }).includes('v2.9.');
 
