@@ -152,7 +152,7 @@ export const errorTable = {
   ),
   'change-rejected': entry(
     'The change was written, but at least one router rejected it.',
-    'Fix the cause on the router, correct the entity, or undo the change with `quorate model undo CHANGE`.',
+    'Fix the cause on the router, or correct the entity. To see what an undo of the whole command would revert: `quorate model undo CHANGE --dry-run`.',
   ),
   'rollout-failed': entry(
     'A staged rollout was stopped before it was complete.',

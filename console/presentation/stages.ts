@@ -10,15 +10,33 @@ export function stageText(stage: number, stages: number): string {
 }
 
 /** `1 applied, 1 offline (edge-9); baking, 42 s left` */
-export function progressText({ state, bakeLeftMs, routers }: StageProgress, isDriven = true): string {
-  const counts = outcomeText(routers);
-  if (state !== 'baking' || !isDriven) return counts;
-  if (bakeLeftMs === 0) return `${counts}; baked, waiting to hear from each router`;
-  return `${counts}; baking, ${formatDuration(Math.ceil(bakeLeftMs / 1_000) * 1_000)} left`;
+export function progressText(progress: StageProgress, isDriven = true): string {
+  const counts = outcomeText(progress.routers);
+  return progress.state === 'baking' && isDriven ? `${counts}; ${stageStateText(progress)}` : counts;
+}
+
+export function stageStateText({ state, bakeLeftMs }: StageProgress): string {
+  if (state === 'waiting') return 'waiting for the routers to apply the change';
+  if (state !== 'baking') return `the stage has ${state}`;
+  if (bakeLeftMs === 0) return 'baked, waiting to hear from each router';
+  return `baking, ${formatDuration(Math.ceil(bakeLeftMs / 1_000) * 1_000)} left`;
 }
 
 /** `199 routers never had the change` */
 export function sparedText({ stages, stage }: StagedRollout): string {
   const spared = stages.slice(stage).reduce((sum, count) => sum + count, 0);
   return spared === 0 ? 'it had reached its last stage' : `${plural(spared, 'router')} never had the change`;
+}
+
+export function bakeText(bakeMs: number): string {
+  return bakeMs === 0 ? 'no bake time' : `bake time ${formatDuration(bakeMs)}`;
+}
+
+export function undoneText({ kept }: StagedRollout): string {
+  return kept === undefined ? 'undone' : 'partly undone';
+}
+
+/** Why an undone rollout was stopped. */
+export function causeText({ reason, endedBy }: StagedRollout): string {
+  return reason ?? `aborted by ${endedBy}`;
 }

@@ -10,6 +10,11 @@ export type StageSize = { readonly text: string } & (
 );
 
 export const defaultBakeMs = 30_000;
+/** The stages that the console offers if the config file names none: `1,25%,100%`. */
+export const offeredStages: readonly StageSize[] = [
+  { type: 'count', text: '1', amount: 1 },
+  { type: 'percent', text: '25%', amount: 25 },
+];
 
 /**
  * Returns the stages before the last one, which always has all remaining routers. Returns null for `none`.

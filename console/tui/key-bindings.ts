@@ -83,6 +83,7 @@ export type Action =
   | 'changes'
   | 'undo'
   | 'rollout'
+  | 'stages'
   | 'overwrite'
   | 'entities'
   | 'window'
@@ -153,7 +154,13 @@ export const bindings: readonly Binding[] = [
   bind('changes', 'undo', 'u', 'Undo the change; nothing changes until you type the name of the cluster', 'undo'),
   later(bind('changes', 'rollout', 'f', 'Follow the change through the fleet', 'fleet')),
   later(
-    bind('rollout', 'undo', 'u', 'Undo the change; nothing changes until you type the name of the cluster', 'undo'),
+    bind(
+      'rollout',
+      'undo',
+      'u',
+      'Undo the change, or abort its stages; nothing changes until you type the name of the cluster',
+      'undo',
+    ),
   ),
   bind('events', 'pause', 'p', 'Pause or resume', 'pause'),
   bind('operations', 'actions', 'a', 'Actions for this operation: cancel or resume it', 'actions'),
@@ -217,6 +224,7 @@ export const bindings: readonly Binding[] = [
   bind('confirm', 'back', 'esc', 'Close; nothing changes', 'close'),
   bind('change', 'enter', 'enter', 'Save, after you typed the name', 'save'),
   bind('change', 'edit', 'ctrl-e', 'Edit again; your text is kept', 'edit again'),
+  later(bind('change', 'stages', 'ctrl-t', 'Roll out the new data of a config in stages')),
   bind('change', 'down', 'down', 'Scroll down'),
   bind('change', 'up', 'up', 'Scroll up'),
   bind('change', 'page-down', 'pagedown', 'One page down'),

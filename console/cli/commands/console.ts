@@ -1,9 +1,12 @@
 /** `quorate console`: the interactive console. */
+
 import { softwareVersion } from '../../../messaging/version.js';
+import type { StageSize } from '../../rollout/stage-sizes.js';
 import type { Clusters, Origin } from '../../tui/state/clusters.js';
 import { clientSettings, setting } from '../config/common.js';
 import { choice, onOff, path, type SettingTable } from '../config/setting.js';
 import { type CommandContext, defineCommand, usageError } from './command.js';
+import { stageDefaults } from './rollout/stages.js';
 import { type ClientSettings, type Session, withSession } from './session.js';
 import { aborted } from './signals.js';
 
@@ -54,7 +57,7 @@ export const consoleCommand = defineCommand({
   path: ['console'],
   summary: 'Open the console: a live view of the cluster, from which you can run it',
   description: 'In the console, press ? for the keys, : for everything you can do, and q to quit.',
-  settings: { ...consoleSettings, ...clientSettings },
+  settings: { ...consoleSettings, ...stageDefaults, ...clientSettings },
   examples: [
     {
       comment: 'The cluster "demo"',
@@ -100,6 +103,8 @@ export interface ConsoleLook {
   readonly readOnly: boolean;
   readonly theme: (typeof themes)[number] | undefined;
   readonly keys: string | undefined;
+  readonly defaultStages?: readonly StageSize[] | null | undefined;
+  readonly defaultBakeMs?: number | undefined;
 }
 
 /** Resolves when the operator leaves the console: with the cluster to switch to, or with null to quit. */
@@ -118,6 +123,7 @@ export async function showConsole(
   return runConsole({
     ...on,
     readOnly: look.readOnly,
+    stageDefaults: { sizes: look.defaultStages, bakeMs: look.defaultBakeMs },
     theme,
     mouse: !look.noMouse,
     keymap,

@@ -12,7 +12,7 @@ import { readHistory, saveFile, writeHistory } from '../files.js';
 import { defaultKeymap, type Keymap } from '../key-bindings.js';
 import type { Clusters, Origin } from '../state/clusters.js';
 import { firstFrameWaitMs } from '../state/limits.js';
-import { initialState } from '../state/state.js';
+import { initialState, type StageDefaults } from '../state/state.js';
 import type { ColorDepth, ThemeName } from '../theme.js';
 import { type Shell, startShell } from './shell.js';
 
@@ -21,6 +21,7 @@ export interface ConsoleOptions {
   /** The connection that `client` uses. The console watches it for disconnects, but does not close it. */
   readonly connection: NatsConnection;
   readonly cluster: string;
+  readonly stageDefaults?: StageDefaults;
   /** Name of the operator, as in the client's `from`. It is displayed, and recorded with operations. */
   readonly operator: string;
   /**
@@ -69,6 +70,7 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
       // command, and would undo them together.
       nonce: randomUUID().replaceAll('-', ''),
       locked: options.readOnly,
+      stageDefaults: options.stageDefaults,
       theme: options.theme ?? 'dark',
       colorDepth,
       keymap: options.keymap ?? defaultKeymap,

@@ -4,6 +4,7 @@ import { plural } from '../../presentation/format.js';
 import { glyphs } from '../../presentation/tones.js';
 import { textLines } from '../../presentation/yaml.js';
 import { confirmationOf, nameOf } from '../state/actions/change.js';
+import { offersStages } from '../state/actions/stages.js';
 import type { ChangeOverlay } from '../state/overlays.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
 import { Dialog } from './components/dialog.js';
@@ -55,6 +56,9 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
             tone: 'dim',
           },
         ]),
+        ...(offersStages(dialog)
+          ? [keyLine(viewport.keyOf('stages'), 'roll it out in stages, instead of to all routers at once'), []]
+          : []),
         ...fieldLinesOf(dialog, width),
       ];
     case 'writing':
@@ -83,7 +87,7 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
   }
 }
 
-function fieldLinesOf({ aim, base, document }: ChangeOverlay, width: number): readonly Spans[] {
+export function fieldLinesOf({ aim, base, document }: ChangeOverlay, width: number): readonly Spans[] {
   if (aim === 'delete') {
     return [
       ...sentenceLines(glyphs.warn, 'All of this will be deleted.', width, 'warn'),

@@ -2,6 +2,7 @@
  * Chooses the screen for the current state, and passes it the data that it shows. Screens show only data that
  * controllers have reported, and show its age if it is older than two seconds.
  */
+
 import { Text } from 'ink';
 import { judgeHealth } from '../../../messaging/health/judge.js';
 import { cut, wrap } from '../../presentation/text.js';
@@ -35,6 +36,7 @@ import { Help, Menu, Palette } from './overlays.js';
 import { Overview } from './overview.js';
 import { RolloutScreen } from './rollout.js';
 import { followedChange, menuOf, overviewOf, paneOf } from './selectors.js';
+import { Stages } from './stages.js';
 import { OperationScreen, Preparing, type Records, Workflow } from './workflow.js';
 
 export function Screens({ state }: { readonly state: State }) {
@@ -97,6 +99,8 @@ function Body({ state }: { readonly state: State }) {
       return <Preparing dialog={overlay} />;
     case 'change':
       return <Change target={targetOf(state)} dialog={overlay} />;
+    case 'stages':
+      return <Stages dialog={overlay} target={targetOf(state)} />;
     case 'undo':
       return <Undo target={targetOf(state)} dialog={overlay} />;
   }

@@ -1,10 +1,13 @@
 /** The progress of one change across all routers: a bar with the counts, and the state on each router. */
+
 import { Box, useIsScreenReaderEnabled } from 'ink';
 import type { WireError } from '../../../messaging/errors.js';
 import { isWithoutHistory } from '../../../messaging/history/read.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { Rollout } from '../../../messaging/schemas/rollout.js';
-import { formatCount } from '../../presentation/format.js';
+import { isUnfinished, type RolloutView, type StagedRollout } from '../../../messaging/schemas/stages.js';
+import { formatCount, plural } from '../../presentation/format.js';
+import { causeText, sparedText, stageStateText, stageText, undoneText } from '../../presentation/stages.js';
 import { glyphs } from '../../presentation/tones.js';
 import { type RolloutState, rolloutLevels } from '../state/lists/rollout-rows.js';
 import type { RolloutData, RouterData } from '../state/state.js';
@@ -29,24 +32,60 @@ export function RolloutScreen({ pane, rollout, what, routers }: RolloutProps) {
   const spoken = useIsScreenReaderEnabled();
   const { of, value, readAt, error } = rollout;
   const position = value?.position ?? of;
+  const staged = rollout.staged?.rollout;
+  const running = staged != null && isUnfinished(staged) ? staged : null;
   const info: Spans = [
-    { text: of === null && what === '' ? 'the newest change' : what, tone: 'dim' },
+    {
+      text: running === null ? (of === null && what === '' ? 'the newest change' : what) : `by ${running.startedBy}`,
+      tone: 'dim',
+    },
     ...(readAt === null ? [] : ageSpans(viewport, readAt, error?.message ?? null)),
   ];
   const routersInfo = routers.readAt === null ? [] : ageSpans(viewport, routers.readAt, routers.error?.message ?? null);
+  const overall = value === null ? problemSpans(error) : spoken ? [] : barSpans(value, width - 2);
   return (
     <Box flexDirection="column">
       <Heading
-        title={position === null ? 'Rollout' : `Rollout of ${formatPosition(position)}`}
+        title={
+          running === null && position === null ? 'Rollout' : `Rollout of ${running?.title ?? formatPosition(position)}`
+        }
         info={info}
         width={width}
       />
-      <Line spans={value === null ? problemSpans(error) : spoken ? [] : barSpans(value, width - 2)} width={width} />
+      <Line spans={running === null ? overall : stageSpans(running)} width={width} />
       <Line spans={value === null ? [] : countSpans(value, spoken)} width={width} />
-      <Line spans={[]} width={width} />
+      <Line spans={rollout.staged === undefined ? [] : stateSpans(rollout.staged)} width={width} />
       <ListScreen pane={pane} title="Routers" info={routersInfo} />
     </Box>
   );
+}
+
+/** One item for each stage, such as `✔ 1 router  ▶ 49 routers  · 150 routers`. */
+function stageSpans({ stage, stages }: StagedRollout): Spans {
+  const items = stages.map((count, at): Span => {
+    const [mark, tone] =
+      at + 1 < stage
+        ? ([glyphs.ok, 'ok'] as const)
+        : at + 1 === stage
+          ? (['▶', 'strong'] as const)
+          : (['·', 'dim'] as const);
+    return { text: `  ${mark} ${plural(count, 'router')}`, tone };
+  });
+  return [{ text: ` ${stageText(stage, stages.length)}:` }, ...items];
+}
+
+/** What the rollout is doing, or how it has ended. */
+function stateSpans({ rollout, driven, progress }: RolloutView): Spans {
+  if (rollout === null) return [];
+  const line = (level: 'ok' | 'info' | 'warn', text: string): Spans => [
+    { text: ` ${glyphs[level]} ${text}`, tone: level },
+  ];
+  if (rollout.state === 'completed') return line('ok', `The rollout of ${rollout.title} was completed.`);
+  if (rollout.state === 'undone')
+    return line('warn', `Rollout ${undoneText(rollout)}, ${sparedText(rollout)}: ${causeText(rollout)}`);
+  if (rollout.state === 'undoing') return line('warn', `Being undone: ${causeText(rollout)}`);
+  if (!driven) return line('warn', 'Standing still: no command is driving it. The palette can continue or abort it.');
+  return line('info', progress === null ? 'writing' : stageStateText(progress));
 }
 
 function problemSpans(error: WireError | null): Spans {
@@ -64,6 +103,7 @@ const fills: readonly (readonly [RolloutState, string])[] = [
   ['received', '▓'],
   ['superseded', '~'],
   ['rejected', '▒'],
+  ['lost', '×'],
   ['pending', '░'],
   ['offline', '·'],
 ];
@@ -94,5 +134,5 @@ function countSpans(rollout: Rollout, spoken: boolean): Spans {
 }
 
 function countsOf({ counts }: Rollout): Readonly<Record<RolloutState, number>> {
-  return { ...counts, superseded: counts.superseded ?? 0 };
+  return { ...counts, superseded: counts.superseded ?? 0, lost: counts.lost ?? 0, waiting: 0 };
 }

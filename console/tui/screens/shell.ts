@@ -10,12 +10,15 @@ import { type NatsConnection, NatsEvents } from '../../../messaging/nats/connect
 import type { QuorateEvent } from '../../../messaging/schemas/events.js';
 import { currentMoment } from '../../../messaging/util/steady-time.js';
 import { isReadOnly } from '../../admin/read-only.js';
+import { driveRollout, stageTimeoutDefaultMs } from '../../rollout/drive.js';
+import { startRollout } from '../../rollout/start.js';
 import type { Clusters } from '../state/clusters.js';
 import { eventsMax, tickMs } from '../state/limits.js';
 import type { Answer, Effect, Message, Outcome, Request } from '../state/messages.js';
 import { reduceAll } from '../state/reduce.js';
 import type { State } from '../state/state.js';
 import { paceFrames } from './frames.js';
+import { prepareEdit } from './rollout-effects.js';
 
 export interface Shell {
   readonly state: () => State;
@@ -70,7 +73,7 @@ class Stepper {
   #state: State;
   #heard: Message[] = [];
   #events: QuorateEvent[] = [];
-  #stopped = false;
+  readonly #stopping = new AbortController();
   readonly #listeners = new Set<() => void>();
   readonly #perform: (effect: Effect) => void;
   readonly #frames = paceFrames((why) => {
@@ -88,7 +91,12 @@ class Stepper {
   }
 
   get isStopped(): boolean {
-    return this.#stopped;
+    return this.signal.aborted;
+  }
+
+  /** Aborted when the console closes. */
+  get signal(): AbortSignal {
+    return this.#stopping.signal;
   }
 
   /** Handles an action of the operator, and draws it at once. */
@@ -130,7 +138,7 @@ class Stepper {
   }
 
   stop(): void {
-    this.#stopped = true;
+    this.#stopping.abort();
     this.#frames.stop();
   }
 
@@ -144,7 +152,7 @@ class Stepper {
   }
 
   #step(messages: readonly Message[]): void {
-    if (this.#stopped) return;
+    if (this.isStopped) return;
     const [next, effects] = reduceAll(this.#state, [{ type: 'tick', ...currentMoment() }, ...messages]);
     this.#state = next;
     for (const effect of effects) this.#perform(effect);
@@ -202,6 +210,11 @@ function perform(effect: Effect, options: ShellOptions, stepper: Stepper): void 
     case 'request':
       void ask(effect.request, effect.timeoutMs, options.client).then((answer) => stepper.answer(answer));
       return;
+    case 'plan-stages':
+    case 'start-rollout':
+    case 'drive-rollout':
+      void performStaged(effect, options.client, stepper.signal).then((message) => stepper.hear(message));
+      return;
     case 'collect':
       void collect(options, stepper);
       return;
@@ -231,6 +244,33 @@ function perform(effect: Effect, options: ShellOptions, stepper: Stepper): void 
     case 'quit':
       options.quit();
       return;
+  }
+}
+
+async function performStaged(
+  effect: Extract<Effect, { type: 'plan-stages' | 'start-rollout' | 'drive-rollout' }>,
+  client: ApiClient,
+  signal: AbortSignal,
+): Promise<Message> {
+  switch (effect.type) {
+    case 'plan-stages':
+      return {
+        type: 'stages-planned',
+        number: effect.number,
+        outcome: await outcomeOf(() => prepareEdit(client, effect, signal)),
+      };
+    case 'start-rollout': {
+      const { steps, planned, ...given } = effect.prepared;
+      return {
+        type: 'rollout-started',
+        number: effect.number,
+        outcome: await outcomeOf(() => startRollout(client, steps, planned, given)),
+      };
+    }
+    case 'drive-rollout': {
+      const drive = () => driveRollout(client, effect.rollout, { timeoutMs: stageTimeoutDefaultMs, signal });
+      return { type: 'rollout-driven', outcome: await outcomeOf(drive) };
+    }
   }
 }
 

@@ -10,6 +10,11 @@ import type {
   WireError,
 } from '../../../messaging/index.js';
 import type { Moment } from '../../../messaging/util/steady-time.js';
+import type { StagedRollout } from '../../../messaging/schemas/stages.js';
+import type { Step as PlannedStep } from '../../model-files/apply-plan.js';
+import type { Edit } from '../../rollout/edit-plan.js';
+import type { StagePlan } from '../../rollout/stage-plan.js';
+import type { StageSize } from '../../rollout/stage-sizes.js';
 
 import type { ClusterLook, ContextView } from './clusters.js';
 
@@ -18,6 +23,8 @@ export type Request =
   | { readonly verb: 'routers.list'; readonly params: ApiParams<'routers.list'> }
   | { readonly verb: 'routers.rollout'; readonly params: ApiParams<'routers.rollout'> }
   | { readonly verb: 'routers.rejections'; readonly params: ApiParams<'routers.rejections'> }
+  | { readonly verb: 'rollout.get'; readonly params: ApiParams<'rollout.get'> }
+  | Changing<'rollout.end'>
   | { readonly verb: 'history.list'; readonly params: ApiParams<'history.list'> }
   | { readonly verb: 'metrics.recent'; readonly params: ApiParams<'metrics.recent'>; readonly node: string }
   | { readonly verb: 'operation.list'; readonly params: ApiParams<'operation.list'> }
@@ -110,7 +117,19 @@ export interface MousePress {
   readonly row: number;
 }
 
+/** An edit of a config with its stages, ready to be rolled out. */
+export interface PreparedEdit {
+  readonly steps: readonly PlannedStep[];
+  readonly planned: StagePlan;
+  readonly input: string;
+  readonly bakeMs: number;
+}
+
 export type Message =
+  | { readonly type: 'stages-planned'; readonly number: number; readonly outcome: Outcome<PreparedEdit> }
+  | { readonly type: 'rollout-started'; readonly number: number; readonly outcome: Outcome<StagedRollout> }
+  /** The rollout that this console was driving has ended, or can no longer be driven. */
+  | { readonly type: 'rollout-driven'; readonly outcome: Outcome<StagedRollout> }
   | ({ readonly type: 'mouse' } & MousePress)
   | Answered
   /** The reducer's only clock. Sent before the other messages of the same moment. */
@@ -134,6 +153,18 @@ export type Message =
   | { readonly type: 'paste'; readonly text: string };
 
 export type Effect =
+  /** Reads the model and the routers, and plans the stages of an edit; answered by `stages-planned`. */
+  | {
+      readonly type: 'plan-stages';
+      readonly number: number;
+      readonly edit: Edit;
+      readonly sizes: readonly StageSize[];
+      readonly bakeMs: number;
+    }
+  /** Answered by `rollout-started`. */
+  | { readonly type: 'start-rollout'; readonly number: number; readonly prepared: PreparedEdit }
+  /** Drives a rollout for as long as the console is open; answered by `rollout-driven`. */
+  | { readonly type: 'drive-rollout'; readonly rollout: StagedRollout }
   /** Checks the cluster of each context; answered by `contexts`, then by one `looked` for each. */
   | { readonly type: 'look' }
   /** Switches to the cluster of another context, if it can be reached. */

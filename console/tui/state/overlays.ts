@@ -1,4 +1,5 @@
 /** The state of everything that covers a screen: help, palette, menus, and the dialogs that change something. */
+
 import type {
   ApiResult,
   Entity,
@@ -8,8 +9,10 @@ import type {
   WireError,
   WorkflowParameters,
 } from '../../../messaging/index.js';
+import type { StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { EntityDocument } from '../../model-files/entity-document.js';
 import type { TextInput } from './input/text-input.js';
+import type { PreparedEdit } from './messages.js';
 
 /** Name of a snapshot, and the controller that holds it. */
 export interface SnapshotPlace {
@@ -64,6 +67,7 @@ export interface MenuItem {
 
 export type Overlay =
   | ChangeOverlay
+  | StagesOverlay
   | UndoOverlay
   | PreparingOverlay
   | { readonly kind: 'help'; readonly top: number }
@@ -152,3 +156,19 @@ export type UndoPhase =
       readonly error: WireError;
       readonly retry: { readonly plan: UndoPlan; readonly requestId: string } | null;
     };
+
+/** Starts the rollout of an edited config, or continues, completes or aborts the unfinished rollout. */
+export interface StagesOverlay {
+  readonly kind: 'stages';
+  /** Distinguishes answers for this dialog from those for a closed one. */
+  readonly number: number;
+  readonly aim: /** `edit` is the dialog to return to. `prepared` is null until the stages are planned. */
+    | { readonly type: 'start'; readonly edit: ChangeOverlay; readonly prepared: PreparedEdit | null }
+    | { readonly type: 'resume' | 'promote' | 'abort'; readonly rollout: StagedRollout };
+  readonly input: TextInput;
+  readonly top: number;
+  readonly phase:
+    | { readonly step: 'planning' | 'sending'; readonly since: number }
+    | { readonly step: 'shown' }
+    | { readonly step: 'refused'; readonly error: WireError };
+}

@@ -5,6 +5,7 @@
 
 import type { Moment } from '../../../messaging/util/steady-time.js';
 import { rebaseChange, takeEdited, takeWritten } from './actions/change.js';
+import { takeRolloutEnded, takeRolloutOutcome, takeRolloutStarted, takeStagesPlanned } from './actions/stages.js';
 import { takeUndone, takeUndoPlan } from './actions/undo.js';
 import { pollOperation, takeOperationRecord, takePlan, takeStarted } from './actions/workflow.js';
 import { takeSnapshotAnswer } from './commands/snapshots.js';
@@ -13,7 +14,7 @@ import { pollHistory, takeHistory } from './data/history.js';
 import { pollModel, takeEntity, takeModelPage } from './data/model-data.js';
 import { pollOperations, takeOperation, takeOperations } from './data/operations.js';
 import { pollPastMetrics, takePastMetrics, withPastEvents } from './data/past.js';
-import { pollRejections, pollRollout, takeRejections, takeRollout } from './data/rollout.js';
+import { pollRejections, pollRollout, takeRejections, takeRollout, takeStagedRollout } from './data/rollout.js';
 import { pollRouterEntities, takeRouterEntities } from './data/router-entities.js';
 import { pollRouters, takeRouters } from './data/routers.js';
 import {
@@ -54,6 +55,12 @@ export function reduce(state: State, message: Message): Step<State> {
       return answer(state, message);
     case 'edited':
       return takeEdited(state, message);
+    case 'stages-planned':
+      return [takeStagesPlanned(state, message), []];
+    case 'rollout-started':
+      return takeRolloutStarted(state, message);
+    case 'rollout-driven':
+      return [takeRolloutOutcome(state, message.outcome), []];
     case 'contexts':
       return [takeContexts(state, message.views), []];
     case 'looked':
@@ -91,6 +98,10 @@ function answer(state: State, message: Answer): Step<State> {
       return takeRouters(state, message);
     case 'routers.rollout':
       return [takeRollout(state, message), []];
+    case 'rollout.get':
+      return [takeStagedRollout(state, message), []];
+    case 'rollout.end':
+      return [takeRolloutEnded(state, message), []];
     case 'routers.rejections':
       return [takeRejections(state, message), []];
     case 'history.list':

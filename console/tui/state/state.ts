@@ -13,8 +13,10 @@ import type {
 } from '../../../messaging/index.js';
 import type { Rejections, Rollout } from '../../../messaging/schemas/rollout.js';
 import type { Moment } from '../../../messaging/util/steady-time.js';
+import type { RolloutView } from '../../../messaging/schemas/stages.js';
 import type { EventRow } from '../../presentation/event-row.js';
 import type { Level } from '../../presentation/tones.js';
+import type { StageSize } from '../../rollout/stage-sizes.js';
 import { commandHint, defaultKeymap, type Keymap, keyFor } from '../key-bindings.js';
 import type { ColorDepth, ThemeName } from '../theme.js';
 import type { ContextRow, Origin } from './clusters.js';
@@ -51,6 +53,14 @@ export interface RolloutData extends Poll {
   /** The change that is followed; null to follow the newest change. */
   readonly of: Position | null;
   readonly value: Rollout | null;
+  /** The staged rollout that the screen shows, or that has ended while it was shown. */
+  readonly staged?: RolloutView | undefined;
+}
+
+/** The stages and the bake time from the config file. */
+export interface StageDefaults {
+  readonly sizes?: readonly StageSize[] | null | undefined;
+  readonly bakeMs?: number | undefined;
 }
 
 export interface RejectionData extends Poll {
@@ -261,6 +271,7 @@ export interface State extends Moment {
   readonly routers: RouterData;
   readonly routerEntities: RouterEntities;
   readonly rollout: RolloutData;
+  readonly stageDefaults?: StageDefaults | undefined;
   readonly rejections: RejectionData;
   readonly events: EventData;
   readonly history: HistoryData;
@@ -283,6 +294,7 @@ export interface StartingPoint extends Moment {
   readonly locked: boolean;
   readonly theme: ThemeName;
   readonly colorDepth: ColorDepth;
+  readonly stageDefaults?: StageDefaults | undefined;
   /** Default: the built-in keys. */
   readonly keymap?: Keymap;
   /** Commands typed into the palette of earlier consoles, newest last. */

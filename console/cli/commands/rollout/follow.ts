@@ -5,7 +5,7 @@ import { namesText, outcomeText } from '../../../../messaging/rollout.js';
 import type { Rollout } from '../../../../messaging/schemas/rollout.js';
 import type { StagedRollout } from '../../../../messaging/schemas/stages.js';
 import { plural } from '../../../presentation/format.js';
-import { progressText, sparedText, stageText } from '../../../presentation/stages.js';
+import { causeText, progressText, sparedText, stageText, undoneText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
 import { type DriveEvent, driveRollout, stageTimeoutDefaultMs } from '../../../rollout/drive.js';
 import type { CommandContext } from '../command.js';
@@ -74,16 +74,12 @@ export async function followRollout(
       out.warn(`${ended.endedBy} completed the rollout; this command did not see its last stage pass`);
     return { rollout: ended, routers };
   }
-  if (!hasFailed) print(`  ${out.style('bad', '✖')} ${clean(ended.reason ?? `aborted by ${ended.endedBy}`)}`);
+  if (!hasFailed) print(`  ${out.style('bad', '✖')} ${clean(causeText(ended))}`);
   const restored = await followUndo(context, client, ended, stages);
   throw new QuorateError('rollout-failed', `the rollout was stopped and ${undoneText(ended)}; ${sparedText(ended)}`, {
     remedy: `${restored.text} Remove the cause, and make the change again.`,
     details: { rollout: ended, restored: restored.routers },
   });
-}
-
-export function undoneText({ kept }: StagedRollout): string {
-  return kept === undefined ? 'undone' : 'partly undone';
 }
 
 /** Warns about the changes that an undo had to keep, and says whether the routers of the stages accepted the undo. */

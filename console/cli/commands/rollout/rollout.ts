@@ -5,19 +5,18 @@ import { namesText } from '../../../../messaging/rollout.js';
 import { isUnfinished, type RolloutView } from '../../../../messaging/schemas/stages.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { plural } from '../../../presentation/format.js';
-import { progressText, sparedText, stageText } from '../../../presentation/stages.js';
+import { bakeText, causeText, progressText, sparedText, stageText, undoneText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
 import { failureOf } from '../../../rollout/drive.js';
 import type { Unfinished } from '../../../rollout/start.js';
 import { clientSettings, watchSetting, yesSetting } from '../../config/common.js';
-import { formatDuration } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { watch } from '../../output/watch.js';
 import { always, type CommandContext, defineCommand, defineGroup, inTarget } from '../command.js';
 import { takeBack } from '../model/take-back.js';
 import { prepareWait, waitForRouters, waitSettings } from '../routers/wait.js';
 import { withSession } from '../session.js';
-import { type Followed, followUndo, rolloutCommand, undoneText } from './follow.js';
+import { type Followed, followUndo, rolloutCommand } from './follow.js';
 import { continueRollout } from './stages.js';
 
 const group = defineGroup({
@@ -142,14 +141,14 @@ async function unfinished(client: ApiClient): Promise<Unfinished> {
 function statusLines(context: CommandContext, { rollout, driven, progress, details }: RolloutView): readonly string[] {
   const { out } = context;
   if (rollout === null) return ['There is no staged rollout.'];
-  const { state, stage, stages, reason, kept = [] } = rollout;
+  const { state, stage, stages, kept = [] } = rollout;
   const at = stageText(stage, stages.length);
   const head = `Rollout of ${out.style('bold', clean(rollout.title))} by ${rollout.startedBy}`;
   if (state === 'completed') return [`${head}: completed by ${rollout.endedBy}`];
   if (!isUnfinished(rollout))
     return [
       `${head}: ${undoneText(rollout)} at ${at}; ${sparedText(rollout)}`,
-      `  ${clean(reason ?? `aborted by ${rollout.endedBy}`)}`,
+      `  ${clean(causeText(rollout))}`,
       ...kept.map((cause) => `  not undone: ${clean(cause)}`),
     ];
   const rows = (details?.stages ?? []).map((routers, index) => {
@@ -159,7 +158,7 @@ function statusLines(context: CommandContext, { rollout, driven, progress, detai
   const how = state === 'undoing' ? 'being undone' : driven ? `running, ${at}` : `standing still at ${at}`;
   const verbs = state === 'undoing' ? ['abort'] : ['resume', 'promote', 'abort'];
   return [
-    `${head}: ${how}, bake time ${formatDuration(rollout.bakeMs)}`,
+    `${head}: ${how}, ${bakeText(rollout.bakeMs)}`,
     ...rows,
     ...(progress === null ? [] : [`  ${clean(progressText(progress, driven))}`]),
     ...(progress?.state === 'failed' ? [`  ${out.style('bad', '✖')} ${clean(failureOf(progress.routers))}`] : []),

@@ -2,21 +2,20 @@
 import * as z from 'zod';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { namesText } from '../../../../messaging/rollout.js';
 import { bakeMsMax } from '../../../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import type { Step } from '../../../model-files/apply-plan.js';
 import { keyOf } from '../../../model-files/read-model.js';
-import { formatCount, plural } from '../../../presentation/format.js';
+import { allRouters } from '../../../model-files/read-routers.js';
 import { stageText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
+import { planLines } from '../../../rollout/plan-text.js';
 import { planStages, type StageInput, type StagePlan } from '../../../rollout/stage-plan.js';
 import { defaultBakeMs, parseStages, type StageSize } from '../../../rollout/stage-sizes.js';
 import { requireStages, startRollout, type Unfinished } from '../../../rollout/start.js';
 import { setting } from '../../config/common.js';
 import { durationMs, formatDuration, type SettingTable, type SettingValues } from '../../config/setting.js';
 import { type CommandContext, usageError } from '../command.js';
-import { allRouters } from '../routers/list.js';
 import { type Followed, followRollout, rolloutCommand } from './follow.js';
 
 /** Undefined if the setting is not given, and null for `none`. A YAML list is read like text with commas. */
@@ -154,18 +153,7 @@ export class StagedChange {
   }
 
   lines(): readonly string[] {
-    const { plan, unstaged, unable, unhealthy } = this.#planned;
-    const sizes = plan.stages.map((routers) => formatCount(routers.length)).join(' + ');
-    const total = plan.stages.flat().length;
-    const names = unstaged.map(({ kind, entity }) => `${kind} ${clean(entity.name)}`);
-    const note = (listed: readonly string[], text: string) =>
-      listed.length === 0 ? [] : [`  ${text}: ${namesText(listed, listed.length)}`];
-    return [
-      `  ${plural(plan.stages.length, 'stage')} (${sizes} ${total === 1 ? 'router' : 'routers'}), bake time ${formatDuration(this.#staging.bakeMs)}`,
-      ...note(names, 'not staged, and written for all routers with the last stage'),
-      ...note(unable, 'in the last stage, because their programs do not take part in stages'),
-      ...note(unhealthy, 'unhealthy now; their stage fails unless the change corrects that'),
-    ];
+    return planLines(this.#planned, this.#staging.bakeMs).map((line) => `  ${line}`);
   }
 
   json(): Record<string, unknown> {

@@ -1,5 +1,6 @@
 /** `quorate routers`: shows the routers as the controllers see them. */
 
+import { allRouters, routerEntities } from '../../../model-files/read-routers.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { labelColumn } from '../../../presentation/columns/entities.js';
 import {
@@ -26,7 +27,6 @@ import { printList } from '../../output/watch.js';
 import { defineCommand } from '../command.js';
 import { tagColumnsOf, tagColumnsSetting } from '../model/tag-columns.js';
 import { withSession } from '../session.js';
-import { allRouters, routerEntities } from './list.js';
 
 export const routersCommand = defineCommand({
   path: ['routers'],

@@ -20,6 +20,7 @@ import type { Answer, Effect, Message, Request, Step } from '../messages.js';
 import type { ChangeOverlay } from '../overlays.js';
 import { placeOf, type State, withView } from '../state.js';
 import { barredBy } from './offers.js';
+import { beginStages, offersStages } from './stages.js';
 
 export function changeOf(state: State): ChangeOverlay | null {
   return state.view.overlay?.kind === 'change' ? state.view.overlay : null;
@@ -114,7 +115,9 @@ function judge(state: State, dialog: ChangeOverlay): Step<State> {
       return flashed(withView(state, { overlay: null }), 'info', 'Nothing was changed.');
     if ((document.name ?? dialog.base?.name) === undefined)
       return [withChange(state, dialog, { phase: { step: 'invalid', error: nameless(dialog.entityKind) } }), []];
-    return [withChange(state, dialog, { document, phase: { step: 'shown' } }), []];
+    const shown = { ...dialog, document, phase: { step: 'shown' } } as const;
+    if (state.stageDefaults?.sizes != null && offersStages(shown)) return beginStages(state, shown);
+    return [withView(state, { overlay: shown }), []];
   } catch (error) {
     return [withChange(state, dialog, { phase: { step: 'invalid', error: toQuorateError(error).toWire() } }), []];
   }

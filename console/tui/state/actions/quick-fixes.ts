@@ -27,7 +27,10 @@ export function reasonsOf(state: State): readonly Reason[] {
   const { reasons } = healthOf(state, paletteKey);
   if (!state.connection.up) return reasons;
   const found = withRouterReasons(reasons, state, state.rejections.entities, {
-    rollout: (verb) => (verb === 'status' ? ':rollout' : `:rollout ${verb}`),
+    rollout: (verb) =>
+      verb === 'status'
+        ? commandHint(paletteKey, 'rollout')
+        : `${commandHint(paletteKey, `rollout ${verb}`)} on the Rollout screen`,
     undo: (change, only) =>
       only ? `\`quorate model undo ${change} --only\` in a shell` : commandHint(paletteKey, `undo ${change}`),
     list: commandHint(paletteKey, 'routers'),
@@ -58,6 +61,9 @@ function commandFor(state: State, { code, node, operation, resumable, change }: 
   switch (code) {
     case 'change-rejected':
       return change === undefined ? 'routers' : `undo ${change}`;
+    case 'rollout-running':
+    case 'rollout-stopped':
+      return 'rollout';
     case 'operation-running':
       return `watch ${operation}`;
     case 'operation-failed':

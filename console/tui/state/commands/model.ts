@@ -8,6 +8,7 @@ import { clockStamp } from '../../../presentation/format.js';
 import { changeText } from '../../../presentation/past-changes.js';
 import { beginCreate, beginDelete, beginUpdate } from '../actions/change.js';
 import { barredBy } from '../actions/offers.js';
+import { beginRolloutAction, rolloutHere } from '../actions/stages.js';
 import { beginUndo } from '../actions/undo.js';
 import { kindsOf } from '../data/model-data.js';
 import { flash, flashed, open } from '../input/navigation.js';
@@ -66,6 +67,7 @@ interface Undoable {
 }
 
 function undoableHere(state: State): Undoable | null {
+  if (rolloutHere(state) !== null) return null;
   const followed = placeOf(state).screen === 'rollout' ? state.rollout.value?.position : undefined;
   if (followed !== undefined)
     return { position: followed, title: `the change ${formatPosition(followed)}`, only: false };
@@ -75,6 +77,7 @@ function undoableHere(state: State): Undoable | null {
 }
 
 export function undoHere(state: State): Step<State> {
+  if (rolloutHere(state) !== null) return beginRolloutAction(state, 'abort');
   const here = undoableHere(state);
   return here === null
     ? flashed(state, 'info', 'There is no change here.')
@@ -96,6 +99,19 @@ function undoCommands(state: State): readonly Command[] {
       );
   }
   return [...byId.values()];
+}
+
+/** Commands for the unfinished rollout on the screen. */
+function rolloutCommands(state: State): readonly Command[] {
+  const rollout = rolloutHere(state);
+  if (rollout === null) return [];
+  const command = (type: 'resume' | 'promote' | 'abort', verb: string): Command =>
+    changing(`rollout ${type}`, `${verb} the rollout of ${rollout.title}`, 'stages', barredBy(state), (now) =>
+      beginRolloutAction(now, type),
+    );
+  const forward =
+    rollout.state === 'running' ? [command('resume', 'Continue'), command('promote', 'Complete at once')] : [];
+  return [...forward, command('abort', 'Abort and undo')];
 }
 
 function exportModel(state: State): Step<State> {
@@ -156,6 +172,7 @@ export function modelCommands(state: State): readonly Command[] {
           ),
         ]),
     ...undoCommands(state),
+    ...rolloutCommands(state),
   ];
   const creates = kindsOf(state).map(({ kind }) =>
     changing(`create ${kind}`, `Create a new ${kind}`, 'add entity', blocked, (now) => beginCreate(now, kind)),

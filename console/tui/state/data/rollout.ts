@@ -2,8 +2,10 @@
  * Tracks how routers handle changes: the progress of one change while its screen is open, and the entities that routers
  * reject.
  */
+
 import { formatPosition, type Position } from '../../../../messaging/position.js';
-import { rejectingRouters } from '../../../presentation/rejections.js';
+import { isUnfinished } from '../../../../messaging/schemas/stages.js';
+import { rejectingRouters, servingStatus } from '../../../presentation/rejections.js';
 import { rejectionsPollMs, rolloutPollMs, rolloutSettledPollMs } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest, unread } from '../poll.js';
@@ -19,8 +21,24 @@ export function followRollout(state: State, of: Position | null): Step<State> {
 export function pollRollout(state: State): Step<State> {
   const { rollout } = state;
   if (placeOf(state).screen !== 'rollout' || !mayAsk(state) || !isDue(rollout, state.now)) return [state, []];
+  const asking = { ...state, rollout: { ...rollout, pending: 1 } };
+  const shown = rollout.staged?.rollout;
+  if (rollout.of === null && (servingStatus(state)?.rollout !== undefined || (shown != null && isUnfinished(shown))))
+    return [asking, [pollRequest({ verb: 'rollout.get', params: { details: rollout.staged?.details === undefined } })]];
   const params = { position: rollout.of ?? undefined, prompt: true };
-  return [{ ...state, rollout: { ...rollout, pending: 1 } }, [pollRequest({ verb: 'routers.rollout', params })]];
+  return [asking, [pollRequest({ verb: 'routers.rollout', params })]];
+}
+
+/** The routers of the stages never change, so they are read once for each rollout. */
+export function takeStagedRollout(state: State, { outcome }: Extract<Answer, { verb: 'rollout.get' }>): State {
+  const { rollout, now } = state;
+  if (rollout.of !== null) return state;
+  if (!outcome.ok) return { ...state, rollout: failed(rollout, now, outcome.error, rolloutSettledPollMs) };
+  const view = outcome.value;
+  const isSame = view.rollout !== null && isUnfinished(view.rollout) && view.rollout.id === rollout.staged?.rollout?.id;
+  const staged = { ...view, details: view.details ?? (isSame ? rollout.staged?.details : undefined) };
+  const value = view.progress?.routers ?? (isSame ? rollout.value : null);
+  return { ...state, rollout: answered({ ...rollout, staged, value }, now, rolloutPollMs) };
 }
 
 export function takeRollout(state: State, { request, outcome }: Extract<Answer, { verb: 'routers.rollout' }>): State {

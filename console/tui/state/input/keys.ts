@@ -91,6 +91,8 @@ function overlayContexts(overlay: Overlay): readonly KeyContext[] {
       return ['progress'];
     case 'change':
       return overlay.phase.step === 'shown' ? ['change', 'line'] : ['progress'];
+    case 'stages':
+      return overlay.phase.step === 'shown' ? ['confirm', 'line'] : ['progress'];
     case 'undo':
       return mayTypeUndo(overlay) ? ['confirm', 'line'] : ['progress'];
   }
@@ -114,7 +116,7 @@ export function paste(state: State, text: string): Step<State> {
   if (overlay?.kind === 'palette')
     return [withView(state, { overlay: { ...overlay, input: insert(overlay.input, line), index: 0 } }), []];
   // The confirmation must be typed, because pasting a name from the plan would not prove that it was read.
-  if (overlay?.kind === 'workflow' || overlay?.kind === 'change' || overlay?.kind === 'undo')
+  if (overlay !== null && ['workflow', 'change', 'stages', 'undo'].includes(overlay.kind))
     return flashed(state, 'info', 'Type the confirmation: pasting does not confirm.');
   return [state, []];
 }

@@ -1,6 +1,8 @@
 /** Handles keys in overlays: help, palette, menus, and the dialogs of workflows and changes. */
+
 import { type Action, keyFor } from '../../key-bindings.js';
 import { changeAgain, confirmChange, editAgain } from '../actions/change.js';
+import { beginRolloutAction, beginStages, confirmStages } from '../actions/stages.js';
 import { inUndo } from '../actions/undo.js';
 import { askAgain, confirm, withDialog } from '../actions/workflow.js';
 import type { Command } from '../commands/command.js';
@@ -11,7 +13,7 @@ import { bodyRows } from '../layout.js';
 import { historyMax } from '../limits.js';
 import { rank } from '../lists/search.js';
 import type { Step } from '../messages.js';
-import type { ChangeOverlay, Overlay, PreparingOverlay } from '../overlays.js';
+import type { ChangeOverlay, Overlay, PreparingOverlay, StagesOverlay } from '../overlays.js';
 import { paletteHint, type State, withView } from '../state.js';
 import { edited, scrolled, stride } from './moves.js';
 import { flash, flashed } from './navigation.js';
@@ -36,6 +38,8 @@ export function inOverlay(state: State, overlay: Overlay, action: Action | null,
       return inPreparing(state, overlay, action);
     case 'change':
       return inChange(state, overlay, action, text);
+    case 'stages':
+      return inStages(state, overlay, action, text);
     case 'undo':
       return inUndo(state, overlay, action, text);
   }
@@ -198,6 +202,7 @@ function inChange(state: State, dialog: ChangeOverlay, action: Action | null, te
   if (dialog.phase.step === 'editing') return [state, []];
   if (action === 'back') return closeChange(state, dialog);
   if (action === 'edit') return editAgain(state, dialog);
+  if (action === 'stages') return beginStages(state, dialog);
   if (action === 'again') return changeAgain(state, dialog);
   if (action === 'enter') return confirmChange(state, dialog);
   const by = stride(action, bodyRows(state) - 4);
@@ -209,6 +214,19 @@ function inChange(state: State, dialog: ChangeOverlay, action: Action | null, te
   if (dialog.phase.step !== 'shown') return [state, []];
   const input = edited(dialog.input, action, text);
   return input === null ? [state, []] : put({ input });
+}
+
+function inStages(state: State, dialog: StagesOverlay, action: Action | null, text: string): Step<State> {
+  const { aim, phase } = dialog;
+  const show = (overlay: Overlay | null): Step<State> => [withView(state, { overlay }), []];
+  if (action === 'enter' && phase.step === 'shown') return confirmStages(state, dialog);
+  if (action === 'back') return show(aim.type === 'start' && phase.step !== 'sending' ? aim.edit : null);
+  if (action === 'again' && phase.step !== 'sending')
+    return aim.type === 'start' ? beginStages(state, aim.edit) : beginRolloutAction(state, aim.type);
+  const by = stride(action, bodyRows(state) - 4);
+  if (by !== null) return show({ ...dialog, top: scrolled(state, dialog.top, by) });
+  const input = phase.step === 'shown' ? edited(dialog.input, action, text) : null;
+  return input === null ? [state, []] : show({ ...dialog, input });
 }
 
 /** Closing the dialog is harmless: at most, the leader keeps a copy of the file. */

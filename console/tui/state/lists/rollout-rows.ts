@@ -4,28 +4,41 @@
  */
 import { formatPosition } from '../../../../messaging/position.js';
 import { hasReached } from '../../../../messaging/rollout.js';
-import type { Rollout } from '../../../../messaging/schemas/rollout.js';
+import type { Rollout, RouterHealth } from '../../../../messaging/schemas/rollout.js';
 import type { RouterView } from '../../../../messaging/schemas/router.js';
 import { type Column, stateCell } from '../../../presentation/columns/column.js';
 import { applyLevels } from '../../../presentation/columns/routers.js';
 import type { Level } from '../../../presentation/tones.js';
 import type { State } from '../state.js';
 
-/** The screen does not ask for lost routers: it shows their present state. */
-export type RolloutState = Exclude<keyof Rollout['counts'], 'lost'>;
+/** Only a staged rollout has lost routers, and routers that are `waiting` for their stage. */
+export type RolloutState = keyof Rollout['counts'] | 'waiting';
 
 /** Routers that need attention come first. */
-const order: readonly RolloutState[] = ['rejected', 'pending', 'offline', 'superseded', 'received', 'applied'];
+const order: readonly RolloutState[] = [
+  'rejected',
+  'lost',
+  'pending',
+  'offline',
+  'superseded',
+  'received',
+  'applied',
+  'waiting',
+];
 export const rolloutLevels: Readonly<Record<RolloutState, Level>> = {
   ...applyLevels,
   offline: 'info',
   superseded: 'info',
+  lost: 'bad',
+  waiting: 'info',
 };
 
 export interface RolloutRow {
   readonly id: string;
   readonly state: RolloutState;
   readonly detail: string;
+  /** Undefined if the router is offline or has no health check. */
+  readonly health?: RouterHealth | undefined;
 }
 
 const noRows: readonly RolloutRow[] = [];
@@ -33,27 +46,52 @@ const noRows: readonly RolloutRow[] = [];
 const cached = new WeakMap<Rollout, { readonly views: readonly RouterView[]; readonly rows: readonly RolloutRow[] }>();
 
 export function rolloutRows({
-  rollout: { value },
+  rollout: { value, staged },
   routers: { views },
 }: Pick<State, 'rollout' | 'routers'>): readonly RolloutRow[] {
   if (value === null) return noRows;
   const known = cached.get(value);
   if (known?.views === views) return known.rows;
-  const listed = new Set(views.map(({ id }) => id));
-  const absent = value.offline.filter((id) => !listed.has(id));
-  const all = [
-    ...views.map((view) => rowOf(view, value)),
-    ...absent.map((id): RolloutRow => ({ id, state: 'offline', detail: 'has not connected yet' })),
-  ];
+  const stages = staged?.details?.stages;
+  const all =
+    stages === undefined ? plainRows(views, value) : stagedRows(views, value, stages, staged?.rollout?.stage ?? 0);
   const byState = Map.groupBy(all, ({ state }) => state);
   const rows = order.flatMap((state) => byState.get(state) ?? []);
   cached.set(value, { views, rows });
   return rows;
 }
 
+const neverConnected = { state: 'offline', detail: 'has not connected yet' } as const;
+
+function plainRows(views: readonly RouterView[], rollout: Rollout): readonly RolloutRow[] {
+  const listed = new Set(views.map(({ id }) => id));
+  const absent = rollout.offline.filter((id) => !listed.has(id));
+  return [...views.map((view) => rowOf(view, rollout)), ...absent.map((id) => ({ id, ...neverConnected }))];
+}
+
+function stagedRows(
+  views: readonly RouterView[],
+  rollout: Rollout,
+  stages: readonly (readonly string[])[],
+  current: number,
+): readonly RolloutRow[] {
+  const byId = new Map(views.map((view) => [view.id, view]));
+  return stages.flatMap((routers, at) =>
+    routers.map((id): RolloutRow => {
+      const view = byId.get(id);
+      const row = view === undefined ? { id, ...neverConnected } : rowOf(view, rollout);
+      const stage = `stage ${at + 1}`;
+      if (at >= current) return { ...row, state: 'waiting', detail: stage };
+      const state = rollout.lost?.some(({ router }) => router === id) === true ? 'lost' : row.state;
+      return { ...row, state, detail: row.detail === '' ? stage : `${stage}: ${row.detail}` };
+    }),
+  );
+}
+
 function rowOf(view: RouterView, rollout: Rollout): RolloutRow {
   const { id, applied, position } = view;
-  const row = (state: RolloutState, detail = ''): RolloutRow => ({ id, state, detail });
+  const health = view.online ? applied?.health : undefined;
+  const row = (state: RolloutState, detail = health?.reason ?? ''): RolloutRow => ({ id, state, detail, health });
   const named = rollout.rejections.find(({ router }) => router === id);
   if (named !== undefined) return row('rejected', `${named.kind} ${named.name}: ${named.reason}`);
   if (!view.online) return row('offline', view.refused?.message ?? `last seen at ${formatPosition(position)}`);
@@ -95,6 +133,14 @@ export const rolloutColumns: readonly Column<RolloutRow>[] = [
     width: 11,
     cell: ({ state }) => stateCell(rolloutLevels[state], state),
     by: ({ state }) => order.indexOf(state),
+  },
+  {
+    key: 'health',
+    title: 'Health',
+    width: 11,
+    cell: ({ health }) =>
+      health === undefined ? { text: '' } : health.healthy ? stateCell('ok', 'healthy') : stateCell('bad', 'unhealthy'),
+    by: ({ health }) => (health === undefined ? 2 : Number(health.healthy)),
   },
   {
     key: 'detail',

@@ -1,7 +1,7 @@
 /** Reads all pages of the lists of routers. */
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
-import type { RouterView } from '../../../../messaging/schemas/router.js';
+import type { ApiClient } from '../../messaging/api-client.js';
+import type { Entity } from '../../messaging/schemas/model.js';
+import type { RouterView } from '../../messaging/schemas/router.js';
 
 const pageLimit = 500;
 

@@ -1,0 +1,23 @@
+/** Performs the effects of staged rollouts, with the planner and the driver that the command line uses. */
+import type { ApiClient } from '../../../messaging/api-client.js';
+import { QuorateError } from '../../../messaging/errors.js';
+import { allRouters } from '../../model-files/read-routers.js';
+import { inputOfEdits, stepsOfEdits } from '../../rollout/edit-plan.js';
+import { planStages } from '../../rollout/stage-plan.js';
+import { requireStages } from '../../rollout/start.js';
+import type { Effect, PreparedEdit } from '../state/messages.js';
+
+export async function prepareEdit(
+  client: ApiClient,
+  { edit, sizes, bakeMs }: Extract<Effect, { type: 'plan-stages' }>,
+  signal: AbortSignal,
+): Promise<PreparedEdit> {
+  const leader = await client.request('status.get', {}, { node: 'leader' });
+  requireStages(leader);
+  if (leader.rollout !== undefined)
+    throw new QuorateError('rollout-running', `the rollout of ${leader.rollout.title} is unfinished`);
+  const change = await stepsOfEdits(client, [edit], signal);
+  const planned = planStages({ ...change, routers: await allRouters(client), sizes });
+  if (planned === null) throw new QuorateError('check-failed', 'the change concerns no router that has connected');
+  return { steps: change.steps, planned, input: inputOfEdits([edit]), bakeMs };
+}

@@ -1,0 +1,86 @@
+/** The dialog that starts, continues, completes or aborts a staged rollout. */
+import { namesText } from '../../../messaging/rollout.js';
+import { plural } from '../../presentation/format.js';
+import { stageText } from '../../presentation/stages.js';
+import { glyphs } from '../../presentation/tones.js';
+import { planLines } from '../../rollout/plan-text.js';
+import { stagesConfirmation } from '../state/actions/stages.js';
+import type { StagesOverlay } from '../state/overlays.js';
+import { fieldLinesOf } from './change.js';
+import { confirmationSpans, type Target } from './components/confirmation.js';
+import { Dialog } from './components/dialog.js';
+import { headingSpans, waitingSpan } from './components/heading.js';
+import type { Spans } from './components/line.js';
+import { useViewport, type Viewport } from './components/viewport.js';
+import { errorLines } from './details.js';
+import { keyLine, sentenceLines } from './text.js';
+
+const verbs = { start: 'start', resume: 'continue', promote: 'complete', abort: 'abort' } as const;
+const titles = { resume: 'Continue', promote: 'Complete', abort: 'Abort' } as const;
+
+export function Stages({ dialog, target }: { readonly dialog: StagesOverlay; readonly target: Target }) {
+  const viewport = useViewport();
+  const prompt = dialog.phase.step === 'shown' ? promptSpans(viewport, target, dialog) : null;
+  return <Dialog lines={dialogLines(viewport, dialog)} top={dialog.top} prompt={prompt} />;
+}
+
+function promptSpans(viewport: Viewport, target: Target, dialog: StagesOverlay): Spans {
+  if (target.barred !== null)
+    return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${target.barred}`, tone: 'warn' }];
+  const word = stagesConfirmation(dialog, target.cluster);
+  return confirmationSpans(viewport, target, word, `${verbs[dialog.aim.type]} the rollout`, dialog.input);
+}
+
+function dialogLines(viewport: Viewport, { aim, phase }: StagesOverlay): readonly Spans[] {
+  const { width } = viewport;
+  const what =
+    aim.type === 'start'
+      ? `Roll out config ${aim.edit.base?.name}`
+      : `${titles[aim.type]} the rollout of ${aim.rollout.title}`;
+  const title = (info: Spans): Spans => headingSpans({ title: what, info, width });
+  const back =
+    aim.type === 'start'
+      ? [keyLine(viewport.keyOf('back'), 'return to your edit, which you can save without stages')]
+      : [];
+  switch (phase.step) {
+    case 'planning':
+      return [title([waitingSpan('planning the stages', viewport.now - phase.since)])];
+    case 'sending':
+      return [title([waitingSpan('asking the leader', viewport.now - phase.since)])];
+    case 'refused':
+      // The remedies for a start name flags of the command line.
+      return [
+        title([{ text: 'not done', tone: 'bad' }]),
+        ...errorLines(aim.type === 'start' ? { ...phase.error, remedy: '' } : phase.error, width),
+        ...back,
+      ];
+    case 'shown':
+      return [
+        title([{ text: 'nothing is changed yet', tone: 'dim' }]),
+        ...sentencesOf(aim).flatMap((sentence) => sentenceLines(glyphs.info, sentence, width, 'info')),
+        ...back,
+        ...(aim.type === 'start' ? [[], ...fieldLinesOf(aim.edit, width)] : []),
+      ];
+  }
+}
+
+function sentencesOf(aim: StagesOverlay['aim']): readonly string[] {
+  const drives = 'This console drives the rollout, and undoes it if a stage fails. If you quit, it stands still.';
+  if (aim.type === 'start') {
+    if (aim.prepared === null) return [];
+    const { planned, bakeMs } = aim.prepared;
+    const stages = planned.plan.stages.map((routers, at) => `stage ${at + 1}: ${namesText(routers, routers.length)}`);
+    return [...planLines(planned, bakeMs), ...stages, drives];
+  }
+  const { stage, stages } = aim.rollout;
+  const routers = (counts: readonly number[]): string =>
+    plural(
+      counts.reduce((sum, count) => sum + count, 0),
+      'router',
+    );
+  const at = `The rollout is at ${stageText(stage, stages.length)}.`;
+  if (aim.type === 'resume') return [`${at} The bake time of this stage starts again.`, drives];
+  if (aim.type === 'promote')
+    return [`${at} The change goes to ${routers(stages.slice(stage))} more at once, and is not undone if it fails.`];
+  return [`${at} All that it has written is undone, which concerns ${routers(stages.slice(0, stage))}.`];
+}

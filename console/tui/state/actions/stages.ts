@@ -1,0 +1,130 @@
+/** The dialog that starts the rollout of an edited config, or continues, completes or aborts the unfinished one. */
+import { isUnfinished, type StagedRollout } from '../../../../messaging/schemas/stages.js';
+import { patchOf } from '../../../model-files/entity-document.js';
+import { quotedConfirmation } from '../../../presentation/confirmation.js';
+import { fieldChanges } from '../../../presentation/field-changes.js';
+import { causeText, sparedText, undoneText } from '../../../presentation/stages.js';
+import { clean } from '../../../presentation/text.js';
+import { defaultBakeMs, offeredStages } from '../../../rollout/stage-sizes.js';
+import { flash, flashed, open } from '../input/navigation.js';
+import { emptyInput } from '../input/text-input.js';
+import { undoTimeoutMs } from '../limits.js';
+import type { Answer, Effect, Message, Outcome, Step } from '../messages.js';
+import type { ChangeOverlay, StagesOverlay } from '../overlays.js';
+import { placeOf, type State, withView } from '../state.js';
+import { barredBy } from './offers.js';
+
+/** Whether the edit changes the data of a config. */
+export function offersStages({ entityKind, base, document }: ChangeOverlay): boolean {
+  if (entityKind !== 'config' || base === null || document === null) return false;
+  return fieldChanges(base, document).some(({ field }) => field === 'spec.data');
+}
+
+export function beginStages(state: State, edit: ChangeOverlay): Step<State> {
+  const { base, document } = edit;
+  if (base === null || document === null || !offersStages(edit))
+    return flashed(state, 'info', "Only a change of a config's data has stages.");
+  const [opened, number] = opening(
+    state,
+    { type: 'start', edit, prepared: null },
+    { step: 'planning', since: state.now },
+  );
+  const effect: Effect = {
+    type: 'plan-stages',
+    number,
+    edit: { kind: base.kind, id: base.id, version: base.version, patch: patchOf(base, document) },
+    sizes: state.stageDefaults?.sizes ?? offeredStages,
+    bakeMs: state.stageDefaults?.bakeMs ?? defaultBakeMs,
+  };
+  return [opened, [effect]];
+}
+
+/** The unfinished rollout that the Rollout screen shows. */
+export function rolloutHere(state: State): StagedRollout | null {
+  const rollout = placeOf(state).screen === 'rollout' ? state.rollout.staged?.rollout : null;
+  return rollout != null && isUnfinished(rollout) ? rollout : null;
+}
+
+export function beginRolloutAction(state: State, type: 'resume' | 'promote' | 'abort'): Step<State> {
+  const [rollout, barred] = [rolloutHere(state), barredBy(state)];
+  if (rollout === null) return flashed(state, 'info', 'There is no unfinished rollout here.');
+  if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
+  return [opening(state, { type, rollout }, { step: 'shown' })[0], []];
+}
+
+function opening(state: State, aim: StagesOverlay['aim'], phase: StagesOverlay['phase']): readonly [State, number] {
+  const number = state.count + 1;
+  const overlay: StagesOverlay = { kind: 'stages', number, aim, phase, input: emptyInput, top: 0 };
+  return [withView({ ...state, count: number }, { overlay, prompt: null }), number];
+}
+
+/** The text that must be typed: the name of the edited config, or else that of the cluster. */
+export function stagesConfirmation({ aim }: StagesOverlay, cluster: string): string {
+  return aim.type === 'start' ? (aim.edit.base?.name ?? '') : cluster;
+}
+
+function put(state: State, dialog: StagesOverlay, change: Partial<StagesOverlay>): State {
+  return withView(state, { overlay: { ...dialog, ...change } });
+}
+
+function dialogFor({ view: { overlay } }: State, number: number): StagesOverlay | null {
+  return overlay?.kind === 'stages' && overlay.number === number ? overlay : null;
+}
+
+export function confirmStages(state: State, dialog: StagesOverlay): Step<State> {
+  const { aim, number } = dialog;
+  const [barred, word] = [barredBy(state), stagesConfirmation(dialog, state.cluster)];
+  if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
+  if (clean(dialog.input.text) !== clean(word))
+    return flashed(state, 'info', `Type ${quotedConfirmation(word)} to confirm.`);
+  const sending = put(state, dialog, { phase: { step: 'sending', since: state.now } });
+  if (aim.type === 'start')
+    return aim.prepared === null ? [state, []] : [sending, [{ type: 'start-rollout', number, prepared: aim.prepared }]];
+  if (aim.type === 'resume')
+    return [withView(state, { overlay: null }), [{ type: 'drive-rollout', rollout: aim.rollout }]];
+  const params = { id: aim.rollout.id, as: aim.type === 'abort' ? 'undone' : 'completed' } as const;
+  const request = { verb: 'rollout.end', params, number, requestId: `${state.nonce}-${number}` } as const;
+  return [sending, [{ type: 'request', request, timeoutMs: undoTimeoutMs }]];
+}
+
+export function takeStagesPlanned(
+  state: State,
+  { number, outcome }: Extract<Message, { type: 'stages-planned' }>,
+): State {
+  const dialog = dialogFor(state, number);
+  if (dialog?.aim.type !== 'start') return state;
+  if (!outcome.ok) return put(state, dialog, { phase: { step: 'refused', error: outcome.error } });
+  return put(state, dialog, { aim: { ...dialog.aim, prepared: outcome.value }, phase: { step: 'shown' } });
+}
+
+/** The rollout is driven even if the operator has closed the dialog in the meantime. */
+export function takeRolloutStarted(
+  state: State,
+  { number, outcome }: Extract<Message, { type: 'rollout-started' }>,
+): Step<State> {
+  const dialog = dialogFor(state, number);
+  if (!outcome.ok) return [refused(state, dialog, outcome), []];
+  const [shown, effects] =
+    dialog === null ? [state, []] : open(withView(state, { overlay: null }), { screen: 'rollout', of: null });
+  return [shown, [...effects, { type: 'drive-rollout', rollout: outcome.value }]];
+}
+
+export function takeRolloutEnded(state: State, { request, outcome }: Extract<Answer, { verb: 'rollout.end' }>): State {
+  const dialog = dialogFor(state, request.number);
+  if (!outcome.ok) return refused(state, dialog, outcome);
+  return takeRolloutOutcome(dialog === null ? state : withView(state, { overlay: null }), outcome);
+}
+
+export function takeRolloutOutcome(state: State, outcome: Outcome<StagedRollout>): State {
+  if (!outcome.ok) return refused(state, null, outcome);
+  const rollout = outcome.value;
+  const what = `The rollout of ${rollout.title}`;
+  if (rollout.state === 'completed') return flash(state, 'info', `${what} is complete.`);
+  return flash(state, 'warn', `${what} was ${undoneText(rollout)}; ${sparedText(rollout)}.`, causeText(rollout));
+}
+
+function refused(state: State, dialog: StagesOverlay | null, { error }: Extract<Outcome<never>, { ok: false }>): State {
+  return dialog === null
+    ? flash(state, 'bad', error.message, error.remedy)
+    : put(state, dialog, { phase: { step: 'refused', error } });
+}
