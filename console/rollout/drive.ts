@@ -45,6 +45,7 @@ export async function driveRollout(
   try {
     for (let stage = Math.max(1, rollout.stage); rollout.state === 'running'; stage = rollout.stage + 1) {
       let failure: string | null;
+      options.signal.throwIfAborted();
       try {
         rollout = await client.request('rollout.advance', { id, stage }, request);
         if (rollout.state !== 'running') break;
@@ -62,15 +63,20 @@ export async function driveRollout(
     }
     return isUnfinished(rollout) ? await end('undone') : rollout;
   } catch (error) {
-    const { code, message } = toQuorateError(error);
-    if (code !== 'not-found' || !message.includes(id)) throw error;
-    throw endedElsewhere();
+    throw toQuorateError(error).code === 'not-found' ? endedElsewhere() : error;
   }
 }
 
 /** Whether the model refused a write of the plan, for example because somebody has taken its name since. */
 function isRefusedWrite(error: unknown): boolean {
-  const refusals = ['invalid-entity', 'name-taken', 'already-exists', 'reference-missing', 'still-referenced'];
+  const refusals = [
+    'invalid-entity',
+    'name-taken',
+    'already-exists',
+    'reference-missing',
+    'still-referenced',
+    'version-mismatch',
+  ];
   return !isRetryable(error) && refusals.includes(toQuorateError(error).code);
 }
 
@@ -100,13 +106,18 @@ async function watchStage(
       { drives: true },
       { signal, timeoutMs: patienceMs },
     );
+    signal.throwIfAborted();
     if (rollout?.id !== begun.id) throw endedElsewhere();
     if (rollout.state !== 'running') return [rollout, null];
     if (rollout.stage !== known.stage) onEvent?.({ type: 'stage', rollout });
     known = rollout;
     // Another command has begun the next stage, and may have been killed before its writes were complete.
     if (progress === null)
-      await client.request('rollout.advance', { id: rollout.id, stage: rollout.stage }, { signal });
+      await client.request(
+        'rollout.advance',
+        { id: rollout.id, stage: rollout.stage },
+        { signal, timeoutMs: patienceMs },
+      );
     else if (progress.state === 'failed') return [rollout, failureOf(progress.routers)];
     else onEvent?.({ type: progress.state === 'passed' ? 'passed' : 'progress', rollout, progress });
     if (progress?.state === 'passed') return [rollout, null];

@@ -2,6 +2,7 @@
  * The state machine's side of a staged rollout. It stores the record and the plan, allows one unfinished rollout at a
  * time, and decides which writes conflict with it. It never advances a rollout: an operator's command does.
  */
+import { configIdsOf } from '../../messaging/kinds/config.js';
 import { keyTags } from '../../messaging/revocation.js';
 import { isUnfinished, type PlannedWrite, type StagedRollout } from '../../messaging/schemas/stages.js';
 import { type EntityCommand, type RolloutPutCommand, subjectOf } from './commands.js';
@@ -55,7 +56,7 @@ export function putRollout(store: ModelStore, { rollout, plan }: RolloutPutComma
         message: `the ${outdated.kind} ${outdated.id} was changed after the rollout was planned`,
       };
     store.putRecord('rolloutPlan', rolloutKey, plan);
-    for (const key of writes.keys()) store.putRecord('rolloutLock', key, {});
+    for (const [key, own] of writes) store.putRecord('rolloutLock', key, { shared: own.some(({ shared }) => shared) });
   }
   store.putRecord('rollout', rolloutKey, rollout);
   if (isUnfinished(rollout)) return undefined;
@@ -70,7 +71,7 @@ function isCurrent(store: ModelStore, { kind, id, version }: PlannedWrite): bool
 
 /** Returns the refusal of a write that conflicts with the unfinished rollout, or that belongs to one that has ended. */
 export function rolloutConflict(
-  store: Pick<ModelStore, 'record'>,
+  store: Pick<ModelStore, 'record' | 'get'>,
   rollout: StagedRollout | null,
   command: EntityCommand,
 ): RolloutRefusal | undefined {
@@ -85,11 +86,17 @@ export function rolloutConflict(
       code: 'invalid-entity',
       message: `the config ${subject.id} cannot return to the middle of a rollout; undo the whole rollout instead`,
     };
-  if (rollout === null || changesKeys(command) || store.record('rolloutLock', lockKeyOf(subject)) === undefined)
-    return undefined;
+  if (rollout === null || changesKeys(command)) return undefined;
+  // A new reference to a config without stable data would give the change to a router outside the stages.
+  const spread = configIdsOf({ spec: subject.spec ?? {} })
+    .filter((id) => !configIdsOf(store.get(subject.kind, subject.id) ?? { spec: {} }).includes(id))
+    .map((id) => ({ kind: 'config', id }))
+    .find((config) => store.record('rolloutLock', lockKeyOf(config))?.shared === false);
+  const locked = store.record('rolloutLock', lockKeyOf(subject)) === undefined ? spread : subject;
+  if (locked === undefined) return undefined;
   return {
     code: 'rollout-running',
-    message: `the ${subject.kind} ${subject.id} is part of an unfinished rollout by ${rollout.startedBy}`,
+    message: `the ${locked.kind} ${locked.id} is part of an unfinished rollout by ${rollout.startedBy}`,
   };
 }
 

@@ -156,8 +156,8 @@ export interface RecordTypes {
   readonly rollout: StagedRollout;
   /** The plan of an unfinished rollout. It is stored apart from the record, which is read far more often. */
   readonly rolloutPlan: RolloutPlan;
-  /** Keyed by `KIND/ID` of each entity in that plan. */
-  readonly rolloutLock: Record<string, never>;
+  /** Keyed by `KIND/ID` of each entity in that plan. `shared` is as in the plan. */
+  readonly rolloutLock: { readonly shared: boolean };
 }
 export type RecordBucket = keyof RecordTypes;
 /**

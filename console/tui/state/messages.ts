@@ -9,8 +9,8 @@ import type {
   QuorateEvent,
   WireError,
 } from '../../../messaging/index.js';
-import type { Moment } from '../../../messaging/util/steady-time.js';
 import type { StagedRollout } from '../../../messaging/schemas/stages.js';
+import type { Moment } from '../../../messaging/util/steady-time.js';
 import type { Step as PlannedStep } from '../../model-files/apply-plan.js';
 import type { Edit } from '../../rollout/edit-plan.js';
 import type { StagePlan } from '../../rollout/stage-plan.js';

@@ -12,8 +12,8 @@ import type {
   WireError,
 } from '../../../messaging/index.js';
 import type { Rejections, Rollout } from '../../../messaging/schemas/rollout.js';
-import type { Moment } from '../../../messaging/util/steady-time.js';
 import type { RolloutView } from '../../../messaging/schemas/stages.js';
+import type { Moment } from '../../../messaging/util/steady-time.js';
 import type { EventRow } from '../../presentation/event-row.js';
 import type { Level } from '../../presentation/tones.js';
 import type { StageSize } from '../../rollout/stage-sizes.js';

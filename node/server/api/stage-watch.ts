@@ -3,6 +3,7 @@
  * only while a command keeps asking for it. A change of leader or a pause of the command therefore restarts the bake
  * time.
  */
+import type { Position } from '../../../messaging/position.js';
 import { hasReached, unhealthyOf } from '../../../messaging/rollout.js';
 import { type LostRouter, type Rollout, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
 import type { StagedRollout, StageProgress } from '../../../messaging/schemas/stages.js';
@@ -16,6 +17,8 @@ const unreportedRetryMs = 3_000;
 const promptAfterMs = 1_000;
 
 export class StageWatch {
+  /** The model's newest change when this watch began. */
+  readonly position: Position;
   /** Identifies the rollout, its stage and the leadership. */
   readonly #key: string;
   readonly #beganAtMs: number;
@@ -27,10 +30,11 @@ export class StageWatch {
   /** When each router had last been heard as the bake time ended. */
   #heardAtEnd: ReadonlyMap<string, number> | undefined;
 
-  constructor(key: string, routers: Iterable<Progress>, nowMs: number) {
+  constructor(key: string, routers: Iterable<Progress>, start: { readonly atMs: number; readonly position: Position }) {
     this.#key = key;
-    this.#beganAtMs = nowMs;
-    this.#askedAtMs = nowMs;
+    this.#beganAtMs = start.atMs;
+    this.#askedAtMs = start.atMs;
+    this.position = start.position;
     this.#endedBefore = new WeakSet([...routers].flatMap(({ ended }) => ended));
   }
 

@@ -11,6 +11,7 @@ import { keyTags, revokedTag } from '../../../messaging/revocation.js';
 import type { PlannedWrite, RolloutPlan, StagedRollout } from '../../../messaging/schemas/stages.js';
 import {
   type EntityCommand,
+  lockKeyOf,
   type ModelStore,
   prepareCreate,
   prepareDelete,
@@ -85,7 +86,7 @@ export class StageWrites {
       if (isRetryable(error)) throw error;
       kept.push(toQuorateError(error).message);
     };
-    const commands = (await this.#inverses().catch(keep)) ?? [];
+    const commands = (await this.#inverses(keep).catch(keep)) ?? [];
     const revert = async (command: EntityCommand): Promise<unknown> => {
       const router = command.type === 'delete' && command.kind === 'router' && model.get('router', command.id);
       if (!router || !keyTags.some((tag) => Object.hasOwn(router.tags, tag)))
@@ -101,13 +102,24 @@ export class StageWrites {
     return kept.slice(0, keptListedMax);
   }
 
-  async #inverses(): Promise<readonly EntityCommand[]> {
+  /** @param keep is called with the cause of each write that has no inverse */
+  async #inverses(keep: (error: unknown) => void): Promise<readonly EntityCommand[]> {
     const { model, schemas } = this.#parts;
-    const row = await firstOf(changesBack(model, { requestText: this.#rollout.id }));
-    if (row === undefined && this.#rollout.position === null) return [];
+    const { id, written } = this.#rollout;
+    const row = await firstOf(changesBack(model, { requestText: id }));
+    for (const [at, planned] of this.#plan.writes.entries())
+      if (planned.stage <= written && model.outcomeOf(nthRequestId(id, at + 1)) === undefined)
+        keep(
+          new QuorateError('not-found', `the history no longer has the change of the ${planned.kind} ${planned.id}`),
+        );
+    if (row === undefined) return [];
     // The entities are locked, so a later change can only be that of a router's keys, which the undo leaves alone.
-    const params = { change: row?.requestId ?? this.#rollout.id, only: false, overwrite: Number.MAX_SAFE_INTEGER };
-    return (await planUndo(model, params, this.#stamp(1), schemas)).commands;
+    const params = { change: row.requestId, only: false, overwrite: Number.MAX_SAFE_INTEGER };
+    const { commands, plan } = await planUndo(model, params, this.#stamp(1), schemas);
+    const covered = new Set(commands.map((command) => lockKeyOf(subjectOf(command))));
+    for (const obstacle of plan.obstacles)
+      if (!covered.has(lockKeyOf(obstacle))) keep(QuorateError.fromWire(obstacle.error));
+    return commands;
   }
 
   #commandAt(planned: PlannedWrite, at: number): EntityCommand {
@@ -135,7 +147,7 @@ export class StageWrites {
     for (const [at, planned] of this.#plan.writes.entries()) {
       const [config, data] = [planned.shared && model.get('config', planned.id), planned.patch.spec?.['data']];
       const routers = holders.get(planned.id)?.map(({ router }) => router) ?? [];
-      if (!config || !isJsonMap(data) || routers.length === (nextOfConfig(config)?.routers.length ?? 0)) continue;
+      if (!config || !isJsonMap(data) || routers.join() === (nextOfConfig(config)?.routers ?? []).join()) continue;
       await schemas.checked(model, commandOf(planned, this.#stamp(1)));
       commands.push(this.#setNext(planned.id, { data, routers }, at));
     }

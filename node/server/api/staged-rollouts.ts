@@ -3,9 +3,8 @@
  * fare. It never moves a rollout by itself, so a rollout stands still if its command is killed.
  */
 import { QuorateError } from '../../../messaging/errors.js';
-import { comparable } from '../../../messaging/position.js';
+import type { Position } from '../../../messaging/position.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
-import { type Rollout, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
 import {
   isUnfinished,
   type RolloutPlan,
@@ -18,11 +17,20 @@ import {
 import { readBarrier, refusalOf } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
 import type { ProposalOutcome, Replica } from '../../member/replica.js';
-import { encodeCommand, lockKeyOf, type ModelStore, rolloutKey, unfinishedRollout } from '../../model/index.js';
+import {
+  encodeCommand,
+  lockKeyOf,
+  type ModelStore,
+  positionOfRow,
+  rolloutKey,
+  unfinishedRollout,
+  writerOf,
+} from '../../model/index.js';
 import { lastChangeOf } from '../../model/transition.js';
 import type { RouterReports } from '../routers/index.js';
-import { metaOf } from './past-changes.js';
+import { changesBack, firstOf, metaOf } from './past-changes.js';
 import type { Rollouts } from './rollouts.js';
+import { outcomeOfStage } from './stage-outcome.js';
 import { StageWatch } from './stage-watch.js';
 import { commandOf, type StageWriteParts, StageWrites } from './stage-writes.js';
 
@@ -65,7 +73,7 @@ export class StagedRollouts {
       const stages = plan.stages.map((routers) => routers.length);
       const begun = { revision: 1, state: 'running', stage: 0, written: 0, position: null } as const;
       const rollout = await this.#put(leading, { ...given, ...begun, startedBy, startedAt, stages, offline: [] }, plan);
-      this.#beginWatch(leading, rollout);
+      this.#watch = this.#newWatch(leading, rollout);
       return rollout;
     });
   }
@@ -92,7 +100,7 @@ export class StagedRollouts {
       if (rollout.state === 'running')
         rollout = await this.#update(leading, rollout, { state: 'undoing', endedBy, reason });
       const kept = await this.#writesOf(leading, rollout).undo();
-      const position = rollout.stage === 0 ? null : this.#position();
+      const position = await this.#lastWrite(rollout);
       return this.#update(leading, rollout, { state: 'undone', position, ...(kept.length > 0 && { kept: [...kept] }) });
     });
   }
@@ -110,9 +118,9 @@ export class StagedRollouts {
 
   async #writeThrough(leading: Leading, given: StagedRollout, stage: number): Promise<StagedRollout> {
     let rollout = given;
-    this.#beginWatch(leading, { ...rollout, stage });
+    this.#watch = this.#newWatch(leading, { ...rollout, stage });
     if (stage > rollout.stage) {
-      const present = [...leading.reports.progress()].filter(({ presence }) => presence !== 'offline');
+      const present = [...leading.reports.progress()].filter(({ presence }) => presence === 'online');
       const online = new Set(present.map(({ id }) => id));
       const added = this.#planOf(rollout).stages.slice(rollout.stage, stage).flat();
       const offline = [...rollout.offline, ...added.filter((id) => !online.has(id))];
@@ -121,73 +129,41 @@ export class StagedRollouts {
     if (rollout.written === stage) return rollout;
     await this.#writesOf(leading, rollout).writeStage();
     this.#watch?.asked(this.#clock.monotonicMs());
-    return this.#update(leading, rollout, { written: stage, position: this.#position() });
+    return this.#update(leading, rollout, { written: stage, position: await this.#lastWrite(rollout) });
   }
 
   async #progress(leading: Leading, rollout: StagedRollout, drives: boolean): Promise<StageProgress> {
-    const { reports } = leading;
     const nowMs = this.#clock.monotonicMs();
     const key = this.#keyOf(leading, rollout);
-    const watch = this.#watch?.covers(key, nowMs) ? this.#watch : new StageWatch(key, reports.progress(), nowMs);
+    const watch = this.#watch?.covers(key, nowMs) ? this.#watch : this.#newWatch(leading, rollout);
     if (drives) {
       this.#watch = watch;
       watch.asked(nowMs);
     }
-    const ids = new Set(this.#planOf(rollout).stages.slice(0, rollout.stage).flat());
-    // A router that is disabled, perhaps by this very rollout, is refused by the controllers. It is not lost.
-    for (const { id, presence } of reports.progress())
-      if (presence !== 'online' && ids.has(id) && this.#storage.model.get('router', id)?.spec['disabled'] === true)
-        ids.delete(id);
-    const current = () => [...reports.progress()].filter(({ id }) => ids.has(id));
-    const routers = current();
-    const outcome = await this.#outcome(
-      leading,
-      rollout,
-      ids,
-      watch.lostAmong(routers, rollout),
-      drives && watch.shouldPrompt(nowMs),
-    );
-    const { progress, unheard } = watch.judge(rollout, withUnknown(outcome, ids, routers, rollout), current(), nowMs);
-    if (drives) reports.prompt(unheard);
+    const stage = { rollout, plan: this.#planOf(rollout), watch, model: this.#storage.model };
+    const { outcome, routers } = await outcomeOfStage(leading, stage, drives && watch.shouldPrompt(nowMs));
+    const { progress, unheard } = watch.judge(rollout, outcome, routers, nowMs);
+    if (drives) leading.reports.prompt(unheard);
     return progress;
   }
 
-  async #outcome(
-    { rollouts, reports }: Leading,
-    rollout: StagedRollout,
-    ids: ReadonlySet<string>,
-    lost: NonNullable<Readonly<Rollout['lost']>>,
-    prompt: boolean,
-  ): Promise<Rollout> {
-    const gone = new Set(lost.map(({ router }) => router));
-    // After a migration or a recovery, rejections can no longer be traced to the rollout's writes, so all of them count.
-    const position =
-      rollout.position !== null && comparable(rollout.position, this.#position()) ? rollout.position : undefined;
-    const routers = [...ids].filter((id) => !gone.has(id));
-    const outcome = await rollouts.rollout(reports, {
-      position,
-      allRejections: position === undefined,
-      prompt,
-      routers,
-    });
-    if (lost.length === 0) return outcome;
-    return { ...outcome, counts: { ...outcome.counts, lost: lost.length }, lost: lost.slice(0, rolloutListedMax) };
-  }
-
-  #beginWatch(leading: Leading, rollout: StagedRollout): void {
-    this.#watch = new StageWatch(this.#keyOf(leading, rollout), leading.reports.progress(), this.#clock.monotonicMs());
+  #newWatch(leading: Leading, rollout: StagedRollout): StageWatch {
+    const start = { atMs: this.#clock.monotonicMs(), position: lastChangeOf(metaOf(this.#storage.model)) };
+    return new StageWatch(this.#keyOf(leading, rollout), leading.reports.progress(), start);
   }
 
   #keyOf({ replica }: Leading, { id, stage }: StagedRollout): string {
-    return [id, stage, replica.leadership().term, this.#position().timeline.id].join(' ');
+    return [id, stage, replica.leadership().term, metaOf(this.#storage.model).position.timeline.id].join(' ');
   }
 
   #isDriven(): boolean {
     return this.#watch?.isDriven(this.#clock.monotonicMs()) === true;
   }
 
-  #position() {
-    return lastChangeOf(metaOf(this.#storage.model));
+  /** Position of the newest write of the rollout or of its undo. The model's newest change may be somebody else's. */
+  async #lastWrite(rollout: StagedRollout): Promise<Position | null> {
+    const row = await firstOf(changesBack(this.#storage.model, { requestText: writerOf(rollout) }));
+    return row === undefined ? null : positionOfRow(metaOf(this.#storage.model), row.index);
   }
 
   #named(id: string): StagedRollout {
@@ -239,22 +215,4 @@ function checkPlan(plan: RolloutPlan): void {
   );
   if (wrong !== undefined)
     throw new QuorateError('invalid-request', `the write of the ${wrong.kind} ${wrong.id} does not fit the stages`);
-}
-
-/** Counts as pending the routers that were online for their stage, and that this leader has not heard of yet. */
-function withUnknown(
-  outcome: Rollout,
-  ids: ReadonlySet<string>,
-  known: readonly { readonly id: string }[],
-  { offline }: StagedRollout,
-): Rollout {
-  const accounted = new Set([...known.map(({ id }) => id), ...offline]);
-  const unknown = [...ids].filter((id) => !accounted.has(id));
-  const { counts } = outcome;
-  return {
-    ...outcome,
-    counts: { ...counts, pending: counts.pending + unknown.length, offline: counts.offline - unknown.length },
-    pending: [...outcome.pending, ...unknown].slice(0, rolloutListedMax),
-    offline: outcome.offline.filter((id) => accounted.has(id)),
-  };
 }

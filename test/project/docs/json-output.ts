@@ -2,6 +2,7 @@
  * Schemas of the `--json` output. docs/reference/json.md is made from them, and tests compare the real output with them. Fields may be
  * added; existing ones keep their name and meaning.
  */
+
 import * as z from 'zod';
 import { contextSchema } from '../../../console/cli/config/contexts.js';
 import { wireErrorSchema } from '../../../messaging/errors.js';
@@ -14,6 +15,7 @@ import { entitySchema } from '../../../messaging/schemas/model.js';
 import { operationPlanSchema, operationViewSchema } from '../../../messaging/schemas/operations.js';
 import { rolloutSchema } from '../../../messaging/schemas/rollout.js';
 import { routerViewSchema } from '../../../messaging/schemas/router.js';
+import { rolloutViewSchema, stagedRolloutSchema } from '../../../messaging/schemas/stages.js';
 import { nodeStatusSchema } from '../../../messaging/schemas/status.js';
 import * as local from './json-output-local.js';
 
@@ -144,6 +146,8 @@ const changedSchema = z.object({
   position: positionSchema,
   /** With `--wait`, the outcome of the changes on the routers. Only the last object has it. */
   routers: rolloutSchema.optional(),
+  /** With `--stages`, the completed rollout. There is then only one object, with the first entity. */
+  rollout: stagedRolloutSchema.optional(),
 });
 const appliedFilesSchema = z.object({
   /** The changes, in the order in which they are written. */
@@ -166,6 +170,19 @@ const appliedFilesSchema = z.object({
   position: positionSchema.nullable().optional(),
   /** With `--wait`, the outcome of the changes on the routers. */
   routers: rolloutSchema.optional(),
+  /** With `--stages`, the completed rollout. */
+  rollout: stagedRolloutSchema.optional(),
+  /** With `--stages` and `--dry-run`, the routers that each stage adds. */
+  stages: z.array(z.object({ routers: z.array(z.string()) })).optional(),
+  /** With `--stages` and `--dry-run`, the changes that reach all their routers with the last stage. */
+  unstaged: z.array(z.object({ kind: z.string(), id: z.string(), name: z.string() })).optional(),
+});
+const endedRolloutSchema = z.object({
+  rollout: stagedRolloutSchema,
+  /** Position of the last write. Absent from `rollout abort`. */
+  position: positionSchema.nullable().optional(),
+  /** The state of the routers at the end, if it was observed. */
+  routers: rolloutSchema.nullable().optional(),
 });
 const differenceSchema = z.object({
   change: pastChangeSchema,
@@ -325,6 +342,10 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   },
   apply: { schema: appliedFilesSchema, source: 'appliedFilesSchema' },
   diff: { schema: appliedFilesSchema, source: 'appliedFilesSchema' },
+  'rollout status': { schema: rolloutViewSchema, source: 'rolloutViewSchema', note: watched },
+  'rollout resume': { schema: endedRolloutSchema, source: 'endedRolloutSchema' },
+  'rollout promote': { schema: endedRolloutSchema, source: 'endedRolloutSchema' },
+  'rollout abort': { schema: endedRolloutSchema, source: 'endedRolloutSchema' },
   import: { schema: local.importSchema, source: 'importSchema' },
   'snapshot list': { schema: local.snapshotsSchema, source: 'snapshotsSchema' },
   'snapshot inspect': { schema: local.snapshotFileSchema, source: 'snapshotFileSchema' },

@@ -1,7 +1,9 @@
 /** A fleet in which one change is applied, received, rejected, pending and missed. */
+
 import type { State } from '../../../console/tui/state/state.js';
 import type { Rejections, Rollout } from '../../../messaging/schemas/rollout.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
+import type { RolloutView, StagedRollout } from '../../../messaging/schemas/stages.js';
 import { answerOf, at, healthyState, keys, routerOf, type size, stateAfter, statusOf, tick } from './fixtures.js';
 
 const change = at(18_190);
@@ -59,3 +61,36 @@ export function rejectingState(given?: typeof size, routers = fleet): State {
 export function following(state: State, value = rollout): State {
   return stateAfter(state, ...keys('f'), answerOf('routers.rollout', { verb: 'routers.rollout', params: {} }, value));
 }
+
+export const stagedRollout: StagedRollout = {
+  id: '01900000-0000-7000-8000-000000000001',
+  title: 'config web-proxy',
+  input: '',
+  bakeMs: 60_000,
+  revision: 5,
+  state: 'running',
+  startedBy: 'alice',
+  startedAt: 0,
+  stages: [1, 1, 3],
+  stage: 2,
+  written: 2,
+  position: rollout.position,
+  offline: [],
+};
+
+export const stagedView: RolloutView = {
+  rollout: stagedRollout,
+  driven: true,
+  progress: {
+    state: 'baking',
+    bakeLeftMs: 41_500,
+    routers: {
+      position: rollout.position,
+      counts: { applied: 1, received: 1, rejected: 0, pending: 0, offline: 0 },
+      rejections: [],
+      pending: [],
+      offline: [],
+    },
+  },
+  details: { stages: [['edge-1'], ['edge-2'], ['edge-3', 'edge-4', 'edge-7']], entities: ['config/web-proxy'] },
+};

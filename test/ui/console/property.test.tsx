@@ -39,7 +39,7 @@ import {
   undoPlan,
   undoPlanThatFails,
 } from './fixtures.js';
-import { rejected, rollout } from './fleet-fixtures.js';
+import { rejected, rollout, stagedRollout, stagedView } from './fleet-fixtures.js';
 import { formFaults, frameOf } from './frame.js';
 import { scenes } from './scenes.js';
 
@@ -194,6 +194,8 @@ function answersOf(random: Random): Record<Request['verb'], () => unknown> {
       ),
       more: random() < 0.2,
     }),
+    'rollout.get': () => ({ ...stagedView, rollout: { ...stagedRollout, title: pick(random, oddTexts) } }),
+    'rollout.end': () => ({ ...stagedRollout, state: 'undone', reason: pick(random, oddTexts) }),
     'routers.rollout': () => ({
       ...rollout,
       rejections: rollout.rejections.map((each) => ({ ...each, reason: pick(random, oddTexts) })),

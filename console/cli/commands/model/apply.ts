@@ -113,11 +113,16 @@ export const applyCommand = defineCommand({
       const leader = held.status;
       const unfinished = await unfinishedRollout(client, leader);
       const continues = unfinished !== null && staging !== null && unfinished.rollout.input === prefixOf(input);
-      if (continues && !given.dryRun)
-        return printCompleted(context, await continueRollout(context, client, unfinished, given.waitTimeoutMs));
       const view = await plan(context, held, manifests, { ...given, overwrite: given.overwrite || continues });
       const { steps, writes, after } = view.plan;
-      if (continues) return showOnly(context, view, ' The unfinished rollout would continue (--dry-run).');
+      if (continues && given.dryRun)
+        return showOnly(context, view, ' The unfinished rollout would continue (--dry-run).');
+      if (continues)
+        return printCompleted(
+          context,
+          await continueRollout(context, client, unfinished, given.waitTimeoutMs),
+          view.json(),
+        );
       refuseConflict(context, unfinished, steps, false);
       const change = { steps: writes, before: held.entities, after };
       const staged = await StagedChange.plan(context, client, leader, change, staging);

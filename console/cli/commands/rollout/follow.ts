@@ -1,4 +1,5 @@
 /** Drives a staged rollout from the command line, and prints its progress and its outcome. */
+
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { namesText, outcomeText } from '../../../../messaging/rollout.js';
@@ -9,6 +10,7 @@ import { causeText, progressText, sparedText, stageText, undoneText } from '../.
 import { clean } from '../../../presentation/text.js';
 import { type DriveEvent, driveRollout, stageTimeoutDefaultMs } from '../../../rollout/drive.js';
 import type { CommandContext } from '../command.js';
+import { takeBack } from '../model/take-back.js';
 import { ifInterrupted } from '../routers/wait.js';
 import { followWrite } from '../routers/wait-follow.js';
 import { RolloutLine } from '../routers/wait-progress.js';
@@ -70,6 +72,14 @@ export async function followRollout(
     })
     .finally(() => line.end());
   if (ended.state === 'completed') {
+    if (hasFailed)
+      throw new QuorateError(
+        'rollout-failed',
+        `a stage has failed, but ${ended.endedBy} completed the rollout at that moment`,
+        {
+          remedy: ended.position === null ? undefined : takeBack(context, ended.position),
+        },
+      );
     if (routers === undefined)
       out.warn(`${ended.endedBy} completed the rollout; this command did not see its last stage pass`);
     return { rollout: ended, routers };

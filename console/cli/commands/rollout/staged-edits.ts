@@ -1,10 +1,12 @@
 /** Rolls out the edits of `quorate model update` and `quorate model edit` in stages. */
+
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { type Edit, inputOfEdits, stepsOfEdits } from '../../../rollout/edit-plan.js';
 import { unfinishedRollout } from '../../../rollout/start.js';
 import type { SettingValues } from '../../config/setting.js';
 import { type CommandContext, usageError } from '../command.js';
 import { PlanView } from '../model/apply-view.js';
+import type { Followed } from './follow.js';
 import { printCompleted } from './rollout.js';
 import {
   continueRollout,
@@ -43,10 +45,13 @@ export async function rollOutEdits(
   const { out, signal } = context;
   const leader = await client.request('status.get', {}, { node: 'leader' });
   const [unfinished, input] = [await unfinishedRollout(client, leader), inputOfEdits(edits)];
-  if (unfinished?.rollout.input === input) {
-    printCompleted(context, await continueRollout(context, client, unfinished, staging.timeoutMs));
+  const report = async (followed: Followed): Promise<true> => {
+    const [{ kind = '', id = '' } = {}] = edits;
+    printCompleted(context, followed, { entity: (await client.request('model.get', { kind, id })).entity });
     return true;
-  }
+  };
+  if (unfinished?.rollout.input === input)
+    return report(await continueRollout(context, client, unfinished, staging.timeoutMs));
   const change = await out.during('Reading the model', stepsOfEdits(client, edits, signal));
   const { steps, before, after } = change;
   refuseConflict(context, unfinished, steps, false);
@@ -56,9 +61,5 @@ export async function rollOutEdits(
   refuseConflict(context, unfinished, steps, true);
   const view = new PlanView({ steps, writes: steps, unchanged: 0, notes: [], after }, before);
   if (!out.json) out.print([...view.lines(out), ...staged.lines()].join('\n'));
-  const followed = await staged.run(context, client, input);
-  const [{ kind = '', id = '' } = {}] = edits;
-  const { entity } = await client.request('model.get', { kind, id });
-  printCompleted(context, followed, edits.length === 1 ? { entity } : {});
-  return true;
+  return report(await staged.run(context, client, input));
 }

@@ -1,0 +1,70 @@
+/** Determines the state of the routers in the stages so far, as `routers.rollout` does for an ordinary change. */
+import { configIdsOf, nextOfConfig, typeOfConfig } from '../../../messaging/kinds/config.js';
+import { comparable } from '../../../messaging/position.js';
+import { type Rollout, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
+import type { RolloutPlan, StagedRollout } from '../../../messaging/schemas/stages.js';
+import type { ModelStore } from '../../model/index.js';
+import type { Progress, RouterReports } from '../routers/index.js';
+import type { Rollouts } from './rollouts.js';
+import type { StageWatch } from './stage-watch.js';
+
+interface Stage {
+  readonly rollout: StagedRollout;
+  readonly plan: RolloutPlan;
+  readonly watch: StageWatch;
+  readonly model: Pick<ModelStore, 'get'>;
+}
+
+/** @param prompt whether to ask the pending routers for their reports */
+export async function outcomeOfStage(
+  { rollouts, reports }: { readonly rollouts: Rollouts; readonly reports: RouterReports },
+  stage: Stage,
+  prompt: boolean,
+): Promise<{ readonly outcome: Rollout; readonly routers: readonly Progress[] }> {
+  const { rollout, plan, watch } = stage;
+  const ids = new Set(plan.stages.slice(0, rollout.stage).flat());
+  // The controllers refuse a router that the rollout itself disables, so it goes offline without being lost.
+  for (const { kind, id, patch } of plan.writes)
+    if (kind === 'router' && patch.spec?.['disabled'] === true) ids.delete(id);
+  const present = () => [...reports.progress()].filter(({ id }) => ids.has(id));
+  const routers = present();
+  const lost = watch.lostAmong(routers, rollout);
+  const gone = new Set(lost.map(({ router }) => router));
+  const known = new Set([...routers.map(({ id }) => id), ...rollout.offline]);
+  // A router that was online for its stage is awaited, even if this leader has not heard of it yet.
+  const unproven = new Set(
+    [...[...ids].filter((id) => !known.has(id)), ...notUsingNext(stage, routers)].filter((id) => !gone.has(id)),
+  );
+  // After a migration or a recovery, rejections can no longer be traced to the rollout's writes, so all of them count.
+  const written = rollout.position !== null && comparable(rollout.position, watch.position) ? rollout.position : null;
+  const judged = await rollouts.rollout(reports, {
+    position: written ?? watch.position,
+    allRejections: written === null,
+    prompt,
+    routers: [...ids].filter((id) => !gone.has(id) && !unproven.has(id)),
+  });
+  const { counts } = judged;
+  const outcome = {
+    ...judged,
+    counts: { ...counts, pending: counts.pending + unproven.size, ...(lost.length > 0 && { lost: lost.length }) },
+    pending: [...judged.pending, ...unproven].slice(0, rolloutListedMax),
+    lost: lost.slice(0, rolloutListedMax),
+  };
+  return { outcome, routers: present() };
+}
+
+/**
+ * Finds the online routers whose report says nothing about the staged data: since the plan was made, they were given
+ * another config, or their program was replaced with one that does not take part in stages.
+ */
+function notUsingNext({ plan, model }: Stage, routers: readonly Progress[]): readonly string[] {
+  const online = new Map(routers.flatMap((router) => (router.presence === 'online' ? [[router.id, router]] : [])));
+  const configs = plan.writes.flatMap(({ id, shared }) => (shared === true ? (model.get('config', id) ?? []) : []));
+  return configs.flatMap((config) =>
+    (nextOfConfig(config)?.routers ?? []).filter((id) => {
+      if (!online.has(id)) return false;
+      const takesPart = online.get(id)?.applied?.configTypes?.includes(typeOfConfig(config)) === true;
+      return !takesPart || !configIdsOf(model.get('router', id) ?? { spec: {} }).includes(config.id);
+    }),
+  );
+}
