@@ -125,6 +125,8 @@ export {
 export { type ApplyState, applyStateOf, hasReached, rolloutText } from './rollout.js';
 export {
   type ApplyHandler,
+  type ConfigContext,
+  type ConfigHandler,
   connectRouter,
   decideEndpoints,
   type EndpointDecision,

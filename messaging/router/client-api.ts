@@ -1,4 +1,6 @@
 /** The router client as an application sees it. */
+
+import type { JsonMap } from '../kinds/document.js';
 import type { ConnectionOptions } from '../nats/connection.js';
 import type { IndexType } from '../position.js';
 import type { VersionRange } from '../protocol.js';
@@ -6,6 +8,7 @@ import type { EndpointList } from '../schemas/router.js';
 import type { RouterAlarm } from './alerts.js';
 import type { ApplyHandler } from './applier.js';
 import type { RouterClock } from './clock.js';
+import type { ConfigHandler } from './config-handler.js';
 import type { ModelView, RouterChange } from './model-view.js';
 import type { RouterCounter, RouterPhase } from './router-state.js';
 
@@ -91,6 +94,13 @@ export interface RouterClient {
    * @throws QuorateError `invalid-config` if a handler is already set
    */
   onApply(handler: ApplyHandler): void;
+  /**
+   * Runs the router's config of the given type with `handler`, and reports the results to the controllers. The router
+   * keeps its last good data on disk, and returns to it if new data is rejected, makes the program unhealthy, ends the
+   * process repeatedly, or cuts the router off from the controllers. Returns a function that removes the handler.
+   * @throws QuorateError `invalid-config` if the type has a handler already, or the handler is not valid
+   */
+  onConfig<Data = JsonMap>(type: string, handler: ConfigHandler<Data>): () => void;
   /**
    * Every change from now on, each once and in order, for `for await`. The iteration ends when the client is closed, and throws
    * `overloaded` when the loop falls more than 65,536 changes behind.

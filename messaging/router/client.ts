@@ -15,10 +15,12 @@ import {
 } from '../schemas/router.js';
 import { Emitter } from '../util/emitter.js';
 import { slottedDelay } from '../util/time-slots.js';
+import type { NewAlarm } from './alerts.js';
 import type { ApplyHandler } from './applier.js';
 import { ChangeQueue } from './change-queue.js';
 import type { RouterClient, RouterCounters, RouterEvents, RouterLog, RouterOptions, StaleModel } from './client-api.js';
 import { type RouterClock, realClock } from './clock.js';
+import type { ConfigHandler } from './config-handler.js';
 import { EndpointFileWriter, type EndpointFinding, endpointFileName, readEndpointFile } from './endpoint-file.js';
 import { frozen } from './frozen.js';
 import { routerLimits as limits } from './limits.js';
@@ -40,6 +42,7 @@ import {
   type RouterState,
   type RouterTimer,
   reduce,
+  refusedAsDisabled,
 } from './router-state.js';
 import { serverListsOf } from './servers.js';
 
@@ -106,7 +109,7 @@ class NatsRouterClient implements RouterClient {
   readonly #waitingForLive = new Set<(error: QuorateError) => void>();
   readonly #file: EndpointFileWriter;
   readonly #saver: ModelSaver | null;
-  #reporter: Reporter | null = null;
+  readonly #reporter: Reporter;
   /** While the router uses the model from disk, the time when it was last live with that model; otherwise null. */
   #staleSince: number | null = null;
   #state: RouterState;
@@ -136,22 +139,28 @@ class NatsRouterClient implements RouterClient {
       incarnation: this.#clock.wallMs(),
     });
     this.#link = this.#makeLink(options, open);
-    this.#saver =
-      saved &&
-      new ModelSaver({
-        ...diskOptionsOf(options),
-        model: this.#model,
-        clock: this.#clock,
-        finding: saved,
-        raise: (alarm) => {
-          if (this.#closing === null) this.#dispatch({ input: 'alarm', alarm });
-          else
-            this.#log(alarm.severity === 'info' ? 'info' : 'warn', alarm.message, {
-              code: alarm.code,
-              details: alarm.details,
-            });
-        },
-      });
+    const disk = {
+      ...diskOptionsOf(options),
+      model: this.#model,
+      clock: this.#clock,
+      raise: (alarm: NewAlarm) => this.#raise(alarm),
+    };
+    this.#saver = saved && new ModelSaver({ ...disk, finding: saved });
+    this.#reporter = new Reporter({
+      ...disk,
+      log: this.#log,
+      isTooOld: saved?.found === 'too-old',
+      phase: () => this.phase,
+      isRefused: () => refusedAsDisabled(this.#state),
+      probe: () => this.#link.probe(this.#model.position),
+      sendHeartbeat: () => this.#dispatch({ input: 'timer', timer: 'heartbeat' }),
+    });
+  }
+
+  #raise(alarm: NewAlarm): void {
+    const { severity, message, code, details } = alarm;
+    if (this.#closing === null) this.#dispatch({ input: 'alarm', alarm });
+    else this.#log(severity === 'info' ? 'info' : 'warn', message, { code, details });
   }
 
   #makeLink(options: RouterOptions, open: typeof openConnection): RouterLink {
@@ -181,8 +190,9 @@ class NatsRouterClient implements RouterClient {
         change: (change) => this.#dispatch({ input: 'change', change }),
         endpoints: (list) => this.#dispatch({ input: 'endpoints', list }),
         direct: (direct) => {
-          this.#dispatch({ input: 'direct', direct });
-          this.#reporter?.hurry();
+          if (direct.what === 'retry') this.#reporter.retry();
+          else this.#dispatch({ input: 'direct', direct });
+          this.#reporter.hurry();
         },
         undecodable: () => this.#count('undecodable'),
         failed: (error) =>
@@ -245,13 +255,11 @@ class NatsRouterClient implements RouterClient {
   }
 
   onApply(handler: ApplyHandler): void {
-    if (this.#reporter !== null)
-      throw new QuorateError('invalid-config', 'the router has an apply handler already', {
-        remedy: 'Call onApply once, and apply all kinds of entities in that handler.',
-      });
-    if (this.#closing !== null) return;
-    const sendHeartbeat = (): void => this.#dispatch({ input: 'timer', timer: 'heartbeat' });
-    this.#reporter = new Reporter({ handler, model: this.#model, clock: this.#clock, log: this.#log, sendHeartbeat });
+    this.#reporter.onApply(handler);
+  }
+
+  onConfig<Data>(type: string, handler: ConfigHandler<Data>): () => void {
+    return this.#closing === null ? this.#reporter.configs.add(type, handler as ConfigHandler) : () => {};
   }
 
   on<Name extends keyof RouterEvents>(event: Name, handler: (value: RouterEvents[Name]) => void): () => void {
@@ -305,7 +313,7 @@ class NatsRouterClient implements RouterClient {
         protocolVersion: session.protocolVersion,
         version: this.#state.settings.version,
         scope: this.#state.settings.scope,
-        applied: this.#reporter?.report(),
+        applied: this.#reporter.report(),
         leaving: true,
         counters: this.#counters,
       });
@@ -313,9 +321,8 @@ class NatsRouterClient implements RouterClient {
     for (const cancel of this.#timers.values()) cancel();
     this.#timers.clear();
     for (const reject of this.#waitingForLive) reject(closedError());
-    this.#reporter?.close();
     // Start saving first, because closing the connection to a hung server takes long.
-    const saving = this.#saver?.close();
+    const saving = Promise.all([this.#reporter.close(), this.#saver?.close()]);
     await this.#link.close();
     for (const queue of [...this.#queues]) queue.end();
     await Promise.all([this.#file.idle(), saving]);
@@ -331,7 +338,7 @@ class NatsRouterClient implements RouterClient {
     for (const effect of effects) this.#perform(effect);
     const { position } = this.#model;
     if (position === null || position === before || this.#closing !== null) return;
-    this.#reporter?.reached(position);
+    this.#reporter.reached(position);
     if (isNewTimeline) this.#saveSoon();
   }
 
@@ -373,7 +380,7 @@ class NatsRouterClient implements RouterClient {
         this.#link.publish('heartbeat', {
           ...effect.heartbeat,
           entities: this.#model.size,
-          applied: this.#reporter?.reportInHeartbeat(),
+          applied: this.#reporter.reportInHeartbeat(),
           counters: this.#counters,
           report: effect.reports === 'sha256' ? this.#model.report() : undefined,
           sum: effect.reports === 'sum' ? this.#model.sum() : undefined,
@@ -398,8 +405,9 @@ class NatsRouterClient implements RouterClient {
         this.#saver?.setLive(effect.phase === 'live');
         if (effect.phase === 'live') {
           this.#staleSince = null;
-          this.#reporter?.hurry();
+          this.#reporter.hurry();
         }
+        this.#reporter.configs.refresh();
         this.#log('info', effect.phase);
         this.#emitter.emit('phase', effect.phase);
         return;
@@ -410,7 +418,7 @@ class NatsRouterClient implements RouterClient {
   }
 
   async #greet(request: number, hello: HelloRequest, controller: string | null): Promise<void> {
-    const body: HelloRequest = { ...hello, entities: this.#model.size, applied: this.#reporter?.report() };
+    const body: HelloRequest = { ...hello, entities: this.#model.size, applied: this.#reporter.report() };
     const reply = await this.#link.request(
       'hello',
       body,
@@ -455,7 +463,7 @@ class NatsRouterClient implements RouterClient {
 
   #tell(change: RouterChange): void {
     this.#saveSoon();
-    this.#reporter?.push(change);
+    this.#reporter.push(change);
     this.#emit(change);
   }
 

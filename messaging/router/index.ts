@@ -16,6 +16,7 @@ export type {
   StaleModel,
 } from './client-api.js';
 export { type RouterClock, realClock } from './clock.js';
+export type { ConfigContext, ConfigHandler } from './config-handler.js';
 export { endpointFileName } from './endpoint-file.js';
 export { decideEndpoints, type EndpointDecision, type EndpointRule } from './endpoints.js';
 export { modelFileName } from './model-file.js';

@@ -83,6 +83,31 @@ export const routerLimits = {
   /** A rejected change is offered again after a wait that doubles from the minimum to the maximum. */
   applyRetryMinMs: 1_000,
   applyRetryMaxMs: 30_000,
+  /** Waits before further attempts at data that the `apply` of `onConfig` has refused. After the last, it is final. */
+  refusedWaitsMs: [1_000, 5_000, 25_000],
+  /** Time for an `apply` that has exceeded its limit to end, before the router goes back. */
+  abortGraceMs: 2_000,
+  /** A failed health check is repeated this many times, with this pause, before it counts. */
+  healthRepeatsMax: 4,
+  healthPauseMs: 500,
+  /** Longest pause between health checks during a probation. */
+  probationCheckMs: 1_000,
+  /** Time limit for opening a trial connection, and for the answer over it; and the pause before the next trial. */
+  probeTimeoutMs: 3_000,
+  probePauseMs: 1_000,
+  /** Data after which the router lost contact this many times is given up, even if going back never helped. */
+  cutOffsMax: 5,
+  /** Data with which the process died this many times is given up. */
+  deathsMax: 3,
+  deathsKeptMax: 16,
+  /** If the process keeps dying with its last good data, it waits this long for newer data before it runs that again. */
+  fixWaitMs: 5_000,
+  /** Maximum number of configs on probation to which a router can go back, besides the last good one. */
+  probationsMax: 3,
+  /** Maximum number of versions of a config that wait for a verdict. Older ones are reported as skipped. */
+  openVersionsMax: 16,
+  /** Longest wait for the file of the last good configs to be written. */
+  configSaveWaitMs: 5_000,
   /** Number of entities that are applied or saved before the client yields to the event loop. */
   sliceEntities: 500,
   /** The model is saved this long after a change, together with all changes made meanwhile. */

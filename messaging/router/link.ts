@@ -9,9 +9,11 @@ import {
   NatsEvents,
   openConnection,
 } from '../nats/connection.js';
+import type { Position } from '../position.js';
+import { protocolVersion } from '../protocol.js';
 import { entityChangeEventSchema } from '../schemas/events.js';
 import type { ModelChange } from '../schemas/model.js';
-import { type RouterDirect, routerDirectSchema } from '../schemas/router.js';
+import { type RouterDirect, routerDirectSchema, type SyncRequest } from '../schemas/router.js';
 import { type RouterVerb, subjectsOf } from '../subjects.js';
 import { compiled } from '../util/compiled-schema.js';
 import type { RouterClock } from './clock.js';
@@ -43,6 +45,9 @@ export interface LinkHandlers {
   /** An internal error: a message could not be handled. */
   failed(error: Error): void;
 }
+
+/** The position for the trial request of a router without a model. Controllers refuse it, which is an answer too. */
+const nowhere: Position = { timeline: { id: 'none', epoch: 1 }, indexType: 'raft', index: 0 };
 
 export class RouterLink {
   readonly #options: LinkOptions;
@@ -128,17 +133,39 @@ export class RouterLink {
     connection.publish(this.#subjects.routerRequest(this.#options.router, verb), JSON.stringify(body));
   }
 
+  /**
+   * Whether a controller answers over a new connection. The existing connection proves nothing, because it survives
+   * many changes of firewalls, routes and name resolution. Any answer counts, even a refusal.
+   */
+  async probe(position: Position | null): Promise<boolean> {
+    const { router, servers } = this.#options;
+    const subject = this.#subjects.routerRequest(router, 'sync');
+    const want = { what: 'changes', after: position ?? nowhere } as const;
+    const body = JSON.stringify({ v: protocolVersion, router, want } satisfies SyncRequest);
+    for (const list of servers()) {
+      if (this.#closed) break;
+      const connection = await this.#open({ servers: list, connectTimeoutMs: limits.probeTimeoutMs }).catch(() => null);
+      if (connection === null) continue;
+      const answer = await connection.request(subject, body, { timeout: limits.probeTimeoutMs }).catch(() => null);
+      await connection.close().catch(() => {});
+      if (answer !== null) return true;
+    }
+    return false;
+  }
+
+  #open(options: Omit<ConnectionOptions, 'name'>): Promise<NatsConnection> {
+    const { connection: credentials, router, open = openConnection } = this.#options;
+    const inbox = this.#subjects.inbox('router', router);
+    return open({ ...credentials, inOrder: true, name: `quorate-router-${router}`, inbox, ...options });
+  }
+
   async #connect(): Promise<void> {
-    const { handlers, clock, connection: credentials, router, servers, open = openConnection } = this.#options;
+    const { handlers, clock, servers } = this.#options;
     const lists = servers();
     this.#serversInUse = lists[this.#attempt % lists.length] ?? [];
     try {
-      const connection = await open({
-        ...credentials,
+      const connection = await this.#open({
         servers: this.#serversInUse,
-        inOrder: true,
-        name: `quorate-router-${router}`,
-        inbox: this.#subjects.inbox('router', router),
         provenEveryMs: limits.provenEveryMs,
         patienceMs: () => limits.provenEveryMs,
         // Report only outages of an established connection here. The `catch` below reports a failed initial attempt.

@@ -22,8 +22,19 @@ export const routerLogCodes = {
   },
   'router.change.rejected': {
     meaning:
-      'The apply handler of the program rejected a change. The client informs the controllers, and retries the change.',
-    remedy: 'Fix the reported cause, or undo the change with `quorate model undo CHANGE`.',
+      'The program rejected a change, or the router went back to its previous config. The client informs the controllers.',
+    remedy:
+      'Fix the reported cause, or correct the entity. `quorate status` names the undo that reverts only this change, if there is one.',
+  },
+  'router.configs.ignored': {
+    meaning:
+      'The file with the last good configs is damaged, or belongs to another router. The router has no config to go back to.',
+    remedy: 'Check the disk and the data directory of the router. The file is kept as `quorate-configs.ignored.json`.',
+  },
+  'router.configs.unsaved': {
+    meaning:
+      'The last good configs could not be written to disk. The router still applies changes, but cannot detect one that makes it crash.',
+    remedy: 'Check that its data directory is writable and has free space.',
   },
   'router.model.ignored': {
     meaning:

@@ -1,36 +1,48 @@
-/** Connects the program's apply handler with the router's heartbeats. */
+/** Connects the program's handlers, those of `onApply` and `onConfig`, with the router's heartbeats. */
+import { QuorateError } from '../errors.js';
 import type { Position } from '../position.js';
 import type { Applied } from '../schemas/rollout.js';
 import { Applier, type ApplyHandler } from './applier.js';
-import type { RouterLog } from './client-api.js';
-import type { RouterClock } from './clock.js';
+import { ConfigRunner, type ConfigRunnerOptions } from './config-runner.js';
 import type { RouterLogCodeName } from './log-codes.js';
-import type { ModelView, RouterChange } from './model-view.js';
+import type { RouterChange } from './model-view.js';
 import { ReportPacer } from './report-pacer.js';
+import { mergeReports, type Subject } from './verdicts.js';
 
-export interface ReporterOptions {
-  readonly handler: ApplyHandler;
-  /** The handler first receives the entities that this model already holds. */
-  readonly model: ModelView;
-  readonly clock: RouterClock;
-  readonly log: RouterLog;
+export interface ReporterOptions extends Omit<ConfigRunnerOptions, 'onProgress' | 'onRejected'> {
   readonly sendHeartbeat: () => void;
 }
 
 export class Reporter {
-  readonly #applier: Applier;
+  readonly configs: ConfigRunner;
+  readonly #options: ReporterOptions;
   readonly #pacer: ReportPacer;
+  #applier: Applier | null = null;
+  #isClosed = false;
 
-  constructor({ handler, model, clock, log, sendHeartbeat }: ReporterOptions) {
-    this.#pacer = new ReportPacer(clock, sendHeartbeat);
+  constructor(options: ReporterOptions) {
+    this.#options = options;
+    this.#pacer = new ReportPacer(options.clock, options.sendHeartbeat);
+    this.configs = new ConfigRunner({
+      ...options,
+      onProgress: () => this.#changed(),
+      onRejected: (subject, reason) => this.#logRejection(subject, reason),
+    });
+  }
+
+  /** The handler first receives the entities that the model already holds. */
+  onApply(handler: ApplyHandler): void {
+    if (this.#applier !== null)
+      throw new QuorateError('invalid-config', 'the router has an apply handler already', {
+        remedy: 'Call onApply once, and apply all kinds of entities in that handler.',
+      });
+    if (this.#isClosed) return;
+    const { model, clock } = this.#options;
     this.#applier = new Applier({
       handler,
       clock,
-      onProgress: () => this.#pacer.changed(),
-      onRejected: ({ entity: { kind, id, version } }, reason) => {
-        const code = 'router.change.rejected' satisfies RouterLogCodeName;
-        log('warn', 'a change was rejected', { code, kind, id, version, reason });
-      },
+      onProgress: () => this.#changed(),
+      onRejected: ({ entity }, reason) => this.#logRejection(entity, reason),
     });
     const { position } = model;
     if (position === null) return;
@@ -40,19 +52,28 @@ export class Reporter {
   }
 
   push(change: RouterChange): void {
-    this.#applier.push(change);
+    this.#applier?.push(change);
+    this.configs.push(change);
   }
 
   /** Records that every change up to `position` has been pushed. */
   reached(position: Position): void {
-    this.#applier.reached(position);
+    this.#applier?.reached(position);
+    this.configs.refresh();
   }
 
-  report(): Applied {
-    return this.#applier.report();
+  /** Tries every rejected change again, at an operator's request. */
+  retry(): void {
+    this.#applier?.retry();
+    this.configs.retry();
   }
 
-  reportInHeartbeat(): Applied {
+  /** Undefined if the program has no handler. */
+  report(): Applied | undefined {
+    return mergeReports([this.configs.report(), this.#applier?.report()].filter((each) => each !== undefined));
+  }
+
+  reportInHeartbeat(): Applied | undefined {
     this.#pacer.sent();
     return this.report();
   }
@@ -62,8 +83,19 @@ export class Reporter {
     this.#pacer.hurry();
   }
 
-  close(): void {
-    this.#applier.close();
+  close(): Promise<void> {
+    this.#isClosed = true;
+    this.#applier?.close();
     this.#pacer.close();
+    return this.configs.close();
+  }
+
+  #changed(): void {
+    if (!this.#isClosed) this.#pacer.changed();
+  }
+
+  #logRejection({ kind, id, version }: Subject, reason: string): void {
+    const code = 'router.change.rejected' satisfies RouterLogCodeName;
+    this.#options.log('warn', 'a change was rejected', { code, kind, id, version, reason });
   }
 }

@@ -64,6 +64,12 @@ export function phaseOf(state: RouterState): RouterPhase {
   return following.isFollowing(state.follow) ? 'live' : 'syncing';
 }
 
+/** Whether the controllers refuse the router because it is disabled. Undefined unless that is so, or the router is live. */
+export function refusedAsDisabled(state: RouterState): boolean | undefined {
+  if (state.hello.refusal?.details?.['disabled'] === true) return true;
+  return phaseOf(state) === 'live' ? false : undefined;
+}
+
 /** @param nowMs monotonic time, for the time windows of alerts */
 export function reduce(
   before: RouterState,

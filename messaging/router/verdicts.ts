@@ -133,11 +133,12 @@ function mergeTwo(one: Applied, other: Applied): Applied {
     ...(replaced.length > 0 && { replaced }),
     ...(one.completeAfter &&
       other.completeAfter && { completeAfter: [one.completeAfter, other.completeAfter, ...dropped].reduce(later) }),
+    ...(one.configTypes && { configTypes: one.configTypes }),
     ...((one.health ?? other.health) && { health: health ?? other.health }),
   };
 }
 
-function isBefore(one: Position, other: Position): boolean {
+export function isBefore(one: Position, other: Position): boolean {
   return comparable(one, other) ? one.index < other.index : one.timeline.epoch <= other.timeline.epoch;
 }
 

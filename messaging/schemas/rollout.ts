@@ -6,6 +6,8 @@ import { entityIdSchema, entityKindSchema } from './model.js';
 
 /** Maximum number of rejections in one report. */
 export const rejectionsReportedMax = 16;
+/** A router refers to at most this many configs, so it needs no more handlers. */
+export const configTypesReportedMax = 32;
 export const reasonCharactersMax = 256;
 /** Maximum number of routers or entities that an answer lists. The counts always include all of them. */
 export const rolloutListedMax = 20;
@@ -70,7 +72,7 @@ export const appliedSchema = z.object({
   /** Absent if the router has no health check. */
   health: routerHealthSchema.optional(),
   /** The config types for which the program uses the staged data in `spec.next`. Only such routers get it early. */
-  configTypes: z.array(entityIdSchema).max(32).optional(),
+  configTypes: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
 });
 export type Applied = z.infer<typeof appliedSchema>;
 

@@ -64,10 +64,12 @@ function disabledError(router: string, entity: Entity | null): WireError {
   if (revoked !== undefined) {
     return new QuorateError('hello-refused', `the key of router ${router} was revoked at ${revoked}`, {
       remedy: `To let it connect again: quorate auth enrol router ${shellOperands(router)}`,
+      details: { disabled: true },
     }).toWire();
   }
   return new QuorateError('hello-refused', `the router ${router} is disabled in the model`, {
     remedy: `Enable it: quorate model update router ${shellOperands(router, ' --set disabled=false')}`,
+    details: { disabled: true },
   }).toWire();
 }
 

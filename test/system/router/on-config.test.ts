@@ -1,0 +1,93 @@
+/** Follows `onConfig` through a real controller: reports, going back, restarts, and a disabled router. */
+import test, { type ExecutionContext } from 'ava';
+import { openConnection } from '../../../messaging/nats/connection.js';
+import { connectRouterWith } from '../../../messaging/router/client.js';
+import { startCluster } from '../../../messaging/testing/index.js';
+import { eventually } from '../../support/wait.js';
+
+const cluster = await startCluster({
+  controllers: 1,
+  model: [{ kind: 'configType', name: 'site.v1', spec: { schema: { type: 'object' } } }],
+});
+const { api } = cluster;
+test.after.always(() => cluster.close());
+
+/** Starts a program whose data says how it behaves. While it runs `blocks`, it cannot open new connections. */
+async function start(t: ExecutionContext, id: string) {
+  const calls: (string | undefined)[] = [];
+  const router = await connectRouterWith(
+    (options) => (calls.at(-1) === 'blocks' ? Promise.reject(new Error('blocked')) : openConnection(options)),
+    cluster.routerOptions(id),
+  );
+  t.teardown(() => router.close());
+  router.onConfig<{ is: string }>('site.v1', {
+    apply: (data) => void calls.push(data?.is),
+    health: () => {
+      if (calls.at(-1) === 'sick') throw new Error('502');
+    },
+    healthIntervalMs: 50,
+    contactTimeoutMs: 300,
+  });
+  return { router, calls };
+}
+
+async function create(id: string): Promise<void> {
+  await api.request('model.create', { kind: 'config', id, name: id, spec: { type: 'site.v1', data: { is: 'good' } } });
+  await api.request('model.create', { kind: 'router', id, name: id, spec: { configs: [id] } });
+}
+
+const set = async (id: string, is: string) =>
+  (await api.request('model.update', { kind: 'config', id, patch: { spec: { data: { is } } } })).position;
+const appliedOf = async (id: string) =>
+  (await api.request('routers.list', {})).routers.find((router) => router.id === id)?.applied;
+const rejectionOf = (id: string, attempts: number) =>
+  eventually(async () => (await appliedOf(id))?.rejected.find((each) => each.final && each.attempts === attempts), {
+    what: 'a final rejection',
+  });
+
+test.serial('a router goes back from unhealthy data, reports why, and tries again when asked', async (t) => {
+  await create('a');
+  const { calls } = await start(t, 'a');
+  await cluster.settled();
+  t.like(await appliedOf('a'), { configTypes: ['site.v1'], health: { healthy: true }, rejectedCount: 0 });
+
+  const position = await set('a', 'sick');
+  await rejectionOf('a', 1);
+  t.like(await api.request('routers.rollout', { position }), {
+    rejections: [{ kind: 'config', id: 'a', reason: 'health check failed (502)', reverted: true, final: true }],
+  });
+  t.deepEqual(calls, ['good', 'sick', 'good']);
+});
+
+test.serial('data that blocks new connections is given up, although the old connection works', async (t) => {
+  await create('b');
+  const { calls } = await start(t, 'b');
+  await cluster.settled({ except: ['a'] });
+  await set('b', 'blocks');
+  t.like(await rejectionOf('b', 2), { reason: 'no controller answered over a new connection within 300 ms' });
+  t.deepEqual(calls, ['good', 'blocks', 'good', 'blocks', 'good']);
+});
+
+test.serial(
+  'a router that was disabled while it was away stops, also after a restart, until it is enabled',
+  async (t) => {
+    const disable = (disabled: boolean) =>
+      api.request('model.update', { kind: 'router', id: 'c', patch: { spec: { disabled } } });
+    await create('c');
+    const first = await start(t, 'c');
+    await cluster.settled({ except: ['a', 'b'] });
+    await first.router.close();
+    await disable(true);
+
+    const second = await start(t, 'c');
+    await eventually(() => second.calls.length > 0 && second.calls.at(-1) === undefined, {
+      what: 'the router to stop',
+    });
+    await second.router.close();
+    const third = await start(t, 'c');
+    await eventually(() => third.router.phase === 'refused', { what: 'the refusal' });
+    await disable(false);
+    await eventually(() => third.calls.at(-1) === 'good', { what: 'the router to run again' });
+    t.deepEqual(third.calls, [undefined, 'good']);
+  },
+);
