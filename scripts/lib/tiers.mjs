@@ -9,6 +9,7 @@ export const long = [
   'faults/workflow-kills/workflow-kills.test.ts',
   'faults/simulator/fleet/fleet.test.ts',
   'faults/simulator/simulator.test.ts',
+  'faults/chaos/chaos.test.ts',
   'system/security/',
   'project/deploy/',
   'faults/',

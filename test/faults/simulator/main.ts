@@ -4,7 +4,9 @@ import { availableParallelism } from 'node:os';
 import { readArguments, refuse, type Usage } from '../../support/options.js';
 import { simulateCore, type World } from './core.js';
 import { type Coverage, describeCoverage, neverReached } from './coverage.js';
+import type { Episode } from './fleet/fleet.js';
 import { simulateFleet } from './fleet/index.js';
+import { scripts } from './fleet/scripts.js';
 import { keptSchedules } from './kept.js';
 import { makePlan, type Plan, type Profile, profiles } from './plan.js';
 import { minimise, type Reduction, reduce } from './reduction.js';
@@ -45,6 +47,7 @@ const { values, positionals } = readArguments(usage, {
   trace: { type: 'boolean', default: false, describe: 'with --seed: print every event' },
   minimise: { type: 'boolean', default: false, describe: 'with --seed: reduce a failing schedule' },
   kept: { type: 'string', number: 'whole', describe: 'run only this line of failed-schedules.jsonl' },
+  script: { type: 'string', describe: 'with --profile fleet --seed: run this script of fleet/scripts.ts' },
   reduce: { type: 'string', describe: 'with --seed: apply a reduction that --minimise printed' },
 });
 
@@ -53,6 +56,11 @@ function profileNamed(name: string | undefined): World | undefined {
   const profile = profiles.find((each) => each === name);
   if (name !== undefined && profile === undefined) refuse(usage, `there is no profile ${name}`);
   return profile;
+}
+
+function scriptNamed(name: string | undefined): Episode | undefined {
+  if (name === undefined) return undefined;
+  return scripts.find(({ bug }) => bug.name === name)?.play ?? refuse(usage, `there is no script ${name}`);
 }
 
 async function runOne(whole: Plan, profile: Profile | undefined): Promise<boolean> {
@@ -173,7 +181,8 @@ function perSecond({ schedules, elapsedMs }: Summary): string {
 /** Runs one schedule of the profile `core` or `fleet`, which have no plan. */
 async function runUnplanned(world: 'core' | 'fleet', seed: number): Promise<boolean> {
   const onTrace = values.trace ? console.log : undefined;
-  const { violation } = world === 'core' ? simulateCore(seed) : await simulateFleet(seed, onTrace);
+  const { violation } =
+    world === 'core' ? simulateCore(seed) : await simulateFleet(seed, onTrace, scriptNamed(values.script));
   console.log(violation === undefined ? 'nothing is wrong' : `${violation.check}: ${violation.text}`);
   return violation === undefined;
 }

@@ -1,4 +1,5 @@
 /** Copies the compiled code that the simulator needs, and applies one mutation to the copy. */
+import { execFile } from 'node:child_process';
 import { cpSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Mutation } from './mutations.js';
@@ -37,4 +38,19 @@ export function copyMutated(mutation: Mutation, folder: string): string {
     source.replace(mutation.find, () => mutation.replace),
   );
   return copy;
+}
+
+interface Ended {
+  readonly code: number;
+  readonly output: string;
+}
+
+/** Runs the simulator's command line from a folder of compiled code. */
+export function simulateIn(built: string, ...options: readonly string[]): Promise<Ended> {
+  const program = join(built, 'test/faults/simulator/main.js');
+  return new Promise((resolve) =>
+    execFile(process.execPath, [program, ...options], { maxBuffer: 1 << 26 }, (error, output) =>
+      resolve({ code: error === null ? 0 : Number(error.code), output }),
+    ),
+  );
 }

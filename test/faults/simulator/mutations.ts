@@ -753,9 +753,9 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'version not compared',
-    file: 'node/model/entities.js',
-    find: 'if (version !== null && version !== entity.version) {',
-    replace: 'if (false) {',
+    file: 'messaging/model/rules.js',
+    find: 'if (version === null || version === entity.version)',
+    replace: 'if (true)',
     why: 'A compare-and-set overwrites a change that its client has not seen.',
   },
   {

@@ -1,4 +1,3 @@
-import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
@@ -7,7 +6,7 @@ import { testSeed } from '../../support/seed.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { describeCoverage, neverReached, sections } from './coverage.js';
 import { keptSchedules } from './kept.js';
-import { copyMutated } from './mutant-copy.js';
+import { copyMutated, simulateIn } from './mutant-copy.js';
 import { mutations } from './mutations.js';
 import { actionTypes, makePlan, profiles } from './plan.js';
 import { minimise, reduce } from './reduction.js';
@@ -124,20 +123,6 @@ test('the mutations include the classic Raft bugs', (t) => {
   const names = mutations.map(({ name }) => name);
   for (const classic of classicMutants) t.true(names.includes(classic), classic);
 });
-
-interface Ended {
-  readonly code: number;
-  readonly output: string;
-}
-
-function simulateIn(built: string, ...options: readonly string[]): Promise<Ended> {
-  const program = join(built, 'test/faults/simulator/main.js');
-  return new Promise((resolve) =>
-    execFile(process.execPath, [program, ...options], { maxBuffer: 1 << 26 }, (error, output) =>
-      resolve({ code: error === null ? 0 : Number(error.code), output }),
-    ),
-  );
-}
 
 test.serial(
   'a failure report gives the check, the seed, the replay command, and a reduced schedule that still fails',

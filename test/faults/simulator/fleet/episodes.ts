@@ -5,7 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { subjectsOf } from '../../../../messaging/subjects.js';
 import { draftOf } from './clients.js';
-import type { Episode } from './fleet.js';
+import type { Episode, Fleet } from './fleet.js';
 import {
   diskRolledBack,
   emptiedMember,
@@ -157,11 +157,14 @@ const beginAnew: Episode = async (fleet) => {
 };
 
 /** One router reports changes that never happened, or a wrong hash of its entities. */
-const faultyRouter: Episode = async (fleet) => {
-  const { random, bus } = fleet.site;
+const faultyRouter: Episode = (fleet) => reportFalsely(fleet, fleet.site.random.pick([0, 1, 1_000]));
+
+/** Sends the heartbeats of a router that claims to be `aheadBy` entries ahead of the first router. */
+export async function reportFalsely(fleet: Fleet, aheadBy: number): Promise<void> {
+  const { bus } = fleet.site;
   const held = fleet.routers[0]?.position;
   if (held === null || held === undefined) return;
-  const position = { ...held, index: held.index + random.pick([0, 1, 1_000]) };
+  const position = { ...held, index: held.index + aheadBy };
   const heartbeat = {
     v: 1,
     router: 'faulty',
@@ -183,7 +186,7 @@ const faultyRouter: Episode = async (fleet) => {
     await fleet.wait(1, 2);
   }
   connection.publish(subject, JSON.stringify({ ...heartbeat, leaving: true }));
-};
+}
 
 /** One router stores a change wrongly. It must be reloaded alone, without a new timeline. */
 const routerDiffers: Episode = async (fleet) => {

@@ -12,16 +12,6 @@ test('simulated controllers and routers keep their guarantees in every kind of e
   t.is(Object.keys(coverage).length, Object.keys(episodes).length);
 });
 
-test('a follower with lost writes is reported even if the leader cannot commit without it', async (t) => {
-  t.timeout(600_000);
-  t.deepEqual((await run(1798300469005, 1)).failures, []);
-});
-
-test('a router that was just reloaded does not count as a second report of lost changes', async (t) => {
-  t.timeout(600_000);
-  t.deepEqual((await run(1798300469903, 1)).failures, []);
-});
-
 test('a seed repeats its schedule exactly', async (t) => {
   t.timeout(600_000);
   const [first, second] = [await run(99, 1), await run(99, 1)];

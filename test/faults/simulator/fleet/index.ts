@@ -7,15 +7,22 @@ import type { Coverage } from '../coverage.js';
 import type { Outcome } from '../simulation.js';
 import { Bus } from './bus.js';
 import { episodes, founding } from './episodes.js';
-import { Fleet } from './fleet.js';
+import { type Episode, Fleet } from './fleet.js';
 import { VirtualTime } from './virtual-time.js';
 
 const episodesOfSchedule = 3;
 /** The files are kept in memory if possible, where syncs are free. */
 const scratch = existsSync('/dev/shm') ? '/dev/shm' : tmpdir();
 
-/** Runs one schedule. It replaces Node's timers meanwhile, so nothing else may run in this thread. */
-export async function simulateFleet(seed: number, onTrace?: (line: string) => void): Promise<Outcome> {
+/**
+ * Runs one schedule. It replaces Node's timers meanwhile, so nothing else may run in this thread.
+ * @param script runs in place of the random episodes
+ */
+export async function simulateFleet(
+  seed: number,
+  onTrace?: (line: string) => void,
+  script?: Episode,
+): Promise<Outcome> {
   const random = seededRandom(seed);
   const time = new VirtualTime(random.fork());
   const directory = mkdtempSync(join(scratch, 'quorate-fleet-'));
@@ -38,6 +45,11 @@ export async function simulateFleet(seed: number, onTrace?: (line: string) => vo
   async function play(): Promise<void> {
     await founding(fleet);
     await fleet.settle();
+    await (script ?? playEpisodes)(fleet);
+    isOver = true;
+  }
+
+  async function playEpisodes(): Promise<void> {
     const all = Object.entries(episodes);
     for (let count = 0; count < episodesOfSchedule; count += 1) {
       // Consecutive seeds begin with different episodes, so that a short run covers all episodes.
@@ -47,7 +59,6 @@ export async function simulateFleet(seed: number, onTrace?: (line: string) => vo
       await episode(fleet);
       await fleet.settle();
     }
-    isOver = true;
   }
 
   const onRejection = (error: unknown): void => violate('unhandled rejection', String(error));

@@ -38,6 +38,20 @@ export const memberFromCopy: Episode = async (fleet) => {
   holder.start();
 };
 
+/** Leaves two members running, both without some acknowledged writes. The third member holds them, and is stopped. */
+export async function loseWritesUnnoticed(fleet: Fleet, rolledBack: Machine, behind: Machine): Promise<void> {
+  const kept = new Map(fleet.clients.acknowledged);
+  // Stop the routers, because they would reveal the loss if they held the lost writes.
+  await fleet.stopRouters();
+  await fleet.killAll([rolledBack, behind]);
+  rolledBack.copy();
+  rolledBack.start();
+  await writeWithout(fleet, behind);
+  rolledBack.rollBack();
+  fleet.clients.acknowledged = kept;
+  fleet.startAll([rolledBack, behind]);
+}
+
 /**
  * Like `memberFromCopy`, but the whole disk is rolled back and no running member can detect it, so the writes are
  * unavoidably lost. When the member that holds them returns, the status must report the loss until an operator has
@@ -46,16 +60,7 @@ export const memberFromCopy: Episode = async (fleet) => {
 export const diskRolledBack: Episode = async (fleet) => {
   const { clients, site } = fleet;
   const [holder, rolledBack, behind] = fleet.shuffled();
-  const kept = new Map(clients.acknowledged);
-  // Stop the routers, because they would reveal the loss if they held the lost writes.
-  await fleet.stopRouters();
-  await fleet.killAll([rolledBack, behind]);
-  rolledBack.copy();
-  rolledBack.start();
-  await writeWithout(fleet, behind);
-  rolledBack.rollBack();
-  clients.acknowledged = kept;
-  fleet.startAll([rolledBack, behind]);
+  await loseWritesUnnoticed(fleet, rolledBack, behind);
   for (let count = site.random.pick([1, 3, 5, 8]); count > 0; count -= 1) await clients.write();
   // A restart makes the member forget that it has voted since the rollback.
   const hasRestarted = site.random.chance(0.5);
