@@ -6,6 +6,9 @@ import type { Mutation } from './mutations.js';
 
 const built = join(import.meta.dirname, '..', '..', '..');
 const copied = [
+  'console/model-files',
+  'console/presentation',
+  'console/rollout',
   'messaging',
   'node/member',
   'node/model',

@@ -16,6 +16,7 @@ import {
   wrongClock,
 } from './member-episodes.js';
 import { sameRequestId, undo } from './request-episodes.js';
+import { rolloutDuring, rolloutUnderFaults } from './rollout-episodes.js';
 import { clusterName } from './site.js';
 
 /** The first start of all machines, in any order. */
@@ -251,4 +252,7 @@ export const episodes: Readonly<Record<string, Episode>> = {
   migration,
   'same request id': sameRequestId,
   undo,
+  'rollout under faults': rolloutUnderFaults,
+  'rollout and restore': rolloutDuring(restore, 'restored'),
+  'rollout and migration': rolloutDuring(migration),
 };

@@ -219,6 +219,41 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
     replace: 'false',
     why: 'A removed directory answers the requests for the member that has its id now.',
   },
+  {
+    name: 'every router takes the staged data of a rollout',
+    file: 'messaging/router/effective-config.js',
+    find: 'next?.routers.includes(routerId) ?',
+    replace: 'next ?',
+    why: 'The first stage gives the change to all routers that use `onConfig`.',
+  },
+  {
+    name: 'a rollout stages its data for the next stage too',
+    file: 'node/server/api/stage-writes.js',
+    find: '.slice(0, this.#rollout.stage)',
+    replace: '.slice(0, this.#rollout.stage + 1)',
+    why: 'Routers get the change before the routers of the previous stage have confirmed it.',
+  },
+  {
+    name: 'a completed rollout keeps its staged data',
+    file: 'node/server/api/stage-writes.js',
+    find: ', next: null }',
+    replace: ' }',
+    why: 'The routers of the early stages ignore every later change of the config.',
+  },
+  {
+    name: 'a restore keeps the staged data of a rollout',
+    file: 'node/storage/model-swap/restored-model.js',
+    find: 'dropStagedData(path);',
+    replace: ';',
+    why: 'Some routers run staged data that no rollout will ever remove.',
+  },
+  {
+    name: 'a rollout does not wait for the bake time',
+    file: 'node/server/api/stage-watch.js',
+    find: ' || bakeLeftMs > 0',
+    replace: '',
+    why: 'A change that does harm after a moment reaches the next stage.',
+  },
 ];
 
 export const fleetMutations: readonly Mutation[] = mutations.map((each) => ({ ...each, profile: 'fleet' }));

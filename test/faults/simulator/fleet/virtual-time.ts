@@ -7,8 +7,10 @@ import crypto from 'node:crypto';
 import fs from 'node:fs';
 import { syncBuiltinESMExports } from 'node:module';
 import timers from 'node:timers/promises';
+import workerThreads from 'node:worker_threads';
 import type { Random } from '../../../support/random.js';
 import { EventQueue } from '../event-queue.js';
+import { SchemaThread } from './schema-thread.js';
 
 export class SimulatedProcess {
   isAlive = true;
@@ -103,6 +105,7 @@ export class VirtualTime {
       [crypto, { randomUUID: () => this.#uuid() }],
       [fs, { fdatasync: (_file: number, done: (error: null) => void) => this.after(syncMs, () => done(null)) }],
       [fs.promises, blockingFileCalls],
+      [workerThreads, { Worker: SchemaThread }],
     ];
     const before = replacements.map(([target, fakes]) => {
       const originals = Object.fromEntries(Object.keys(fakes).map((name) => [name, Reflect.get(target, name)]));
