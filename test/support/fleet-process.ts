@@ -83,6 +83,8 @@ async function start(settings: FleetSettings, ids: readonly string[]): Promise<v
     routers.push(watched);
     client.on('change', (change) => onChange(watched, change));
     if (settings.reports) client.onApply(() => {});
+    if (settings.configType !== undefined)
+      client.onConfig(settings.configType, { apply: () => {}, health: () => true });
   }
 }
 

@@ -11,6 +11,7 @@ export interface FleetSettings {
   readonly scope: 'whole' | 'own';
   readonly directory: string;
   readonly reports: boolean;
+  readonly configType: string | undefined;
 }
 
 export type FleetOrder =
@@ -65,6 +66,8 @@ export interface FleetOptions {
   readonly scope?: 'whole' | 'own';
   /** Whether the routers apply each change immediately and report that they have applied it. Default false. */
   readonly reports?: boolean;
+  /** The type of config that the routers take through `onConfig`. They apply it immediately, and are healthy. */
+  readonly configType?: string;
   /** Prefix of the routers' ids, followed by a number; default `router`. */
   readonly prefix?: string;
   /** Arguments for Node in the routers' processes. */
@@ -120,11 +123,11 @@ class ForkedFleet implements Fleet {
     this.routers = options.routers;
     this.#prefix = options.prefix;
     this.#onProgress = options.onProgress;
-    const { cluster, servers, scope = 'whole', reports = false } = options;
+    const { cluster, servers, scope = 'whole', reports = false, configType } = options;
     this.scope = scope;
     // Keep the routers' files in memory: real routers have their own disks, but here thousands would slow down the controllers'
     // disk.
-    this.#settings = { cluster, servers, scope, reports, directory: memoryDirectory('fleet') };
+    this.#settings = { cluster, servers, scope, reports, configType, directory: memoryDirectory('fleet') };
     this.#children = Array.from({ length: options.processes ?? 1 }, () => new Child(options.execArgv ?? []));
   }
 
