@@ -1,14 +1,14 @@
 /** Typed configuration: a `config` holds data that fits the JSON Schema of its `configType`. */
 import * as z from 'zod';
 import { type Entity, entityIdSchema } from '../schemas/model.js';
-import { document, isJsonMap, type JsonMap } from './document.js';
+import { document, isJsonMap, type JsonMap, schemaDocument } from './document.js';
 import { defineKind, distinct, type EntityReference, type Spec, withoutField } from './kind.js';
 
 export const configTypeKind = defineKind({
   kind: 'configType',
   plural: 'configTypes',
   summary: 'A JSON Schema for configs. Its id is its name, and neither name nor schema can be changed.',
-  fields: { schema: document },
+  fields: { schema: schemaDocument },
   fixed: ['name', 'schema'],
 });
 

@@ -41,7 +41,8 @@ export function begun(store: ModelStore, voters: readonly string[] = ['a']): Mod
 
 export function normal(index: number, command: Command, term = 1): Entry {
   const hasOptions =
-    'requestId' in command && (command.partOf !== undefined || 'createdAt' in command || isAboutConfigs(command));
+    'requestId' in command &&
+    ((command.partOf ?? command.rollout) !== undefined || 'createdAt' in command || isAboutConfigs(command));
   return { type: 'normal', term, index, data: hasOptions ? encodeCommandAsJson(command) : encodeCommand(command) };
 }
 

@@ -1,0 +1,78 @@
+/** Staged rollouts in the console: the offer after an edit, the Rollout screen, and the abort. */
+import test from 'ava';
+import { parseStages } from '../../../console/rollout/stage-sizes.js';
+import { beginUpdate, changeOf } from '../../../console/tui/state/actions/change.js';
+import { rolloutRows } from '../../../console/tui/state/lists/rollout-rows.js';
+import type { Message, PreparedEdit } from '../../../console/tui/state/messages.js';
+import { reduceAll } from '../../../console/tui/state/reduce.js';
+import { placeOf, type State } from '../../../console/tui/state/state.js';
+import type { Entity } from '../../../messaging/schemas/model.js';
+import { answerOf, healthyState, keys, stateAfter, typing } from './fixtures.js';
+import { rejectingState, stagedRollout, stagedView } from './fleet-fixtures.js';
+import { frameOf } from './frame.js';
+
+const config: Entity = {
+  ...{ kind: 'config', id: 'web', name: 'web', version: 3, createdAt: 0, updatedAt: 0 },
+  ...{ tags: {}, spec: { type: 'web.v1', data: { port: 80 } } },
+};
+const prepared: PreparedEdit = {
+  steps: [],
+  planned: {
+    plan: { stages: [['edge-1'], ['edge-2', 'edge-3']], writes: [] },
+    unstaged: [],
+    unable: ['edge-3'],
+    unhealthy: [],
+  },
+  input: '',
+  bakeMs: 30_000,
+};
+
+function editing(given: State): readonly [State, Message] {
+  const [state] = beginUpdate(given, config);
+  const dialog = changeOf(state);
+  const value = dialog?.text.replace('port: 80', 'port: 81') ?? '';
+  return [state, { type: 'edited', number: dialog?.number ?? 0, outcome: { ok: true, value } }];
+}
+
+test('an edit of a config offers stages, which start only after the name is typed', (t) => {
+  const edited = stateAfter(...editing(healthyState()));
+  t.regex(frameOf(edited), /ctrl-t to roll it out in stages/u);
+  const [planning, [plan]] = reduceAll(edited, keys('ctrl-t'));
+  t.like(plan, { type: 'plan-stages', edit: { id: 'web', version: 3, patch: { spec: { data: { port: 81 } } } } });
+  const number = planning.count;
+  const shown = stateAfter(planning, { type: 'stages-planned', number, outcome: { ok: true, value: prepared } });
+  t.regex(frameOf(shown), /2 stages \(1 \+ 2 routers\), bake time 30/u);
+  t.is(changeOf(stateAfter(shown, ...keys('esc')))?.text, changeOf(edited)?.text, 'the edit is kept');
+  t.deepEqual(reduceAll(shown, keys('enter'))[1], []);
+  const [sending, effects] = reduceAll(shown, [...typing('web'), ...keys('enter')]);
+  t.deepEqual(effects, [{ type: 'start-rollout', number, prepared }]);
+  const [started, more] = reduceAll(sending, [
+    { type: 'rollout-started', number, outcome: { ok: true, value: stagedRollout } },
+  ]);
+  t.is(placeOf(started).screen, 'rollout');
+  t.deepEqual(more.at(-1), { type: 'drive-rollout', rollout: stagedRollout });
+});
+
+test('with stages in the config file, an edit of a config leads to them without a key', (t) => {
+  const [state, message] = editing({ ...healthyState(), stageDefaults: { sizes: parseStages('2'), bakeMs: 5 } });
+  t.like(reduceAll(state, [message])[1][0], { type: 'plan-stages', sizes: [{ amount: 2 }], bakeMs: 5 });
+});
+
+const watching = (view = stagedView): State =>
+  stateAfter(rejectingState(), ...keys('f'), answerOf('rollout.get', { verb: 'rollout.get', params: {} }, view));
+
+test('the Rollout screen shows the stages and the bake time left, and says when nothing drives the rollout', (t) => {
+  t.regex(frameOf(watching()), /stage 2 of 3: {2}● 1 router {2}▶ 1 router {2}· 3 routers[\s\S]*baking, 42.* left/u);
+  t.deepEqual(
+    rolloutRows(watching()).map(({ id, state }) => `${id} ${state}`),
+    ['edge-2 received', 'edge-1 applied', 'edge-3 waiting', 'edge-4 waiting', 'edge-7 waiting'],
+  );
+  t.regex(frameOf(watching({ ...stagedView, driven: false })), /Standing still/u);
+});
+
+test('the undo key aborts a staged rollout, after the name of the cluster is typed', (t) => {
+  const asking = stateAfter(watching(), ...keys('u'));
+  t.regex(frameOf(asking), /Abort the rollout of config web-proxy[\s\S]*2 routers/u);
+  const [, effects] = reduceAll(asking, [...typing(asking.cluster), ...keys('enter')]);
+  t.like(effects[0], { request: { verb: 'rollout.end', params: { id: stagedRollout.id, as: 'undone' } } });
+});

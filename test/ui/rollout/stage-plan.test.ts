@@ -1,0 +1,133 @@
+/** How a change is divided into stages. */
+import test from 'ava';
+import type { Step } from '../../../console/model-files/apply-plan.js';
+import { fieldChanges } from '../../../console/presentation/field-changes.js';
+import { planStages } from '../../../console/rollout/stage-plan.js';
+import { parseStages } from '../../../console/rollout/stage-sizes.js';
+import type { Entity } from '../../../messaging/schemas/model.js';
+import type { RouterView } from '../../../messaging/schemas/router.js';
+import { routerOf } from '../console/fixtures.js';
+
+const entity = (kind: string, id: string, spec: Entity['spec'], tags: Entity['tags'] = {}): Entity => ({
+  ...{ kind, id, name: id, version: 1, createdAt: 0, updatedAt: 0 },
+  ...{ tags, spec },
+});
+const config = (id: string, port: number): Entity => entity('config', id, { type: 'web.v1', data: { port } });
+const router = (id: string, configs: readonly string[], site = 'prod'): Entity =>
+  entity('router', id, { configs }, { site });
+
+const reporting = { position: null, rejected: [], rejectedCount: 0 };
+const able = (id: string, more: Partial<RouterView> = {}): RouterView =>
+  routerOf(id, { applied: { ...reporting, configTypes: ['web.v1'] }, ...more });
+
+function planOf(before: readonly Entity[], changed: readonly Entity[], routers: readonly RouterView[], stages: string) {
+  const same = (one: Entity) => (other: Entity) => one.kind === other.kind && one.id === other.id;
+  const steps = changed.map((after): Step => {
+    const held = before.find(same(after)) ?? null;
+    const fields = fieldChanges(held, after);
+    return {
+      type: held ? 'updated' : 'created',
+      kind: after.kind,
+      entity: after,
+      before: held,
+      fields,
+      version: held?.version,
+    };
+  });
+  const after = [...before.filter((each) => !changed.some(same(each))), ...changed];
+  return planStages({ steps, before, after, routers, sizes: parseStages(stages) ?? [] });
+}
+
+const ids = Array.from({ length: 12 }, (_, at) => `edge-${at + 1}`);
+const fleet = [config('web', 80), ...ids.map((id, at) => router(id, ['web'], at >= 10 ? 'lab' : 'prod'))];
+const stagesOf = (routers: readonly RouterView[], stages: string) =>
+  planOf(fleet, [config('web', 81)], routers, stages)?.plan.stages;
+const everyone = ids.map((id) => able(id));
+
+test('counts and percentages include the earlier stages, and the last stage has the rest', (t) => {
+  t.deepEqual(stagesOf(everyone, '1,25%,100%'), [['edge-1'], ['edge-2', 'edge-3'], ids.slice(3)]);
+  t.deepEqual(stagesOf(everyone, ' 3, 10% '), [ids.slice(0, 3), ids.slice(3)], 'an empty stage is dropped');
+  t.deepEqual(stagesOf(everyone, '50'), [ids]);
+  t.deepEqual(stagesOf(everyone, 'site in (lab,test),3'), [ids.slice(10), ['edge-1'], ids.slice(1, 10)]);
+});
+
+test('the first stage avoids routers that are offline, unhealthy, silent or without `onConfig`', (t) => {
+  const routers = [
+    able('edge-1', { online: false }),
+    able('edge-2', { applied: { ...reporting, configTypes: ['web.v1'], health: { healthy: false } } }),
+    able('edge-3', { applied: undefined }),
+    able('edge-4', { applied: reporting }),
+    able('edge-5'),
+  ];
+  const planned = planOf(fleet, [config('web', 81)], routers, '1,50%');
+  t.deepEqual(planned?.plan.stages.slice(0, 2), [['edge-5'], ['edge-2']]);
+  t.like(planned, { unable: ['edge-3', 'edge-4'], unhealthy: ['edge-2'] });
+  t.throws(
+    () =>
+      stagesOf(
+        [routers[0], routers[3]].flatMap((each) => each ?? []),
+        '1',
+      ),
+    { code: 'check-failed' },
+  );
+  t.throws(() => stagesOf(routers, 'site=lab'), { code: 'check-failed', message: /selects no online router/ });
+  t.throws(() => stagesOf(everyone, '1,site=typo'), { code: 'check-failed', message: /selects no router/ });
+  t.is(stagesOf([], '1'), undefined, 'a fleet that has never connected needs no stages');
+});
+
+test('an early stage tries each shared config, and the plan names one that it cannot try', (t) => {
+  const before = [config('eu', 80), config('us', 80), ...ids.map((id, at) => router(id, [at < 6 ? 'eu' : 'us']))];
+  const changed = [config('eu', 81), config('us', 81)];
+  t.deepEqual(planOf(before, changed, everyone, '2')?.plan.stages[0], ['edge-1', 'edge-7']);
+  t.deepEqual(
+    planOf(before, changed, everyone, '1')?.unstaged.map((step) => step.entity.id),
+    ['us'],
+  );
+});
+
+test("a router's own changes are written in its stage, new configs first, and policies last", (t) => {
+  const before = [
+    config('a', 80),
+    config('b', 80),
+    router('edge-1', ['a']),
+    router('edge-2', ['b']),
+    router('edge-3', []),
+  ];
+  const policy = entity('policy', 'all', { type: 'Dial', routerRoles: ['#all'] });
+  const changed = [config('a', 81), config('b', 81), config('c', 81), router('edge-3', ['c']), policy];
+  const planned = planOf(before, changed, everyone, '1,2');
+  t.deepEqual(
+    planned?.plan.writes.map(({ id, stage, shared }) => [id, stage, shared]),
+    [
+      ['a', 1, undefined],
+      ['b', 2, undefined],
+      ['c', 1, undefined],
+      ['edge-3', 3, undefined],
+      ['all', 3, undefined],
+    ],
+  );
+  t.deepEqual(
+    planned?.unstaged.map((step) => step.entity.id),
+    ['all'],
+  );
+});
+
+test('a write that takes a name waits for the write that frees it', (t) => {
+  const before = [router('edge-1', []), router('edge-2', [])];
+  const changed = [
+    { ...router('edge-2', []), name: 'spare' },
+    { ...router('edge-1', []), name: 'edge-2' },
+  ];
+  t.deepEqual(
+    planOf(before, changed, everyone, '1')?.plan.writes.map(({ stage }) => stage),
+    [2, 2],
+  );
+});
+
+test('stages that make no sense, and plans that are too large, are refused', (t) => {
+  for (const text of ['0', '0%', '101%', '1.5', '-1', '1,,2', '50%,10%', '100%,100%', '5,5', 'a b'])
+    t.throws(() => parseStages(text), { code: 'usage' }, text);
+  t.is(parseStages('None'), null);
+  const large = ids.map((id) => entity('config', id, { type: 'web.v1', data: { text: 'x'.repeat(60_000) } }));
+  t.throws(() => planOf(fleet, [...large, config('web', 81)], everyone, '1'), { code: 'too-large' });
+});
