@@ -94,3 +94,7 @@ export const stagedView: RolloutView = {
   },
   details: { stages: [['edge-1'], ['edge-2'], ['edge-3', 'edge-4', 'edge-7']], entities: ['config/web-proxy'] },
 };
+
+/** The Rollout screen while a staged rollout runs. */
+export const watchingStages = (state: State, view = stagedView): State =>
+  stateAfter(state, ...keys('f'), answerOf('rollout.get', { verb: 'rollout.get', params: {} }, view));

@@ -306,6 +306,16 @@ function purposeful(random: Random, state: State, asked: Request[]): readonly Me
     return [randomAnswer(random, { verb: 'metrics.recent', params: {}, node: 'n1' })];
   if (!reached.has('answer routers.rejections'))
     return [randomAnswer(random, { verb: 'routers.rejections', params: {} })];
+  if (!reached.has('answer rollout.get'))
+    return [
+      randomAnswer(random, { verb: 'rollout.get', params: {} }),
+      randomAnswer(random, {
+        verb: 'rollout.end',
+        params: { id: stagedRollout.id, as: 'undone' },
+        number: 1,
+        requestId: 'of-the-scene',
+      }),
+    ];
   // Few seeds watch an operation for long enough that its record is requested.
   if (!reached.has('answer operation.get'))
     return [randomAnswer(random, { verb: 'operation.get', params: { id: runningJoin.id } })];

@@ -36,7 +36,7 @@ import {
   undoPlanThatFails,
   withModel,
 } from './fixtures.js';
-import { following, rejectingState } from './fleet-fixtures.js';
+import { following, rejectingState, watchingStages } from './fleet-fixtures.js';
 
 type Size = typeof size;
 
@@ -333,6 +333,7 @@ export const scenes: Readonly<Record<string, (size: Size) => State>> = {
   incidents: (size) =>
     stateAfter(withHistory(healthyState(size)), ...keys(':'), ...typing('incidents'), ...keys('enter')),
   rollout: (size) => following(rejectingState(size)),
+  'rollout-staged': (size) => watchingStages(rejectingState(size)),
   'overview-rejected': (size) => rejectingState(size),
   'router-rejecting': (size) => stateAfter(rejectingState(size), ...keys('3', 'G', 'enter')),
   'model-tag-column': (size) =>

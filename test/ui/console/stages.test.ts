@@ -7,8 +7,8 @@ import type { Message, PreparedEdit } from '../../../console/tui/state/messages.
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import { placeOf, type State } from '../../../console/tui/state/state.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
-import { answerOf, healthyState, keys, stateAfter, typing } from './fixtures.js';
-import { rejectingState, stagedRollout, stagedView } from './fleet-fixtures.js';
+import { healthyState, keys, stateAfter, typing } from './fixtures.js';
+import { rejectingState, stagedRollout, stagedView, watchingStages } from './fleet-fixtures.js';
 import { frameOf } from './frame.js';
 
 const config: Entity = {
@@ -58,8 +58,7 @@ test('with stages in the config file, an edit of a config leads to them without 
   t.like(reduceAll(state, [message])[1][0], { type: 'plan-stages', sizes: [{ amount: 2 }], bakeMs: 5 });
 });
 
-const watching = (view = stagedView): State =>
-  stateAfter(rejectingState(), ...keys('f'), answerOf('rollout.get', { verb: 'rollout.get', params: {} }, view));
+const watching = (view = stagedView): State => watchingStages(rejectingState(), view);
 
 test('the Rollout screen shows the stages and the bake time left, and says when nothing drives the rollout', (t) => {
   t.regex(frameOf(watching()), /stage 2 of 3: {2}● 1 router {2}▶ 1 router {2}· 3 routers[\s\S]*baking, 42.* left/u);

@@ -48,7 +48,8 @@ if (findTool('tmux') === undefined) {
   test('a key pressed during startup takes effect, and does not shift the screen', async (t) => {
     const terminal = await consoleAlone();
     await terminal.type('2');
-    const screen = await terminal.waitForText('NO CONTROLLER', waitMs);
+    // The first frame may be drawn before the key is read.
+    const screen = await terminal.waitForText(/› Controllers .*NO CONTROLLER/su, waitMs);
     t.regex(screen, /^ Quorate none › Controllers /u);
     await terminal.kill();
   });

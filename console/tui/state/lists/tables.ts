@@ -167,7 +167,8 @@ export const tables = {
     rows: (state: State) => rolloutRows(state),
     id: (row: RolloutRow) => row.id,
     search: (row: RolloutRow) => `${row.id} ${row.state} ${row.detail}`,
-    columns: rolloutColumns,
+    columns: ({ routers }) =>
+      rolloutColumns.filter(({ key }) => key !== 'health' || routers.views.some(hasHealthCheck)),
     follows: true,
     empty: ({ rollout: { value, error } }: State) => (value === null && error === null ? 'Reading ...' : ''),
   } satisfies Table<RolloutRow>,
