@@ -10,50 +10,44 @@ import { createServer as createHttpServer } from 'node:http';
 import { connect, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import { parseArgs } from 'node:util';
-import { configOf, connectRouter } from 'quorate';
+import { connectRouter } from 'quorate';
 
 /** Listens on `host`. `options` are those of `connectRouter`. */
 export async function startRouter({ host = '127.0.0.1', ...options }) {
   const router = await connectRouter({ version: 'tcp-router', ...options });
-  /** The open port: `{ server, listen, target }`. */
-  let forward;
-  /** Id of the config that was applied last. */
-  let configId;
+  const clients = new Set();
+  let port; // `{ server, listen, target }` while the router has a config
+  const dial = () => connect({ host, ...port.target, allowHalfOpen: true });
 
   function relay(client) {
-    const server = connect({ host: forward.target.host ?? host, port: forward.target.port, allowHalfOpen: true });
-    pipeline(client, server, () => {});
-    pipeline(server, client, () => {});
+    clients.add(client.on('close', () => clients.delete(client)));
+    const target = dial();
+    pipeline(client, target, () => {});
+    pipeline(target, client, () => {});
   }
 
   async function apply({ listen, target } = {}) {
-    let server = forward?.server;
-    if (listen !== forward?.listen) {
+    let server = port?.server;
+    if (listen !== port?.listen) {
       // Open the new port before closing the old one, so that a rejected change leaves the router working.
-      server =
-        listen === undefined ? undefined : await open(createServer({ allowHalfOpen: true }, relay), host, listen);
-      forward?.server?.close();
+      server = listen && (await open(createServer({ allowHalfOpen: true }, relay), host, listen));
+      port?.server.close();
     }
-    forward = { server, listen, target };
+    port = server && { server, listen, target };
+    if (!port) for (const client of clients) client.destroy();
   }
 
-  // Resolving reports the change as applied. Throwing rejects it, and the operator sees the message.
-  router.onApply(async ({ entity }) => {
-    const config = configOf(router.model, router.model.get('router', router.id), 'proxy.v1');
-    const isOurConfig = entity.kind === 'config' && entity.id === config?.id;
-    const isOtherConfigNamed = entity.kind === 'router' && entity.id === router.id && config?.id !== configId;
-    // Any other change must succeed, or it would be blamed for a bad config.
-    if (!isOurConfig && !isOtherConfigNamed) return;
-    await apply(router.config('proxy.v1'));
-    configId = config?.id;
-  });
+  async function health({ signal }) {
+    if (!port) return false;
+    const socket = dial();
+    await once(socket, 'connect', { signal }).finally(() => socket.destroy());
+  }
 
+  // If either function throws, the router goes back to its last good config, and the operator sees the message.
+  router.onConfig('proxy.v1', { apply, health });
   return {
-    status: () => ({ id: router.id, phase: router.phase, stale: router.stale, listen: forward?.listen ?? null }),
-    async close() {
-      await router.close();
-      forward?.server?.close();
-    },
+    status: () => ({ id: router.id, phase: router.phase, stale: router.stale, listen: port?.listen ?? null }),
+    close: () => router.close().then(() => apply()),
   };
 }
 

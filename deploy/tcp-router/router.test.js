@@ -21,11 +21,11 @@ async function startServer(t) {
 
 const ask = (port, question) => text(connect(port, '127.0.0.1').end(question));
 
-test('it forwards as its config says, rejects a port that is in use, and starts without controllers', async (t) => {
+test('it forwards as its config says, survives bad configs, and starts without controllers', async (t) => {
   t.timeout(120_000);
   const [backend, first, second] = await Promise.all([startServer(t), startServer(t), startServer(t)]);
   await first.close();
-  const configFor = (listen) => ({ type: 'proxy.v1', data: { listen, target: { port: backend.port } } });
+  const configFor = (listen, port = backend.port) => ({ type: 'proxy.v1', data: { listen, target: { port } } });
   const cluster = await startCluster({
     controllers: 1,
     model: [
@@ -40,13 +40,17 @@ test('it forwards as its config says, rejects a port that is in use, and starts 
   t.like(await cluster.settled(), { counts: { applied: 1 } });
   t.is(await ask(first.port, 'hello'), 'HELLO');
 
-  const move = (listen) =>
-    cluster.api.request('model.update', { kind: 'config', id: 'web-proxy', patch: { spec: configFor(listen) } });
+  const move = (...ports) =>
+    cluster.api.request('model.update', { kind: 'config', id: 'web-proxy', patch: { spec: configFor(...ports) } });
   await move(second.port);
   t.like(await cluster.settled(), { rejections: [{ router: 'edge-1', reason: `port ${second.port} is in use` }] });
   t.is(await ask(first.port, 'still there'), 'STILL THERE');
 
   await second.close();
+  await move(first.port, second.port);
+  t.regex((await cluster.settled()).rejections[0].reason, /^health check failed .*ECONNREFUSED/);
+  t.is(await ask(first.port, 'went back'), 'WENT BACK');
+
   await move(second.port);
   t.like(await cluster.settled(), { counts: { applied: 1, rejected: 0 } });
   await t.throwsAsync(ask(first.port, 'gone'), { code: 'ECONNREFUSED' });
@@ -54,7 +58,7 @@ test('it forwards as its config says, rejects a port that is in use, and starts 
   await cluster.stopNats();
   await router.close();
   router = await startRouter(cluster.routerOptions('edge-1'));
-  while (router.status().listen === null) await new Promise(setImmediate);
+  while (router.status().listen !== second.port) await new Promise(setImmediate);
   t.is(await ask(second.port, 'from disk'), 'FROM DISK');
   t.not(router.status().stale, null);
 
@@ -62,4 +66,11 @@ test('it forwards as its config says, rejects a port that is in use, and starts 
   await cluster.restore();
   t.like(await cluster.settled(), { counts: { applied: 1 } });
   t.is(await ask(first.port, 'restored'), 'RESTORED');
+
+  const open = connect(first.port, '127.0.0.1');
+  open.write('open');
+  await once(open, 'data');
+  const closed = once(open, 'close');
+  await cluster.api.request('model.update', { kind: 'router', id: 'edge-1', patch: { spec: { disabled: true } } });
+  await t.notThrowsAsync(closed);
 });
