@@ -62,10 +62,6 @@ export const featureGates = {
     since: 8,
     summary: 'Lets `--stages` give a change to a few routers first.',
   },
-  'bounded-journal': {
-    since: 8,
-    summary: 'The journal is limited in bytes too, so that large configs cannot fill the disk.',
-  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;
