@@ -158,7 +158,7 @@ function reportReady(
   const proxy = demo.fleet.routers.find(({ hasConfig }) => hasConfig);
   const proxyCommands = [
     ['router', `curl http://${proxy?.host}:${demo.fleet.listen}`],
-    ['apply', `${quorate} apply -f ${shellWord(fleetFolder)} --wait`],
+    ['apply', `${quorate} apply -f ${shellWord(fleetFolder)} --stages 1,3 --bake 5s`],
   ];
   const commands = [
     ['first', `export QUORATE_CONFIG=${shellWord(directory.configFile)}`],
