@@ -217,6 +217,7 @@ test('the flags of deploy are parsed like the flags of the same name, because on
     commands
       .filter((command) => (command.path[0] === 'deploy') === isOurs)
       .flatMap((command) => Object.values(command.settings))
+      .filter(({ flag }) => flag !== undefined)
       .map(({ flag, alias, placeholder, repeatable }) => ({ flag, kind: [alias, !placeholder, !repeatable].join() }));
   const others = kindsOf(false);
   const clashes = kindsOf(true).filter(({ flag, kind }) =>
