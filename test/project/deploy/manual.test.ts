@@ -14,8 +14,7 @@ import { type Block, blocksOf, Reader, textBlockOf } from '../hosts/manual.js';
 
 const refused = machinesRefused('systemd');
 const unread = new Set(blocksOf('deployment.md').filter(({ heading }) => heading !== 'Kubernetes'));
-// test/project/deploy/static-keys.test.ts runs the other blocks.
-const securityBlocks = blocksOf('security.md').filter(({ heading }) => heading !== 'Static keys');
+const securityBlocks = blocksOf('security.md');
 const replacesKeys = ({ heading }: Block): boolean => heading === 'Replacing all keys';
 let machines: Machines;
 let operator: Machine;

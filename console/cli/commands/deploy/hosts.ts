@@ -9,7 +9,7 @@ import { refuseUnwritable } from '../../../../messaging/util/new-folder.js';
 import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
 import { accessTo, flagsOf, isDetour } from '../../../admin/auth/access.js';
 import { serversOf } from '../../../admin/auth/deployment.js';
-import { testedSentence } from '../../../admin/auth/effect.js';
+import { isConfirmed, testedSentence } from '../../../admin/auth/effect.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { hostSchema } from '../../../admin/auth/host.js';
 import { revokeKeys } from '../../../admin/auth/keys.js';
@@ -243,7 +243,7 @@ async function retire(context: CommandContext, given: Given, store: AuthStore, i
   // The plan changes last, so that an interrupted command still finds the host when it is repeated.
   await adoptPlan(store, withoutHost(readHostsPlan(store), id), Date.now());
   if (detour === undefined) keepContext(context, store, serversOf(store.read()));
-  if (revoked.seen !== true)
+  if (!isConfirmed(revoked))
     throw new QuorateError(
       'operation-failed',
       `${id} is not a member, but its key may still work: ${testedSentence(revoked)}`,

@@ -200,7 +200,7 @@ function planOf(stored: Plan | null, given: Given): Plan {
     'already-exists',
     `the cluster is planned for ${addresses.join(', ')}`,
     ({ dir }) =>
-      `Change its hosts with \`quorate deploy add ADDRESS${dir}\` and \`quorate deploy remove ID${dir}\`. If no host is installed yet, delete the folder and plan again.`,
+      `Change its hosts with \`quorate deploy add ADDRESS${dir}\` and \`quorate deploy remove ID${dir}\`. If no host is installed yet, move the folder away and plan again; it holds the only copy of the cluster's keys.`,
   );
 }
 
