@@ -1,11 +1,13 @@
-/** Describes the services of a host as data: users, folders, files and units. Reads only the units that the package ships. */
-import { join } from 'node:path';
+/** Describes the services of a host as data: users, folders, files and units. Changes nothing. */
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { userClaimsOf } from '../../messaging/nats/creds.js';
 import { readTextFile } from '../../messaging/util/text-file.js';
 import { routerConfig } from '../admin/auth/router-config.js';
 import type { EnrolmentToken } from '../admin/auth/token.js';
 import { withSettings } from '../admin/config-edit.js';
 import { packageRoot, program } from '../place.js';
+import { type AgentInstallation, agentDropIn, agentFolders } from './agent-unit.js';
 import type { Bundle } from './bundle.js';
 import * as at from './layout.js';
 import { hostConfigPaths } from './layout.js';
@@ -98,19 +100,29 @@ export function controllerService(bundle: Bundle): Service {
   };
 }
 
-export function routerService(token: EnrolmentToken): Service {
+export function routerService(token: EnrolmentToken, agent: AgentInstallation | null): Service {
   const config = hostConfigPaths.router;
   const unit = unitOf(at.units.router, [process.execPath, program, 'router', '--config', config]);
+  const content = (present: string | null): string =>
+    withSettings(routerConfig(token, at.routerFolder, config, present), config, { 'router.apply': agent?.section });
+  const dropIn = { path: join(unit.folder.path, '20-agent.conf'), mode: 0o644, content: () => agentDropIn(agent) };
+  // The unit can open only folders that exist. Those that exist belong to other programs, and keep their owner.
+  const missing = (agent === null ? [] : agentFolders(agent)).flatMap(missingFolders);
   return {
     unit: at.units.router,
-    user: at.users.quorate,
+    user: agent === null ? at.users.quorate : 'root',
     home: at.dataFolder,
-    folders: [configFolder, unit.folder],
+    folders: [configFolder, unit.folder, ...missing.map((path) => ({ path, mode: 0o755 }))],
     files: [
-      { path: config, mode: 0o644, content: (present) => routerConfig(token, at.routerFolder, config, present) },
+      { path: config, mode: 0o644, content },
       ...unit.files,
+      ...(agent !== null || existsSync(dropIn.path) ? [dropIn] : []),
     ],
   };
+}
+
+function missingFolders(path: string): readonly string[] {
+  return existsSync(path) ? [] : [...missingFolders(dirname(path)), path];
 }
 
 /**

@@ -33,10 +33,10 @@ export function configFilePath(given: string | undefined, env: NodeJS.ProcessEnv
 }
 
 /**
- * @param knownKeys every key that any command reads.
+ * @param knownKeys every key that any command reads, or null to accept all keys.
  * @throws QuorateError `invalid-config` if the file is missing, is not YAML, or contains an unknown key.
  */
-export function loadConfigFile(path: string, knownKeys: ReadonlySet<string>): ConfigFile {
+export function loadConfigFile(path: string, knownKeys: ReadonlySet<string> | null): ConfigFile {
   const text = readTextFile(path, {
     what: 'the config file',
     remedy: 'Correct the path given with --config or QUORATE_CONFIG.',
@@ -48,7 +48,7 @@ export function loadConfigFile(path: string, knownKeys: ReadonlySet<string>): Co
   }
 }
 
-function configIn(text: string, path: string, knownKeys: ReadonlySet<string>): ConfigFile {
+function configIn(text: string, path: string, knownKeys: ReadonlySet<string> | null): ConfigFile {
   const document = singleYaml(text);
   const settings = document.value ?? {};
   if (!isMapping(settings))
@@ -57,7 +57,7 @@ function configIn(text: string, path: string, knownKeys: ReadonlySet<string>): C
       'Write it as `key: value` lines, for example `cluster: demo`.',
     );
   const where: ConfigFile['where'] = (key, inside = []) => `${path}:${document.lineOf([...key.split('.'), ...inside])}`;
-  refuseUnknownKeys(settings, '', knownKeys, where);
+  if (knownKeys !== null) refuseUnknownKeys(settings, '', knownKeys, where);
   return { path, title: titleOf(path), context: null, get: (key) => valueAt(settings, key), where };
 }
 

@@ -24,9 +24,17 @@ const serverRooms = [
 const belowServer = ['messaging', 'node/raft', 'node/storage', 'node/model', 'node/member', 'node/workflows'];
 
 /** The folders of `console` below the command line, from the lowest layer up. Each may import those before it. */
-const consoleRooms = ['place', 'local', 'presentation', 'model-files', 'rollout', 'admin', 'deploy', 'tui'].map(
-  (room) => `console/${room}`,
-);
+const consoleRooms = [
+  'place',
+  'local',
+  'presentation',
+  'model-files',
+  'rollout',
+  'admin',
+  'deploy',
+  'agent',
+  'tui',
+].map((room) => `console/${room}`);
 
 export const directions: readonly Direction[] = [
   { folder: 'messaging', ours: [], packages: true },

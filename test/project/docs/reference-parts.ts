@@ -85,7 +85,7 @@ function settingRows(): readonly (readonly string[])[] {
   return [...Map.groupBy(keyed, ({ key }) => key)].map(([key, [first]]) => [
     code(key),
     first?.defaultText ?? '',
-    code(`--${first?.flag}`),
+    first?.flag === undefined ? '' : code(`--${first.flag}`),
   ]);
 }
 

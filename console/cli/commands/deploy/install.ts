@@ -4,6 +4,7 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { fail } from '../../../../messaging/finding.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { configuredRouter } from '../../../admin/auth/router-config.js';
+import { agentFindings } from '../../../deploy/agent-unit.js';
 import type { Change } from '../../../deploy/changes.js';
 import * as at from '../../../deploy/layout.js';
 import { hostConfigPaths } from '../../../deploy/layout.js';
@@ -16,6 +17,7 @@ import { argument, defineCommand } from '../command.js';
 import { nameOfGiven, readGiven } from '../given-file.js';
 import { verboseSetting } from '../operations/verbose.js';
 import { givenToken, tokenSettings } from '../routers/given-token.js';
+import { agentToInstall } from './agent.js';
 
 const shared = {
   dryRun: dryRunSetting('Run the checks, list what would change, and change nothing'),
@@ -107,20 +109,37 @@ export const deployInstallCommand = defineCommand({
 export const deployRouterCommand = defineCommand({
   path: ['deploy', 'router'],
   summary: 'Enrol this machine as a router, and run the reference router as a service',
-  description: `Run it as root. It does what \`quorate router enrol\` does, in ${at.routerFolder}, then installs and starts quorate-router.service, and waits until the router has the model. It can be run again with the same token.`,
+  description: `Run it as root. It does what \`quorate router enrol\` does, in ${at.routerFolder}, then installs and starts quorate-router.service, and waits until the router has the model. It can be run again with the same token.\nIf ${hostConfigPaths.router} has \`router.apply\`, the router is an agent. Its service then runs as root, and may write to the folders of its files.`,
   settings: {
     ...tokenSettings,
+    agentFile: setting({
+      flag: 'agent',
+      placeholder: 'FILE',
+      group: 'Options',
+      completes: 'file',
+      describe: 'Install an agent, with the section `router.apply` of this YAML file',
+      schema: path.optional(),
+    }),
     ...shared,
   },
-  examples: [{ comment: 'On the router, as root', line: 'quorate deploy router --token TOKEN' }],
+  examples: [
+    { comment: 'On the router, as root', line: 'quorate deploy router --token TOKEN' },
+    {
+      comment: 'An agent that configures another program',
+      line: 'quorate deploy router --token TOKEN --agent agent.yaml',
+    },
+  ],
   async run({ out, signal }, given) {
     const token = await givenToken(given);
     const { enrol } = await import('../../../admin/auth/enrol.js');
     const host = await installer();
     const report = new Report(out, token.router, given);
-    report.check([...host.systemFindings(), ...otherRouterFindings(token)]);
-    const user = at.users.quorate;
-    report.apply(host.userChanges({ user, home: at.dataFolder }));
+    report.require([...host.systemFindings(), ...otherRouterFindings(token)]);
+    const agent = await agentToInstall(given.agentFile);
+    report.check(agent === null ? [] : agentFindings(agent));
+    const service = host.routerService(token, agent);
+    const { user } = service;
+    report.apply(host.userChanges(service));
     // Gives the folder to the service user. This also runs after a failure, because a router that is already running
     // must be able to read the files that were written.
     const handOver = (): void => {
@@ -129,7 +148,7 @@ export const deployRouterCommand = defineCommand({
     };
     if (!given.dryRun) await out.during('Enrolling', enrol(token, at.routerFolder, Date.now())).finally(handOver);
     report.apply([{ key: 'enrolment', title: `enrol ${token.router} in ${at.routerFolder}`, apply: () => undefined }]);
-    report.apply(host.changesFor([host.routerService(token)]));
+    report.apply(host.changesFor([service]));
     const patience = { timeoutMs: given.timeoutMs, signal };
     await report.end(() => out.during(`Waiting for ${token.router}`, host.awaitRouter(token.router, patience)));
   },

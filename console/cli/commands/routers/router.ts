@@ -1,4 +1,4 @@
-/** `quorate router`: runs the reference router. */
+/** `quorate router`: runs the reference router, which is an agent if its config file has `router.apply`. */
 
 import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../../messaging/health/expiry-watch.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
@@ -18,12 +18,13 @@ import { choice, durationMs, text } from '../../config/setting.js';
 import { defineCommand } from '../command.js';
 import { connectionOptions } from '../session.js';
 import { type Daemon, runDaemon } from '../signals.js';
+import { applySetting } from './apply-setting.js';
 
 export const routerCommand = defineCommand({
   path: ['router'],
-  summary: 'Run the reference router: it follows the model and reports what it holds',
+  summary: 'Run a router that follows the model, and can apply its configs to any program',
   description:
-    'Runs until SIGTERM or Ctrl-C. It keeps its model and the last good list of controllers in its data directory, and logs every change of the model to stderr: as JSON lines, or as short lines on a terminal.',
+    'Runs until SIGTERM or Ctrl-C. It keeps its model and the last good list of controllers in its data directory, and logs every change of the model to stderr: as JSON lines, or as short lines on a terminal.\nWith `router.apply` in the config file, it is an agent: it writes each config to a file, reloads your program, checks its health, and restores the previous file after a failure. See docs/guides/agent.md.',
   runsUntilStopped: true,
   settings: {
     id: setting({
@@ -56,6 +57,7 @@ export const routerCommand = defineCommand({
       defaultText: 'no limit',
       schema: durationMs(1, 3_650 * 86_400_000).optional(),
     }),
+    apply: applySetting,
     logFormat: logFormatSetting('router.logFormat'),
     exitWithParent: parentSetting,
     ...connectionSettings,
@@ -86,6 +88,9 @@ export const routerCommand = defineCommand({
       });
       setInterval(() => void expiry.look(), expiryLookEveryMs).unref();
       const { runRouterAgent } = await import('../../../../messaging/router/index.js');
+      const { Agent } = await import('../../../agent/index.js');
+      const { id: routerId, dataDirectory } = given;
+      const agent = new Agent(given.apply ?? {}, { routerId, dataDirectory, env: context.env, log });
       await runRouterAgent({
         cluster: given.cluster,
         id: given.id,
@@ -98,7 +103,9 @@ export const routerCommand = defineCommand({
         modelAgeMaxMs: given.modelAgeMaxMs,
         signal: daemon.stop,
         log,
+        onClient: (client) => agent.attach(client),
       });
+      await agent.idle();
     });
   },
 });

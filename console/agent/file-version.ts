@@ -1,0 +1,56 @@
+/** Reads and writes the file that the agent manages, with its mode and owner. */
+import { chmodSync, lstatSync, promises, readlinkSync, realpathSync, statSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import * as z from 'zod';
+import { replaceFile, syncFolder } from '../../messaging/util/atomic-file.js';
+import { makeDirectory } from '../../messaging/util/make-directory.js';
+import { outputBytesMax } from './shell.js';
+
+/** The contents are kept as base64, so that a file in any encoding is restored exactly. */
+export const fileVersionSchema = z.object({ base64: z.string(), mode: z.int(), uid: z.int(), gid: z.int() });
+/** An id of -1 stands for the agent's own. Where a version can be null, null means that the file does not exist. */
+export type FileVersion = Readonly<z.infer<typeof fileVersionSchema>>;
+
+const folderMode = 0o755;
+
+/** @throws Error if something other than a regular file of a supported size is at this path. */
+export function refuseUnmanageable(path: string): void {
+  const found = statSync(path, { throwIfNoEntry: false });
+  if (found === undefined) return;
+  if (!found.isFile()) throw new Error(`${path} is not a regular file`);
+  if (found.size > outputBytesMax) throw new Error(`${path} is larger than ${outputBytesMax / 1024 / 1024} MiB`);
+}
+
+export async function readVersion(path: string): Promise<FileVersion | null> {
+  refuseUnmanageable(path);
+  const found = statSync(path, { throwIfNoEntry: false });
+  if (found === undefined) return null;
+  return { base64: await promises.readFile(path, 'base64'), mode: found.mode & 0o777, uid: found.uid, gid: found.gid };
+}
+
+/** Replaces or removes the file atomically. If the path is a symbolic link, the link stays, and its target changes. */
+export async function writeVersion(path: string, version: FileVersion | null): Promise<void> {
+  const target = targetOf(path);
+  if (version === null) {
+    await promises.rm(target, { force: true });
+    return syncFolder(dirname(target));
+  }
+  // The program usually runs as another user, so the agent's umask must not close a new folder to it.
+  for (const created of makeDirectory(dirname(target))) chmodSync(created, folderMode);
+  const { base64, mode, uid, gid } = version;
+  await replaceFile(target, [Buffer.from(base64, 'base64')], { mode, owner: permittedOwner(uid, gid) });
+}
+
+/** Follows symbolic links, even to a file that does not exist yet. */
+export function targetOf(path: string): string {
+  if (statSync(path, { throwIfNoEntry: false }) !== undefined) return realpathSync(path);
+  const isLink = lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
+  return isLink ? targetOf(resolve(realpathSync(dirname(path)), readlinkSync(path))) : path;
+}
+
+/** Replaces each id that this process may not give to a file with -1. */
+export function permittedOwner(uid: number, gid: number): { readonly uid: number; readonly gid: number } {
+  const own = process.geteuid?.();
+  if (own === 0) return { uid, gid };
+  return { uid: uid === own ? uid : -1, gid: process.getgroups?.().includes(gid) === true ? gid : -1 };
+}

@@ -1,0 +1,130 @@
+/** Runs one of the agent's commands in a shell, with limits on its time and on the output that is kept. */
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { Socket } from 'node:net';
+import { stripVTControlCharacters } from 'node:util';
+
+export interface ShellOptions {
+  readonly env: NodeJS.ProcessEnv;
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+  /** Text for standard input. Standard output is then the result, and is collected up to `outputBytesMax`. */
+  readonly input?: string;
+  /** True if processes that the command starts in the background may outlive it. Otherwise they are killed. */
+  readonly mayStartDaemon?: boolean;
+}
+
+export type ShellResult =
+  | { readonly isOk: true; readonly output: Buffer }
+  /** `ending` is a phrase such as `exit code 1`. `said` is the end of the error output, or else of the output. */
+  | { readonly isOk: false; readonly ending: string; readonly said: string };
+
+const outputMebibytesMax = 16;
+export const outputBytesMax = outputMebibytesMax * 1024 * 1024;
+const tailBytesMax = 4096;
+/** Time between SIGTERM and SIGKILL. SIGTERM comes first, because `sudo` can pass only that signal on. */
+const terminateMaxMs = 1_000;
+/** How long to wait for the end of the output after the shell has exited. A daemon can hold the streams open for ever. */
+const drainMaxMs = 250;
+
+export async function runShell(line: string, options: ShellOptions): Promise<ShellResult> {
+  const { env, timeoutMs, signal, input, mayStartDaemon = false } = options;
+  if (signal?.aborted === true) return { isOk: false, ending: 'interrupted', said: '' };
+  // Node connects a child through sockets, which cannot be opened as /dev/stdin. `cat` puts a real pipe in between.
+  const words = input === undefined ? ['-c', line] : ['-c', 'cat | /bin/sh -c "$1"', 'sh', line];
+  // The command gets its own process group, so that its children can be ended with it.
+  const child = spawn('/bin/sh', words, { env, detached: true });
+  await once(child, 'spawn');
+  // A command need not read its input.
+  child.stdin.on('error', () => undefined).end(input);
+  const exited = new Promise<void>((resolve) => child.once('exit', () => resolve()));
+  const closed = new Promise<void>((resolve) => child.once('close', () => resolve()));
+  const stop = Promise.withResolvers<string>();
+  const [errors, output] = [new Tail(tailBytesMax), new Tail(input === undefined ? tailBytesMax : outputBytesMax)];
+  child.stderr.on('data', (chunk: Buffer) => errors.add(chunk));
+  child.stdout.on('data', (chunk: Buffer) => output.add(chunk));
+  const tooLarge = `more than ${outputMebibytesMax} MiB of output`;
+  if (input !== undefined) child.stdout.on('data', () => output.isCut && stop.resolve(tooLarge));
+  const interrupt = (): void => stop.resolve('interrupted');
+  signal?.addEventListener('abort', interrupt);
+  const timer = setTimeout(() => stop.resolve(`timed out after ${timeoutMs / 1000} s`), timeoutMs);
+
+  // The result of a command with input is complete only at the end of its output.
+  const stoppedFor = await Promise.race([input === undefined ? exited : closed, stop.promise]);
+  clearTimeout(timer);
+  signal?.removeEventListener('abort', interrupt);
+  if (stoppedFor !== undefined) {
+    signalGroup(child, 'SIGTERM');
+    await atMost(terminateMaxMs, closed);
+  }
+  const keepsChildren = mayStartDaemon && stoppedFor === undefined;
+  if (!keepsChildren) signalGroup(child, 'SIGKILL');
+  await atMost(drainMaxMs, closed);
+  release(child, keepsChildren);
+
+  if (stoppedFor === undefined && child.exitCode === 0) return { isOk: true, output: output.bytes() };
+  const ending =
+    stoppedFor ?? (child.signalCode === null ? `exit code ${child.exitCode}` : `ended by ${child.signalCode}`);
+  // The output of a command with input is the file, which may hold secrets.
+  return { isOk: false, ending, said: errors.text() || (input === undefined ? output.text() : '') };
+}
+
+function signalGroup({ pid }: ChildProcess, signal: NodeJS.Signals): void {
+  try {
+    if (pid !== undefined) process.kill(-pid, signal);
+  } catch {
+    // The group has ended, or only processes of another user are left in it.
+  }
+}
+
+/** Lets the agent exit whatever the command has left behind. A daemon's output is still read, so that it can write. */
+function release(child: ChildProcess, keepsChildren: boolean): void {
+  child.unref();
+  for (const stream of [child.stdout, child.stderr]) {
+    if (keepsChildren && stream instanceof Socket) stream.removeAllListeners('data').resume().unref();
+    else stream?.destroy();
+  }
+}
+
+async function atMost(waitMs: number, event: Promise<void>): Promise<void> {
+  const late = Promise.withResolvers<void>();
+  const timer = setTimeout(late.resolve, waitMs);
+  await Promise.race([event, late.promise]);
+  clearTimeout(timer);
+}
+
+/** The last bytes of a stream. */
+class Tail {
+  readonly #bytesMax: number;
+  #chunks: Buffer[] = [];
+  #heldBytes = 0;
+  #seenBytes = 0;
+
+  constructor(bytesMax: number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  get isCut(): boolean {
+    return this.#seenBytes > this.#bytesMax;
+  }
+
+  add(chunk: Buffer): void {
+    this.#chunks.push(chunk);
+    this.#seenBytes += chunk.length;
+    this.#heldBytes += chunk.length;
+    if (this.#heldBytes <= 2 * this.#bytesMax) return;
+    this.#chunks = [this.bytes()];
+    this.#heldBytes = this.#bytesMax;
+  }
+
+  bytes(): Buffer {
+    return Buffer.concat(this.#chunks).subarray(-this.#bytesMax);
+  }
+
+  /** The bytes as one line, without colours and control characters. */
+  text(): string {
+    return stripVTControlCharacters(this.bytes().toString())
+      .replaceAll(/[\s\p{Cc}]+/gu, ' ')
+      .trim();
+  }
+}

@@ -1,0 +1,45 @@
+/** Reads the rules of the agent that `quorate deploy router` installs. */
+import { existsSync } from 'node:fs';
+import { isAbsolute } from 'node:path';
+import { QuorateError } from '../../../../messaging/errors.js';
+import { readTextFile } from '../../../../messaging/util/text-file.js';
+import type { AgentInstallation } from '../../../deploy/agent-unit.js';
+import { hostConfigPaths } from '../../../deploy/layout.js';
+import { loadConfigFile } from '../../config/file.js';
+import { resolveSettings } from '../../config/resolve.js';
+import { applySetting } from '../routers/apply-setting.js';
+
+/**
+ * Takes the rules from the given file, or else from the installed config file. Returns null for a plain router.
+ * @throws QuorateError `invalid-config`
+ */
+export async function agentToInstall(given: string | undefined): Promise<AgentInstallation | null> {
+  if (given === undefined && !existsSync(hostConfigPaths.router)) return null;
+  const path = given ?? hostConfigPaths.router;
+  readTextFile(path, { remedy: 'Correct the path given with --agent.' });
+  const [{ checkRule }, { targetOf }] = await Promise.all([
+    import('../../../agent/machine-check.js'),
+    import('../../../agent/file-version.js'),
+  ]);
+  const file = loadConfigFile(path, null);
+  const { rules } = resolveSettings({ rules: applySetting }, { flags: {}, env: {}, file });
+  if (rules === undefined && given === undefined) return null;
+  if (rules === undefined)
+    throw new QuorateError('invalid-config', `${path} has no section \`router.apply\``, {
+      remedy: 'docs/guides/agent.md describes that section.',
+    });
+  const section = file.get('router.apply');
+  for (const [type, rule] of Object.entries(rules)) {
+    if (!isAbsolute(String(Object(section)[type].file)))
+      throw new QuorateError(
+        'invalid-config',
+        `${file.where('router.apply', [type, 'file'])}: router.apply.${type}.file is not an absolute path`,
+        { remedy: 'Give the whole path, because the service runs in another working directory.' },
+      );
+    checkRule(type, rule);
+  }
+  return {
+    files: Object.values(rules).map((rule) => targetOf(rule.file)),
+    section: given === undefined ? undefined : section,
+  };
+}

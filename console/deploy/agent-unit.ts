@@ -1,0 +1,54 @@
+/** The changes to the router's unit that an agent needs, because it writes other programs' files and runs commands. */
+import { dirname } from 'node:path';
+import { fail } from '../../messaging/finding.js';
+import type { Finding } from '../../messaging/schemas/operations.js';
+
+export interface AgentInstallation {
+  /** The files that the agent writes. Symbolic links are already followed. */
+  readonly files: readonly string[];
+  /** The value of `router.apply` to write into the config file; undefined keeps the present one. */
+  readonly section: unknown;
+}
+
+/** A file is replaced by renaming another, so the whole folder must be writable. */
+export function agentFolders({ files }: AgentInstallation): readonly string[] {
+  return [...new Set(files.map((file) => dirname(file)))];
+}
+
+export function agentFindings({ files }: AgentInstallation): readonly Finding[] {
+  return files
+    .filter((file) => /^\/(root|home|run\/user|tmp|var\/tmp)\//.test(file))
+    .map((file) =>
+      fail(
+        'agent',
+        `a service cannot write ${file}: home and temporary folders are hidden from it`,
+        'Give an absolute path in another folder, such as one below /etc or /var/lib.',
+      ),
+    );
+}
+
+/**
+ * Commands such as `systemctl reload`, `nginx -t` and `nft -f` need root with its capabilities, and write below /run and
+ * /var. The remaining protection limits the damage of a mistake, but does not confine root.
+ */
+export function agentDropIn(agent: AgentInstallation | null): string {
+  if (agent === null) return '# Written by `quorate deploy`. This router is not an agent.\n';
+  const writable = agentFolders(agent).map((folder) => JSON.stringify(`-${folder}`).replaceAll('%', '%%'));
+  return `# Written by \`quorate deploy\`, because the config file has \`router.apply\`.
+[Service]
+User=root
+Group=root
+UMask=0022
+PrivateUsers=no
+PrivateDevices=no
+ProtectProc=default
+ProtectKernelTunables=no
+CapabilityBoundingSet=~
+RestrictAddressFamilies=
+SystemCallFilter=
+ProtectSystem=full
+ReadWritePaths=${writable.join(' ')}
+# Only the agent receives SIGTERM, so that it can still restore a file and reload.
+KillMode=mixed
+`;
+}

@@ -1,0 +1,8 @@
+router:
+  apply:
+    nginx.v1:
+      file: /etc/nginx/conf.d/site.conf
+      render: jq -rf /etc/quorate/site.jq
+      check: /etc/quorate/check-site "$QUORATE_FILE"
+      reload: systemctl reload nginx
+      health: curl -fsS -o /dev/null --max-time 3 http://127.0.0.1:8080/healthz

@@ -1,0 +1,4 @@
+kind: router
+name: edge-1
+spec:
+  configs: [web]

@@ -1,0 +1,8 @@
+"# Written by Quorate. Changes to this file are overwritten.
+server {
+  listen 8080;
+  server_name \(.serverName // "_");
+  location / {
+    proxy_pass http://\(.upstream);
+  }
+}"

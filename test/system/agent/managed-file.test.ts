@@ -1,0 +1,206 @@
+/** The agent's handling of one file, with real files and a real shell. */
+import * as fs from 'node:fs';
+import path from 'node:path';
+import test from 'ava';
+import { ManagedFile } from '../../../console/agent/managed-file.js';
+import type { ApplyRule } from '../../../console/agent/rule.js';
+import { isAlive, signalIfThere } from '../../support/children.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+
+const never = new AbortController().signal;
+const asRoot = process.getuid?.() === 0 ? test : test.skip;
+/** Appends the file that the program would load to `loads`. */
+const load = '{ cat "$QUORATE_FILE" || echo none; } >>"$HERE/loads" 2>&-';
+
+function machine(rule: Partial<ApplyRule> = {}) {
+  const here = temporaryDirectory('agent');
+  const at = (name: string): string => path.join(here, name);
+  const file = at('conf.d/site.conf');
+  const read = (name: string): string => (fs.existsSync(at(name)) ? fs.readFileSync(at(name), 'utf8') : '');
+  /** Each call stands for a new start of the agent. */
+  const start = (changed: Partial<ApplyRule> = {}) => {
+    const managed = new ManagedFile(
+      { file, render: "tr -d '\"'", reload: load, timeout: 60_000, healthDelay: 0, ...rule, ...changed },
+      { type: 'site.v1', folder: at('data'), env: { PATH: process.env['PATH'], HERE: here }, log: () => undefined },
+    );
+    return {
+      apply: (data: unknown, signal = never) => managed.apply(data, signal),
+      health: () => managed.checkHealth(never),
+    };
+  };
+  return {
+    at,
+    file,
+    read,
+    start,
+    site: () => read('conf.d/site.conf'),
+    loads: () => read('loads').split('\n').slice(0, -1),
+    pid: () => eventually(() => Number(read('pid')) || undefined, { what: 'the child to start' }),
+    writeByHand(contents: string | Buffer, mode = 0o644): void {
+      fs.mkdirSync(at('conf.d'), { recursive: true });
+      fs.writeFileSync(file, contents, { mode });
+    },
+  };
+}
+
+const ends = (pid: number) => eventually(() => !isAlive(pid), { what: 'the child to end' });
+
+test('the data is written as JSON, and an unchanged file causes no reload, even after a restart', async (t) => {
+  const { start, site, read, file } = machine({ render: undefined, reload: 'echo >>"$HERE/reloads"' });
+  await start().apply({ text: '$(false) é' });
+  t.deepEqual(JSON.parse(site()), { text: '$(false) é' });
+  await start().apply({ text: '$(false) é' });
+  t.is(read('reloads'), '\n');
+  t.deepEqual([fs.statSync(file).mode & 0o777, fs.statSync(path.dirname(file)).mode & 0o777], [0o644, 0o755]);
+});
+
+test('check sees the new file while the folder of the program has only the old one', async (t) => {
+  const check =
+    'cat "$QUORATE_FILE" "$HERE"/conf.d/* >"$HERE/seen"; ls -A "$HERE/conf.d" >>"$HERE/seen"; ! grep bad "$QUORATE_FILE"';
+  const { start, site, read, loads, writeByHand } = machine({ check });
+  writeByHand('old\n');
+  await t.throwsAsync(start().apply('bad'), { message: 'check failed (exit code 1): bad' });
+  t.deepEqual([read('seen'), site(), loads()], ['bad\nold\nsite.conf\n', 'old\n', []]);
+});
+
+test('after a failed reload, the previous file is restored and reloaded', async (t) => {
+  const { start, site, loads } = machine({ reload: `${load}; ! grep bad "$QUORATE_FILE" >&2` });
+  const agent = start();
+  await agent.apply('good');
+  await t.throwsAsync(agent.apply('bad'), { message: 'reload failed (exit code 1): bad' });
+  t.is(site(), 'good\n');
+  await agent.apply('good');
+  t.deepEqual(loads(), ['good', 'bad', 'good']);
+});
+
+test('going back needs neither render nor check, even after a restart, and a new attempt renders again', async (t) => {
+  const { start, loads } = machine();
+  await start().apply('good');
+  await start().apply('bad');
+  await start({ render: 'false', check: 'false' }).apply('good');
+  await start({ render: 'echo mended' }).apply('bad');
+  t.deepEqual(loads(), ['good', 'bad', 'good', 'mended']);
+});
+
+test('a reload that has not succeeded is repeated, although the file is unchanged', async (t) => {
+  const { start, loads, site } = machine();
+  await start().apply('good');
+  await t.throwsAsync(start({ reload: 'false' }).apply('next'));
+  t.is(site(), 'good\n');
+  await start().apply('good');
+  await start().apply('good');
+  t.deepEqual(loads(), ['good', 'good']);
+});
+
+test('without a config, a hand-written file returns exactly, and a file that the agent created is removed', async (t) => {
+  const byHand = machine();
+  const latin1 = Buffer.from('caf\xe9\n', 'latin1');
+  byHand.writeByHand(latin1, 0o600);
+  await byHand.start().apply(undefined);
+  t.deepEqual(byHand.loads(), []);
+  for (const data of ['one', 'two', undefined]) await byHand.start({ mode: 0o644 }).apply(data);
+  t.deepEqual([fs.readFileSync(byHand.file), fs.statSync(byHand.file).mode & 0o777], [latin1, 0o600]);
+  byHand.writeByHand('edited\n');
+  await byHand.start().apply(undefined);
+  t.is(byHand.site(), 'edited\n');
+
+  const created = machine({ health: 'echo down; false' });
+  await created.start().apply('one');
+  await t.throwsAsync(created.start().health(), { message: 'down' });
+  await created.start().apply(undefined);
+  t.deepEqual([created.loads(), fs.readdirSync(created.at('conf.d'))], [['one', 'none'], []]);
+  await t.notThrowsAsync(created.start().health());
+});
+
+test('a damaged record causes a reload, and never removes the file', async (t) => {
+  const { start, loads, at, site } = machine();
+  await start().apply('one');
+  fs.writeFileSync(at('data/record.json'), '{');
+  await start().apply('one');
+  await start().apply(undefined);
+  t.deepEqual([loads(), site()], [['one', 'one'], 'one\n']);
+});
+
+test('a render that prints nothing, fails, or prints without end leaves the file alone', async (t) => {
+  const { start, site, writeByHand } = machine();
+  writeByHand('old\n');
+  for (const [render, message] of [
+    ['false | cat; echo', 'render printed nothing'],
+    ['echo secret; exit 3', 'render failed (exit code 3)'],
+    ['yes', 'render failed (more than 16 MiB of output)'],
+    ['no-such-program', /^render failed \(exit code 127\): .*no-such-program.*not found$/],
+  ] as const)
+    await t.throwsAsync(start({ render }).apply('x'.repeat(200_000)), { message });
+  t.is(site(), 'old\n');
+  await start({ render: 'cat /dev/stdin' }).apply(1);
+  t.is(site(), '1\n');
+});
+
+test('the reason is the end of megabytes of error output, as one plain line', async (t) => {
+  const check = String.raw`yes | head -c 5000000 >&2; printf '\033[31mline 3\033[0m:\n\tunknown\n' >&2; exit 1`;
+  const { message } = await t.throwsAsync(machine({ check }).start().apply('one'));
+  t.regex(message, /^check failed \(exit code 1\): …[y ]+line 3: unknown$/);
+  t.true(message.length < 220);
+});
+
+test('a command that hangs is ended with its children, even if they ignore SIGTERM', async (t) => {
+  const { start, pid } = machine({ timeout: 2_000, check: `trap '' TERM; sleep 600 & echo $! >"$HERE/pid"; wait` });
+  await t.throwsAsync(start().apply('one'), { message: 'check failed (timed out after 2 s)' });
+  await ends(await pid());
+});
+
+test('only reload may leave a process running, and the agent does not wait for it', async (t) => {
+  const background = 'sleep 600 & echo $! >"$HERE/pid"';
+  const [checked, reloaded] = [machine({ check: background }), machine({ reload: background })];
+  await checked.start().apply('one');
+  await ends(await checked.pid());
+  await reloaded.start().apply('one');
+  const daemon = await reloaded.pid();
+  t.teardown(() => signalIfThere(daemon, 'SIGKILL'));
+  t.true(isAlive(daemon));
+});
+
+test('an attempt that is aborted during its reload restores the previous file before the next one begins', async (t) => {
+  const reload = `${load}; if grep -q slow "$QUORATE_FILE"; then echo $$ >"$HERE/pid"; sleep 600; fi`;
+  const { start, loads, pid } = machine({ reload });
+  const [agent, abort] = [start(), new AbortController()];
+  await agent.apply('good');
+  const slow = t.throwsAsync(agent.apply('slow', abort.signal), { message: 'reload failed (interrupted)' });
+  await pid();
+  abort.abort();
+  await Promise.all([slow, agent.apply('next')]);
+  t.deepEqual(loads(), ['good', 'slow', 'good', 'next']);
+});
+
+test('a symbolic link stays, even if its target does not exist yet', async (t) => {
+  const { start, at, file, read } = machine();
+  fs.mkdirSync(at('conf.d'));
+  fs.symlinkSync('../available/site.conf', file);
+  for (const data of ['one', 'two']) await start().apply(data);
+  t.is(read('available/site.conf'), 'two\n');
+  await start().apply(undefined);
+  t.deepEqual([fs.lstatSync(file).isSymbolicLink(), fs.existsSync(file)], [true, false]);
+});
+
+asRoot('mode and owner are kept unless the rule sets them, and changing them causes no reload', async (t) => {
+  const { start, file, loads, writeByHand } = machine();
+  const seen = () => [fs.statSync(file).mode & 0o777, fs.statSync(file).uid, fs.statSync(file).gid];
+  writeByHand('old\n', 0o600);
+  fs.chownSync(file, 1234, 5678);
+  await start().apply('one');
+  t.deepEqual(seen(), [0o600, 1234, 5678]);
+  await start({ mode: 0o640, owner: 'root:99' }).apply('one');
+  t.deepEqual([seen(), loads()], [[0o640, 0, 99], ['one']]);
+});
+
+test('a rule that cannot work on this machine is refused at the start', (t) => {
+  const { start, at, writeByHand } = machine();
+  writeByHand('');
+  for (const [rule, message] of [
+    [{ file: at('conf.d') }, /site\.v1\.file: .*conf\.d is not a regular file/],
+    [{ owner: 'no-such-user' }, /site\.v1\.owner: this machine has no user "no-such-user"/],
+    [{ owner: ':no-such-group' }, /has no group "no-such-group"/],
+  ] as const)
+    t.throws(() => start(rule), { code: 'invalid-config', message });
+});
