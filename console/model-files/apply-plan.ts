@@ -1,7 +1,7 @@
 /** Plans the writes that make the model match the files. Pure. */
 import { createHash } from 'node:crypto';
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
-import { configIdsOf } from '../../messaging/kinds/config.js';
+import { configIdsOf, typeOfConfig } from '../../messaging/kinds/config.js';
 import { findKind, type Spec } from '../../messaging/kinds/index.js';
 import { merge, patchBetween } from '../../messaging/model/patch.js';
 import { checkVersion } from '../../messaging/model/rules.js';
@@ -16,6 +16,7 @@ import { idFromName } from './made-id.js';
 import type { Manifest } from './manifests.js';
 import { byReferences, Planner } from './planner.js';
 import { keyOf } from './read-model.js';
+import { uncheckedTexts } from './unquoted.js';
 
 /** Quorate itself manages the tags with this prefix, so a file cannot change or remove them on an existing entity. */
 const reservedPrefix = 'quorate.';
@@ -94,6 +95,7 @@ class ApplyPlanning {
       try {
         this.#freeName(manifest, held);
         const step = held === undefined ? this.#create(manifest) : this.#update(manifest, held);
+        this.#noteUnquoted(manifest);
         if (step === null) continue;
         this.#planner.put(step.entity);
         this.#add(step);
@@ -157,6 +159,11 @@ class ApplyPlanning {
     this.#writes.push({ type: 'updated', kind, entity, before: holder, fields, version: holder.version });
   }
 
+  #noteUnquoted({ unquoted, spec }: Manifest): void {
+    const type = unquoted && this.#planner.get('configType', typeOfConfig({ spec }));
+    if (unquoted && type) this.#notes.push(...uncheckedTexts(unquoted, spec['data'], type, this.#rules));
+  }
+
   /** The entity as it is at this point of the plan, which may be under a temporary name. */
   #current(held: Entity): Entity {
     return this.#planner.get(held.kind, held.id) ?? held;
@@ -168,6 +175,7 @@ class ApplyPlanning {
     const given = this.#specOf(manifest, tags);
     const spec = this.#rules.checkNew({ kind, id: manifest.id, name, tags, spec: given });
     const entity = this.#planner.tryCreate({ kind, id, name, tags, spec });
+    this.#notes.push(...manifest.droppedTags.map((warning) => `${manifest.placeOf()}: ${warning}`));
     const fields = fieldChanges(null, { tags, spec: given });
     return { type: 'created', kind, entity, before: null, fields, version: undefined };
   }

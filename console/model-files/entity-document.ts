@@ -4,7 +4,7 @@
 
 import * as z from 'zod';
 import { QuorateError } from '../../messaging/errors.js';
-import { isJsonMap } from '../../messaging/kinds/document.js';
+import { isJsonMap, type JsonMap } from '../../messaging/kinds/document.js';
 import { merge, patchBetween } from '../../messaging/model/patch.js';
 import {
   type Entity,
@@ -15,9 +15,11 @@ import {
   specFields,
 } from '../../messaging/schemas/model.js';
 import { firstProblem, plainWords } from '../../messaging/util/schema-problem.js';
+import { applySetTag, withoutSetTag } from './key-tags.js';
 import { toYaml } from './serialize.js';
 import { asNumber, asText, specValues } from './spec-values.js';
 import { type YamlDocument, yamlDocuments, yamlError } from './typed-yaml.js';
+import { lookalikesIn, type UnquotedText } from './unquoted.js';
 
 /** One document of a file. Times set by the controllers (createdAt, updatedAt) are accepted and ignored. */
 const documentSchema = z.strictObject({
@@ -34,9 +36,14 @@ export type EntityDocument = Omit<z.infer<typeof documentSchema>, 'tags'> & {
   readonly tags?: Readonly<Record<string, string | null>>;
   /** The line at which the document begins; absent if it comes from flags. */
   readonly line?: number;
+  /** The unquoted texts in a config's data that resemble a boolean or a number; absent if there are none. */
+  readonly unquoted?: readonly UnquotedText[];
 };
 
-/** @throws QuorateError `invalid-config` with `where` and the problem. */
+/**
+ * Reads the text of an editor, in which each document is one entity.
+ * @throws QuorateError `invalid-config` with `where` and the problem.
+ */
 export function parseDocuments(source: string, where: string): readonly EntityDocument[] {
   try {
     return documentsIn(source, where);
@@ -47,7 +54,8 @@ export function parseDocuments(source: string, where: string): readonly EntityDo
 
 function documentsIn(source: string, where: string): readonly EntityDocument[] {
   const parsed: EntityDocument[] = [];
-  for (const { value, lineOf } of yamlDocuments(source, { hasRoles: true, isTyped: true })) {
+  for (const document of yamlDocuments(source, { hasRoles: true })) {
+    const { value, lineOf } = document;
     // A document is empty after a last `---`, for example.
     if (value === null) continue;
     if (!isJsonMap(value))
@@ -55,21 +63,41 @@ function documentsIn(source: string, where: string): readonly EntityDocument[] {
         remedy:
           'Write kind, id, name, tags and spec as keys. `quorate apply -f FILE` also reads lists and tables (CSV).',
       });
-    parsed.push(readDocument({ value, lineOf }, where));
+    parsed.push(readDocument(document, where));
   }
   if (parsed.length === 0) throw invalid(`${where} is empty`);
   return parsed;
 }
 
 /** @throws QuorateError `invalid-config` with `where`, the line and the problem. */
-export function readDocument({ value, lineOf }: YamlDocument, where: string): EntityDocument {
+export function readDocument({ value: given, lineOf, source }: YamlDocument, where: string): EntityDocument {
+  const value = isJsonMap(given) ? withoutEmptyMaps(given) : given;
+  // The validator would drop this key silently.
+  for (const part of ['tags', 'spec']) {
+    if (!isJsonMap(value) || !isJsonMap(value[part]) || !Object.hasOwn(value[part], '__proto__')) continue;
+    const message = `${where}:${lineOf([part, '__proto__'])}: ${part}: __proto__ cannot be used as a key`;
+    throw new QuorateError('invalid-config', message, { remedy: 'Choose another key.' });
+  }
   const result = documentSchema.safeParse(value, plainWords);
-  if (result.success) return Object.assign(typedFields(result.data), { line: lineOf() });
+  if (result.success) {
+    const unquoted = [...lookalikesIn(result.data.spec?.['data'])].flatMap(({ path, text }) => {
+      const whole = ['spec', 'data', ...path];
+      return source?.isUnquoted(whole) === true ? { path, text, place: `${where}:${lineOf(whole)}` } : [];
+    });
+    return Object.assign(typedFields(result.data), { line: lineOf() }, unquoted.length === 0 ? {} : { unquoted });
+  }
   const [issue] = result.error.issues;
   const unknownKey = issue?.code === 'unrecognized_keys' ? issue.keys.slice(0, 1) : [];
   const line = lineOf([...(issue?.path.map(String) ?? []), ...unknownKey]);
   const known = issue?.path[0] === 'kind' ? ` (${Object.keys(specFields).join(', ')})` : '';
   throw invalid(`${where}:${line}: ${firstProblem(result.error, 'the document')}${known}`);
+}
+
+/** Drops `tags` and `spec` if they are null, which is what YAML yields after the last line below the key is deleted. */
+function withoutEmptyMaps(value: JsonMap): JsonMap {
+  return Object.fromEntries(
+    Object.entries(value).filter(([key, each]) => each !== null || !['tags', 'spec'].includes(key)),
+  );
 }
 
 function typedFields({ tags, spec, ...rest }: z.infer<typeof documentSchema>): EntityDocument {
@@ -85,6 +113,24 @@ function invalid(message: string): QuorateError {
     remedy:
       'An entity is written as kind, id, name, tags and spec; `quorate model get KIND NAME` prints one in that form.',
   });
+}
+
+/**
+ * The tags that a file gives to a new entity, and a warning for each one that is dropped.
+ * @param set the set that the entity joins anyway
+ */
+export function tagsOfNew(
+  given: EntityDocument['tags'] = {},
+  set?: string,
+): { readonly tags: Record<string, string>; readonly warnings: readonly string[] } {
+  const warnings = Object.entries(given).flatMap(([key, value]) => {
+    if (value === null)
+      return `the tag ${key} has no value, and is dropped; quote it to keep a text such as "" or "null"`;
+    return key === applySetTag && value !== set
+      ? `the tag ${key} is dropped; only --applyset adds an entity to a set`
+      : [];
+  });
+  return { tags: merge({}, withoutSetTag(given)), warnings };
 }
 
 export function entityYaml(entity: Entity): string {

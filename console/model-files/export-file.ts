@@ -42,7 +42,13 @@ const headSchema = z.object({
   router: z.string().optional(),
   scope: z.string().optional(),
 });
-export type ExportHead = z.infer<typeof headSchema>;
+export type ExportHead = z.infer<typeof headSchema> & {
+  /** Keys of the file that this version does not read; absent if there are none. */
+  readonly ignoredKeys?: readonly string[];
+};
+
+/** The top-level keys of an export, and of the model that a router saves. */
+export const exportKeys: readonly string[] = [...Object.keys(headSchema.shape), 'entities', 'positionSha256'];
 
 export interface ExportFile {
   readonly head: ExportHead;
@@ -179,7 +185,8 @@ export function readHead(first: unknown, where: string): ExportHead {
   }
   const head = headSchema.safeParse(first, plainWords);
   if (!head.success) throw invalidImport(`${where}: ${firstProblem(head.error, 'the file')}`);
-  return head.data;
+  const ignoredKeys = Object.keys(isJsonMap(first) ? first : {}).filter((key) => !exportKeys.includes(key));
+  return ignoredKeys.length === 0 ? head.data : { ...head.data, ignoredKeys };
 }
 
 /**

@@ -18,3 +18,8 @@ export function withoutKeyTags<Value>(
 ): Readonly<Record<string, Value>> {
   return kind === 'router' ? Object.fromEntries(Object.entries(tags).filter(([tag]) => !keyTags.includes(tag))) : tags;
 }
+
+/** Drops the tag of a set, unless its value is null: a file may release an entity from its set. */
+export function withoutSetTag<Value>(tags: Readonly<Record<string, Value>>): Readonly<Record<string, Value>> {
+  return Object.fromEntries(Object.entries(tags).filter(([tag, value]) => tag !== applySetTag || value === null));
+}

@@ -11,11 +11,12 @@ import type { SchemaChecker, SchemaProblem } from '../../messaging/kinds/json-sc
 import { asText } from './spec-values.js';
 
 const name = z.preprocess(asText, z.string().min(1));
-const tags = z.record(z.string(), z.unknown()).nullish();
-export const configTypeSchema = z.looseObject({ name, tags, schema: z.unknown().optional() });
+/** `z.record` would drop the key `__proto__` before the import can report it. */
+export const tagsSchema = z.custom<JsonMap>(isJsonMap, 'must be a map of keys and values').nullish();
+export const configTypeSchema = z.looseObject({ name, tags: tagsSchema, schema: z.unknown().optional() });
 export const configSchema = z.looseObject({
   name,
-  tags,
+  tags: tagsSchema,
   configType: z.string().nullish(),
   data: z.unknown().optional(),
 });

@@ -16,8 +16,9 @@ import { merge } from '../../messaging/model/patch.js';
 import { entityIdSchema } from '../../messaging/schemas/model.js';
 import { firstProblem, plainWords } from '../../messaging/util/schema-problem.js';
 import { invalidImport } from './invalid-import.js';
+import { applySetTag } from './key-tags.js';
 import { isCutOff, madeFrom } from './made-id.js';
-import { configSchema, configTypeSchema, OpenZitiConfigs } from './openziti-configs.js';
+import { configSchema, configTypeSchema, OpenZitiConfigs, tagsSchema } from './openziti-configs.js';
 import { type RouterPolicy, RouterRoles } from './openziti-routers.js';
 import type { Remark, Source, Wanted } from './source.js';
 import { asNumber, asText, asTruth } from './spec-values.js';
@@ -28,7 +29,7 @@ const strings = z
   .transform((given) => given ?? []);
 const text = z.preprocess(asText, z.string());
 const truth = z.preprocess(asTruth, z.boolean().nullish());
-const named = { name: text.pipe(z.string().min(1)), tags: z.record(z.string(), z.unknown()).nullish() };
+const named = { name: text.pipe(z.string().min(1)), tags: tagsSchema };
 const semantic = z.enum(['AnyOf', 'AllOf']);
 
 const identitySchema = z.looseObject({
@@ -189,7 +190,7 @@ class Translation {
         "OpenZiti's exporter omits the cost of routers, so it is 0: set it with `quorate model update router NAME --set cost=N`",
       );
     return {
-      mayWidenAccess: this.#list('postureChecks', z.unknown()).length > 0 ? true : undefined,
+      mayWidenAccess: this.#mayWidenAccess() ? true : undefined,
       mayLoseConfigs: true,
       title: 'an export of OpenZiti',
       wanted: this.#wanted,
@@ -285,10 +286,14 @@ class Translation {
       const spec = { type, semantic: how, identityRoles, serviceRoles, routerRoles: [...routers.roles] };
       this.#take('policy', id, name, policy.tags, spec);
     }
-    if (this.#list('postureChecks', z.unknown()).length > 0)
+    if (this.#mayWidenAccess())
       this.#notes.push(
         'the file has posture checks, but OpenZiti does not export which policies require them: the imported policies may grant more access than before',
       );
+  }
+
+  #mayWidenAccess(): boolean {
+    return this.#list('postureChecks', z.unknown()).length > 0 && this.#wanted.some(({ kind }) => kind === 'policy');
   }
 
   #routerRoles(): RouterRoles {
@@ -394,7 +399,8 @@ class Translation {
     const dropped: string[] = [];
     for (const [key, value] of Object.entries(tags)) {
       const text = typeof value === 'object' ? JSON.stringify(value) : String(value);
-      const fits = tagKeyPattern.test(key) && key !== '__proto__' && text.length <= tagValueLengthMax;
+      const fits =
+        tagKeyPattern.test(key) && key !== '__proto__' && key !== applySetTag && text.length <= tagValueLengthMax;
       if (value === null) continue;
       if (fits && !/\p{Cc}/u.test(text) && text.isWellFormed() && Object.keys(taken).length < 64) taken[key] = text;
       else dropped.push(key);

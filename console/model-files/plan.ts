@@ -10,7 +10,7 @@ import { referencesOf } from '../../messaging/model/rules.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { EntityRules } from './entity-rules.js';
 import { invalidImport } from './invalid-import.js';
-import { withoutKeyTags } from './key-tags.js';
+import { withoutKeyTags, withoutSetTag } from './key-tags.js';
 import { byReferences, Planner } from './planner.js';
 import type { AnySource, Remark, Wanted } from './source.js';
 
@@ -266,7 +266,10 @@ export function isSame({ entity, kind, name, tags, spec }: Wanted, held: Entity)
     (entity.version === held.version && entity.createdAt === held.createdAt && entity.updatedAt === held.updatedAt);
   // Compare only the given fields: the existing entity also has defaults, and perhaps fields from a newer version.
   const hasSameFields = Object.keys(spec).every((field) => isSameJson(spec[field], held.spec[field]));
-  const hasSameTags = isSameJson(withoutKeyTags(kind, tags), withoutKeyTags(kind, held.tags));
+  const hasSameTags = isSameJson(
+    withoutSetTag(withoutKeyTags(kind, tags)),
+    withoutSetTag(withoutKeyTags(kind, held.tags)),
+  );
   return hasSameStamps && name === held.name && hasSameTags && hasSameFields;
 }
 

@@ -104,7 +104,7 @@ function wantedOf(entity: Entity): Wanted {
 }
 
 function sourceOfExport(head: ExportHead, wanted: Iterable<Wanted>): AnySource {
-  const { cluster, position, exportedAt, entitiesSha256, router, scope } = head;
+  const { cluster, position, exportedAt, entitiesSha256, router, scope, ignoredKeys = [] } = head;
   const what = router === undefined ? 'an export of' : `router ${router}'s saved model of`;
   const part = `it contains only the part of the model that concerns ${router}: import the files of the other routers too, and this one again if a policy was refused`;
   return {
@@ -112,7 +112,7 @@ function sourceOfExport(head: ExportHead, wanted: Iterable<Wanted>): AnySource {
     wanted,
     leftOut: [],
     changed: [],
-    notes: scope === 'own' ? [part] : [],
+    notes: [...(scope === 'own' ? [part] : []), ...ignoredKeys.map((key) => `the key "${key}" is ignored`)],
     isPart: scope === 'own',
     entitiesSha256,
   };

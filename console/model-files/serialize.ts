@@ -4,7 +4,7 @@
  */
 import { Document, type ScalarTag, visit } from 'yaml';
 import { escapedDocument, leftUnescaped } from '../../messaging/util/escapes.js';
-import { inTypographicQuotes } from './typed-yaml.js';
+import { inTypographicQuotes } from './yaml-checks.js';
 
 export function toJson(value: unknown, indent?: number): string {
   return escapedDocument(JSON.stringify(value, null, indent));

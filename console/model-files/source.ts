@@ -1,5 +1,6 @@
 /** The contents of a file that is to be imported, whatever its format. */
-import { usesConfigs } from '../../messaging/kinds/config.js';
+import { configIdsOf, usesConfigs } from '../../messaging/kinds/config.js';
+import { withoutField } from '../../messaging/kinds/kind.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 
 /** An entity that the import must create. */
@@ -31,6 +32,8 @@ export interface Remark {
 export interface Source<Entities extends Iterable<Wanted> = readonly Wanted[]> {
   /** Description of the file for the operator. */
   readonly title: string;
+  /** For a table with a column `configs`, the note which says that the column is imported. */
+  readonly configsNote?: string | undefined;
   /** The entities, in the order of the file. */
   readonly wanted: Entities;
   /** The same entities by kind, each in the order of their ids. Absent if `wanted` is small enough to be sorted. */
@@ -72,4 +75,23 @@ export function withoutConfigs(source: AnySource): AnySource {
     if (configs !== undefined) changed.push({ kind, name, why: `without its configs: ${why}` });
   }
   return Object.assign({}, source, { wanted, leftOut, changed });
+}
+
+/**
+ * Ignores a table's column `configs` if none of its cells names a config, because the column then has another meaning.
+ * @param readConfigs reads the configs of the model, in pages
+ */
+export async function withoutUnrelatedConfigs(
+  source: AnySource,
+  readConfigs: () => AsyncIterable<readonly Entity[]>,
+): Promise<AnySource> {
+  const rows = source.configsNote === undefined ? [] : [...source.wanted];
+  const named = new Set(rows.flatMap(configIdsOf));
+  if (named.size === 0 || rows.some(({ kind }) => kind === 'config')) return source;
+  for await (const page of readConfigs())
+    if (page.some(({ id, name }) => named.has(id) || named.has(name))) return source;
+  const wanted = rows.map((row) => ({ ...row, spec: withoutField(row.spec, 'configs') }));
+  const note = 'the column "configs" is ignored, because it names no config; if it should, create the configs first';
+  const notes = source.notes.filter((each) => each !== source.configsNote);
+  return { ...source, wanted, notes: [...notes, note] };
 }

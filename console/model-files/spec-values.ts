@@ -28,9 +28,7 @@ export function specValue(field: string, given: unknown): unknown {
 }
 
 export function specValues(spec: Readonly<Record<string, unknown>>): Record<string, unknown> {
-  const typed: Record<string, unknown> = {};
-  for (const [field, value] of Object.entries(spec)) typed[field] = specValue(field, value);
-  return typed;
+  return Object.fromEntries(Object.entries(spec).map(([field, value]) => [field, specValue(field, value)]));
 }
 
 const truths: ReadonlyMap<string, boolean> = new Map([

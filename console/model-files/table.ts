@@ -6,9 +6,11 @@
 import { documentFields, specFields } from '../../messaging/schemas/model.js';
 import { formulaError, type Row, readRows, textIn } from './csv.js';
 import { invalidImport } from './invalid-import.js';
+import { applySetTag } from './key-tags.js';
 import { idFromName, idLengthMax, isCutOff, isIdOf } from './made-id.js';
 import type { Remark, Source, Wanted } from './source.js';
 import { specValue, typeOfField } from './spec-values.js';
+import { isFooterName, isTotal } from './table-footer.js';
 import { columnsOf, findHeader, type Header, type Meaning, separators } from './table-header.js';
 import { repeatedJsonKey } from './typed-json.js';
 
@@ -50,11 +52,17 @@ class Table {
   readonly #untitledRows: number[] = [];
   /** Rows with a line break in a cell that is not imported. */
   readonly #longRows: number[] = [];
+  /** Rows with a text such as `#N/A`. */
+  readonly #formulaRows: number[] = [];
+  /** Rows with a cell in the column `configs`, although their kind has no configs. */
+  readonly #configlessRows: number[] = [];
+  /** Rows with the tag of a set. */
+  readonly #memberRows: number[] = [];
   /** The first row with the most cells, and the fewest cells of any row. */
   #widest: Row | null = null;
   #cellsMin = Number.POSITIVE_INFINITY;
-  /** The first row of a trailing group of rows that look like totals or remarks instead of entities. */
-  #footer: { readonly line: number; readonly name: string } | null = null;
+  /** Index in `#wanted` of the first row of a trailing group that looks like totals or remarks instead of entities. */
+  #footer: number | null = null;
   #lastLine: number;
 
   constructor(header: Header, where: string, kind: string | undefined) {
@@ -98,7 +106,7 @@ class Table {
       'kind' | 'id' | 'name',
       string | undefined
     >;
-    const tags: Record<string, string> = {};
+    const tags = new Map<string, string>();
     const spec: Record<string, unknown> = {};
     for (const [at, meaning] of this.#header.meanings.entries()) {
       const text = textIn(cells[at]);
@@ -109,12 +117,18 @@ class Table {
           `${JSON.stringify(text)} contains a line break or a control character`,
           'Write it in one line.',
         );
-      if (meaning.what !== 'field' || typeOfField(meaning.field) === 'text') this.#refuseSpoilt(cells[at] ?? '', line);
-      if (meaning.what === 'tag') tags[meaning.key] = text;
+      if (meaning.what !== 'field' || typeOfField(meaning.field) === 'text')
+        this.#checkSpoilt(cells[at] ?? '', meaning, line);
+      if (meaning.what === 'tag') tags.set(meaning.key, text);
       else if (meaning.what === 'field') spec[meaning.field] = this.#value(meaning.field, text, line);
       else given[meaning.what] = text;
     }
-    this.#add(line, given, tags, spec);
+    if (tags.delete(applySetTag)) this.#memberRows.push(line);
+    if ('configs' in spec && specFields[kindCalled(given.kind) ?? '']?.['configs'] === undefined) {
+      delete spec['configs'];
+      this.#configlessRows.push(line);
+    }
+    this.#add(line, given, Object.fromEntries(tags), spec);
     this.#noteShape({ line, cells }, given.name ?? given.id ?? '');
   }
 
@@ -137,8 +151,8 @@ class Table {
       );
   }
 
-  /** Rejects a cell whose value a spreadsheet has replaced with a rounded number or a formula error. */
-  #refuseSpoilt(cell: string, line: number): void {
+  /** Finds a cell whose value a spreadsheet has replaced with a rounded number or a formula error. */
+  #checkSpoilt(cell: string, { what }: Meaning, line: number): void {
     const keep = `If it is correct, write '${cell}.`;
     if (roundedNumber.test(cell))
       this.#refuse(
@@ -146,8 +160,15 @@ class Table {
         `"${cell}" looks like a long number that a spreadsheet has rounded`,
         `Format the column as text, and enter the value again. ${keep}`,
       );
-    if (formulaError.test(cell))
+    if (!formulaError.test(cell)) return;
+    if (what !== 'tag' && what !== 'field' && !this.#isExport())
       this.#refuse(line, `"${cell}" is the error of a formula in a spreadsheet`, `Correct the cell. ${keep}`);
+    if (this.#formulaRows.at(-1) !== line) this.#formulaRows.push(line);
+  }
+
+  /** Whether the table begins as an export does. Version 0.2.0 exported texts such as `#N/A` without an apostrophe. */
+  #isExport(): boolean {
+    return this.#header.titles.slice(0, 3).join() === 'kind,id,name';
   }
 
   /** Records the properties of a row that can be checked only by comparison with the other rows. */
@@ -162,7 +183,7 @@ class Table {
     const standsApart = this.#footer !== null || line > this.#lastLine + 1;
     const isRemark = standsApart && titles.length > 1 && filled.length === 1 && name.includes(' ');
     const saysKind = meanings.some((meaning) => meaning?.what === 'kind');
-    this.#footer = !saysKind && (isRemark || footerName.test(name)) ? (this.#footer ?? { line, name }) : null;
+    this.#footer = !saysKind && (isRemark || isFooterName(name)) ? (this.#footer ?? this.#wanted.length - 1) : null;
     this.#lastLine = line + cells.join('').split('\n').length - 1;
   }
 
@@ -200,7 +221,8 @@ class Table {
     if (cells.every((cell) => /^\s*(?:[-=]{2,}\s*)?$/.test(cell)))
       this.#refuse(line, 'this row looks like a ruled line, which a table cannot have', 'Delete the row.');
     const opened = cells.findIndex((cell) => /^[“„][^“”]*$/.test(cell));
-    if (opened >= 0 && cells.slice(opened + 1).some((cell) => /^[^“„]*[“”]$/.test(cell)))
+    const isIntact = this.#isExport() && cells.length === this.#header.titles.length;
+    if (opened >= 0 && !isIntact && cells.slice(opened + 1).some((cell) => /^[^“„]*[“”]$/.test(cell)))
       this.#refuse(line, 'typographic quotes do not keep a cell together', 'Replace them with straight quotes: ".');
     if (others.some((cell) => cell.trim() !== '')) return;
     if (/^(?:#\s|\/\/|```)/.test(first))
@@ -306,13 +328,22 @@ class Table {
     return value;
   }
 
-  source(): TableSource {
-    if (this.#footer !== null)
+  /** Refuses the last rows if they are totals or remarks. Returns the lines of those that only have the name of a total. */
+  #checkFooter(): readonly number[] {
+    if (this.#footer === null) return [];
+    const [above, footer] = [this.#wanted.slice(0, this.#footer), this.#wanted.slice(this.#footer)];
+    const stray = footer.find((row) => !isFooterName(row.name) || isTotal(row, above));
+    if (stray !== undefined)
       this.#refuse(
-        this.#footer.line,
-        `"${this.#footer.name}" looks like a total or a note below the table`,
+        stray.line ?? 0,
+        `"${stray.name}" looks like a total or a note below the table`,
         'Delete the row. If it is an entity, move it up, or add a column `kind`.',
       );
+    return footer.map(({ line = 0 }) => line);
+  }
+
+  source(): TableSource {
+    const totals = this.#checkFooter();
     // Some programs end every row with a separator. If only some rows have extra cells, their cells have probably
     // shifted.
     if (this.#widest !== null && this.#widest.cells.length > this.#cellsMin)
@@ -328,6 +359,13 @@ class Table {
         .map((title) => `column "${title}" is ignored; to import it as a tag, rename it to tags.${title}`),
       ...linesNote('a cell is ignored, because its column has no title', this.#untitledRows),
       ...linesNote('a quoted cell continues in the next lines, which are not rows of their own', this.#longRows),
+      ...linesNote('the row is read as an entity; if it is the total of the rows above, delete it', totals),
+      ...linesNote('a cell looks like the error of a formula, and is read as text', this.#formulaRows),
+      ...linesNote(
+        'the column "configs" is ignored, because only routers and services have configs',
+        this.#configlessRows,
+      ),
+      ...linesNote(`the tag ${applySetTag} is ignored; only --applyset adds an entity to a set`, this.#memberRows),
       ...linesNote('the header is repeated, and skipped', this.#repeatedHeaders),
       ...linesNote('there are fewer cells than columns, so the last columns are read as empty', this.#shortRows),
       ...linesNote(
@@ -335,19 +373,17 @@ class Table {
         this.#widest !== null && this.#wanted.length === 1 ? [this.#widest.line] : [],
       ),
     ];
-    const columns = titles.flatMap((title, at) => {
-      const meaning = meanings[at] ?? null;
-      if (meaning === null) return [];
-      const what =
-        meaning.what === 'field' ? meaning.field : meaning.what === 'tag' ? `tag ${meaning.key}` : meaning.what;
-      return [`column "${title}" is imported as ${what}`];
-    });
+    const columns = meanings.map(
+      (meaning, at) => meaning && `column "${titles[at]}" is imported as ${wordsFor(meaning)}`,
+    );
     return {
       title: `a table, separated by ${separators[separator]}, with its header in line ${line}`,
+      configsNote:
+        columns[meanings.findIndex((each) => each?.what === 'field' && each.field === 'configs')] ?? undefined,
       wanted: this.#wanted,
       leftOut: [],
       changed: this.#changed,
-      notes: [...columns, ...warnings],
+      notes: [...columns.filter((note) => note !== null), ...warnings],
       warnings,
       entitiesSha256: null,
     };
@@ -356,6 +392,10 @@ class Table {
   #refuse(line: number, problem: string, remedy: string): never {
     throw invalidImport(`${this.#where}: line ${line}: ${problem}`, remedy);
   }
+}
+
+function wordsFor(meaning: Meaning): string {
+  return meaning.what === 'field' ? meaning.field : meaning.what === 'tag' ? `tag ${meaning.key}` : meaning.what;
 }
 
 const linesNamedMax = 10;
@@ -368,13 +408,6 @@ function linesNote(what: string, lines: readonly number[]): readonly string[] {
 
 /** Matches the notation in which spreadsheets save numbers of more than eleven digits, such as serial numbers. */
 const roundedNumber = /^\d[.,]\d+E\+\d\d$/;
-
-/**
- * Matches the usual labels of a spreadsheet's totals row, and the row count that a database prints. A router may also
- * have such a name.
- */
-const footerName =
-  /^(?:(?:grand |sub)?(?:totals?|sum|summe|gesamt(?:summe|ergebnis)?)(?::.*| \(.*\))?|\(\d+ rows?\b.*\))$/i;
 
 function isTypedValue(meaning: Meaning | null, cell = ''): boolean {
   if (meaning?.what === 'kind') return kindCalled(cell) !== undefined;

@@ -9,25 +9,17 @@
  */
 import {
   Composer,
-  type Document,
   type DocumentOptions,
-  isAlias,
-  isMap,
-  isNode,
-  isPair,
-  isScalar,
-  isSeq,
   LineCounter,
-  type Node,
   type ParseOptions,
   Parser,
-  type Scalar,
   type ScalarTag,
   type SchemaOptions,
-  visit,
 } from 'yaml';
 import { type ErrorCode, QuorateError } from '../../messaging/errors.js';
-import { roleInComment } from './yaml-roles.js';
+import { checkDocument, quoteRoles, YamlProblem, type YamlWarning } from './yaml-checks.js';
+import { readDataScalars } from './yaml-data.js';
+import { YamlSource } from './yaml-source.js';
 
 const scalar = (name: string, test: RegExp, resolve: (source: string) => unknown): ScalarTag => ({
   tag: `tag:yaml.org,2002:${name}`,
@@ -51,32 +43,19 @@ const options: ParseOptions & DocumentOptions & SchemaOptions = {
   schema: 'failsafe',
   customTags: exactScalars,
   merge: true,
-  // The library's check compares each key with all others, which takes a minute for 30,000 keys. `refuseMisleading`
+  // The library's check compares each key with all others, which takes a minute for 30,000 keys. `checkDocument`
   // finds duplicate keys with a set instead.
   uniqueKeys: false,
   logLevel: 'silent',
 };
 
-/** Maximum number of aliases in a document. It is limited because the library searches all anchors for each alias. */
-const aliasesMax = 10_000;
-
-/** A text that is not valid YAML, or that YAML would read differently from what its author probably meant. */
-export class YamlProblem extends Error {
-  override readonly name = 'YamlProblem';
-  readonly line: number;
-  readonly remedy: string;
-
-  constructor(line: number, message: string, remedy = 'Correct the line that is named.') {
-    super(message);
-    this.line = line;
-    this.remedy = remedy;
-  }
-}
-
 export interface YamlDocument {
   readonly value: unknown;
   /** Line of the value at this path of keys, or of the nearest value that contains it. */
   lineOf(path?: readonly string[]): number;
+  /** How the values were written. Absent if the document was not read by the YAML parser. */
+  readonly source?: YamlSource | undefined;
+  readonly warnings?: readonly YamlWarning[];
 }
 
 export interface YamlOptions {
@@ -87,16 +66,14 @@ export interface YamlOptions {
    * unquoted one is rejected.
    */
   readonly hasRoles?: boolean;
-  /** True if a person may have written the text. Typographic quotes around a value are then rejected. */
-  readonly isTyped?: boolean;
-  /** True if the whole text is part of a config's data. */
-  readonly isData?: boolean;
+  /** Set if the whole text is part of this field: a config's data, or a schema. */
+  readonly within?: string | undefined;
 }
 
 /** Reads one document after the other, so that a large file is never held as a tree. @throws YamlProblem */
 export function* yamlDocuments(
   text: string,
-  { texts = false, hasRoles = false, isTyped = false, isData = false }: YamlOptions = {},
+  { texts = false, hasRoles = false, within }: YamlOptions = {},
 ): Generator<YamlDocument> {
   const lines = new LineCounter();
   const lineAt = (offset = 0): number => Math.max(1, lines.linePos(offset).line);
@@ -109,11 +86,14 @@ export function* yamlDocuments(
       const [error] = document.errors;
       if (error !== undefined) {
         const reason = error.code === 'RESOURCE_EXHAUSTION' ? nestedTooDeeply : error.message;
-        throw new YamlProblem(lineAt(error.pos[0]), `not valid YAML: ${reason}`, remedyOfSyntax(text, hasRoles));
+        throw new YamlProblem(lineAt(error.pos[0]), `not valid YAML: ${reason}`, remedyOfSyntax(text, hasRoles), true);
       }
-      refuseMisleading(document, { text: hasRoles ? text : null, isTyped }, lineAt);
-      if (isData || (hasRoles && mayHaveData)) readJsonNumbers(document, isData);
-      yield { value: document.toJS({ reviver }), lineOf: (path = []) => lineAt(offsetOf(document, path)) };
+      const { aliased, warnings } = checkDocument(document, hasRoles ? text : null, lineAt);
+      if (within !== undefined || (hasRoles && mayHaveData)) readDataScalars(document, within, lineAt);
+      const source = new YamlSource(document.contents, aliased);
+      // The library limits how often an anchor is used. `checkDocument` has limited the size of the result instead.
+      const value: unknown = document.toJS({ reviver, maxAliasCount: -1 });
+      yield { value, lineOf: (path = []) => lineAt(source.offsetOf(path)), source, warnings };
     }
   } catch (error) {
     if (error instanceof YamlProblem || !(error instanceof Error)) throw error;
@@ -144,195 +124,6 @@ export function parseYaml(text: string, given: YamlOptions = {}): unknown {
 
 function numbersAsText(_key: unknown, value: unknown): unknown {
   return typeof value === 'number' || typeof value === 'boolean' ? String(value) : value;
-}
-
-const jsonNumber = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
-
-/**
- * Converts plain scalars that are valid JSON numbers into numbers, within a config's data or a schema. A number that is
- * too large to be represented exactly stays a string.
- */
-function readJsonNumbers(document: Document.Parsed, isData: boolean): void {
-  visit(document, {
-    Scalar(key, node, ancestors) {
-      const { type, value, tag } = node;
-      if (key === 'key' || type !== 'PLAIN' || tag !== undefined || typeof value !== 'string') return;
-      if (!jsonNumber.test(value) || Math.abs(Number(value)) > Number.MAX_SAFE_INTEGER) return;
-      const isWithin = ancestors
-        .slice(0, -1)
-        .some(
-          (each) => isPair(each) && isScalar(each.key) && (each.key.value === 'data' || each.key.value === 'schema'),
-        );
-      if (isData || isWithin) node.value = Number(value);
-    },
-  });
-}
-
-function offsetOf(document: Document.Parsed, path: readonly string[]): number {
-  let node: unknown = document.contents;
-  let offset = document.contents?.range[0];
-  for (const key of path) {
-    const item = isSeq(node) ? node.items[Number(key)] : undefined;
-    if (isMap(item) || isSeq(item) || isScalar(item)) {
-      offset = item.range?.[0] ?? offset;
-      node = item;
-      continue;
-    }
-    const pair = isMap(node) ? node.items.find((each) => isScalar(each.key) && each.key.value === key) : undefined;
-    if (pair === undefined) break;
-    offset = isScalar(pair.key) ? pair.key.range?.[0] : offset;
-    node = pair.value;
-  }
-  return offset ?? 0;
-}
-
-const quoteRoles =
-  'Quote values that begin with # or @, as in ["#public", "@web"]. If it is a comment, write a space after the #.';
-
-const readAsComment = (word: string): string => `YAML reads ${word} as a comment, not as a value`;
-
-/** The supported YAML tags. Others, such as `!!binary` and `!!set`, produce values that JSON cannot represent. */
-const knownTag = /^(?:!|tag:yaml\.org,2002:(?:str|int|float|bool|null|map|seq|merge))$/;
-
-/** Matches text in the typographic quotes of a word processor, which YAML treats as ordinary characters. */
-export const inTypographicQuotes = /^[“”„‘‚].*[“”‘’]$/su;
-
-/**
- * Rejects duplicate keys, aliases without an anchor, and unknown YAML tags. If `text` is given, it also rejects values
- * that YAML has read as comments.
- */
-function refuseMisleading(
-  document: Document.Parsed,
-  { text, isTyped }: { readonly text: string | null; readonly isTyped: boolean },
-  lineAt: (offset?: number) => number,
-): void {
-  const isJson = (isMap(document.contents) || isSeq(document.contents)) && document.contents.flow === true;
-  const anchors = new Map<string, Node>();
-  /**
-   * Anchors on the values of an entity's tags that no alias refers to. Such an anchor, as in `firm: &co Ltd`, was
-   * probably meant as text.
-   */
-  const unusedOnTags = new Map<string, Node>();
-  let aliases = 0;
-  const problem = (node: Node, message: string, remedy?: string): YamlProblem =>
-    new YamlProblem(lineAt(node.range?.[0]), message, remedy);
-  visit(document, {
-    Pair(_key, pair) {
-      const lost = text === null ? undefined : roleInComment(pair, text);
-      if (lost !== undefined) throw new YamlProblem(lineAt(lost.offset), readAsComment(lost.role), quoteRoles);
-    },
-    Node(key, node, ancestors) {
-      if (isAlias(node)) {
-        const anchor = anchors.get(node.source);
-        aliases += 1;
-        unusedOnTags.delete(node.source);
-        if (anchor === undefined)
-          throw problem(
-            node,
-            `*${node.source} refers to no anchor in this document`,
-            'An anchor is not visible beyond the next `---`: write the value out. Quote a text that begins with *.',
-          );
-        if (ancestors.includes(anchor)) throw problem(node, `*${node.source} refers to a value that contains it`);
-        if (aliases > aliasesMax)
-          throw problem(node, `a document may have at most ${aliasesMax} aliases`, 'Split the document.');
-        return;
-      }
-      if (node.anchor !== undefined) anchors.set(node.anchor, node);
-      if (node.anchor !== undefined && text !== null && isScalar(node) && node.type === 'PLAIN' && isTag(ancestors))
-        unusedOnTags.set(node.anchor, node);
-      if (node.tag !== undefined && !knownTag.test(node.tag)) {
-        const tag = node.tag.replace('tag:yaml.org,2002:', '!!');
-        throw problem(node, `the tag ${tag} is not supported`, 'Remove it, or quote a text that begins with !.');
-      }
-      if (isScalar(node) && node.type === 'PLAIN') {
-        const mistake = mistakeInPlain(node, { isJson, isTyped });
-        if (mistake !== undefined) throw problem(node, ...mistake);
-        // The library would turn the key `null` into an empty text.
-        if (key === 'key') node.value ??= node.source;
-      }
-      const alone = isMap(node) && node.flow === true ? node.items.find(({ value }) => value === null)?.key : undefined;
-      if (isNode(alone))
-        throw problem(
-          alone,
-          `YAML reads ${isScalar(alone) ? JSON.stringify(alone.source) : 'a value in double braces'} as a key without a value`,
-          'Write a space after each colon, as in {cost: 5}. Quote a text that contains a comma or braces.',
-        );
-      const twice = repeatedKey(node);
-      if (twice !== undefined)
-        throw problem(twice, `the key ${JSON.stringify(twice.toString())} is given twice`, 'Remove one of them.');
-      const isValue = key === 'value' || (typeof key === 'number' && !isPair(node));
-      const lost = text !== null && isValue ? commentForValue(node, text, isTag(ancestors)) : undefined;
-      if (lost !== undefined) throw problem(node, readAsComment(lost), quoteRoles);
-    },
-  });
-  for (const [name, node] of unusedOnTags)
-    throw problem(
-      node,
-      readAsAnchor(name),
-      'Quote a text that begins with &. If it is an anchor, remove it: nothing refers to it.',
-    );
-}
-
-const readAsAnchor = (name: string): string => `YAML reads &${name} as an anchor, not as a value`;
-
-/**
- * Whether the node is in the `tags` map of an entity. The value of such a tag is a string, even if it looks like a
- * number.
- */
-function isTag(ancestors: readonly unknown[]): boolean {
-  const owner = ancestors.at(-3);
-  return isPair(owner) && isScalar(owner.key) && owner.key.value === 'tags';
-}
-
-/** The problem and its remedy, if a value without quotes is probably not what its author meant. */
-function mistakeInPlain(
-  { source = '', anchor }: Scalar,
-  { isJson, isTyped }: { readonly isJson: boolean; readonly isTyped: boolean },
-): readonly [string, string] | undefined {
-  if (source === '' && anchor !== undefined) return [readAsAnchor(anchor), 'Quote a text that begins with &.'];
-  if (isJson && /(?:^|\s)\/[/*]/.test(source))
-    return ['JSON cannot have comments', 'Remove the comment, or quote the text.'];
-  if (isTyped && inTypographicQuotes.test(source))
-    return [
-      `${source} has typographic quotes, which would become part of the text`,
-      'Replace them with straight quotes. To keep them, put straight quotes around them.',
-    ];
-  return undefined;
-}
-
-function repeatedKey(node: Node): Node | undefined {
-  const seen = new Set<string>();
-  for (const { key } of isMap(node) ? node.items : []) {
-    if (!isScalar(key) || key.source === '<<') continue;
-    if (seen.has(String(key.value))) return key;
-    seen.add(String(key.value));
-  }
-  return undefined;
-}
-
-/** How much text after a value is searched for its comment. */
-const commentLengthMax = 300;
-
-/**
- * Matches an indented next line that contains only roles. It does not match a commented-out key, which ends with a
- * colon or has a value.
- */
-const rolesInNextLine = /^[ \t]*\n[ \t]+(#[\w.:-]*[\w.-])(?:[ \t,]+[#@][\w.:-]+)*[ \t,]*(?:\n|$)/;
-
-/**
- * Finds a comment that was probably meant as the value or as part of it: `roles: #db`, `name: Room #12`, or `#db`
- * within brackets.
- */
-function commentForValue(node: Node, text: string, isText: boolean): string | undefined {
-  const [start = 0, end = 0] = node.range ?? [];
-  if (isScalar(node)) {
-    if (node.type !== 'PLAIN') return undefined;
-    const rest = text.slice(end, end + commentLengthMax);
-    if (node.source === '') return (/^[ \t]*(#[@"']?[\p{L}\w][^\s,]*)/u.exec(rest) ?? rolesInNextLine.exec(rest))?.[1];
-    return isText || typeof node.value === 'string' ? /^[ \t]+(#\d\S*)/.exec(rest)?.[1] : undefined;
-  }
-  if (isAlias(node) || isMap(node) || node.flow !== true) return undefined;
-  return /[[,]\s+(#[\w.:-]+)[ \t]*[,\n]/.exec(text.slice(start, end).replaceAll(/"[^"\n]*"|'[^'\n]*'/g, 'x'))?.[1];
 }
 
 /** Converts a YAML problem into an error for the operator. `where` names the file. */

@@ -286,7 +286,7 @@ function changedSince({ entity, type, by, index }: ChangeRow, meta: ModelMeta): 
     'version-mismatch',
     `the ${entity.kind} ${entity.name} was ${type} after that change, by ${by} at ${at}`,
     {
-      remedy: `Undo the later change first (\`quorate model undo ${at}\`), or overwrite it with --overwrite.`,
+      remedy: `Undo the later change of this ${entity.kind} first (\`quorate model undo ${at} --only\`), or overwrite it with --overwrite.`,
     },
   );
 }

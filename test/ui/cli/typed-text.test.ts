@@ -95,7 +95,6 @@ test('YAML that would be misread is refused with its line', (t) => {
     ['tags: {site: Berlin, Mitte}', /^f:1: YAML reads "Mitte" as a key without a value/],
     ['spec:\n  data:\n    host: {{ host }}', /^f:3: YAML reads a value in double braces as a key/],
     ['tags:\n  firm: &co', /^f:2: YAML reads &co as an anchor/],
-    ['name: “web”', /^f:1: “web” has typographic quotes/],
     ['{"spec": {"data": {\n"listen": 80 // port\n}}}', /^f:2: JSON cannot have comments/],
     ['spec:\n  data: {a: !!binary aGk=}', /^f:2: the tag !!binary is not supported/],
     ['kind,name\nrouter,a', /^f:1: this is not one entity/],
@@ -103,13 +102,11 @@ test('YAML that would be misread is refused with its line', (t) => {
     ['name: Room #12', /^f:1: YAML reads #12 as a comment/],
     ['tags:\n  note: Room #12 east', /^f:2: YAML reads #12 as a comment/],
     ['tags:\n  room: 5 #12', /^f:2: YAML reads #12 as a comment/],
-    ['tags:\n  firm: &co 24', /^f:2: YAML reads &co as an anchor/],
-    ['tags:\n  firm: &co Ltd', /^f:2: YAML reads &co as an anchor/],
     ['name: a\ntags: &t {}\n---\nname: b\ntags: *t', /^f:5: \*t refers to no anchor/],
     ['spec: &s { a: *s }', /^f:1: \*s refers to a value that contains it/],
     ['name: a\nname: b', /^f:2: the key "name" is given twice/],
     ['name: !secret a', /^f:1: the tag !secret is not supported/],
-    [`a0: &a0 x\n${bomb}`, /^f:1: .*alias count/],
+    [`a0: &a0 x\n${bomb}`, /^f:\d+: the aliases of the document stand for more than 64 MiB/],
     [`spec: ${'['.repeat(20_000)}`, /^f:1: /],
   ] as const)
     t.throws(() => parseDocuments(text, 'f'), { code: 'invalid-config', message }, text.slice(0, 80));

@@ -1,9 +1,10 @@
 /** Files for `quorate apply` and `quorate import` after a person has edited them. */
 import test from 'ava';
+import { readEntityFile } from '../../../console/model-files/entity-files.js';
 import { parseFile } from '../../../console/model-files/export-file.js';
-import { readManifests } from '../../../console/model-files/manifests.js';
+import { manifestOf } from '../../../console/model-files/manifests.js';
 
-const entityIn = (text: string) => readManifests(text, 'f', undefined).entities[0];
+const entityIn = (text: string) => readEntityFile(text, 'f', undefined).documents.map((each) => manifestOf(each))[0];
 
 test('a number that is typed into an export as JSON keeps its digits', (t) => {
   const entity = '{"kind":"config","name":"c","tags":{"v":1.10,"sim":8949020000012345678},"spec":{"data":{"a":0.50}}}';
@@ -31,7 +32,7 @@ test('numbers in the configs and schemas of OpenZiti stay numbers, however they 
 });
 
 test('a table is not taken for YAML because of a line within a cell', (t) => {
-  t.like(readManifests('name,notes\na,"see\nname: b"\n', 'f.csv', 'router').entities, [{ name: 'a' }]);
+  t.like(readEntityFile('name,notes\na,"see\nname: b"\n', 'f.csv', 'router').documents, [{ name: 'a' }]);
 });
 
 test('an export that was cut off is called incomplete', (t) => {

@@ -1,5 +1,5 @@
-/** What `quorate apply` deletes, and the order of its writes. Uses a real controller. */
-import { mkdirSync, writeFileSync } from 'node:fs';
+/** What the commands that read files delete, drop and warn about, and the order of their writes. Uses a real controller. */
+import { mkdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import type { Entity } from '../../../messaging/index.js';
@@ -74,4 +74,101 @@ test.serial('a new entity takes the id of a pruned one, but not the name of one 
   await run('model create service --id foreign --name foreign');
   t.regex((await sync('a=foreign')).stderr, /names\.yaml:2: .*called foreign.*nothing was changed/);
   await run('model delete service foreign --yes');
+});
+
+const prune = (more = '') => run(`apply -f fleet --applyset fleet --prune --yes${more}`);
+const routers = async (): Promise<string> => (await entitiesOf('router')).map(({ id }) => id).join(' ');
+
+test.serial('a link that leads nowhere stops the command, and nothing is pruned', async (t) => {
+  write('fleet/berlin.yaml', 'kind: router\nname: berlin\n');
+  write('fleet/rome.yaml', 'kind: router\nname: rome\n');
+  await prune();
+  rmSync(path.join(folder, 'fleet/rome.yaml'));
+  for (const [name, target, cause] of [
+    ['rome', '../moved', /fleet\/rome is a broken symbolic link to \.\.\/moved/],
+    ['rome.yaml', '../moved.yaml', /fleet\/rome\.yaml is a broken symbolic link/],
+    ['loop', 'loop', /fleet\/loop cannot be read/],
+  ] as const) {
+    symlinkSync(target, path.join(folder, 'fleet', name));
+    const { code, stderr } = await prune();
+    t.not(code, 0);
+    t.regex(stderr, cause);
+    rmSync(path.join(folder, 'fleet', name));
+  }
+  t.is(await routers(), 'berlin rome');
+});
+
+test.serial('a file with only comments is skipped, unless something would be pruned', async (t) => {
+  write('fleet/rome.yaml', '# kind: router\n# name: rome\n');
+  t.like(await run('apply -f fleet'), { code: 0, stderr: 'warning: fleet/rome.yaml contains no entities\n' });
+  t.regex((await prune()).stderr, /rome\.yaml contains no entities, and --prune would delete 1 entity.*--allow-empty/s);
+  t.is(await routers(), 'berlin rome');
+  t.regex((await prune(' --allow-empty')).stdout, /1 deleted/);
+  t.is((await prune()).code, 0);
+  write('fleet/rome.yaml', '');
+  t.regex((await run('apply -f fleet')).stderr, /^error: fleet\/rome\.yaml contains no entities/);
+  rmSync(path.join(folder, 'fleet/rome.yaml'));
+});
+
+test.serial('a copy of a member does not join the set, whichever command writes it', async (t) => {
+  const [printed, table] = [
+    (await run('model get router berlin')).stdout,
+    'kind,name,tags.quorate.applyset\nrouter,berlin,fleet',
+  ];
+  await run('model create router --id updated --name updated');
+  for (const [name, command, text] of [
+    ['applied', 'apply -f', printed],
+    ['created', 'model create -f', printed],
+    ['imported', 'import --yes', table],
+    ['updated', 'model update -f', printed],
+  ] as const) {
+    write('copy', text.replaceAll('berlin', name));
+    const { code, stderr } = await run(`${command} copy`);
+    t.is(code, 0, stderr);
+    if (name !== 'updated') t.regex(stderr, /only --applyset adds an entity to a set/);
+  }
+  await prune();
+  t.is(await routers(), 'applied berlin created imported updated');
+});
+
+test.serial('a set is emptied only with --allow-empty', async (t) => {
+  write('fleet/berlin.yaml', '[]');
+  t.regex((await prune()).stderr, /contains no entities.*--allow-empty/s);
+  rmSync(path.join(folder, 'fleet/berlin.yaml'));
+  t.regex((await prune()).stderr, /has no file.*--allow-empty/s);
+  t.is((await run('diff -f fleet --applyset fleet --prune --allow-empty')).code, 1);
+  t.regex((await prune(' --allow-empty')).stdout, /1 deleted/);
+  t.is(await routers(), 'applied created imported updated');
+});
+
+test.serial('unquoted texts that no schema asks for, and dropped tags, are named by each command', async (t) => {
+  write('type.yaml', 'kind: configType\nname: t\nspec: { schema: { properties: { country: { type: string } } } }');
+  await run('apply -f type.yaml');
+  const data = 'spec:\n  type: t\n  data:\n    country: NO\n    quoted: "off"\n    tls: False\n';
+  for (const [name, command] of [
+    ['a', 'apply'],
+    ['b', 'model create'],
+    ['b', 'model update'],
+  ]) {
+    write('c.yaml', `kind: config\nname: ${name}\ntags: { site: }\n${data}`);
+    const { code, stderr } = await run(`${command} -f c.yaml`);
+    t.is(code, 0, stderr);
+    t.deepEqual(stderr.match(/c\.yaml:\d+: data\S*/g), ['c.yaml:9: data.tls'], command);
+    t.is(/c\.yaml:1: the tag site has no value/.test(stderr), command !== 'model update');
+  }
+  t.regex((await run('model update config a --set data.log=off')).stderr, /data\.log is read as the text "off"/);
+});
+
+test.serial('an import ignores a column `configs` only if it names no config', async (t) => {
+  write('plans.csv', 'kind,name,configs\nrouter,plan-1,standard\nidentity,plan-2,basic\n');
+  const { code, stderr } = await run('import plans.csv --yes');
+  t.is(code, 0, stderr);
+  t.regex(stderr, /the column "configs" is ignored, because it names no config/);
+  write('plans.csv', 'kind,name,configs\nrouter,plan-3,a\nrouter,plan-4,misspelt\n');
+  t.regex((await run('import plans.csv --yes')).stderr, /line 3: it refers to the config with the id misspelt/);
+});
+
+test.serial('an OpenZiti file with posture checks but no policy needs only --yes', async (t) => {
+  write('ziti.json', '{"services":[{"name":"z"}],"servicePolicies":[],"postureChecks":[{"name":"os"}]}');
+  t.is((await run('import ziti.json --yes')).code, 0);
 });

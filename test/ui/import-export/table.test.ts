@@ -107,7 +107,6 @@ test('shifted cells, failed formulas, ruled lines and remarks do not become enti
     ['name,cost,tags.site\na,5,x\nb,1,000,', /line 3: the row has more cells than the header and other rows/],
     ['name,roleAttributes,notes,more\na,x,y,,\nb,z,,', /line 2: the row has more cells/],
     ['name,tags.a,tags.b\na,“x, y”', /line 2: typographic quotes/],
-    ['name,tags.site\na,#N/A', /line 2: "#N\/A" is the error of a formula/],
     ['name;cost\n#BEZUG!;1', /line 2: "#BEZUG!" is the error of a formula/],
     ['name,tags.site\n----,---------\na,x', /line 2: .* a ruled line/],
     ['name,cost\na,5\n(1 row)', /line 3: "\(1 row\)" looks like a total or a note/],

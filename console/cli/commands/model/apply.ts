@@ -11,7 +11,7 @@ import { commandOfApply, prefixOf } from '../../../model-files/apply-command.js'
 import { phasesOf, planApply, type Step } from '../../../model-files/apply-plan.js';
 import { atPlace, closedGate, entityRules } from '../../../model-files/entity-rules.js';
 import { applySetTag } from '../../../model-files/key-tags.js';
-import { filesAt, type Manifests, readManifests } from '../../../model-files/manifests.js';
+import { type Manifest, manifestOf } from '../../../model-files/manifests.js';
 import { readModel, type WholeModel } from '../../../model-files/read-model.js';
 import { type WriteCommand, Writes } from '../../../model-files/run-writes.js';
 import { formatCount, plural } from '../../../presentation/format.js';
@@ -22,13 +22,13 @@ import { choice, onOff, path, repeated, type SettingTable, type SettingValues, t
 import { confirm } from '../../output/confirm.js';
 import { ProgressLine } from '../../output/progress.js';
 import { always, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
-import { nameOfGiven, readGiven } from '../given-file.js';
 import { printCompleted } from '../rollout/rollout.js';
 import { continueRollout, refuseConflict, StagedChange, stageSettings, stagingOf } from '../rollout/stages.js';
 import { isWaiting, prepareWait, waitForRouters, waitSettings } from '../routers/wait.js';
 import { withSession } from '../session.js';
 import { PlanView } from './apply-view.js';
 import { kinds } from './model.js';
+import { type GivenFiles, readFiles } from './model-input.js';
 import { takeBack } from './take-back.js';
 
 const inputSettings = {
@@ -63,8 +63,15 @@ const inputSettings = {
     describe: 'Delete the entities of that set that are no longer in the files',
     schema: onOff,
   }),
+  allowEmpty: setting({
+    flag: 'allow-empty',
+    group: 'Options',
+    describe: 'Accept files and folders without entities; with --prune, this can delete the whole set',
+    schema: onOff,
+  }),
 } as const satisfies SettingTable;
 type Input = SettingValues<typeof inputSettings>;
+type Manifests = Pick<GivenFiles, 'notes' | 'empty'> & { readonly entities: readonly Manifest[] };
 
 const done = { created: 'created', updated: 'updated', deleted: 'deleted' } as const;
 const planned = { created: 'to create', updated: 'to update', deleted: 'to delete' } as const;
@@ -177,18 +184,19 @@ export const diffCommand = defineCommand({
   },
 });
 
-async function readAll({ files, kind, set, prune }: Input): Promise<Manifests> {
+async function readAll({ files, kind, set, prune, allowEmpty }: Input): Promise<Manifests> {
   if (files.length === 0) throw usageError('--file is missing', 'Give a file or a folder: -f fleet/');
   if (prune && set === undefined)
     throw usageError(
       '--prune needs the name of a set',
       'Give --applyset NAME. Only entities that were applied with that name are deleted.',
     );
-  const read: Manifests[] = [];
-  for (const file of new Set(files.flatMap(filesAt)))
-    read.push(readManifests(await readGiven(file), nameOfGiven(file), kind));
-  return { entities: read.flatMap(({ entities }) => entities), notes: read.flatMap(({ notes }) => notes) };
+  const { documents, notes, empty } = await readFiles(files, { kind, allowEmpty, emptyRemedy });
+  return { entities: documents.map((each) => manifestOf(each, { kind, set })), notes, empty };
 }
+
+const emptyRemedy =
+  'Check the path, and the program that wrote the file. If it is meant to be empty, for example to delete all entities of a set, give --allow-empty.';
 
 function readHeld({ out, signal }: CommandContext, client: ApiClient): Promise<WholeModel> {
   const progress = new ProgressLine(out, 'Reading the model');
@@ -198,11 +206,18 @@ function readHeld({ out, signal }: CommandContext, client: ApiClient): Promise<W
 async function plan(
   { out }: CommandContext,
   held: WholeModel,
-  { entities, notes }: Manifests,
+  { entities, notes, empty }: Manifests,
   options: Input & { readonly overwrite: boolean },
 ): Promise<PlanView> {
   const rules = await entityRules(held.status, new Set(entities.map(({ kind }) => kind)));
   const made = planApply(entities, held.entities, rules, options);
+  const deletions = made.steps.filter(({ type }) => type === 'deleted').length;
+  if (deletions > 0 && empty.length > 0)
+    throw new QuorateError(
+      'invalid-config',
+      `${empty[0]}, and --prune would delete ${plural(deletions, 'entity')}; nothing was changed`,
+      { remedy: 'If you removed these entities on purpose, delete that file, or give --allow-empty.' },
+    );
   const config = made.steps.find(({ kind, entity }) => usesConfigs(kind, entity.spec));
   const closed = config === undefined ? null : closedGate('typed-config', held.status);
   if (closed !== null) throw atPlace(`the ${config?.kind} ${config?.entity.name}`, closed);

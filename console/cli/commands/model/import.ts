@@ -18,7 +18,12 @@ import {
 import { later, pagesOf } from '../../../model-files/read-model.js';
 import { readSource, streamSource } from '../../../model-files/read-source.js';
 import { type ImportOutcome, runImport } from '../../../model-files/run-import.js';
-import { type Remark, type AnySource as Source, withoutConfigs } from '../../../model-files/source.js';
+import {
+  type Remark,
+  type AnySource as Source,
+  withoutConfigs,
+  withoutUnrelatedConfigs,
+} from '../../../model-files/source.js';
 import { countsInWords, formatCount, formatDuration, plural } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
 import { clientSettings, dryRunSetting, setting, understoodSetting, yesSetting } from '../../config/common.js';
@@ -80,7 +85,7 @@ export const importCommand = defineCommand({
     return withSession(context, given, async ({ client, connection }) => {
       const { out, signal } = context;
       const leader = await client.request('status.get', {}, { node: 'leader', signal });
-      const source = file.mayLoseConfigs && !leader.gates.includes('typed-config') ? withoutConfigs(file) : file;
+      const source = await fitted(file, client, leader, signal);
       const rules = await entityRules(leader, entitiesByKind(source).keys());
       const { result: plan } = await reading(context, client, leader, (read) => planImport(source, read, rules, where));
       const widensAccess = source.mayWidenAccess === true;
@@ -124,6 +129,15 @@ async function readFile(file: string, kind: string | undefined): Promise<Source>
   return (
     (isFile || kind !== undefined ? null : streamSource(linesOfText(text), where)) ?? readSource(text, where, kind)
   );
+}
+
+/** Drops the configs that the cluster cannot take yet, or that a table only seems to name. */
+async function fitted(file: Source, client: ApiClient, leader: NodeStatus, signal: AbortSignal): Promise<Source> {
+  const hasConfigs = leader.gates.includes('typed-config');
+  if (file.mayLoseConfigs && !hasConfigs) return withoutConfigs(file);
+  return withoutUnrelatedConfigs(file, async function* () {
+    if (hasConfigs) for await (const { entities } of pagesOf(client, 'config', signal)) yield entities;
+  });
 }
 
 function isRegularFile(path: string): boolean {

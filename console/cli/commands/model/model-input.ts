@@ -1,18 +1,59 @@
-/** Reads entities from flags, or from a YAML or JSON file. */
+/** Reads entities from flags, or from the files that the command line names. */
 import { Lexer } from 'yaml';
 import * as z from 'zod';
+import { QuorateError } from '../../../../messaging/errors.js';
 import { isJsonMap } from '../../../../messaging/kinds/document.js';
 import { documentFields } from '../../../../messaging/schemas/model.js';
-import { type EntityDocument, parseDocuments } from '../../../model-files/entity-document.js';
+import { type EntityFile, filesAt, readEntityFile } from '../../../model-files/entity-files.js';
 import { specValue, typeOfField } from '../../../model-files/spec-values.js';
-import { parseYaml } from '../../../model-files/typed-yaml.js';
+import { parseYaml, singleYaml } from '../../../model-files/typed-yaml.js';
+import { lookalikesIn, type UnquotedText } from '../../../model-files/unquoted.js';
+import { YamlProblem } from '../../../model-files/yaml-checks.js';
 import { usageError } from '../command.js';
 import { nameOfGiven, readGiven } from '../given-file.js';
 
-/** @throws QuorateError `invalid-config` with the file and the problem. */
-export async function readDocuments(file: string): Promise<readonly EntityDocument[]> {
-  const remedy = 'Correct the path given with --file; - reads standard input.';
-  return parseDocuments(await readGiven(file, { remedy }), nameOfGiven(file));
+export interface GivenFiles extends EntityFile {
+  /** A sentence for each file that has only comments or an empty list, unless that was allowed. */
+  readonly empty: readonly string[];
+}
+
+export interface FileOptions {
+  /** The kind of the rows of a table that has no such column. */
+  readonly kind: string | undefined;
+  readonly allowEmpty?: boolean;
+  /** What to do about input without entities. */
+  readonly emptyRemedy?: string;
+}
+
+/**
+ * Reads files and folders. Input without any entity is refused, and so is a blank file among others, because a program
+ * that fails leaves such a file behind.
+ * @throws QuorateError `invalid-config` | `import-invalid` with the file and the problem.
+ */
+export async function readFiles(
+  paths: readonly string[],
+  { kind, allowEmpty = false, emptyRemedy = 'Check the file, and the program that wrote it.' }: FileOptions,
+): Promise<GivenFiles> {
+  const refuseEmpty = (message: string): void => {
+    if (!allowEmpty) throw new QuorateError('invalid-config', message, { remedy: emptyRemedy });
+  };
+  const files = paths.flatMap((path) => {
+    const found = filesAt(path);
+    if (found.length === 0) refuseEmpty(`the folder ${path} has no file that ends in .yaml, .yml, .json, .csv or .tsv`);
+    return found;
+  });
+  const [read, empty]: [EntityFile[], string[]] = [[], []];
+  for (const file of new Set(files)) {
+    const text = await readGiven(file, { remedy: 'Correct the path given with --file, or its permissions.' });
+    const each = readEntityFile(text, nameOfGiven(file), kind);
+    const sentence = `${nameOfGiven(file)} contains no entities`;
+    if (text.trim() === '') refuseEmpty(sentence);
+    if (each.documents.length === 0 && !allowEmpty) empty.push(sentence);
+    read.push(each);
+  }
+  const documents = read.flatMap((each) => each.documents);
+  if (documents.length === 0) refuseEmpty(empty.join('; '));
+  return { documents, notes: [...read.flatMap(({ notes }) => notes), ...empty], empty };
 }
 
 /** `--tag site=berlin` sets a tag, `--tag site=` sets it to an empty text, `--tag site-` removes it. */
@@ -39,10 +80,23 @@ export function parseSets(given: readonly string[]): Record<string, unknown> {
     if (path.some((part) => part === '' || part === '__proto__'))
       throw usageError(`--set: "${key}" is not a path of keys`, 'Write it as key=value or outer.inner=value.');
     const [field = ''] = path;
-    const isData = Object.values(documentFields).includes(field);
-    putIn(spec, path, path.length === 1 && !isData ? parseField(field, value, each) : parseValue(value, each, isData));
+    const within = Object.values(documentFields).find((name) => name === field);
+    const isField = path.length === 1 && within === undefined;
+    putIn(spec, path, isField ? parseField(field, value, each) : parseValue(value, each, within));
   }
   return spec;
+}
+
+/** The unquoted texts in valid `--set` flags for a config's data that resemble a boolean or a number. */
+export function unquotedInSets(given: readonly string[]): readonly UnquotedText[] {
+  return given.flatMap((each) => {
+    const [key, text] = keyAndValue(each, '--set');
+    const [field, ...outer] = key.replace(/^spec\./, '').split('.');
+    if (field !== 'data' || text.startsWith('#')) return [];
+    const { value, source } = singleYaml(text, { within: field });
+    const found = [...lookalikesIn(value)].filter(({ path }) => source?.isUnquoted(path) === true);
+    return found.map(({ path, text }) => ({ path: [...outer, ...path], text, place: '--set' }));
+  });
 }
 
 /**
@@ -86,9 +140,9 @@ function itemsOf(value: string): readonly string[] {
     .filter((item) => item !== '');
 }
 
-function parseValue(value: string, given: string, isData = false): unknown {
+function parseValue(value: string, given: string, within?: string): unknown {
   if (value === '' || value.startsWith('#')) return value;
-  const parsed = parseAsYaml(value, given, isData);
+  const parsed = parseAsYaml(value, given, within);
   // Reject a YAML comment in a single-line value, because it is never intended as a comment. A multi-line value comes
   // from a file, which may have real comments.
   const comment = value.includes('\n') ? undefined : [...new Lexer().lex(value)].find((token) => token.startsWith('#'));
@@ -99,10 +153,12 @@ function parseValue(value: string, given: string, isData = false): unknown {
   );
 }
 
-function parseAsYaml(value: string, given: string, isData: boolean): unknown {
+function parseAsYaml(value: string, given: string, within: string | undefined): unknown {
   try {
-    return parseYaml(value, { hasRoles: true, isData });
-  } catch {
+    return parseYaml(value, { hasRoles: true, within });
+  } catch (error) {
+    if (within !== undefined && error instanceof YamlProblem && !error.isSyntax)
+      throw usageError(`--set: in "${given}", ${error.message}`, error.remedy);
     const remedy = value.trimStart().startsWith('[')
       ? 'Quote each item: --set \'key=["one", "two"]\'.'
       : 'Quote it as text: --set \'key="value"\'.';

@@ -3,25 +3,33 @@
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { toQuorateError } from '../../../../messaging/errors.js';
 import { nthRequestId } from '../../../../messaging/identifiers.js';
+import { merge } from '../../../../messaging/model/patch.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { type EntityPatch, entityIdSchema, entityNameSchema } from '../../../../messaging/schemas/model.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { editText } from '../../../local/editor.js';
-import { type EntityDocument, entityYaml, parseDocuments, patchOf } from '../../../model-files/entity-document.js';
-import { withoutKeyTags } from '../../../model-files/key-tags.js';
+import {
+  type EntityDocument,
+  entityYaml,
+  parseDocuments,
+  patchOf,
+  tagsOfNew,
+} from '../../../model-files/entity-document.js';
+import type { PlacedDocument } from '../../../model-files/entity-files.js';
+import { withoutKeyTags, withoutSetTag } from '../../../model-files/key-tags.js';
+import { clean } from '../../../presentation/text.js';
 import type { Edit } from '../../../rollout/edit-plan.js';
 import { clientSettings, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { anyText, integer, path, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
-import { nameOfGiven } from '../given-file.js';
 import { rollOutEdits, stagingOfEdits } from '../rollout/staged-edits.js';
 import { stageSettings } from '../rollout/stages.js';
 import { prepareWait, type WaitSettings, waitForRouters, waitSettings } from '../routers/wait.js';
 import { withSession } from '../session.js';
 import { getEntity, kindArgument, kinds, refArgument, type Written } from './model.js';
-import { mergedData, parseSets, parseTags, readDocuments, setsWithinData } from './model-input.js';
-import { type PrecheckOptions, precheckCreates, precheckUpdates, type Update } from './precheck.js';
+import { mergedData, parseSets, parseTags, readFiles, setsWithinData, unquotedInSets } from './model-input.js';
+import { type PrecheckOptions, precheckCreates, precheckUpdates, type Update, warnOfUnquoted } from './precheck.js';
 
 const optionalKind = argument({
   placeholder: 'KIND',
@@ -67,7 +75,7 @@ const inputSettings = {
     placeholder: 'FILE',
     group: 'Options',
     completes: 'file',
-    describe: 'Read entities from this YAML or JSON file; - is standard input',
+    describe: 'Read entities from this YAML, JSON or CSV file, or folder; - is standard input',
     schema: path.optional(),
   }),
 } as const satisfies SettingTable;
@@ -103,12 +111,15 @@ export const modelCreateCommand = defineCommand({
     { comment: 'From standard input', line: 'echo \'{"kind":"identity","name":"alice"}\' | quorate model create -f -' },
   ],
   async run(context, given) {
-    const documents = await documentsOf(given, { id: given.id });
+    const documents = await documentsOf(context, given, { id: given.id });
     const drafts = documents.map((each) => {
       const kind = kindOf(each, given.kind);
       if (each.name === undefined)
         throw usageError(`a new ${kind} needs a name`, 'Give it with --name, or as `name:` in the file.');
-      return { kind, id: each.id, name: each.name, tags: withoutNulls(each.tags ?? {}), spec: each.spec ?? {} };
+      const { tags, warnings } =
+        given.file === undefined ? { tags: merge({}, each.tags ?? {}), warnings: [] } : tagsOfNew(each.tags);
+      for (const warning of warnings) context.out.warn(clean(`${each.placeOf()}: ${warning}`));
+      return { kind, id: each.id, name: each.name, tags, spec: each.spec ?? {} };
     });
     return withSession(context, given, async ({ client }) => {
       if (drafts.length > 1) {
@@ -116,8 +127,9 @@ export const modelCreateCommand = defineCommand({
         await context.out.during('Checking the file', checking);
       }
       const report = await reporter(context, client, given, drafts.length);
-      for (const draft of drafts) {
+      for (const [place, draft] of drafts.entries()) {
         context.signal.throwIfAborted();
+        await warnOfUnquoted(context.out, client, documents[place]?.unquoted, draft.spec);
         const created = client.request('model.create', draft);
         await report('created', await context.out.during(`Creating ${draft.kind} ${draft.name}`, created));
       }
@@ -155,7 +167,7 @@ export const modelUpdateCommand = defineCommand({
     { comment: 'From a file', line: 'quorate model update -f web.yaml' },
   ],
   async run(context, given) {
-    const documents = await documentsOf(given, {});
+    const documents = await documentsOf(context, given, {});
     const updates = documents.map((each): Update => {
       const kind = kindOf(each, given.kind);
       const ref = given.ref ?? each.id ?? each.name;
@@ -164,9 +176,9 @@ export const modelUpdateCommand = defineCommand({
           `the name or id of the ${kind} to change is missing`,
           'Name it after the kind, or give its id in the file.',
         );
-      const tags = given.file === undefined ? each.tags : each.tags && withoutKeyTags(kind, each.tags);
+      const tags = given.file === undefined ? each.tags : each.tags && withoutSetTag(withoutKeyTags(kind, each.tags));
       const patch = { name: each.name, tags, spec: each.spec };
-      return { kind, ref, version: given.version ?? each.version, patch };
+      return { kind, ref, version: given.version ?? each.version, patch, unquoted: each.unquoted };
     });
     const staging = stagingOfEdits(
       given,
@@ -178,7 +190,13 @@ export const modelUpdateCommand = defineCommand({
         await context.out.during('Checking the file', checking);
       }
       const editAt = (update: Update, place: number): Promise<Edit & { readonly name: string }> =>
-        editOf(client, update, given.requestId && nthRequestId(given.requestId, place + 1), setsWithinData(given.sets));
+        editOf(
+          context,
+          client,
+          update,
+          given.requestId && nthRequestId(given.requestId, place + 1),
+          setsWithinData(given.sets),
+        );
       if (staging !== null && (await rollOutEdits(context, client, await Promise.all(updates.map(editAt)), staging)))
         return;
       const report = await reporter(context, client, given, updates.length);
@@ -194,8 +212,9 @@ export const modelUpdateCommand = defineCommand({
 
 /** Finds the entity of an update, and builds its patch. `name` is the entity's name before the update. */
 async function editOf(
+  { out }: CommandContext,
   client: ApiClient,
-  { kind, ref, version: asked, patch: wanted }: Update,
+  { kind, ref, version: asked, patch: wanted, unquoted }: Update,
   requestId: string | undefined,
   isWithinData: boolean,
 ): Promise<Edit & { readonly name: string }> {
@@ -206,6 +225,7 @@ async function editOf(
   const version = asked ?? (isWithinData ? entity.version : undefined);
   if (isWithinData && patch.spec !== undefined)
     patch.spec = { ...patch.spec, data: mergedData(entity.spec['data'], patch.spec['data']) };
+  await warnOfUnquoted(out, client, unquoted, { ...entity.spec, ...patch.spec });
   return { kind, id: entity.id, name: entity.name, version, patch };
 }
 
@@ -229,8 +249,14 @@ export const modelEditCommand = defineCommand({
         context.out.note('Nothing was changed.');
         return;
       }
-      const [document] = parseDocuments(after, 'the edited file');
+      const [document, second] = parseDocuments(after, 'the edited file');
       if (document === undefined) return;
+      if (second !== undefined)
+        throw usageError(
+          `the edited file:${second.line}: a second entity begins here`,
+          'Use `quorate apply -f FILE` for several entities.',
+        );
+      await warnOfUnquoted(context.out, client, document.unquoted, document.spec ?? {});
       const patch = patchOf(entity, document);
       const { kind, id, version } = entity;
       if (staging !== null && (await rollOutEdits(context, client, [{ kind, id, version, patch }], staging))) return;
@@ -303,9 +329,10 @@ async function entityToChange(
 }
 
 async function documentsOf(
-  given: Input,
+  { out }: CommandContext,
+  given: Input & { readonly kind: string | undefined },
   more: { readonly id?: string | undefined },
-): Promise<readonly EntityDocument[]> {
+): Promise<readonly PlacedDocument[]> {
   const hasFlags = given.name !== undefined || given.tags.length > 0 || given.sets.length > 0 || more.id !== undefined;
   if (given.file !== undefined) {
     if (hasFlags)
@@ -313,7 +340,9 @@ async function documentsOf(
         '--file cannot be combined with flags that set values',
         'Give either --file or --name, --id, --tag and --set.',
       );
-    return readDocuments(given.file);
+    const { documents, notes } = await readFiles([given.file], { kind: given.kind });
+    for (const note of notes) out.warn(clean(note));
+    return documents;
   }
   if (!hasFlags) throw usageError('there is nothing to write', 'Give --name, --tag and --set, or --file.');
   return [
@@ -322,6 +351,8 @@ async function documentsOf(
       name: given.name,
       tags: given.tags.length === 0 ? undefined : parseTags(given.tags),
       spec: given.sets.length === 0 ? undefined : parseSets(given.sets),
+      unquoted: unquotedInSets(given.sets),
+      placeOf: () => 'the command line',
     },
   ];
 }
@@ -329,10 +360,10 @@ async function documentsOf(
 function precheckOptions(
   { signal }: CommandContext,
   client: ApiClient,
-  { file = '', requestId }: { readonly file: string | undefined; readonly requestId: string | undefined },
-  documents: readonly EntityDocument[],
+  { requestId }: { readonly requestId: string | undefined },
+  documents: readonly PlacedDocument[],
 ): PrecheckOptions {
-  const placeOf = (at: number): string => `${nameOfGiven(file)}:${documents[at]?.line}`;
+  const placeOf = (at: number): string => documents[at]?.placeOf() ?? '';
   return { client, signal, placeOf, requestId };
 }
 
@@ -346,10 +377,6 @@ function kindOf(document: EntityDocument, given: string | undefined): string {
   if (kind === undefined)
     throw usageError('KIND is missing: kind of entity', `Give one of ${kinds.join(', ')}, or \`kind:\` in the file.`);
   return kind;
-}
-
-function withoutNulls(tags: Readonly<Record<string, string | null>>): Record<string, string> {
-  return Object.fromEntries(Object.entries(tags).flatMap(([key, value]) => (value === null ? [] : [[key, value]])));
 }
 
 /**

@@ -9,8 +9,12 @@ import { defaultId } from '../../../../messaging/kinds/labels.js';
 import { merge } from '../../../../messaging/model/patch.js';
 import { referencesOf } from '../../../../messaging/model/rules.js';
 import type { EntityPatch } from '../../../../messaging/schemas/model.js';
+import { softwareVersion } from '../../../../messaging/version.js';
 import { atPlace, closedGate, type Draft, type EntityRules, entityRules } from '../../../model-files/entity-rules.js';
 import { Planner } from '../../../model-files/planner.js';
+import { type UnquotedText, uncheckedTexts } from '../../../model-files/unquoted.js';
+import { clean } from '../../../presentation/text.js';
+import type { Output } from '../../output/output.js';
 
 export interface Update {
   readonly kind: string;
@@ -18,6 +22,7 @@ export interface Update {
   readonly ref: string;
   readonly version: number | undefined;
   readonly patch: EntityPatch;
+  readonly unquoted?: readonly UnquotedText[] | undefined;
 }
 
 export interface PrecheckOptions {
@@ -103,6 +108,21 @@ export async function precheckUpdates(updates: readonly Update[], options: Prech
     if (held === undefined) throw new QuorateError('not-found', `there is no ${kind} ${ref}`);
     planner.put(planner.tryUpdate(held, patch, version));
   });
+}
+
+/** Warns about the unquoted texts in a config's data that its schema does not ask for. */
+export async function warnOfUnquoted(
+  out: Output,
+  client: ApiClient,
+  unquoted: readonly UnquotedText[] | undefined,
+  { type: id, data }: Draft['spec'],
+): Promise<void> {
+  if (unquoted === undefined || unquoted.length === 0 || typeof id !== 'string') return;
+  // If the type cannot be read, the write that follows reports the cause.
+  const type = await client.request('model.get', { kind: 'configType', id }).catch(() => null);
+  if (type === null) return;
+  const rules = await entityRules({ version: softwareVersion }, ['config']);
+  for (const warning of uncheckedTexts(unquoted, data, type.entity, rules)) out.warn(clean(warning));
 }
 
 async function rulesFor(

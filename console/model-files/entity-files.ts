@@ -1,0 +1,157 @@
+/**
+ * Reads the files of `quorate apply`, `diff`, `model create -f` and `model update -f`: YAML, JSON, tables and exports.
+ * The checksum of an export is not verified here.
+ */
+import { lstatSync, readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { QuorateError } from '../../messaging/errors.js';
+import { isJsonMap } from '../../messaging/kinds/document.js';
+import { reasonOf } from '../../messaging/util/text-file.js';
+import { type EntityDocument, readDocument } from './entity-document.js';
+import { exportFormat, exportKeys } from './export-file.js';
+import { linesOfText, streamExport } from './export-stream.js';
+import { looksLikeTable } from './read-source.js';
+import { readTable } from './table.js';
+import { type YamlDocument, yamlDocuments, yamlError } from './typed-yaml.js';
+
+export type PlacedDocument = EntityDocument & {
+  /** `FILE:LINE` of the entity, or of a field such as `data.listen`. */
+  readonly placeOf: (field?: string) => string;
+};
+
+export interface EntityFile {
+  readonly documents: readonly PlacedDocument[];
+  /** Warnings about the parts of the file that were not read, or that look like mistakes. */
+  readonly notes: readonly string[];
+}
+
+const readEndings = /\.(?:ya?ml|json|[ct]sv)$/i;
+
+/**
+ * Returns the path itself if it is a file. For a folder, returns the files in it and its subfolders, sorted by name.
+ * Hidden files and folders are skipped.
+ * @throws QuorateError `invalid-config` if any entry cannot be examined, because it may hide entities
+ */
+export function filesAt(path: string): readonly string[] {
+  const seen = new Set<string>();
+  const within = (folder: string): readonly string[] => {
+    const real = examined(folder, () => realpathSync(folder));
+    // A symbolic link may lead back to a folder above.
+    if (seen.has(real)) return [];
+    seen.add(real);
+    const names = examined(folder, () => readdirSync(folder)).filter((name) => !name.startsWith('.'));
+    return names.sort().flatMap((name) => {
+      const inner = join(folder, name);
+      if (isFolder(inner)) return within(inner);
+      return readEndings.test(name) ? [inner] : [];
+    });
+  };
+  return path !== '-' && isFolder(path) ? within(path) : [path];
+}
+
+function isFolder(path: string): boolean {
+  return examined(path, () => {
+    if (statSync(path, { throwIfNoEntry: false }) === undefined && lstatSync(path).isSymbolicLink())
+      throw refusal(`${path} is a broken symbolic link to ${readlinkSync(path)}`, 'Correct the link, or remove it.');
+    return statSync(path).isDirectory();
+  });
+}
+
+function examined<Result>(path: string, look: () => Result): Result {
+  try {
+    return look();
+  } catch (error) {
+    if (error instanceof QuorateError) throw error;
+    throw refusal(
+      `${path} cannot be read: ${reasonOf(error)}`,
+      'Correct the path given with --file, or its permissions; - reads standard input.',
+    );
+  }
+}
+
+/**
+ * @param kind the kind of the rows of a table that has no such column
+ * @throws QuorateError `invalid-config` | `import-invalid` with the file, the line and the cause
+ */
+export function readEntityFile(text: string, where: string, kind: string | undefined): EntityFile {
+  const isYaml =
+    /\.(?:ya?ml|json)$/i.test(where) || (!/\.[ct]sv$/i.test(where) && /^ *(?:- )?(?:kind|name):\s/m.test(text));
+  const isOnlyComments = !/^[ \t]*[^#\s]/m.test(text);
+  return !isYaml && !isOnlyComments && looksLikeTable(text, where)
+    ? fromTable(text, where, kind)
+    : fromDocuments(text, where);
+}
+
+function fromTable(text: string, where: string, given: string | undefined): EntityFile {
+  const { wanted, warnings } = readTable(text, where, given);
+  return {
+    documents: wanted.map(({ kind, id, isIdMade, name, tags, spec, line }) => {
+      return { kind, id: isIdMade ? undefined : id, name, tags, spec, placeOf: () => `${where}:${line}` };
+    }),
+    notes: warnings.map((warning) => `${where}: ${warning}`),
+  };
+}
+
+function fromDocuments(text: string, where: string): EntityFile {
+  const documentsOf = (document: YamlDocument): readonly PlacedDocument[] =>
+    entitiesIn(document, where).map((each) => placed(each, where));
+  const streamed: PlacedDocument[] = [];
+  // Stream a JSON export, because the YAML parser would need minutes for a large one.
+  const isStreamed =
+    text.startsWith('{') &&
+    streamExport(linesOfText(text), ({ value, line }) => {
+      streamed.push(...documentsOf({ value, lineOf: () => line }));
+      return true;
+    });
+  if (isStreamed) return { documents: streamed, notes: [] };
+  const notes: string[] = [];
+  try {
+    const documents = Array.from(yamlDocuments(text, { hasRoles: true }), (document) => {
+      for (const { line, message } of document.warnings ?? []) notes.push(`${where}:${line}: ${message}`);
+      return documentsOf(document);
+    });
+    return { documents: documents.flat(), notes };
+  } catch (error) {
+    throw yamlError(error, text, where);
+  }
+}
+
+/** The keys that commands print beside `entities` or `entity`. */
+const outputKeys: readonly string[] = ['position', 'next', 'routers', 'rollout', 'existed'];
+
+/** A document is an entity, a list of them, an export or its header, or the output of `model list` or `model get`. */
+function entitiesIn(document: YamlDocument, where: string): readonly YamlDocument[] {
+  const { value, lineOf, source } = document;
+  const inner = (key: string, each: unknown): readonly YamlDocument[] =>
+    entitiesIn({ value: each, lineOf: (path = []) => lineOf([key, ...path]), source: source?.within(key) }, where);
+  if (Array.isArray(value)) return value.flatMap((each, at) => inner(String(at), each));
+  if (!isJsonMap(value)) return value === null ? [] : [document];
+  const isExport = value['format'] === exportFormat;
+  const holder = 'kind' in value && !isExport ? undefined : ['entities', 'entity'].find((each) => each in value);
+  if (holder === undefined && !isExport) return [document];
+  const isKnown = ([key, each]: readonly [string, unknown]): boolean => {
+    if (key === holder || key.startsWith('x-') || (isExport && exportKeys.includes(key))) return true;
+    // The command line prints `routers` only beside a position. Anywhere else, it is probably a list of entities.
+    const isOutput = !isExport && 'position' in value && outputKeys.includes(key) && !Array.isArray(each);
+    return isOutput || source?.within(key).isTemplate() === true;
+  };
+  const [stray] = Object.entries(value).find((entry) => !isKnown(entry)) ?? [];
+  if (stray === undefined) return holder === undefined ? [] : inner(holder, value[holder]);
+  throw refusal(
+    `${where}:${lineOf([stray])}: the key ${JSON.stringify(stray)} beside \`${holder ?? 'format'}\` would be ignored`,
+    'Move its entities into the list `entities`, or into a document of their own. If it is a note, begin the key with x-.',
+  );
+}
+
+function placed(document: YamlDocument, where: string): PlacedDocument {
+  const { lineOf } = document;
+  const placeOf = (field = ''): string => {
+    const path = /^tags\b/.test(field) ? ['tags', field.slice('tags.'.length)] : ['spec', ...field.split('.')];
+    return `${where}:${lineOf(['', 'id', 'name', 'version'].includes(field) ? [field] : path)}`;
+  };
+  return Object.assign(readDocument(document, where), { placeOf });
+}
+
+function refusal(message: string, remedy: string): QuorateError {
+  return new QuorateError('invalid-config', message, { remedy });
+}
