@@ -82,7 +82,7 @@ export interface RouterClient {
   /**
    * Returns the data of this router's config of the given type, such as `proxy.v1`. If `service` is the id of a
    * service, returns the data of that service's config instead. Undefined if there is no such config. The data is
-   * frozen, and matches the schema of its type. `Data` is the caller's TypeScript type for that schema.
+   * a copy, and matches the schema of its type. `Data` is the caller's TypeScript type for that schema.
    */
   config<Data = Readonly<Record<string, unknown>>>(type: string, service?: string): Data | undefined;
   /** Returns a function that removes the handler. An error thrown by a handler is logged and counted. */

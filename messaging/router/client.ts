@@ -22,7 +22,6 @@ import type { RouterClient, RouterCounters, RouterEvents, RouterLog, RouterOptio
 import { type RouterClock, realClock } from './clock.js';
 import type { ConfigHandler } from './config-handler.js';
 import { EndpointFileWriter, type EndpointFinding, endpointFileName, readEndpointFile } from './endpoint-file.js';
-import { frozen } from './frozen.js';
 import { routerLimits as limits } from './limits.js';
 import { RouterLink } from './link.js';
 import type { RouterLogCodeName } from './log-codes.js';
@@ -30,6 +29,7 @@ import { type ModelFinding, readModelFile } from './model-file.js';
 import { ModelSaver } from './model-saver.js';
 import { type ModelView, type RouterChange, RouterModel } from './model-view.js';
 import { partOf } from './part.js';
+import { copyingView, copyOf, copyOfChange } from './program-copies.js';
 import { Reporter } from './reporter.js';
 import {
   type DiskInput,
@@ -102,6 +102,7 @@ class NatsRouterClient implements RouterClient {
   readonly #log: RouterLog;
   readonly #link: RouterLink;
   readonly #model = new RouterModel();
+  readonly #view = copyingView(this.#model);
   readonly #emitter: Emitter<RouterEvents>;
   readonly #queues = new Set<ChangeQueue>();
   readonly #timers = new Map<RouterTimer, () => void>();
@@ -205,7 +206,7 @@ class NatsRouterClient implements RouterClient {
   }
 
   get model(): ModelView {
-    return this.#model;
+    return this.#view;
   }
 
   get stale(): StaleModel | null {
@@ -215,11 +216,11 @@ class NatsRouterClient implements RouterClient {
 
   config<Data>(type: string, service?: string): Data | undefined {
     const kind = service === undefined ? 'router' : 'service';
-    return this.#model.configData(kind, service ?? this.id, type) as Data | undefined;
+    return copyOf(this.#model.configData(kind, service ?? this.id, type)) as Data | undefined;
   }
 
   get endpoints(): EndpointList | null {
-    return frozen(this.#state.endpoints);
+    return copyOf(this.#state.endpoints);
   }
 
   get phase(): RouterPhase {
@@ -255,7 +256,7 @@ class NatsRouterClient implements RouterClient {
   }
 
   onApply(handler: ApplyHandler): void {
-    this.#reporter.onApply(handler);
+    this.#reporter.onApply((change) => handler(copyOfChange(change)));
   }
 
   onConfig<Data>(type: string, handler: ConfigHandler<Data>): () => void {
@@ -392,7 +393,7 @@ class NatsRouterClient implements RouterClient {
       case 'save-endpoints':
         this.#file.write(effect.list);
         this.#log('info', 'list of controllers', { controllers: effect.list.controllers.map((each) => each.id) });
-        this.#emitter.emit('endpoints', frozen(effect.list));
+        this.#emitter.emit('endpoints', copyOf(effect.list));
         return;
       case 'alarm':
         this.#log(effect.alarm.severity === 'warning' ? 'warn' : effect.alarm.severity, effect.alarm.message, {
@@ -468,8 +469,10 @@ class NatsRouterClient implements RouterClient {
   }
 
   #emit(change: RouterChange): void {
-    this.#emitter.emit('change', change);
-    for (const queue of this.#queues) queue.push(change);
+    if (this.#queues.size === 0 && !this.#emitter.has('change')) return;
+    const copy = copyOfChange(change);
+    this.#emitter.emit('change', copy);
+    for (const queue of this.#queues) queue.push(copy);
   }
 
   #count(counter: RouterCounter): void {

@@ -13,8 +13,10 @@ import { isNotFound, parseOrUndefined, replaceFile } from '../util/atomic-file.j
 import { formatDuration } from '../util/words.js';
 import { softwareVersion } from '../version.js';
 import { routerLimits as limits } from './limits.js';
+import { modelFileName, modelPathIn } from './model-path.js';
 
-export const modelFileName = 'model.json';
+export { modelFileName };
+
 /** Records when the saved model was last confirmed as current, so that an unchanged model need not be rewritten. */
 const confirmationFileName = 'model-confirmed.json';
 
@@ -68,7 +70,7 @@ export interface ReadOptions extends Owner {
 }
 
 export async function readModelFile(options: ReadOptions): Promise<ModelFinding> {
-  const path = join(options.directory, modelFileName);
+  const path = await modelPathIn(options.directory);
   const unusable = (found: 'damaged' | 'unreadable' | 'foreign' | 'too-old', why: string): ModelFinding => ({
     found,
     sentence: `the file ${path} ${why}`,

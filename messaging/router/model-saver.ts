@@ -12,14 +12,8 @@ import { plural } from '../util/words.js';
 import type { NewAlarm } from './alerts.js';
 import type { RouterClock } from './clock.js';
 import { routerLimits as limits } from './limits.js';
-import {
-  type ModelCopy,
-  type ModelFinding,
-  modelFileName,
-  type Owner,
-  writeConfirmation,
-  writeModelFile,
-} from './model-file.js';
+import { type ModelCopy, type ModelFinding, type Owner, writeConfirmation, writeModelFile } from './model-file.js';
+import { modelPathIn } from './model-path.js';
 import type { ModelView } from './model-view.js';
 
 const ignoredFileName = 'model.ignored.json';
@@ -148,7 +142,7 @@ export class ModelSaver {
     // Count the lost entities before the first `await`, because the model may change during the writes.
     const judged = this.#earlier.map((earlier) => ({ earlier, lost: lostFrom(earlier, model) }));
     const isComplete = this.#isLive;
-    const path = join(directory, modelFileName);
+    const path = await modelPathIn(directory);
     if (this.#hasIgnoredFile) await rename(path, join(directory, ignoredFileName)).catch(ignoreMissing);
     this.#hasIgnoredFile = false;
     for (const { earlier, lost } of judged) {

@@ -7,12 +7,11 @@ import { isJsonMap, type JsonMap } from '../kinds/document.js';
 import type { Position } from '../position.js';
 import type { Entity, ModelChange } from '../schemas/model.js';
 import type { EntityDifference, ModelReport, ModelSum } from '../schemas/router.js';
-import { frozen } from './frozen.js';
 import { contains, type Part } from './part.js';
 
 /**
  * A live, read-only view of the router's model. It never changes while the application's synchronous code is running.
- * Its entities are frozen, so copy an array before you sort it.
+ * The application receives copies of the entities, so changing one does not affect the client.
  */
 export interface ModelView {
   get(kind: string, id: string): Entity | undefined;
@@ -96,19 +95,19 @@ export class RouterModel implements ModelView {
     source: RouterChange['source'],
     part: Part | null,
   ): readonly RouterChange[] {
-    this.#position = frozen(position);
+    this.#position = position;
     const isSamePart = part === this.#part;
     this.#part = part;
     const changes: RouterChange[] = [];
     for (const { type, entity } of given) {
       const held = this.get(entity.kind, entity.id);
       if (type !== 'deleted' && (part === null || contains(part, entity))) {
-        this.#put(frozen(entity));
+        this.#put(entity);
         const typeInPart = held === undefined ? 'created' : 'updated';
         changes.push({ type: part === null ? type : typeInPart, entity, position, source });
       } else if (held !== undefined || part === null) {
         this.#delete(entity);
-        const last = type === 'deleted' || held === undefined ? frozen(entity) : held;
+        const last = type === 'deleted' || held === undefined ? entity : held;
         changes.push({ type: 'deleted', entity: last, position, source });
       }
     }
@@ -122,7 +121,7 @@ export class RouterModel implements ModelView {
 
   /** Advances the position without changing any entity. */
   advance(position: Position): void {
-    this.#position = frozen(position);
+    this.#position = position;
   }
 
   /** Replaces the whole model and returns the differences. */
@@ -132,12 +131,12 @@ export class RouterModel implements ModelView {
     this.#size = 0;
     this.#entitiesSha256 = undefined;
     this.#sum = undefined;
-    this.#position = frozen(position);
+    this.#position = position;
     this.#part = part;
     const changes: RouterChange[] = [];
     for (const entity of entities) {
       const old = before.get(entity.kind)?.get(entity.id);
-      this.#put(frozen(entity));
+      this.#put(entity);
       if (old === undefined) changes.push({ type: 'created', entity, position, source: 'model' });
       else if (!isSame(old, entity)) changes.push({ type: 'updated', entity, position, source: 'model' });
     }

@@ -15,6 +15,10 @@ export class Emitter<Events extends Record<string, unknown>> {
     return () => handlers.delete(handler);
   }
 
+  has(name: keyof Events): boolean {
+    return (this.#handlers.get(name)?.size ?? 0) > 0;
+  }
+
   emit<Name extends keyof Events>(name: Name, value: Events[Name]): void {
     for (const handler of this.#handlers.get(name) ?? []) {
       try {

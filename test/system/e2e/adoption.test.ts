@@ -121,14 +121,14 @@ test("the restore of a lost cluster's backup takes over its routers, and no othe
   await cluster.end();
 });
 
-test("a router's entities are frozen, and only a router that reports a different hash is told to reload", async (t) => {
+test('a program may change its entities, and only a router that reports a different hash is told to reload', async (t) => {
   t.timeout(3 * slowMs);
   const cluster = await startCluster({ controllers: 1 });
   await create(cluster, 'a');
   const router = await startRouter(cluster, 'sound');
   await holds(router, 'a');
   const attributes = router.model.get('service', 'a')?.spec['roleAttributes'];
-  t.throws(() => Array.isArray(attributes) && attributes.sort(), { instanceOf: TypeError });
+  t.notThrows(() => Array.isArray(attributes) && attributes.push('changed'));
 
   const { position } = router.model;
   const subjects = subjectsOf(cluster.name);

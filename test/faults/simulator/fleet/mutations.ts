@@ -59,9 +59,9 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
     why: 'Request ids are forgotten, so a repeated write is judged anew.',
   },
   {
-    name: 'entities of routers are not frozen',
-    file: 'messaging/router/frozen.js',
-    find: 'return Object.freeze(value);',
+    name: 'programs share the entities of their clients',
+    file: 'messaging/router/program-copies.js',
+    find: 'return copies.get(value);',
     replace: 'return value;',
     why: "A router's program changes the client's model.",
   },

@@ -78,6 +78,6 @@ export class SimulatedRouter {
     this.#last = position;
     // Act like a careless program that modifies the entity in place. This must not change the client's model.
     const attributes = entity.spec['roleAttributes'];
-    if (Array.isArray(attributes) && !Object.isFrozen(attributes)) attributes.sort();
+    if (Array.isArray(attributes)) attributes.sort();
   }
 }

@@ -1,0 +1,32 @@
+/**
+ * The copies of entities, positions and lists that a router's program receives. The program may change them, and the
+ * client's own data, which it hashes, saves and runs configs from, stays as the controllers sent it.
+ */
+import type { ModelView, RouterChange } from './model-view.js';
+
+const copies = new WeakMap<object, unknown>();
+
+/** Each object is copied once, when it is first asked for, so the program can compare entities by identity. */
+export function copyOf<Value>(value: Value): Value {
+  if (typeof value !== 'object' || value === null) return value;
+  if (!copies.has(value)) copies.set(value, JSON.parse(JSON.stringify(value)));
+  return copies.get(value) as Value;
+}
+
+export function copyOfChange(change: RouterChange): RouterChange {
+  return { ...change, entity: copyOf(change.entity), position: copyOf(change.position) };
+}
+
+export function copyingView(model: ModelView): ModelView {
+  return {
+    get: (kind, id) => copyOf(model.get(kind, id)),
+    list: (kind) => model.list(kind).map(copyOf),
+    kinds: () => model.kinds(),
+    get size() {
+      return model.size;
+    },
+    get position() {
+      return copyOf(model.position);
+    },
+  };
+}

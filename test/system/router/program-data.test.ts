@@ -1,0 +1,43 @@
+/** A router's program and its client share objects and a directory, and neither damages the data of the other. */
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import type { Entity } from '../../../messaging/index.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+import { clusterFor, liveRouter, router } from './support/watched.js';
+
+test('a program may change the entities that it receives, and the client saves the originals', async (t) => {
+  const cluster = await clusterFor(t, { controllers: ['n1'] });
+  cluster.put('service', 'old');
+  const { client, directory } = await liveRouter(t, cluster);
+  const seen: string[] = [];
+  const mark = (entity: Entity) => seen.push(Object.assign(entity.tags, { marked: entity.id }).marked);
+  client.model.list('service').forEach(mark);
+  client.on('change', ({ entity }) => mark(entity));
+  client.onApply(({ entity }) => mark(entity));
+  cluster.put('service', 'new');
+  await eventually(() => seen.length === 4, { what: 'the changes' });
+  t.is(client.model.get('service', 'old'), client.model.get('service', 'old'));
+  await client.close();
+  t.notRegex(readFileSync(join(directory, 'model.json'), 'utf8'), /marked/);
+});
+
+for (const [text, when] of [
+  ['{"services":["web"]}', 'before'],
+  ['services: [web]\n', 'before'],
+  ['{\n  "format": "quorate-export",\n  "entities": []\n}', 'before'],
+  ['[]', 'after'],
+] as const)
+  test(`a program keeps the model.json that it wrote ${when} the start: ${JSON.stringify(text)}`, async (t) => {
+    const cluster = await clusterFor(t, { controllers: ['n1'] });
+    const dataDirectory = temporaryDirectory();
+    const path = join(dataDirectory, 'model.json');
+    cluster.put('service', 'web');
+    if (when === 'before') writeFileSync(path, text);
+    const { client } = await liveRouter(t, cluster, { dataDirectory });
+    if (when === 'after') writeFileSync(path, text);
+    await client.close();
+    t.is(readFileSync(path, 'utf8'), text);
+    t.is((await router(t, cluster, { dataDirectory })).client.model.size, 1);
+  });
