@@ -28,6 +28,7 @@ export interface RouterCommands {
   /** @param only whether the other changes of the same command must be left alone */
   readonly undo: (change: string, only: boolean) => string;
   readonly list: string;
+  readonly retry: (router: string) => string;
   /** The command that shows, continues or undoes a staged rollout. */
   readonly rollout: (verb: 'status' | 'resume' | 'abort') => string;
 }
@@ -95,10 +96,12 @@ function rejectionReason(entity: Rejections['entities'][number], commands: Route
   const { kind, name, routers, undo } = entity;
   const sentence = `${who(routers, 'rejects', 'reject')} ${kind} ${name} (${reasonsText([entity], 1)})`;
   const about = { code: 'change-rejected', level: 'warn', node: null, sentence } as const;
-  if (undo === undefined) return { ...about, remedy: `Correct the ${kind}, or remove the cause on the router.` };
+  const retry = entity.final === true ? `If the cause is gone, try again with ${commands.retry(entity.router)}. ` : '';
+  if (undo === undefined)
+    return { ...about, remedy: `${retry}Correct the ${kind}, or remove the cause on the router.` };
   const change = formatPosition(undo.change);
   const reach = `${reachVerbs[undo.effect]} 1 ${kind}`;
-  const remedy = `Correct the ${kind}, or undo the change (${reach}): ${commands.undo(change, undo.only)}`;
+  const remedy = `${retry}Correct the ${kind}, or undo the change (${reach}): ${commands.undo(change, undo.only)}`;
   // The console's quick fix for `change` undoes the whole command.
   return undo.only ? { ...about, remedy } : { ...about, remedy, change };
 }

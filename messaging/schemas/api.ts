@@ -29,7 +29,13 @@ import {
   sha256Schema,
   workflowParametersSchema,
 } from './operations.js';
-import { rejectionsSchema, rolloutParamsSchema, rolloutSchema } from './rollout.js';
+import {
+  rejectionsSchema,
+  retryParamsSchema,
+  retryResultSchema,
+  rolloutParamsSchema,
+  rolloutSchema,
+} from './rollout.js';
 import { routerViewSchema } from './router.js';
 import { rolloutStartSchema, rolloutViewSchema, stagedRolloutSchema } from './stages.js';
 import { memberSchema, nodeStatusSchema } from './status.js';
@@ -150,6 +156,14 @@ export const apiVerbs = {
     since: 6,
     params: none,
     result: rejectionsSchema,
+  },
+  'routers.retry': {
+    summary: 'Asks routers to try the changes that they reject again. It does not change the model.',
+    to: 'leader',
+    changes: true,
+    since: 8,
+    params: retryParamsSchema,
+    result: retryResultSchema,
   },
   'rollout.start': {
     summary:

@@ -188,6 +188,8 @@ export const rejectionsSchema = z.object({
       /** One of those routers, and its reason. */
       router: z.string(),
       reason: z.string(),
+      /** True if that router will not try again until `routers.retry` asks it to. */
+      final: z.boolean().optional(),
       /** Position of the change that caused the rejection, if `model.undo` can revert it without `only`; otherwise null. */
       change: positionSchema.nullable(),
       /** Absent if no single change is known to be the cause, or if undoing it would do more harm. */

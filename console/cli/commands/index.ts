@@ -73,6 +73,7 @@ import { upgradeCommand } from './operations/upgrade.js';
 import { rolloutCommands } from './rollout/rollout.js';
 import { routersAdoptCommand } from './routers/adopt.js';
 import { routersRetireCommand } from './routers/retire.js';
+import { routersRetryCommand } from './routers/retry.js';
 import { routerCommand } from './routers/router.js';
 import { routerEnrolCommand } from './routers/router-enrol.js';
 import { routerRotateCommand } from './routers/router-rotate.js';
@@ -121,6 +122,7 @@ export const commands: readonly Command[] = [
   routersCommand,
   routersAdoptCommand,
   routersRetireCommand,
+  routersRetryCommand,
   modelGroup,
   modelListCommand,
   modelGetCommand,

@@ -71,7 +71,7 @@ export function routerLines(viewport: Viewport, facts: Facts, routers: RouterDat
   ];
 }
 
-function rejectionLines({ applied }: RouterView, width: number): readonly Spans[] {
+function rejectionLines({ id: router, applied }: RouterView, width: number): readonly Spans[] {
   if (applied === undefined || applied.rejectedCount === 0) return [];
   const unlisted = applied.rejectedCount - applied.rejected.length;
   return [
@@ -84,6 +84,9 @@ function rejectionLines({ applied }: RouterView, width: number): readonly Spans[
       ),
     ),
     ...(unlisted > 0 ? sentenceLines(' ', `… and ${formatCount(unlisted)} more`, width, 'dim') : []),
+    ...(applied.rejected.some(({ final }) => final === true)
+      ? sentenceLines(' ', `For another attempt, run \`quorate routers retry ${router}\` in a shell.`, width, 'dim')
+      : []),
     [],
   ];
 }

@@ -213,6 +213,7 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
       return rollouts.rollout(routerService().reports, params);
     },
     'routers.rejections': () => rollouts.rejections(routerService().reports),
+    'routers.retry': ({ routers }) => ({ asked: routerService().reports.retry(routers) }),
 
     'rollout.start': (params, context) => parts.stagedRollouts.start(leading(context), params),
     'rollout.advance': (params, context) => parts.stagedRollouts.advance(leading(context), params),

@@ -39,13 +39,15 @@ export async function listRejections(
   const groups = [...Map.groupBy(all, ({ rejection }) => keyOf(rejection)).values()];
   const entities: Rejections['entities'] = [];
   for (const group of groups.sort((a, b) => b.length - a.length).slice(0, rolloutListedMax)) {
-    const [first] = group;
+    const first = group.find(({ rejection }) => rejection.final === true) ?? group[0];
     if (first === undefined) continue;
     const last = await lastChange(first.rejection);
     const isSafe = last !== undefined && isCause(model, last.row, group, reporting) && isHarmless(model, last.row);
     const undo = isSafe ? undoOf(model, last) : undefined;
     const change = undo?.only === false ? undo.change : null;
-    entities.push({ ...described(model, first.rejection), routers: group.length, router: first.router, change, undo });
+    const { router, rejection } = first;
+    const final = rejection.final === true && { final: true };
+    entities.push({ ...described(model, rejection), ...final, routers: group.length, router, change, undo });
   }
   return { routers: new Set(all.map(({ router }) => router)).size, entities };
 }

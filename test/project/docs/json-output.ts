@@ -19,6 +19,11 @@ import { rolloutViewSchema, stagedRolloutSchema } from '../../../messaging/schem
 import { nodeStatusSchema } from '../../../messaging/schemas/status.js';
 import * as local from './json-output-local.js';
 
+const routersRetrySchema = z.object({
+  /** The routers that were asked, and now reject nothing. */
+  applied: z.array(z.string()),
+});
+
 export interface JsonOutput {
   readonly schema: z.ZodType;
   /** Name of the schema in this file, for finding the comments of its fields. */
@@ -378,6 +383,7 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
     withFlag: { 'drop-old': local.authLeafDropSchema },
   },
   'router rotate': { schema: local.routerRotateSchema, source: 'routerRotateSchema' },
+  'routers retry': { schema: routersRetrySchema, source: 'routersRetrySchema' },
   'routers retire': { schema: local.routersRetireSchema, source: 'routersRetireSchema', withFlag: keyChecks },
   'auth list': { schema: local.authListSchema, source: 'authListSchema' },
   'auth enrol': { schema: local.authEnrolSchema, source: 'authEnrolSchema' },

@@ -3,6 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { connectRouterWith } from '../../../messaging/router/client.js';
 import { startCluster } from '../../../messaging/testing/index.js';
+import { callQuorate } from '../../support/cli.js';
 import { eventually } from '../../support/wait.js';
 
 const cluster = await startCluster({
@@ -11,6 +12,16 @@ const cluster = await startCluster({
 });
 const { api } = cluster;
 test.after.always(() => cluster.close());
+
+const quorate = (line: string) =>
+  callQuorate([
+    ...line.split(' '),
+    '--nats',
+    cluster.routerOptions('a').servers[0] ?? '',
+    '--cluster',
+    cluster.routerOptions('a').cluster,
+  ]);
+let isCured = false;
 
 /** Starts a program whose data says how it behaves. While it runs `blocks`, it cannot open new connections. */
 async function start(t: ExecutionContext, id: string) {
@@ -23,7 +34,7 @@ async function start(t: ExecutionContext, id: string) {
   router.onConfig<{ is: string }>('site.v1', {
     apply: (data) => void calls.push(data?.is),
     health: () => {
-      if (calls.at(-1) === 'sick') throw new Error('502');
+      if (calls.at(-1) === 'sick' && !isCured) throw new Error('502');
     },
     healthIntervalMs: 50,
     contactTimeoutMs: 300,
@@ -57,6 +68,16 @@ test.serial('a router goes back from unhealthy data, reports why, and tries agai
     rejections: [{ kind: 'config', id: 'a', reason: 'health check failed (502)', reverted: true, final: true }],
   });
   t.deepEqual(calls, ['good', 'sick', 'good']);
+
+  await eventually(async () => (await quorate('status')).stdout.includes('routers retry a'), { what: 'the remedy' });
+  const again = await quorate('routers retry a');
+  t.is(again.code, 1);
+  t.regex(again.stderr, /rejected the change again \(a went back/);
+  t.regex((await quorate('routers retry nobody')).stderr, /no router with the id nobody is online/);
+  isCured = true;
+  t.deepEqual(JSON.parse((await quorate('routers retry --json')).stdout), { applied: ['a'] });
+  t.deepEqual(calls, ['good', 'sick', 'good', 'sick', 'good', 'sick']);
+  t.deepEqual((await api.request('routers.rollout', {})).position, position);
 });
 
 test.serial('data that blocks new connections is given up, although the old connection works', async (t) => {

@@ -90,6 +90,7 @@ function shown(
   const found = withRouterReasons(judged.reasons, facts, entities, {
     undo: (change, only) => `${followUp(context, 'model undo', change)}${only ? ' --only' : ''}`,
     list: '`quorate routers --offline`',
+    retry: (router) => `\`${followUp(context, 'routers retry', router)}\``,
     rollout: (verb) => `\`${rolloutCommand(context, verb)}\``,
   });
   const reasons = withOperation(found, operations[0], wallTime(facts)).map((reason) => ({

@@ -16,7 +16,7 @@ import { Baseline, isUnrelated } from './wait-baseline.js';
 import { type FollowOptions, followWrite, type WriteOutcome } from './wait-follow.js';
 import { RolloutLine } from './wait-progress.js';
 
-const waitDefaultMs = 60_000;
+export const waitDefaultMs = 60_000;
 
 export const waitSettings = {
   wait: setting({
@@ -121,9 +121,10 @@ export async function waitForRouters(
     );
   const code = 'change-rejected';
   const message = failureText(routers, result, position === null);
-  if (position === null)
-    throw new QuorateError(code, message, { remedy: 'Nothing was written. See `quorate status`.', details });
-  if (!given.undoOnReject) throw new QuorateError(code, message, { remedy: takeBack(context, position), details });
+  if (position === null || !given.undoOnReject) {
+    const first = position === null ? 'Nothing was written. See `quorate status`.' : takeBack(context, position);
+    throw new QuorateError(code, message, { remedy: `${first}${retryAdvice(context, routers)}`, details });
+  }
   const finishing = `Finish it with: ${followUp(context, 'model undo', formatPosition(position))}`;
   const undone = await ifInterrupted(context, 'the undo may be incomplete', finishing, () =>
     undoWrite(client, given, position),
@@ -146,6 +147,13 @@ export async function waitForRouters(
     remedy: `${doubt === null ? 'The routers accepted the restored state.' : 'Check them with `quorate routers --offline`.'} Remove the cause, and make the change again.`,
     details: { position, routers, undone, restored: restored.rollout },
   });
+}
+
+/** A router that only refused the change tries again by itself. */
+function retryAdvice(context: Context, { rejections }: Rollout): string {
+  const router = rejections.find(({ final, reverted }) => final === true && reverted === true)?.router;
+  if (router === undefined) return '';
+  return `\nOr remove the cause, and ask for another attempt: ${followUp(context, 'routers retry', router)}`;
 }
 
 function failureText({ counts, rejections }: Rollout, result: 'lost' | 'rejected', isEarlier: boolean): string {

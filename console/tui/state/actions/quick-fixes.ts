@@ -31,6 +31,7 @@ export function reasonsOf(state: State): readonly Reason[] {
       verb === 'status'
         ? commandHint(paletteKey, 'rollout')
         : `${commandHint(paletteKey, `rollout ${verb}`)} on the Rollout screen`,
+    retry: (router) => `\`quorate routers retry ${router}\` in a shell`,
     undo: (change, only) =>
       only ? `\`quorate model undo ${change} --only\` in a shell` : commandHint(paletteKey, `undo ${change}`),
     list: commandHint(paletteKey, 'routers'),

@@ -1,0 +1,121 @@
+/** `quorate routers retry`: asks routers for another attempt at the changes that they reject, and reports the outcome. */
+import type { ApiClient } from '../../../../messaging/api-client.js';
+import { QuorateError } from '../../../../messaging/errors.js';
+import { identifierSchema } from '../../../../messaging/identifiers.js';
+import { namesText, reasonsText } from '../../../../messaging/rollout.js';
+import { retriedAtOnceMax } from '../../../../messaging/schemas/rollout.js';
+import type { RouterView } from '../../../../messaging/schemas/router.js';
+import { pollLast } from '../../../../messaging/util/poll.js';
+import { allRouters } from '../../../model-files/read-routers.js';
+import { isRejecting } from '../../../presentation/columns/routers.js';
+import { plural } from '../../../presentation/format.js';
+import { clean } from '../../../presentation/text.js';
+import { clientSettings } from '../../config/common.js';
+import { formatDuration, text } from '../../config/setting.js';
+import { done } from '../auth/common.js';
+import { always, argument, defineCommand } from '../command.js';
+import { withSession } from '../session.js';
+import { waitDefaultMs, waitSettings } from './wait.js';
+
+const pollEveryMs = 250;
+
+interface Outcome {
+  readonly applied: string[];
+  readonly rejected: { readonly router: string; readonly reason: string; readonly reverted?: boolean | undefined }[];
+  readonly pending: string[];
+}
+
+export const routersRetryCommand = defineCommand({
+  path: ['routers', 'retry'],
+  summary: 'Ask routers to try a rejected change again',
+  description:
+    'A router does not keep retrying a config that has harmed it. Use this command after you have removed the cause. It waits for the outcome, and does not change the model.',
+  changes: always,
+  args: {
+    id: argument({
+      placeholder: 'ID',
+      required: false,
+      describe: 'Id of the router; by default, all online routers that reject a change',
+      schema: text(identifierSchema).optional(),
+    }),
+  },
+  settings: { waitTimeoutMs: waitSettings.waitTimeoutMs, ...clientSettings },
+  examples: [
+    { comment: 'One router first', line: 'quorate routers retry edge-7' },
+    { comment: 'All that reject a change', line: 'quorate routers retry' },
+  ],
+  async run(context, given) {
+    const { out, signal } = context;
+    const timeoutMs = given.waitTimeoutMs ?? waitDefaultMs;
+    return withSession(context, given, async ({ client }) => {
+      const before = chosen(await allRouters(client), given.id);
+      await ask(client, before);
+      const outcome = await out.during(
+        'Waiting for the routers',
+        pollLast(
+          async () => outcomeOf(before, await allRouters(client)),
+          ({ pending }) => pending.length === 0,
+          { timeoutMs, everyMs: pollEveryMs, signal },
+        ),
+      );
+      refuseFailure(outcome, timeoutMs);
+      const { applied } = outcome;
+      if (out.json) out.printJson({ applied });
+      else if (applied.length > 0) out.print(done(out, `applied by ${namesText(applied, applied.length)}`));
+      else out.print(given.id === undefined ? 'No online router rejects a change.' : `${given.id} rejects nothing.`);
+    });
+  },
+});
+
+function chosen(routers: readonly RouterView[], id: string | undefined): readonly RouterView[] {
+  const named = routers.filter((each) => each.online && (id === undefined || each.id === id));
+  if (id !== undefined && named.length === 0)
+    throw new QuorateError('not-found', `no router with the id ${id} is online`, { remedy: 'See `quorate routers`.' });
+  return named.filter(isRejecting);
+}
+
+async function ask(client: ApiClient, routers: readonly RouterView[]): Promise<void> {
+  const ids = routers.map(({ id }) => id);
+  for (let from = 0; from < ids.length; from += retriedAtOnceMax)
+    await client.request('routers.retry', { routers: ids.slice(from, from + retriedAtOnceMax) });
+}
+
+/** A router keeps a rejection in its report during the attempt, and then removes it or counts the attempt. */
+function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[]): Outcome {
+  const reports = new Map(routers.filter(({ online }) => online).map(({ id, applied }) => [id, applied]));
+  const outcome: Outcome = { applied: [], rejected: [], pending: [] };
+  for (const { id: router, applied: before } of asked) {
+    const report = reports.get(router);
+    const again = report?.rejected.find(
+      ({ kind, id, attempts }) =>
+        !before?.rejected.some((each) => each.kind === kind && each.id === id && each.attempts === attempts),
+    );
+    if (again !== undefined) outcome.rejected.push({ router, reason: again.reason, reverted: again.reverted });
+    // A process that has just started reports no rejections until it has handled its model.
+    else if (report?.rejectedCount === 0 && report.position !== null) outcome.applied.push(router);
+    else outcome.pending.push(router);
+  }
+  return outcome;
+}
+
+function refuseFailure(outcome: Outcome, timeoutMs: number): void {
+  const { rejected, pending } = outcome;
+  const details = { ...outcome };
+  if (rejected.length > 0)
+    throw new QuorateError(
+      'change-rejected',
+      clean(
+        `${plural(rejected.length, 'router')} rejected the change again (${reasonsText(rejected, rejected.length)})`,
+      ),
+      { remedy: 'Remove the cause, or correct the change. See `quorate status`.', details },
+    );
+  if (pending.length > 0)
+    throw new QuorateError(
+      'timeout',
+      `no new attempt was reported within ${formatDuration(timeoutMs)} by ${namesText(pending, pending.length)}`,
+      {
+        remedy: 'See `quorate routers`. A router older than 0.4.0 retries by itself, and reports no attempts.',
+        details,
+      },
+    );
+}
