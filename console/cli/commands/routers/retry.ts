@@ -10,7 +10,7 @@ import { allRouters } from '../../../model-files/read-routers.js';
 import { isRejecting } from '../../../presentation/columns/routers.js';
 import { plural } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
-import { clientSettings } from '../../config/common.js';
+import { clientSettings, yesSetting } from '../../config/common.js';
 import { formatDuration, text } from '../../config/setting.js';
 import { done } from '../auth/common.js';
 import { always, argument, defineCommand } from '../command.js';
@@ -39,7 +39,7 @@ export const routersRetryCommand = defineCommand({
       schema: text(identifierSchema).optional(),
     }),
   },
-  settings: { waitTimeoutMs: waitSettings.waitTimeoutMs, ...clientSettings },
+  settings: { waitTimeoutMs: waitSettings.waitTimeoutMs, ...clientSettings, yes: yesSetting },
   examples: [
     { comment: 'One router first', line: 'quorate routers retry edge-7' },
     { comment: 'All that reject a change', line: 'quorate routers retry' },
