@@ -28,21 +28,27 @@ export interface Reload {
 export interface Applied {
   readonly reload: Reload;
   /**
-   * Whether the change is in effect. True if every server was tested and has the change, except for untested servers
-   * that the operator chose to accept. False if the change was delivered but a server has not applied it. Null if not
-   * all servers could be tested.
+   * - `confirmed`: every server was tested and has the change, except for untested servers that the operator accepted.
+   * - `outdated`: the change was delivered, but a server has not applied it.
+   * - `unknown`: not all servers could be tested.
    */
-  readonly seen: boolean | null;
+  readonly status: 'confirmed' | 'outdated' | 'unknown';
   readonly servers: readonly ServerEffect[];
 }
 
 export function isConfirmed(applied: Applied): boolean {
-  return applied.seen === true;
+  return applied.status === 'confirmed';
 }
 
 /** The result as commands print it with `--json`. */
-export function appliedJson(applied: Applied): object {
-  return applied;
+export interface AppliedJson extends Omit<Applied, 'status'> {
+  readonly seen: boolean | null;
+}
+
+const seenByStatus = { confirmed: true, outdated: false, unknown: null } as const;
+
+export function appliedJson({ reload, status, ...rest }: Applied): AppliedJson {
+  return { reload, seen: seenByStatus[status], ...rest };
 }
 
 export function serversIn({ servers }: Pick<Applied, 'servers'>, state: ServerEffect['state']): readonly string[] {

@@ -20,7 +20,7 @@ import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { type Access, flagsOf, withControllers } from './access.js';
 import { isQuorumHeard } from './controller-checks.js';
 import type { ControllerFacts } from './controllers.js';
-import { type Applied, testedSentence } from './effect.js';
+import { type Applied, isConfirmed, testedSentence } from './effect.js';
 
 const keysGate: FeatureGate = 'key-operations';
 const reportEveryMs = 100;
@@ -135,7 +135,7 @@ async function finish<Result extends Applied>(
     work.signal.throwIfAborted();
     result = await work.revoke({ ...access, beforeRevoking: () => refuseIfEnded(client, work.parameters, ready.id) });
     report = reportOf(
-      result.seen === true ? 'refused' : 'unconfirmed',
+      isConfirmed(result) ? 'refused' : 'unconfirmed',
       testedSentence(result) || result.reload.sentence,
     );
   } catch (error) {
@@ -144,7 +144,7 @@ async function finish<Result extends Applied>(
     throw error;
   }
   const ended = await following;
-  if (result.seen !== true) return result;
+  if (!isConfirmed(result)) return result;
   if (ended instanceof QuorateError) throw unfinished(work.parameters.node, ready.id, ended);
   if (ended.state !== 'done') throw errorOf(ended);
   return result;

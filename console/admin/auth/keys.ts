@@ -32,7 +32,7 @@ export interface Who extends Pick<Identity, 'name' | 'access'> {
 /** The result of adding a key in operator mode, where the servers accept a signed key without any change to them. */
 export const nothingToApply: Applied = {
   reload: { done: true, sentence: 'nothing changes on the NATS servers' },
-  seen: null,
+  status: 'unknown',
   servers: [],
 };
 

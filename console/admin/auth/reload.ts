@@ -64,7 +64,7 @@ export async function changeAndReload(
   });
   return await store.withTemporaryFile(seed, async (nkeySeedFile) => {
     const done = await reload(store, changed);
-    if (!done.done && !isUnchanged) return { reload: done, seen: null, servers: [] };
+    if (!done.done && !isUnchanged) return { reload: done, status: 'unknown', servers: [] };
     const isComplete = reloadsAll(store, changed);
     const beganAt = performance.now();
     const testAll = (): Promise<readonly ServerEffect[]> =>
@@ -90,8 +90,8 @@ export async function changeAndReload(
       ({ servers, isAbandoned }) => isAbandoned || allApplied(servers),
       { timeoutMs: effectMaxMs, everyMs: effectPollMs },
     );
-    if (allApplied(servers)) return { reload: done.done ? done : copiedByHand, seen: true, servers };
-    return { reload: done, seen: !isAbandoned && has(servers, 'outdated') ? false : null, servers };
+    if (allApplied(servers)) return { reload: done.done ? done : copiedByHand, status: 'confirmed', servers };
+    return { reload: done, status: !isAbandoned && has(servers, 'outdated') ? 'outdated' : 'unknown', servers };
   });
 }
 

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import path from 'node:path';
 import ava from 'ava';
-import type { Applied } from '../../../console/admin/auth/effect.js';
+import type { AppliedJson } from '../../../console/admin/auth/effect.js';
 import { callQuorate } from '../../support/cli.js';
 import { hasLoopbackHosts, startFromFolder, startOperatorServers } from '../../support/operator-mode.js';
 import { reservePort } from '../../support/ports.js';
@@ -27,7 +27,7 @@ async function start(count: number) {
   return { ...servers, auth, addLeaf };
 }
 
-const statesIn = (json: string) => (JSON.parse(json) as Applied).servers.map(({ state }) => state).join(' ');
+const statesIn = (json: string) => (JSON.parse(json) as AppliedJson).servers.map(({ state }) => state).join(' ');
 
 test('a revocation reports no success for a server that it cannot test directly, unless --accept-untested is given', async (t) => {
   t.timeout(120_000);
@@ -127,9 +127,9 @@ test("a revocation is tested at a leaf node's own address, and no other server c
   t.timeout(120_000);
   const { addLeaf, auth, store } = await start(1);
   const folder = await addLeaf();
-  const push = async (...flags: readonly string[]): Promise<Applied> =>
+  const push = async (...flags: readonly string[]): Promise<AppliedJson> =>
     JSON.parse((await auth('push', '--json', ...flags)).stdout);
-  const leafIn = ({ seen, servers }: Applied) => [seen, servers.at(-1)?.state];
+  const leafIn = ({ seen, servers }: AppliedJson) => [seen, servers.at(-1)?.state];
   t.deepEqual(leafIn(await push('--accept-untested')), [null, 'away'], 'the flag does not excuse a leaf that is away');
   await auth('add', 'operator', 'bob');
   const revoked = await auth('revoke', 'operator', 'bob');

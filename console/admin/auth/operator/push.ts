@@ -93,7 +93,8 @@ function appliedOf({ acceptsUntested = false }: Access, done: boolean, servers: 
   const sentence = done ? 'the account was pushed to NATS' : 'no NATS server could be reached';
   const has = (state: ServerEffect['state']): boolean => servers.some((each) => each.state === state);
   const isOpen = has('away') || (has('untested') && !acceptsUntested);
-  return { reload: { done, sentence }, seen: has('outdated') ? false : isOpen ? null : true, servers };
+  const status = has('outdated') ? 'outdated' : isOpen ? 'unknown' : 'confirmed';
+  return { reload: { done, sentence }, status, servers };
 }
 
 async function sign(

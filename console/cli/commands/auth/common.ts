@@ -11,7 +11,7 @@ import {
   nameSchemaOf,
   serversOf,
 } from '../../../admin/auth/deployment.js';
-import { type Applied, leafLabel, serversIn, testedSentence } from '../../../admin/auth/effect.js';
+import { type Applied, isConfirmed, leafLabel, serversIn, testedSentence } from '../../../admin/auth/effect.js';
 import { defaultFolder, type Folder, FolderError } from '../../../admin/auth/folder-flags.js';
 import { signingKeyFile } from '../../../admin/auth/operator/signing-keys.js';
 import { AuthStore } from '../../../admin/auth/store.js';
@@ -98,7 +98,7 @@ export interface Outcome {
 export function appliedLines(out: Output, access: Access, applied: Applied, outcome: Outcome): readonly string[] {
   const tested = testedSentence(applied);
   const how = `  ${applied.reload.sentence}${tested === '' ? '' : `; ${tested}`}`;
-  if (applied.seen === true) return [done(out, outcome.done), how];
+  if (isConfirmed(applied)) return [done(out, outcome.done), how];
   const advice = isOperatorMode(access.deployment) ? adviceLines(access, applied, outcome.again) : [];
   return [pending(out, outcome.pending), how, ...advice.map((line) => `  ${line}`)];
 }
@@ -137,8 +137,8 @@ export function adviceLines(access: Access, applied: Applied, command?: Repetiti
  * Returns the exit code for a change. With static keys, it is normal that the change still has to be copied to the
  * servers, so that does not count as a failure.
  */
-export function exitCodeOf({ deployment }: Access, { seen }: Applied): ExitCode {
-  return seen === true || !isOperatorMode(deployment) ? 0 : 1;
+export function exitCodeOf({ deployment }: Access, applied: Applied): ExitCode {
+  return isConfirmed(applied) || !isOperatorMode(deployment) ? 0 : 1;
 }
 
 /**
@@ -146,7 +146,7 @@ export function exitCodeOf({ deployment }: Access, { seen }: Applied): ExitCode 
  * @throws QuorateError `operation-failed` if the servers were reloaded but still behave as before.
  */
 export function refuseWithoutEffect({ deployment }: Access, applied: Applied, what: string): void {
-  if (applied.seen !== false || isOperatorMode(deployment)) return;
+  if (applied.status !== 'outdated' || isOperatorMode(deployment)) return;
   throw new FolderError(
     'operation-failed',
     `${applied.reload.sentence}, but ${what} (${testedSentence(applied)})`,

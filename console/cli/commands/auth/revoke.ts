@@ -14,7 +14,7 @@ import {
   wasRevoked,
   withRevocation,
 } from '../../../admin/auth/deployment.js';
-import { appliedJson } from '../../../admin/auth/effect.js';
+import { appliedJson, isConfirmed } from '../../../admin/auth/effect.js';
 import { operatorMode, type Revoked, revokeKeys } from '../../../admin/auth/keys.js';
 import { changeAndReload } from '../../../admin/auth/reload.js';
 import { yesSetting } from '../../config/common.js';
@@ -119,12 +119,12 @@ function report(
   refuseWithoutEffect(access, applied, `${role} ${name} may still connect${refusedToo}`);
   // If the model could not be reached, the revocation may miss keys that the controllers have signed.
   const isIncomplete = isUntold && isOperatorMode(access.deployment);
-  const seen = isIncomplete && applied.seen === true ? null : applied.seen;
-  const code = exitCodeOf(access, { ...applied, seen });
+  const status = isIncomplete && isConfirmed(applied) ? 'unknown' : applied.status;
+  const code = exitCodeOf(access, { ...applied, status });
   const again = (options = ''): string =>
     `quorate auth revoke ${role} ${shellOperands(name, `${flagsOf(access).dirAndNats}${options}`)}`;
   if (out.json) {
-    out.printJson({ role, name, ...appliedJson({ ...applied, seen }), model: isUntold ? 'not-told' : marked });
+    out.printJson({ role, name, ...appliedJson({ ...applied, status }), model: isUntold ? 'not-told' : marked });
     return code;
   }
   const [first = '', ...rest] = appliedLines(out, access, applied, {

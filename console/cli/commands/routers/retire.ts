@@ -14,7 +14,7 @@ import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { listed } from '../../../../messaging/util/words.js';
 import { type Access, accessTo, flagsOf, isDetour } from '../../../admin/auth/access.js';
 import { hasToken, identityOf } from '../../../admin/auth/deployment.js';
-import type { Applied } from '../../../admin/auth/effect.js';
+import { type Applied, appliedJson, isConfirmed } from '../../../admin/auth/effect.js';
 import { revokeKeys } from '../../../admin/auth/keys.js';
 import { allOfKind, markRevoked, routerEntity } from '../../../admin/auth/model-mark.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
@@ -178,7 +178,7 @@ async function retire(
   // Disable the router with the operator's own credentials, so that the journal records who did it.
   await markRevoked(client, id, now);
   const applied = access === null ? null : await out.during('Revoking', revoke(access, id, now));
-  const isRetired = applied === null || applied.seen === true;
+  const isRetired = applied === null || isConfirmed(applied);
   if (isRetired) {
     const patch = { tags: { [retiredTag]: new Date(now).toISOString() } };
     await client.request('model.update', { kind: 'router', id, patch });
@@ -190,7 +190,7 @@ async function retire(
     again: (options = '') =>
       `quorate routers retire ${shellOperands(id, `${access === null ? '' : flagsOf(access).dirAndNats}${options}`)}`,
   };
-  if (out.json) out.printJson({ router: id, retired: isRetired, revocation: applied });
+  if (out.json) out.printJson({ router: id, retired: isRetired, revocation: applied && appliedJson(applied) });
   else if (access === null || applied === null) out.print(done(out, `${outcome.done}; its key was not revoked`));
   else out.print(appliedLines(out, access, applied, outcome).join('\n'));
   return isRetired ? 0 : 1;
