@@ -4,6 +4,7 @@
  * New data is first *tried*: it must be applied, pass a health check, and leave the controllers reachable. It is then
  * reported as applied and is *on probation*, after which it becomes the *last good* data. Health and contact count
  * against new data only if the router had them just before the change, so a router in trouble always accepts a fix.
+ * Data is given up for its health only on evidence: going back helped, or it made a healthy router unhealthy twice.
  * Before each call of `apply`, the file names the data as the suspect, so that a restart can count a death against it.
  */
 import type { Position } from '../position.js';
@@ -32,6 +33,8 @@ export interface ConfigGuardOptions {
 
 interface OnProbation extends Content {
   readonly wasHealthy: boolean;
+  /** Whether the data has failed a health check before. */
+  readonly isRetry: boolean;
 }
 
 interface Work {
@@ -153,12 +156,14 @@ export class ConfigGuard {
       rejected.atMs = clock.now() + calls.times.contactTimeoutMs;
       return;
     }
+    const isRetry = this.#failureOf(content.key)?.cause === 'unhealthy';
     this.#record.good ??= noConfig;
     const failure = await this.#apply(content);
     if (failure !== null) return this.#goBack(content, failure.isTimeout ? 'timeout' : 'threw', failure.reason);
     const health = content.data === null ? undefined : await calls.health(true);
     const wasHealthy = before === 'healthy';
-    if (wasHealthy && health?.healthy === false) return this.#goBack(content, 'unhealthy', unhealthyText(health));
+    if ((wasHealthy || isRetry) && health?.healthy === false)
+      return this.#goBack(content, 'unhealthy', unhealthyText(health), wasHealthy && isRetry);
     if (hadContact && !(await this.#regainsContact())) {
       const limit = formatDuration(calls.times.contactTimeoutMs);
       return this.#goBack(content, 'cut-off', `no controller answered over a new connection within ${limit}`);
@@ -168,7 +173,10 @@ export class ConfigGuard {
     this.#resumed = null;
     // A removal has no probation, or a restart would bring the removed config back for a moment.
     if (content.data === null) this.#keepAsGood(content);
-    else this.#probation = [...this.#without(content.key), { ...content, wasHealthy }].slice(-limits.probationsMax);
+    else {
+      const tried = { ...content, wasHealthy, isRetry };
+      this.#probation = [...this.#without(content.key), tried].slice(-limits.probationsMax);
+    }
     await this.#watch(content, health);
     this.#options.settle(content.key, null);
   }
@@ -220,8 +228,10 @@ export class ConfigGuard {
     const isIdle = !hasConfig && this.#wanted?.data == null;
     const health = isIdle ? undefined : await calls.health(hasConfig && this.#health?.healthy !== false);
     const onProbation = this.#probation.find(({ key }) => key === running?.key);
-    if (onProbation?.wasHealthy === true && health?.healthy === false) {
-      await this.#goBack(onProbation, 'unhealthy', unhealthyText(health));
+    // Data that has worked is not exchanged for no config at all, which could serve nothing.
+    const hasEarlierData = this.#probation.length > 1 || this.#record.good?.data != null;
+    if (onProbation?.wasHealthy === true && health?.healthy === false && hasEarlierData) {
+      await this.#goBack(onProbation, 'unhealthy', unhealthyText(health), onProbation.isRetry);
       return 'went-back';
     }
     if (running !== null && clock.now() >= this.#probationEndsAtMs) {
@@ -248,12 +258,16 @@ export class ConfigGuard {
     this.#checkAtMs = this.#running?.data == null ? Infinity : Math.min(this.#probationEndsAtMs, clock.now() + pauseMs);
   }
 
-  async #goBack(content: Content, cause: Failure['cause'], reason: string): Promise<void> {
+  async #goBack(content: Content, cause: Failure['cause'], reason: string, isRepeated = false): Promise<void> {
     const { key } = content;
     let failure = this.#fail(key, cause, reason);
     await this.#runBase();
-    // Losing contact may be a coincidence. The data is to blame if that happens again, and going back helps.
-    if (cause === 'cut-off' && failure.attempts > 1 && (await this.#regainsContact())) {
+    // Failing health and lost contact may be coincidences, such as an outage of a backend or of the network.
+    const isToBlame =
+      cause === 'unhealthy'
+        ? isRepeated || this.health?.healthy !== false
+        : cause === 'cut-off' && failure.attempts > 1 && (await this.#regainsContact());
+    if (isToBlame) {
       failure = { ...failure, final: true };
       this.#record.failures = this.#record.failures.map((each) => (each.key === key ? failure : each));
       await this.#save();
@@ -268,10 +282,7 @@ export class ConfigGuard {
     const record = this.#record;
     const before = this.#failureOf(key);
     const attempts = before?.cause === cause ? before.attempts + 1 : 1;
-    const { contactTimeoutMs } = this.#options.calls.times;
-    const cutOffWaitMs = attempts < limits.cutOffsMax ? contactTimeoutMs * 2 ** (attempts - 1) : undefined;
-    const waitMs =
-      cause === 'threw' ? limits.refusedWaitsMs[attempts - 1] : cause === 'cut-off' ? cutOffWaitMs : undefined;
+    const waitMs = retryWaitMs(cause, attempts, this.#options.calls.times);
     const failure = { key, cause, reason, attempts, final: waitMs === undefined };
     record.failures = [...record.failures.filter((each) => each !== before), failure];
     record.deaths = record.deaths.filter((each) => each !== key);
@@ -320,6 +331,14 @@ export class ConfigGuard {
     this.#record.latest = latest === undefined ? null : { key: latest.key, data: latest.data };
     await this.#options.calls.within(limits.configSaveWaitMs, this.#options.store.save());
   }
+}
+
+/** The time until the next attempt; undefined if there is none. */
+function retryWaitMs(cause: Failure['cause'], attempts: number, times: HandlerCalls['times']): number | undefined {
+  if (cause === 'threw') return limits.refusedWaitsMs[attempts - 1];
+  if (cause === 'unhealthy') return times.healthIntervalMs * Math.min(2 ** (attempts - 1), limits.healthIntervalsMax);
+  if (cause === 'cut-off' && attempts < limits.cutOffsMax) return times.contactTimeoutMs * 2 ** (attempts - 1);
+  return undefined;
 }
 
 function outcomeOf({ cause, reason, final }: Failure, wentBack: boolean): Outcome {

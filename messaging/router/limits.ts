@@ -90,6 +90,8 @@ export const routerLimits = {
   /** A failed health check is repeated this many times, with this pause, before it counts. */
   healthRepeatsMax: 4,
   healthPauseMs: 500,
+  /** While the last good data is unhealthy too, newer data is tried again after at most this many health intervals. */
+  healthIntervalsMax: 8,
   /** Longest pause between health checks during a probation. */
   probationCheckMs: 1_000,
   /** Time limit for opening a trial connection, and for the answer over it; and the pause before the next trial. */

@@ -22,6 +22,8 @@ const quorate = (line: string) =>
     cluster.routerOptions('a').cluster,
   ]);
 let isCured = false;
+/** Data whose backend is down. */
+const down = new Set<string | undefined>();
 
 /** Starts a program whose data says how it behaves. While it runs `blocks`, it cannot open new connections. */
 async function start(t: ExecutionContext, id: string) {
@@ -35,6 +37,7 @@ async function start(t: ExecutionContext, id: string) {
     apply: (data) => void calls.push(data?.is),
     health: () => {
       if (calls.at(-1) === 'sick' && !isCured) throw new Error('502');
+      if (down.has(calls.at(-1))) throw new Error('backend down');
     },
     healthIntervalMs: 50,
     contactTimeoutMs: 300,
@@ -112,3 +115,54 @@ test.serial(
     t.deepEqual(third.calls, [undefined, 'good']);
   },
 );
+
+/** Starts a router that has applied each of the versions in turn, so that all are still on probation. */
+async function onProbation(t: ExecutionContext, id: string, versions: readonly string[]) {
+  t.teardown(() => down.clear());
+  await create(id);
+  const { calls } = await start(t, id);
+  const except = ['a', 'b', 'c', 'd', 'e', 'f'].filter((each) => each !== id);
+  await cluster.settled({ except });
+  for (const version of versions) {
+    await set(id, version);
+    await cluster.settled({ except });
+  }
+  return calls;
+}
+
+const runsHealthily = (id: string, calls: readonly unknown[], is: string) =>
+  eventually(
+    async () => {
+      const applied = await appliedOf(id);
+      return calls.at(-1) === is && applied?.rejectedCount === 0 && applied.health?.healthy === true;
+    },
+    { what: `${id} to run ${is}`, show: () => calls },
+  );
+
+test.serial('after an outage of its backend, a router whose earlier backends are gone returns by itself', async (t) => {
+  const calls = await onProbation(t, 'd', ['second', 'third']);
+  for (const each of ['good', 'second', 'third']) down.add(each);
+  await eventually(() => calls.length > 8, { what: 'further attempts', show: () => calls });
+  down.delete('third');
+  await runsHealthily('d', calls, 'third');
+  t.false(calls.includes(undefined), 'the router always had a config');
+});
+
+test.serial('data is tried once more if the router recovered only later, and is then given up', async (t) => {
+  const calls = await onProbation(t, 'e', ['second']);
+  down.add('good').add('second');
+  await eventually(async () => (await appliedOf('e'))?.rejectedCount === 1, { what: 'a rejection' });
+  t.falsy((await appliedOf('e'))?.rejected[0]?.final);
+  down.delete('good');
+  await eventually(async () => (await appliedOf('e'))?.rejected[0]?.final, { what: 'a final rejection' });
+  t.is(calls.at(-1), 'good');
+});
+
+test.serial('a first config that has worked stays during an outage of its backend', async (t) => {
+  const calls = await onProbation(t, 'f', []);
+  down.add('good');
+  await eventually(async () => (await appliedOf('f'))?.health?.healthy === false, { what: 'the report of health' });
+  down.clear();
+  await runsHealthily('f', calls, 'good');
+  t.deepEqual(calls, ['good']);
+});

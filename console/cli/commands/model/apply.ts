@@ -134,7 +134,9 @@ export const applyCommand = defineCommand({
       const change = { steps: writes, before: held.entities, after };
       const staged = await StagedChange.plan(context, client, leader, change, staging);
       refuseConflict(context, unfinished, steps, staged !== null);
-      if (staged === null) await prepareWait(client, given);
+      // A rerun with stages has nothing to write, and must not succeed while routers reject what the files say.
+      const waiting = staging !== null && writes.length === 0 ? { ...given, wait: true } : given;
+      if (staged === null) await prepareWait(client, waiting);
       if (given.dryRun) return showOnly(context, view, ' Nothing was changed (--dry-run).', staged);
       const deletions = steps.filter(({ type }) => type === 'deleted').length;
       const asks = deletions > 0 && !given.yes;
@@ -151,8 +153,8 @@ export const applyCommand = defineCommand({
           `Continuing an interrupted apply after ${plural(command.written, 'change')}; one undo reverts the whole apply.`,
         );
       const position = await carryOut(context, client, writes, command);
-      if (!out.json) out.print(outcomeLine(context, view, position, isWaiting(given)));
-      const routers = await waitForRouters(context, client, given, position);
+      if (!out.json) out.print(outcomeLine(context, view, position, isWaiting(waiting)));
+      const routers = await waitForRouters(context, client, waiting, position);
       if (out.json) out.printJson(Object.assign(view.json(), { position, routers }));
       else if (position !== null) out.print(out.style('dim', `  ${takeBack(context, position)}`));
     });
