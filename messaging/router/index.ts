@@ -19,6 +19,6 @@ export { type RouterClock, realClock } from './clock.js';
 export type { ConfigContext, ConfigHandler } from './config-handler.js';
 export { endpointFileName } from './endpoint-file.js';
 export { decideEndpoints, type EndpointDecision, type EndpointRule } from './endpoints.js';
-export { modelFileName } from './model-file.js';
+export { modelFileName } from './model-path.js';
 export type { ModelView, RouterChange } from './model-view.js';
 export type { RouterPhase } from './router-state.js';

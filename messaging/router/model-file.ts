@@ -13,9 +13,7 @@ import { isNotFound, parseOrUndefined, replaceFile } from '../util/atomic-file.j
 import { formatDuration } from '../util/words.js';
 import { softwareVersion } from '../version.js';
 import { routerLimits as limits } from './limits.js';
-import { modelFileName, modelPathIn } from './model-path.js';
-
-export { modelFileName };
+import { modelPathIn } from './model-path.js';
 
 /** Records when the saved model was last confirmed as current, so that an unchanged model need not be rewritten. */
 const confirmationFileName = 'model-confirmed.json';
