@@ -8,6 +8,7 @@ import { namesText, reasonsText } from '../../messaging/rollout.js';
 import type { Rejections } from '../../messaging/schemas/rollout.js';
 import type { RolloutSummary } from '../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
+import { shellOperands } from '../../messaging/util/shell-word.js';
 import { plural } from './format.js';
 import { stageText } from './stages.js';
 
@@ -108,4 +109,9 @@ function rejectionReason(entity: Rejections['entities'][number], commands: Route
 
 function who(count: number, singular: string, several: string): string {
   return `${plural(count, 'router')} ${count === 1 ? singular : several}`;
+}
+
+/** How the console, which has no key for it, names the command that asks a router for another attempt. */
+export function retryInShell(router: string): string {
+  return `\`quorate routers retry ${shellOperands(router)}\` in a shell`;
 }

@@ -1,4 +1,5 @@
 /** The detail screens of a router, an entity, an event and a snapshot. */
+
 import type { WireError } from '../../../messaging/errors.js';
 import { leaderOf, membersOf } from '../../../messaging/health/members.js';
 import { formatPosition } from '../../../messaging/position.js';
@@ -17,6 +18,7 @@ import {
 } from '../../presentation/columns/routers.js';
 import type { EventRow } from '../../presentation/event-row.js';
 import { formatAge, formatBytes, formatCount, formatTime, positionPhrase } from '../../presentation/format.js';
+import { retryInShell } from '../../presentation/rejections.js';
 import { glyphs, levelWords } from '../../presentation/tones.js';
 import { textLines, yamlLines } from '../../presentation/yaml.js';
 import { type SnapshotRow, snapshotRows } from '../state/data/snapshots.js';
@@ -85,7 +87,7 @@ function rejectionLines({ id: router, applied }: RouterView, width: number): rea
     ),
     ...(unlisted > 0 ? sentenceLines(' ', `… and ${formatCount(unlisted)} more`, width, 'dim') : []),
     ...(applied.rejected.some(({ final }) => final === true)
-      ? sentenceLines(' ', `For another attempt, run \`quorate routers retry ${router}\` in a shell.`, width, 'dim')
+      ? sentenceLines(' ', `For another attempt, run ${retryInShell(router)}.`, width, 'dim')
       : []),
     [],
   ];

@@ -4,7 +4,7 @@ import { mayJoin, membersOf } from '../../../../messaging/health/members.js';
 import type { Reason } from '../../../../messaging/health/reasons.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';
-import { withRouterReasons } from '../../../presentation/rejections.js';
+import { retryInShell, withRouterReasons } from '../../../presentation/rejections.js';
 import { commandHint, keyFor } from '../../key-bindings.js';
 import { healthOf } from '../health.js';
 import { operationsOf } from '../lists/tables.js';
@@ -31,7 +31,7 @@ export function reasonsOf(state: State): readonly Reason[] {
       verb === 'status'
         ? commandHint(paletteKey, 'rollout')
         : `${commandHint(paletteKey, `rollout ${verb}`)} on the Rollout screen`,
-    retry: (router) => `\`quorate routers retry ${router}\` in a shell`,
+    retry: retryInShell,
     undo: (change, only) =>
       only ? `\`quorate model undo ${change} --only\` in a shell` : commandHint(paletteKey, `undo ${change}`),
     list: commandHint(paletteKey, 'routers'),
