@@ -6,15 +6,20 @@ import type { ModelView, RouterChange } from './model-view.js';
 
 const copies = new WeakMap<object, unknown>();
 
+function clone<Value>(value: Value): Value {
+  return JSON.parse(JSON.stringify(value));
+}
+
 /** Each object is copied once, when it is first asked for, so the program can compare entities by identity. */
 export function copyOf<Value>(value: Value): Value {
   if (typeof value !== 'object' || value === null) return value;
-  if (!copies.has(value)) copies.set(value, JSON.parse(JSON.stringify(value)));
+  if (!copies.has(value)) copies.set(value, clone(value));
   return copies.get(value) as Value;
 }
 
+/** A change has its own copies, so that a handler which edits them does not alter what `router.model` returns. */
 export function copyOfChange(change: RouterChange): RouterChange {
-  return { ...change, entity: copyOf(change.entity), position: copyOf(change.position) };
+  return clone(change);
 }
 
 export function copyingView(model: ModelView): ModelView {

@@ -61,7 +61,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   {
     name: 'programs share the entities of their clients',
     file: 'messaging/router/program-copies.js',
-    find: 'return copies.get(value);',
+    find: 'return JSON.parse(JSON.stringify(value));',
     replace: 'return value;',
     why: "A router's program changes the client's model.",
   },
