@@ -23,6 +23,8 @@ type Founders = Pick<Bootstrapper, 'agreeToBeginAlone'>;
 
 /** How long a controller listens for an existing cluster before it starts a new one. */
 const listenMs = 500;
+/** How long a starting controller waits for a NATS server that is slow to answer. */
+const roundTripMaxMs = 10_000;
 
 /**
  * Starts a new cluster with this controller as the only voter, and returns true.
@@ -126,11 +128,11 @@ export async function listenIfAlone(context: Context): Promise<void> {
  * cloned machine may also have the key of the original controller, in which case NATS refuses the request itself.
  * @throws QuorateError `id-in-use`, `nats-refused`
  */
-export async function refuseToBeTwin({ config, client, storage }: Context): Promise<void> {
+export async function refuseToBeTwin(context: Context): Promise<void> {
+  const { config, storage } = context;
   const { nodeId, cluster } = config;
-  const once = { node: nodeId, timeoutMs: listenMs, retry: false };
   const isBlank = storage.raft.identity() === null;
-  const twin = await client.request('status.get', {}, once).catch((error: unknown) => {
+  const twin = await askOwnId(context).catch((error: unknown) => {
     if (isBlank && toQuorateError(error).code === 'nats-refused')
       throw new QuorateError(
         'nats-refused',
@@ -157,6 +159,17 @@ export async function refuseToBeTwin({ config, client, storage }: Context): Prom
           remedy: `If this directory is a copy of that controller's directory, make it blank: \`quorate reset --data-dir ${shellWord(config.dataDirectory)}\`, start it with a new --id, and join it: \`quorate members join ID\`. Otherwise, stop the other controller.`,
         },
   );
+}
+
+/**
+ * Requests the status of this controller's id. Returns undefined if there is no answer. Silence counts only after a
+ * round trip to the NATS server, because on a slow link or a busy machine, the refusal or the answer may still be unread.
+ */
+async function askOwnId({ client, connection, clock, nodeId }: Context): Promise<NodeStatus | undefined> {
+  const silence = Promise.withResolvers<undefined>();
+  const cancel = clock.after(listenMs, () => silence.resolve(connection.flush().then(() => undefined)));
+  const once = { node: nodeId, timeoutMs: roundTripMaxMs, attemptMs: roundTripMaxMs, retry: false };
+  return await Promise.race([client.request('status.get', {}, once), silence.promise]).finally(cancel);
 }
 
 /** @throws QuorateError `cluster-exists` with this remedy, if other controllers form a cluster of this name. */
