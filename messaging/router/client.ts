@@ -408,7 +408,7 @@ class NatsRouterClient implements RouterClient {
           this.#staleSince = null;
           this.#reporter.hurry();
         }
-        this.#reporter.configs.refresh();
+        this.#reporter.phaseChanged();
         this.#log('info', effect.phase);
         this.#emitter.emit('phase', effect.phase);
         return;

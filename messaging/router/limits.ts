@@ -102,7 +102,7 @@ export const routerLimits = {
   /** Data with which the process died this many times is given up. */
   deathsMax: 3,
   deathsKeptMax: 16,
-  /** If the process keeps dying with its last good data, it waits this long for newer data before it runs that again. */
+  /** If the process keeps dying with the data on its disk, it waits this long for newer data before it runs that again. */
   fixWaitMs: 5_000,
   /** Maximum number of configs on probation to which a router can go back, besides the last good one. */
   probationsMax: 3,

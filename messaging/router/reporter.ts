@@ -4,6 +4,8 @@ import type { Position } from '../position.js';
 import type { Applied } from '../schemas/rollout.js';
 import { Applier, type ApplyHandler } from './applier.js';
 import { ConfigRunner, type ConfigRunnerOptions } from './config-runner.js';
+import { CrashMarker } from './crash-marker.js';
+import { routerLimits as limits } from './limits.js';
 import type { RouterLogCodeName } from './log-codes.js';
 import type { RouterChange } from './model-view.js';
 import { ReportPacer } from './report-pacer.js';
@@ -18,6 +20,9 @@ export class Reporter {
   readonly #options: ReporterOptions;
   readonly #pacer: ReportPacer;
   #applier: Applier | null = null;
+  #marker: CrashMarker | null = null;
+  /** Set while the handler waits for the current model. Cancels the timer that limits the wait. */
+  #cancelWait: (() => void) | null = null;
   #isClosed = false;
 
   constructor(options: ReporterOptions) {
@@ -30,35 +35,41 @@ export class Reporter {
     });
   }
 
-  /** The handler first receives the entities that the model already holds. */
+  /**
+   * The handler first receives the entities that the model already holds. If the previous process died of the changes
+   * of its start, the handler waits for the current model instead.
+   */
   onApply(handler: ApplyHandler): void {
     if (this.#applier !== null)
       throw new QuorateError('invalid-config', 'the router has an apply handler already', {
         remedy: 'Call onApply once, and apply all kinds of entities in that handler.',
       });
     if (this.#isClosed) return;
-    const { model, clock } = this.#options;
+    const { model, clock, directory, phase } = this.#options;
+    if (model.position !== null && phase() !== 'live') this.#marker = new CrashMarker(directory, clock);
     this.#applier = new Applier({
-      handler,
+      handler: this.#marker?.watch(handler) ?? handler,
       clock,
       onProgress: () => this.#changed(),
       onRejected: ({ entity }, reason) => this.#logRejection(entity, reason),
     });
-    const { position } = model;
-    if (position === null) return;
-    for (const entity of model.kinds().flatMap((kind) => model.list(kind)))
-      this.#applier.push({ type: 'created', entity, position, source: 'model' });
-    this.#applier.reached(position);
+    if (this.#marker?.wasLeft === true) this.#cancelWait = clock.after(limits.fixWaitMs, () => this.#offerModel());
+    else this.#offerModel();
+  }
+
+  phaseChanged(): void {
+    if (this.#cancelWait !== null && this.#options.phase() === 'live') this.#offerModel();
+    this.configs.refresh();
   }
 
   push(change: RouterChange): void {
-    this.#applier?.push(change);
+    if (this.#cancelWait === null) this.#applier?.push(change);
     this.configs.push(change);
   }
 
   /** Records that every change up to `position` has been pushed. */
   reached(position: Position): void {
-    this.#applier?.reached(position);
+    if (this.#cancelWait === null) this.#applier?.reached(position);
     this.configs.refresh();
   }
 
@@ -85,9 +96,22 @@ export class Reporter {
 
   close(): Promise<void> {
     this.#isClosed = true;
+    this.#cancelWait?.();
     this.#applier?.close();
+    this.#marker?.close();
     this.#pacer.close();
     return this.configs.close();
+  }
+
+  #offerModel(): void {
+    this.#cancelWait?.();
+    this.#cancelWait = null;
+    const { model } = this.#options;
+    const { position } = model;
+    if (position === null) return;
+    for (const entity of model.kinds().flatMap((kind) => model.list(kind)))
+      this.#applier?.push({ type: 'created', entity, position, source: 'model' });
+    this.#applier?.reached(position);
   }
 
   #changed(): void {
