@@ -102,7 +102,9 @@ export class Command {
       const isOwn =
         written === undefined
           ? this.#hasBrought(version)
-          : position.index >= written.endedAt && this.#isVersionOf(written, version, applied);
+          : position.index >= written.endedAt &&
+            this.#isVersionOf(written, version, applied) &&
+            !isInherited(written, reason, applied);
       if (isOwn && reason !== undefined) return { state: 'rejected', rejection: { ...version, reason }, final: true };
     }
     for (const written of this.#replaced) {
@@ -137,6 +139,7 @@ export class Command {
   #isRejectedBy(rejection: Rejection, applied: Applied): boolean {
     const written = this.#written.get(keyOf(rejection));
     if (written === undefined) return this.#hasBrought(rejection);
+    if (isInherited(written, rejection.reason, applied)) return false;
     const index = this.#indexOf(rejection);
     const isLater =
       index === undefined
@@ -191,6 +194,14 @@ export function stateAt(target: Position, { position, applied }: Report): 'appli
   if (!hasReached(position, target)) return 'pending';
   if (applied === undefined) return 'received';
   return hasReached(applied.position, target) ? 'applied' : 'pending';
+}
+
+/** Whether the command changed only the tags of a config whose previous version was rejected for the same reason. */
+function isInherited(written: Written, reason: string | undefined, { replaced = [] }: Applied): boolean {
+  if (written.kind !== 'config' || written.type !== 'updated' || written.changesSpec) return false;
+  return replaced.some(
+    (each) => keyOf(each) === keyOf(written) && each.version === written.version - 1 && each.reason === reason,
+  );
 }
 
 /** Whether the router has given up, or has tried again after the command's last write. Undefined if it does not say. */

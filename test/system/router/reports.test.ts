@@ -141,7 +141,7 @@ test.serial('--undo-on-reject undoes all writes of the command, and repeating it
     what: 'the event of the rejection',
   });
   const { printed, error } = await wait(last, { undoOnReject: true, requestId });
-  t.regex(printed, /1 rejected \(a: port 1 is in use\).*\n {2}Undone at r\d+@1:\n {2}1 applied/);
+  t.regex(printed, /1 rejected \(a: port 1 is in use\).*\n {2}Undone at r\d+@1\. The restored state:\n {2}1 applied/);
   t.is(error?.message, '1 router rejected the change, so it was undone');
   const { entities } = await api.request('model.list', { kind: 'service' });
   t.deepEqual(
@@ -260,6 +260,19 @@ test.serial('a later change of another tag is kept, and does not prevent the und
   const { error } = await wait(bad, { undoOnReject: true });
   t.regex(error?.remedy ?? '', /^The routers accepted the restored state/);
   t.deepEqual((await api.request('model.get', { kind: 'service', id: 'tagged' })).entity.tags, { owner: 'bob' });
+});
+
+test.serial('a change of tags is not blamed for the rejected data of a config', async (t) => {
+  await api.request('model.create', { kind: 'configType', name: 'app.v1', spec: { schema: { type: 'object' } } });
+  await api.request('model.create', { kind: 'config', id: 'app', name: 'app', spec: { type: 'app.v1', data: {} } });
+  await startRouter(t, 'a', ({ entity }) => {
+    if (entity.id === 'app' && JSON.stringify(entity.spec).includes('wrong')) throw new Error('wrong data');
+  });
+  const bad = await update('config', 'app', { spec: { data: { is: 'wrong' } } });
+  const harmless = await allHaveReported(await update('config', 'app', { tags: { owner: 'bob' } }));
+  t.is((await wait(harmless)).error, undefined);
+  t.is((await wait(bad, { undoOnReject: true })).error?.message, '1 router rejected the change, so it was undone');
+  t.is((await wait(harmless)).error, undefined);
 });
 
 test.serial('an interrupted wait says that the change stays, and how to undo it', async (t) => {

@@ -75,7 +75,10 @@ test.serial(
     const update = ['model', 'update', 'config', 'web-proxy', '--set', data, '--undo-on-reject'];
     const rejected = await callQuorate([...update, '--config', ready.configFile], { timeoutMs: startMaxMs });
     t.is(rejected.code, 1);
-    t.regex(rejected.stdout, /1 rejected \(router1: port 4290 is in use\)\n {2}Undone at r\d+@1:\n {2}1 applied\n/);
+    t.regex(
+      rejected.stdout,
+      /1 rejected \(router1: port 4290 is in use\)\n {2}Undone at r\d+@1\. The restored state:\n {2}1 applied\n/,
+    );
     demo.signal('SIGINT');
     t.is((await demo.waitForExit()).code, 0);
     await nothingIsLeft(t, Object.values(ready.pids));

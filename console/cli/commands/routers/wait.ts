@@ -138,7 +138,7 @@ export async function waitForRouters(
       details,
     });
   });
-  if (!context.out.json) context.out.print(`  Undone at ${formatPosition(undone)}:`);
+  if (!context.out.json) context.out.print(`  Undone at ${formatPosition(undone)}. The restored state:`);
   const restored = await ifInterrupted(context, 'the change was undone, unconfirmed', 'See `quorate routers`.', () =>
     follow(context, client, { position: undone, timeoutMs }),
   );
