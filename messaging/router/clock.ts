@@ -14,7 +14,7 @@ export const realClock: RouterClock = {
   now: () => performance.now(),
   random: () => Math.random(),
   after: (delayMs, work) => {
-    const timer = setTimeout(work, delayMs);
+    const timer = setTimeout(work, Math.max(0, delayMs));
     return () => clearTimeout(timer);
   },
   wallMs: () => Date.now(),
