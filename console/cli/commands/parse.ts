@@ -23,6 +23,7 @@ const questions: readonly Switch[] = [{ flag: 'help', alias: 'h' }, { flag: 'ver
 const synonyms: ReadonlyMap<string, string> = new Map([
   ['backup', 'snapshot'],
   ['enroll', 'enrol'],
+  ['ls', 'list'],
 ]);
 /** Commands that print a list, and therefore also accept a following `list`. */
 const lists: ReadonlySet<string> = new Set(['members', 'routers']);
@@ -107,7 +108,7 @@ export function isCalled({ path }: Command, word: string): boolean {
 }
 
 function listsItself({ path }: Command, word: string): boolean {
-  return word === 'list' && lists.has(path.join(' '));
+  return (synonyms.get(word) ?? word) === 'list' && lists.has(path.join(' '));
 }
 
 /**

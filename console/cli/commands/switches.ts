@@ -27,7 +27,7 @@ function valueOfSwitch({ flag, alsoTrue = [] }: Switch, given: string): boolean 
   const value = alsoTrue.includes(word.trim().toLowerCase()) || booleanOf(word);
   if (value !== undefined) return value;
   throw usageError(
-    `--${flag}: ${JSON.stringify(given)} must be true or false`,
+    `--${flag}: ${JSON.stringify(given)} must be ${[...alsoTrue, 'true'].join(', ')} or false`,
     `Give --${flag} without a value to turn it on, or leave it out.`,
   );
 }

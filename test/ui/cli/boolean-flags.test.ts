@@ -12,7 +12,7 @@ function outcomeOf(work: () => unknown): unknown {
   try {
     return work();
   } catch (error) {
-    return toQuorateError(error).message.endsWith('must be true or false') ? 'refused' : error;
+    return toQuorateError(error).message.endsWith('true or false') ? 'refused' : error;
   }
 }
 
@@ -50,5 +50,6 @@ test('values of grouped short flags and of --help are read in the same way, and 
   t.true(read('members remove a --help=1').wantsHelp);
   t.like(read('model create --name=--yes=1 -f/y=1').flags, { name: '--yes=1', file: '/y=1' });
   t.deepEqual(read('model get service -- --yes=maybe').words, ['service', '--yes=maybe']);
+  t.throws(() => read('apply --dry-run=none'), { message: '--dry-run: "none" must be client, server, true or false' });
   t.throws(() => read('apply --prune=maybe'), { code: 'usage', message: '--prune: "maybe" must be true or false' });
 });

@@ -42,6 +42,7 @@ test('the words that people type for a command are accepted', (t) => {
     ['members list', 'members', ''],
     ['members list remove ctrl1', 'members', 'remove ctrl1'],
     ['routers list', 'routers', ''],
+    ['routers ls', 'routers', ''],
     ['router enroll', 'router enrol', ''],
     ['auth enroll backup', 'auth enrol', 'backup'],
     ['backup save enroll', 'snapshot save', 'enroll'],
