@@ -80,7 +80,7 @@ step('a change is applied, and one with a wrong backend is taken back', async (t
 
 step('a later installation follows the rules in the config file, and takes root away without them', async (t) => {
   t.timeout(600_000);
-  await host.succeed('quorate auth enrol router edge-1 >token');
+  await reader.follow({ heading: '', lines: [{ command: 'echo TOKEN >token', host: null, kind: 'ends' }] });
   const deploy = 'quorate deploy router --token "$(cat token)"';
   const user = () => host.succeed('stat -c %U /proc/$(systemctl show quorate-router --property MainPID --value)');
   const hidden = await host.run(`sed s,/etc/nginx,/home/web, agent.yaml >home.yaml; ${deploy} --agent home.yaml`);
