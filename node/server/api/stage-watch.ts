@@ -100,7 +100,9 @@ export class StageWatch {
   #verdict({ counts, rejections, unhealthy }: Rollout, nowMs: number): 'good' | 'waiting' | 'failed' {
     this.#rejectedSinceMs = counts.rejected > 0 ? (this.#rejectedSinceMs ?? nowMs) : undefined;
     const hasLasted = nowMs - (this.#rejectedSinceMs ?? nowMs) >= unreportedRetryMs;
-    if (counts.lost !== undefined || rejections.some(({ final }) => final ?? hasLasted)) return 'failed';
+    // A router that went back has been harmed, and another attempt would harm it again.
+    const isRejected = rejections.some(({ reverted, final }) => reverted === true || (final ?? hasLasted));
+    if (counts.lost !== undefined || isRejected) return 'failed';
     if (counts.rejected > 0) return 'waiting';
     if (unhealthy !== undefined) return 'failed';
     const isConfirmed = counts.applied + counts.received + (counts.superseded ?? 0) > 0 || counts.offline === 0;

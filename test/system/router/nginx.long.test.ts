@@ -129,7 +129,8 @@ withNginx('a config that kills the agent reaches only the first stage, which rec
 });
 
 withNginx('a config that cuts the router off from NATS reaches only the first stage, which goes back', async (t) => {
-  const { refusals, answers } = await rollOutBad(t, (await fleet()).upstream, cutsOff);
+  const { said, refusals, answers } = await rollOutBad(t, (await fleet()).upstream, cutsOff);
+  t.notRegex(said.slice(0, said.indexOf('✖')), /1 rejected/, 'the stage does not wait for further attempts');
   t.true(refusals > 0);
   t.deepEqual(answers, ['200 blue']);
 });
