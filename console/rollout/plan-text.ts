@@ -5,7 +5,10 @@ import { bakeText } from '../presentation/stages.js';
 import { clean } from '../presentation/text.js';
 import type { StagePlan } from './stage-plan.js';
 
-export function planLines({ plan, unstaged, unable, unhealthy }: StagePlan, bakeMs: number): readonly string[] {
+export function planLines(
+  { plan, unstaged, unable, unhealthy, stopped }: StagePlan,
+  bakeMs: number,
+): readonly string[] {
   const sizes = plan.stages.map((routers) => formatCount(routers.length)).join(' + ');
   const routers = plan.stages.flat().length === 1 ? 'router' : 'routers';
   const names = unstaged.map(({ kind, entity }) => `${kind} ${clean(entity.name)}`);
@@ -15,6 +18,7 @@ export function planLines({ plan, unstaged, unable, unhealthy }: StagePlan, bake
     `${plural(plan.stages.length, 'stage')} (${sizes} ${routers}), ${bakeText(bakeMs)}`,
     ...note(names, 'not staged, and written for all routers with the last stage'),
     ...note(unable, 'in the last stage, because their programs do not take part in stages'),
+    ...note(stopped, 'disabled, deleted or left without a config; their stage cannot notice if that does harm'),
     ...note(unhealthy, 'unhealthy now; their stage fails unless the change corrects that'),
   ];
 }

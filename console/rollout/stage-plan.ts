@@ -10,6 +10,7 @@ import { QuorateError } from '../../messaging/errors.js';
 import { configIdsOf, typeOfConfig } from '../../messaging/kinds/config.js';
 import { findKind } from '../../messaging/kinds/index.js';
 import { patchBetween } from '../../messaging/model/patch.js';
+import { namesText } from '../../messaging/rollout.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { RouterView } from '../../messaging/schemas/router.js';
 import { type PlannedWrite, type RolloutPlan, refuseLargePlan } from '../../messaging/schemas/stages.js';
@@ -35,6 +36,8 @@ export interface StagePlan {
   readonly unable: readonly string[];
   /** Online routers whose health check already fails. */
   readonly unhealthy: readonly string[];
+  /** Online routers that the change leaves without a config that they run. No health check can object to that. */
+  readonly stopped: readonly string[];
 }
 
 type Placement =
@@ -50,7 +53,8 @@ interface Placed {
 
 /**
  * Returns null if the steps concern no router that has ever connected, so that there is nothing to protect.
- * @throws QuorateError `check-failed` if no router can confirm the first stage, or `too-large`
+ * @throws QuorateError `check-failed` if no router can confirm the first stage, or if the steps stop more routers than
+ * that stage has; `too-large`
  */
 export function planStages(input: StageInput): StagePlan | null {
   const placed = placeSteps(input);
@@ -85,6 +89,8 @@ export function planStages(input: StageInput): StagePlan | null {
   );
   const away = all.filter((id) => staged.has(id) && views.get(id)?.online !== true && canTakePart(id));
   const stages = chooseStages(input, all, candidates, away);
+  const stopped = stoppedAmong(online, input);
+  if (stopped.length > (stages[0]?.length ?? 0)) throw stopsMany(stopped);
   const writes = assignStages(placed, stages);
   const plan = { stages, writes };
   refuseLargePlan(plan);
@@ -98,7 +104,22 @@ export function planStages(input: StageInput): StagePlan | null {
     unstaged: placed.filter(isUnstaged).map(({ step }) => step),
     unable: affected.filter((id) => !canTakePart(id)),
     unhealthy,
+    stopped,
   };
+}
+
+/** The routers that are disabled or deleted by the change, or lose their config of a type. */
+function stoppedAmong(ids: readonly string[], { before, after }: StageInput): readonly string[] {
+  const [was, will] = [configTypesRun(before), configTypesRun(after)];
+  const loses = (id: string, types: readonly string[]): boolean => types.some((type) => !will.get(id)?.includes(type));
+  return ids.filter((id) => was.has(id) && (!will.has(id) || loses(id, was.get(id) ?? [])));
+}
+
+/** The types of the configs of each router that is enabled. */
+function configTypesRun(model: readonly Entity[]): ReadonlyMap<string, readonly string[]> {
+  const types = new Map(model.flatMap((each) => (each.kind === 'config' ? [[each.id, typeOfConfig(each)]] : [])));
+  const enabled = model.filter(({ kind, spec }) => kind === 'router' && spec['disabled'] !== true);
+  return new Map(enabled.map((router) => [router.id, configIdsOf(router).flatMap((id) => types.get(id) ?? [])]));
 }
 
 const byNumbers = new Intl.Collator('en', { numeric: true }).compare;
@@ -214,6 +235,18 @@ function nobodyConfirms(online: number, affected: number): QuorateError {
     remedy:
       'Nothing was changed. See `quorate routers`. To give the change to all routers at once, add `--stages none`.',
   });
+}
+
+function stopsMany(routers: readonly string[]): QuorateError {
+  const names = namesText(routers, routers.length);
+  return new QuorateError(
+    'check-failed',
+    `the change disables or deletes ${routers.length} online routers, or takes a config from them (${names}); no stage could notice if that does harm`,
+    {
+      remedy:
+        'Nothing was changed. If that is intended, make this part of the change with `--stages none`, or for fewer routers at a time.',
+    },
+  );
 }
 
 function selectsNobody(selector: string, isFirst: boolean): QuorateError {

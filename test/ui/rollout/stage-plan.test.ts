@@ -131,3 +131,16 @@ test('stages that make no sense, and plans that are too large, are refused', (t)
   const large = ids.map((id) => entity('config', id, { type: 'web.v1', data: { text: 'x'.repeat(60_000) } }));
   t.throws(() => planOf(fleet, [...large, config('web', 81)], everyone, '1'), { code: 'too-large' });
 });
+
+test('a change may stop only as many routers as the first stage has, because a stopped router reports no harm', (t) => {
+  const disabled = (id: string): Entity => entity('router', id, { configs: ['web'], disabled: true });
+  for (const stop of [(id: string) => router(id, []), disabled]) {
+    t.throws(() => planOf(fleet, ids.map(stop), everyone, '1,100%'), {
+      code: 'check-failed',
+      message: /12 online routers.*\(edge-1, edge-2, edge-3 and 9 more\)/,
+    });
+    t.deepEqual(planOf(fleet, [stop('edge-7')], everyone, '1,100%')?.stopped, ['edge-7']);
+  }
+  const moved = [config('next', 81), ...ids.map((id) => router(id, ['next']))];
+  t.deepEqual(planOf(fleet, moved, everyone, '1,100%')?.stopped, []);
+});
