@@ -5,6 +5,7 @@
  * reported as applied and is *on probation*, after which it becomes the *last good* data. Health and contact count
  * against new data only if the router had them just before the change, so a router in trouble always accepts a fix.
  * Data is given up for its health only on evidence: going back helped, or it made a healthy router unhealthy twice.
+ * If the earlier data fails as well, the model's data is tried again.
  * Before each call of `apply`, the file names the data as the suspect, so that a restart can count a death against it.
  */
 import type { Position } from '../position.js';
@@ -57,7 +58,7 @@ export class ConfigGuard {
   /** Oldest first. Going back takes one step down this list, and finally reaches the last good data. */
   #probation: readonly OnProbation[] = [];
   #probationEndsAtMs = Infinity;
-  /** Data that was on probation when the previous process ended. It is tried again, even without a model. */
+  /** Data that was on probation when the previous process ended. It runs first, even without a model. */
   #resumed: Content | null;
   /** The verdict on each rejected content, and the time of the next attempt. */
   readonly #rejected = new Map<string, { readonly outcome: Outcome; atMs: number }>();
@@ -140,14 +141,15 @@ export class ConfigGuard {
   #base(): Content | null {
     if (this.#options.store.disabled) return noConfig;
     const base = this.#probation.at(-1) ?? this.#record.good;
-    // A restart during the probation of the first config must not remove that config for a moment.
-    const isResuming = this.#resumed !== null && !this.#rejected.has(this.#resumed.key);
-    return base?.data === null && isResuming ? null : base;
+    // A restart during a probation must not bring the earlier data back for a moment: its backends may be gone.
+    return this.#resumed !== null && !this.#rejected.has(this.#resumed.key) ? null : base;
   }
 
   async #try(content: Content): Promise<void> {
     const { calls, clock, probe } = this.#options;
-    const [hadContact, before] = await Promise.all([probe(), this.#check()]);
+    // Resumed data has passed the test of contact before, and the program should not wait for the network.
+    const isResumed = content === this.#resumed && !this.#rejected.has(content.key);
+    const [hadContact, before] = await Promise.all([!isResumed && probe(), this.#check()]);
     // The check may have ended a probation, and the model may have changed meanwhile.
     const isWanted = content.key === this.#wanted?.key || content === this.#resumed;
     if (before === 'went-back' || !isWanted || this.#options.store.disabled) return;
@@ -161,7 +163,7 @@ export class ConfigGuard {
     const failure = await this.#apply(content);
     if (failure !== null) return this.#goBack(content, failure.isTimeout ? 'timeout' : 'threw', failure.reason);
     const health = content.data === null ? undefined : await calls.health(true);
-    const wasHealthy = before === 'healthy';
+    const wasHealthy = before === 'healthy' || (isResumed && this.#record.good.data !== null);
     if ((wasHealthy || isRetry) && health?.healthy === false)
       return this.#goBack(content, 'unhealthy', unhealthyText(health), wasHealthy && isRetry);
     if (hadContact && !(await this.#regainsContact())) {
@@ -230,7 +232,8 @@ export class ConfigGuard {
     const onProbation = this.#probation.find(({ key }) => key === running?.key);
     // Data that has worked is not exchanged for no config at all, which could serve nothing.
     const hasEarlierData = this.#probation.length > 1 || this.#record.good?.data != null;
-    if (onProbation?.wasHealthy === true && health?.healthy === false && hasEarlierData) {
+    const isRetryDue = health?.healthy === false && this.#reconsiderWanted();
+    if (onProbation?.wasHealthy === true && health?.healthy === false && hasEarlierData && !isRetryDue) {
       await this.#goBack(onProbation, 'unhealthy', unhealthyText(health), onProbation.isRetry);
       return 'went-back';
     }
@@ -247,6 +250,23 @@ export class ConfigGuard {
     }
     await this.#save();
     return health?.healthy === false ? 'unhealthy' : 'healthy';
+  }
+
+  /**
+   * Called while the router is unhealthy. If the model's data was given up for its health, going back no longer helps, so
+   * it gets further attempts. Returns whether one is due.
+   */
+  #reconsiderWanted(): boolean {
+    const failure = this.#failureOf(this.#wanted?.key ?? '');
+    const rejected = this.#rejected.get(failure?.key ?? '');
+    if (failure?.cause !== 'unhealthy' || rejected === undefined) return false;
+    if (failure.final) {
+      this.#record.failures = this.#record.failures.map((each) =>
+        each === failure ? { ...each, final: false } : each,
+      );
+      rejected.atMs = 0;
+    }
+    return rejected.atMs <= this.#options.clock.now();
   }
 
   #planCheck(): void {

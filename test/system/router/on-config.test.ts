@@ -1,4 +1,6 @@
 /** Follows `onConfig` through a real controller: reports, going back, restarts, and a disabled router. */
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { connectRouterWith } from '../../../messaging/router/client.js';
@@ -121,7 +123,7 @@ async function onProbation(t: ExecutionContext, id: string, versions: readonly s
   t.teardown(() => down.clear());
   await create(id);
   const { calls } = await start(t, id);
-  const except = ['a', 'b', 'c', 'd', 'e', 'f'].filter((each) => each !== id);
+  const except = [...'abcdefgh'].filter((each) => each !== id);
   await cluster.settled({ except });
   for (const version of versions) {
     await set(id, version);
@@ -165,4 +167,39 @@ test.serial('a first config that has worked stays during an outage of its backen
   down.clear();
   await runsHealthily('f', calls, 'good');
   t.deepEqual(calls, ['good']);
+});
+
+test.serial(
+  "if the data that a router went back to fails too, it tries the model's data before older data",
+  async (t) => {
+    const calls = await onProbation(t, 'g', ['second', 'third']);
+    down.add('third');
+    await rejectionOf('g', 1);
+    down.delete('third');
+    down.add('second');
+    await runsHealthily('g', calls, 'third');
+    t.deepEqual(calls, ['good', 'second', 'third', 'second', 'third']);
+  },
+);
+
+test.serial('a restart during a probation continues with that data, and can still go back', async (t) => {
+  await create('h');
+  const first = await connectRouterWith(openConnection, cluster.routerOptions('h'));
+  first.onConfig('site.v1', { apply: () => {}, probationMs: 0, healthIntervalMs: 10 });
+  const file = join(cluster.routerOptions('h').dataDirectory, 'quorate-configs.json');
+  const saved = () => (existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')).state.records[0] : undefined);
+  await eventually(() => saved()?.good?.data?.is === 'good', { what: 'the end of the probation' });
+  await first.close();
+  const second = await start(t, 'h');
+  await set('h', 'newer');
+  await runsHealthily('h', second.calls, 'newer');
+  await eventually(() => saved()?.latest?.data?.is === 'newer', { what: 'the probation to begin' });
+  await second.router.close();
+
+  const third = await start(t, 'h');
+  await runsHealthily('h', third.calls, 'newer');
+  t.teardown(() => down.clear());
+  down.add('newer');
+  await rejectionOf('h', 1);
+  t.deepEqual(third.calls, ['newer', 'good']);
 });
