@@ -16,6 +16,7 @@ const quorate = (...args: string[]) => callQuorate([...args, ...connection], { t
 
 /** A backend on this port makes the health check fail. */
 const badPort = 18;
+const failingPorts = new Set<unknown>([badPort]);
 const ids = ['edge-1', 'edge-2', 'edge-3', 'edge-4'];
 /** The ports that each router has applied, in order. */
 const applied = new Map<string, unknown[]>(ids.map((id) => [id, []]));
@@ -33,7 +34,7 @@ async function startRouter(id: string): Promise<void> {
     router.onConfig('web.v1', {
       apply: (data) => void ports.push(data?.['port']),
       health: () => {
-        if (ports.at(-1) === badPort) throw new Error('502 Bad Gateway');
+        if (failingPorts.has(ports.at(-1))) throw new Error('502 Bad Gateway');
       },
     });
   await router.whenLive();
@@ -182,6 +183,15 @@ test.serial('another operator aborts a rollout, or completes it without the file
   t.is(promoted.code, 0, promoted.stderr);
   t.deepEqual(running(84), ids);
   t.is((await quorate('diff', '-f', files(84, policy))).code, 0);
+});
+
+test.serial('a change that the first stage rejects is not completed by mistake', async (t) => {
+  await killedRollout(t, files(19, policy));
+  failingPorts.add(19);
+  await eventually(async () => (await view()).progress?.state === 'failed', { what: 'the router to go back' });
+  const { code, stderr } = await quorate('rollout', 'promote', '--yes');
+  t.regex(stderr, /edge-1 went back.*nothing was changed.*\n.*--i-understand/);
+  t.deepEqual([code, having(19), (await quorate('rollout', 'abort')).code], [1, ['edge-1'], 0]);
 });
 
 test.serial('a router that stops during the bake time fails the rollout', async (t) => {

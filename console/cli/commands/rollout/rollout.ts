@@ -3,14 +3,15 @@ import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { namesText } from '../../../../messaging/rollout.js';
 import { isUnfinished, type RolloutView } from '../../../../messaging/schemas/stages.js';
+import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { plural } from '../../../presentation/format.js';
 import { bakeText, causeText, progressText, sparedText, stageText, undoneText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
 import { failureOf } from '../../../rollout/drive.js';
 import type { Unfinished } from '../../../rollout/start.js';
-import { clientSettings, watchSetting, yesSetting } from '../../config/common.js';
-import { confirm } from '../../output/confirm.js';
+import { clientSettings, understoodSetting, watchSetting, yesSetting } from '../../config/common.js';
+import { confirm, refuseWrongName } from '../../output/confirm.js';
 import { watch } from '../../output/watch.js';
 import { always, type CommandContext, defineCommand, defineGroup, inTarget } from '../command.js';
 import { takeBack } from '../model/take-back.js';
@@ -66,12 +67,23 @@ const promoteCommand = defineCommand({
   summary: 'Complete a rollout at once, without its remaining stages and bake times',
   description: 'It then waits for the routers, as --wait does.',
   changes: always,
-  settings: { waitTimeoutMs: waitSettings.waitTimeoutMs, ...clientSettings, yes: yesSetting },
+  settings: {
+    waitTimeoutMs: waitSettings.waitTimeoutMs,
+    ...clientSettings,
+    yes: yesSetting,
+    understood: understoodSetting('CLUSTER', 'Complete it although a router rejects the change'),
+  },
   examples: [{ comment: 'Give the change to all routers now', line: 'quorate rollout promote' }],
   async run(context, given) {
     return withSession(context, given, async ({ client, connection }) => {
       const { out, signal } = context;
-      const { id, title, stage, stages } = (await unfinished(client)).rollout;
+      const { rollout: found, progress } = await unfinished(client);
+      const { id, title, stage, stages } = found;
+      refuseWrongName(given.understood, given.cluster);
+      if (progress !== null && progress.routers.counts.rejected > 0 && given.understood === undefined)
+        throw new QuorateError('check-failed', `${clean(failureOf(progress.routers))}; nothing was changed`, {
+          remedy: `Undo the rollout with \`${rolloutCommand(context, 'abort')}\`. To give the change to all routers anyway, add ${shellOption('i-understand', given.cluster)}.`,
+        });
       const rest = stages.slice(stage).reduce((sum, count) => sum + count, 0);
       if (!given.yes) await refuseReadOnly(connection, given);
       const purpose = `give ${clean(title)} to ${plural(rest, 'more router')} at once${inTarget(context)}`;
@@ -129,9 +141,9 @@ export function printCompleted(context: CommandContext, { rollout, routers }: Fo
   if (position !== null) out.print(out.style('dim', `  ${takeBack(context, position)}`));
 }
 
-async function unfinished(client: ApiClient): Promise<Unfinished> {
-  const { rollout, details } = await client.request('rollout.get', { details: true });
-  if (rollout !== null && details !== undefined) return { rollout, details };
+async function unfinished(client: ApiClient): Promise<Unfinished & Pick<RolloutView, 'progress'>> {
+  const { rollout, details, progress } = await client.request('rollout.get', { details: true });
+  if (rollout !== null && details !== undefined) return { rollout, details, progress };
   const last = rollout === null ? '' : `; that of ${rollout.title} was ${rollout.state} by ${rollout.endedBy}`;
   throw new QuorateError('not-found', `there is no unfinished rollout${last}`, {
     remedy: 'Past changes are listed by `quorate model history`.',
