@@ -29,7 +29,8 @@ export interface RouterCommands {
   /** @param only whether the other changes of the same command must be left alone */
   readonly undo: (change: string, only: boolean) => string;
   readonly list: string;
-  readonly retry: (router: string) => string;
+  /** Without a router, the command asks all that reject a change. */
+  readonly retry: (router?: string) => string;
   /** The command that shows, continues or undoes a staged rollout. */
   readonly rollout: (verb: 'status' | 'resume' | 'abort') => string;
 }
@@ -97,7 +98,10 @@ function rejectionReason(entity: Rejections['entities'][number], commands: Route
   const { kind, name, routers, undo } = entity;
   const sentence = `${who(routers, 'rejects', 'reject')} ${kind} ${name} (${reasonsText([entity], 1)})`;
   const about = { code: 'change-rejected', level: 'warn', node: null, sentence } as const;
-  const retry = entity.final === true ? `If the cause is gone, try again with ${commands.retry(entity.router)}. ` : '';
+  const retry =
+    entity.final === true
+      ? `If the cause is gone, try again with ${commands.retry(routers === 1 ? entity.router : undefined)}. `
+      : '';
   if (undo === undefined)
     return { ...about, remedy: `${retry}Correct the ${kind}, or remove the cause on the router.` };
   const change = formatPosition(undo.change);
@@ -112,6 +116,8 @@ function who(count: number, singular: string, several: string): string {
 }
 
 /** How the console, which has no key for it, names the command that asks a router for another attempt. */
-export function retryInShell(router: string): string {
-  return `\`quorate routers retry ${shellOperands(router)}\` in a shell`;
+export function retryInShell(router?: string): string {
+  return router === undefined
+    ? '`quorate routers retry` in a shell'
+    : `\`quorate routers retry ${shellOperands(router)}\` in a shell`;
 }

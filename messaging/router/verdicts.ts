@@ -55,10 +55,18 @@ export class Verdicts {
   rejected(subject: Subject, outcome: Pick<Rejection, 'reason' | 'reverted' | 'final'>): boolean {
     const before = this.#rejectionOf(subject);
     if (before === undefined) this.withdrawn(subject);
+    const since = before?.sinceVersion ?? this.#firstUnapplied(subject);
     const reason = reasonOf(outcome.reason);
     const attempts = (before?.attempts ?? 0) + 1;
     const retriedAt = before === undefined ? null : this.#position;
-    this.#rejected.set(keyOf(subject), { ...fieldsOf(subject), ...outcome, reason, attempts, retriedAt });
+    this.#rejected.set(keyOf(subject), {
+      ...fieldsOf(subject),
+      ...outcome,
+      reason,
+      attempts,
+      retriedAt,
+      ...(since < subject.version && { sinceVersion: since }),
+    });
     return before?.reason !== reason;
   }
 
@@ -97,6 +105,14 @@ export class Verdicts {
     const held = this.#rejected.get(keyOf(subject));
     // The version alone does not identify a change: a deletion repeats it, and a new entity with the same id restarts it.
     return held?.version === subject.version && held.position?.index === subject.position?.index ? held : undefined;
+  }
+
+  /** The first of the consecutive versions up to this one that were rejected or skipped, as far as they are remembered. */
+  #firstUnapplied(subject: Subject): number {
+    const own = this.#replaced.flatMap(({ version }) => (keyOf(version) === keyOf(subject) ? version.version : []));
+    let first = subject.version;
+    while (own.includes(first - 1)) first -= 1;
+    return first;
   }
 
   #remember(version: ReplacedVersion): void {

@@ -27,6 +27,8 @@ export const rejectionSchema = z.object({
   reverted: z.boolean().optional(),
   /** True if the router will not try this version again until it receives a `retry` message. */
   final: z.boolean().optional(),
+  /** Present if the router has not applied the versions before this one either: the first of those. */
+  sinceVersion: z.int().min(1).optional(),
   /** Number of failed attempts to apply this version. A router that reports it also understands `retry` messages. */
   attempts: z.int().min(1).optional(),
   /**

@@ -62,7 +62,8 @@ export function inTarget({ target }: Pick<CommandContext, 'target'>): string {
  * Returns a command line to suggest as the next step. It includes the connection flags of this command, so that it
  * reaches the same cluster even if another context is in use.
  */
-export function followUp({ target }: Pick<CommandContext, 'target'>, words: string, operand: string): string {
+export function followUp({ target }: Pick<CommandContext, 'target'>, words: string, operand?: string): string {
+  if (operand === undefined) return `quorate ${words}${target?.flags ?? ''}`;
   return `quorate ${words} ${shellOperands(operand, target?.flags)}`;
 }
 

@@ -75,7 +75,10 @@ function isCause(
   // A change of a config's tags brings the same data to the routers again, so undoing it would not help.
   if (entity.kind === 'config' && type === 'updated' && replaced?.spec === undefined) return false;
   const written = positionOfRow(metaOf(model), row.index);
-  const current = group.filter(({ rejection }) => rejection.version === entity.version);
+  // An undo would not help a router that has not applied the previous version either.
+  const current = group.filter(
+    ({ rejection }) => rejection.version === entity.version && rejection.sinceVersion === undefined,
+  );
   if (current.some(({ rejection: { position } }) => position !== undefined && isSamePosition(position, written)))
     return true;
   // The routers started with the entity, or were given it later, so its last change may be old and unrelated. The

@@ -297,6 +297,19 @@ test.serial('the suggested undo reaches only the rejected entity, and never dele
   ]);
 });
 
+test.serial('an undo is not suggested if the router has rejected the previous version too', async (t) => {
+  await create('retried');
+  await startRouter(t, 'a', refusesTag('again'));
+  const suggested = async (again: string) => {
+    const position = await allHaveReported(await update('service', 'retried', { tags: { again } }));
+    const { entities } = await api.request('routers.rejections', {});
+    return [entities.find(({ id }) => id === 'retried')?.change, position];
+  };
+  const [first, cause] = await suggested('1');
+  t.deepEqual(first, cause);
+  t.is((await suggested('2'))[0], null);
+});
+
 test.serial('a position that the cluster never had is refused', async (t) => {
   const { position } = await api.request('routers.rollout', {});
   const { timeline, indexType, index } = position;

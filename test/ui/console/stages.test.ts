@@ -22,6 +22,7 @@ const prepared: PreparedEdit = {
     unstaged: [],
     unable: ['edge-3'],
     unhealthy: [],
+    stopped: [],
   },
   input: '',
   bakeMs: 30_000,

@@ -9,7 +9,7 @@ import { plural } from '../../../presentation/format.js';
 import { causeText, progressText, sparedText, stageText, undoneText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
 import { type DriveEvent, driveRollout, stageTimeoutDefaultMs } from '../../../rollout/drive.js';
-import type { CommandContext } from '../command.js';
+import { type CommandContext, followUp } from '../command.js';
 import { takeBack } from '../model/take-back.js';
 import { ifInterrupted } from '../routers/wait.js';
 import { followWrite } from '../routers/wait-follow.js';
@@ -27,8 +27,8 @@ export interface Followed {
 const restoredMaxMs = 20_000;
 
 /** Returns a command of the group `rollout` that reaches the same cluster. */
-export function rolloutCommand({ target }: Pick<CommandContext, 'target'>, verb: string): string {
-  return `quorate rollout ${verb}${target?.flags ?? ''}`;
+export function rolloutCommand(context: Pick<CommandContext, 'target'>, verb: string): string {
+  return followUp(context, `rollout ${verb}`);
 }
 
 /**
