@@ -51,7 +51,8 @@ async function createModel(): Promise<void> {
 }
 
 async function quorate(...words: readonly string[]): Promise<string> {
-  const { code, stdout, stderr } = await callQuorate([...words, '--nats', cluster.natsUrl, '--cluster', cluster.name]);
+  const line = [...words, '--nats', cluster.natsUrl, '--cluster', cluster.name];
+  const { code, stdout, stderr } = await callQuorate(line, { timeoutMs: patienceMs });
   if (code !== 0) throw new Error(`quorate ${words.join(' ')} failed:\n${stdout}${stderr}`);
   return stdout;
 }
