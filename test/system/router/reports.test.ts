@@ -192,6 +192,19 @@ for (const [leader, client] of [
   test.serial(`a router that stops before it confirms is lost, and the change is undone, with ${leader}`, async (t) => {
     const id = client === api ? 'fatal' : 'fatal-older';
     const router = await startRouter(t, 'a', ({ entity }) => entity.id === id && new Promise(() => {}));
+    // Until its first heartbeat, the leader shows the counters of the previous process, which would look like a restart.
+    await eventually(
+      async () => {
+        const view = (await api.request('routers.list', {})).routers.find((each) => each.id === 'a');
+        const { events: eventCount, hellos } = router.counters;
+        return (
+          view?.applied?.position != null &&
+          view.counters['events'] === eventCount &&
+          view.counters['hellos'] === hellos
+        );
+      },
+      { what: 'the first heartbeat of the router' },
+    );
     await prepareWait(client, flags({}));
     const position = await create(id);
     await router.close();
