@@ -38,6 +38,8 @@ export class VirtualTime {
   readonly #queue = new EventQueue();
   readonly #processes = new AsyncLocalStorage<SimulatedProcess | undefined>();
   readonly #random: Random;
+  /** A file call that the code has used, and that has no replacement. */
+  #missingCall: string | undefined;
 
   constructor(random: Random) {
     this.#random = random;
@@ -80,6 +82,7 @@ export class VirtualTime {
         this.events += 1;
         event();
         await new Promise((resolve) => realSetImmediate(resolve));
+        if (this.#missingCall !== undefined) throw new Error(`fs.promises.${this.#missingCall} is not simulated`);
       }
     } finally {
       restore();
@@ -104,7 +107,7 @@ export class VirtualTime {
       [Math, { random: () => this.#random.next() }],
       [crypto, { randomUUID: () => this.#uuid() }],
       [fs, { fdatasync: (_file: number, done: (error: null) => void) => this.after(syncMs, () => done(null)) }],
-      [fs.promises, blockingFileCalls],
+      [fs.promises, { ...this.#refusedFileCalls(), ...blockingFileCalls }],
       [workerThreads, { Worker: SchemaThread }],
     ];
     const before = replacements.map(([target, fakes]) => {
@@ -140,6 +143,16 @@ export class VirtualTime {
     };
   }
 
+  /** A real asynchronous call completes at a moment that no seed decides, so its use ends the schedule. */
+  #refusedFileCalls() {
+    const refusal = (name: string) => () => {
+      this.#missingCall = name;
+      return new Promise(() => undefined);
+    };
+    const calls = Object.entries(fs.promises).filter(([, value]) => typeof value === 'function');
+    return Object.fromEntries(calls.map(([name]) => [name, refusal(name)]));
+  }
+
   #uuid(): string {
     const digit = (): string => this.#random.between(0, 15).toString(16);
     return 'xxxxxxxx-xxxx-4xxx-axxx-xxxxxxxxxxxx'.replaceAll('x', digit);
@@ -162,12 +175,19 @@ class Timer {
 const blockingFileCalls = {
   readFile: async (path: string, encoding: BufferEncoding) => fs.readFileSync(path, encoding),
   readdir: async (path: string) => fs.readdirSync(path),
+  stat: async (path: string) => fs.statSync(path),
   rm: async (path: string, options?: fs.RmOptions) => fs.rmSync(path, options),
   mkdir: async (path: string, options?: fs.MakeDirectoryOptions) => fs.mkdirSync(path, options),
   rename: async (from: string, to: string) => fs.renameSync(from, to),
+  copyFile: async (from: string, to: string) => fs.copyFileSync(from, to),
   open: async (path: string, flags: string) => {
     const file = fs.openSync(path, flags);
     return {
+      read: async (buffer: Buffer, offset: number, length: number, position: number) => ({
+        buffer,
+        bytesRead: fs.readSync(file, buffer, offset, length, position),
+      }),
+      readFile: async (encoding: BufferEncoding) => fs.readFileSync(file, encoding),
       writeFile: async (text: string) => fs.writeFileSync(file, text),
       sync: async () => undefined,
       close: async () => fs.closeSync(file),
