@@ -62,6 +62,18 @@ export const featureGates = {
     since: 8,
     summary: 'Lets `--stages` give a change to a few routers first.',
   },
+  'history-ids': {
+    since: 9,
+    summary: 'The model records the indexes that each leadership wrote, so that lost changes are detected exactly.',
+  },
+  'bounded-journal': {
+    since: 9,
+    summary: 'The journal is limited in bytes as well as in entries.',
+  },
+  'key-register': {
+    since: 9,
+    summary: 'The controllers replicate a register of all keys and tokens, and of their revocations.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;
