@@ -9,7 +9,17 @@
  * the whole model in pages. Live changes that arrive in the meantime wait in `buffer` until the changes before them
  * have been applied.
  */
-import { comparable, isSamePosition, type Position, relate, relateTimelines, type Timeline } from '../position.js';
+
+import { continues, type HistoryMark } from '../history-mark.js';
+import {
+  comparable,
+  isSamePosition,
+  type Position,
+  type PositionRelation,
+  relate,
+  relateTimelines,
+  type Timeline,
+} from '../position.js';
 import type { Entity, ModelChange } from '../schemas/model.js';
 import type { EntityDifference, SyncReply, SyncRequest } from '../schemas/router.js';
 import { type ChangeBuffer, noChanges } from './change-buffer.js';
@@ -22,6 +32,8 @@ export interface Follow {
   /** The part that the router holds; null if it holds the whole model. */
   readonly part: Part | null;
   readonly held: Position | null;
+  /** The mark of the last change in the router's model. */
+  readonly history?: HistoryMark | undefined;
   /** Timeline of the saved list of controllers. The router checks timelines against it while it has no model. */
   readonly anchor: Timeline | null;
   readonly target: Position | null;
@@ -130,6 +142,15 @@ function historyOf(follow: Follow): Timeline | null {
   return follow.held?.timeline ?? follow.anchor;
 }
 
+/**
+ * How a published change relates to the router's model. If its index fits but its history may not, it counts as a gap,
+ * so that a controller judges the router's mark before anything is applied.
+ */
+function relationOf({ held, history }: Follow, change: ModelChange): PositionRelation {
+  const relation = relate(held, change.position, change.previousIndex);
+  return relation === 'next' && !continues(history, change) ? 'gap' : relation;
+}
+
 /** Handles a change that was published. */
 export function onChange(follow: Follow, change: ModelChange, out: FollowEffects): Follow {
   const known = historyOf(follow);
@@ -139,7 +160,7 @@ export function onChange(follow: Follow, change: ModelChange, out: FollowEffects
     out.push({ effect: 'count', counter: 'staleEvents' });
     return follow;
   }
-  switch (relate(follow.held, change.position, change.previousIndex)) {
+  switch (relationOf(follow, change)) {
     case 'next': {
       const applied = apply(follow, change, 'event', out);
       if (applied === null) return takeUpTo(buffer(raise(follow, change.position), change, out), change.position, out);
@@ -258,7 +279,7 @@ function onChangesReply(
   // The answer is complete, so there are no further changes up to the controller's position. Advance to it.
   if (next.held !== null && reply.position.index > next.held.index) {
     out.push({ effect: 'advance', position: reply.position });
-    next = { ...next, held: reply.position };
+    next = { ...next, held: reply.position, history: reply.history };
   }
   next = drain(next, out);
   if (reached(next)) return { ...next, sync: null, target: null };
@@ -299,13 +320,13 @@ function onPage(follow: Follow, sync: ModelSync, reply: SyncReply & { what: 'mod
     };
     return ask(follow, { ...sync, attempt: 0, olderReplies: 0, pages }, out);
   }
-  return catchUp(take({ ...raise(follow, reply.position), sync: null }, received.flat(), reply.position, out), out);
+  return catchUp(take({ ...raise(follow, reply.position), sync: null }, received.flat(), reply, out), out);
 }
 
 function onDifference(
   follow: Follow,
   sync: ModelSync,
-  { from, position, changes }: SyncReply & { what: 'difference' },
+  { from, position, history, changes }: SyncReply & { what: 'difference' },
   out: FollowEffects,
 ): Follow {
   const { held } = follow;
@@ -314,7 +335,7 @@ function onDifference(
   const part = follow.part === null ? null : partAfterAll(follow.part, changes);
   if (!fits || (part === null && follow.part !== null)) return ask(follow, { ...sync, needsPages: true }, out);
   out.push({ effect: 'count', counter: 'continuations' }, { effect: 'continue', changes, position, part });
-  return catchUp({ ...raise(follow, position), held: position, part, sync: null }, out);
+  return catchUp({ ...raise(follow, position), held: position, history, part, sync: null }, out);
 }
 
 /**
@@ -340,14 +361,19 @@ function isTooEarly({ atLeast, attempt }: ModelSync, position: Position): boolea
  * Replaces the router's model with the fetched one, unless live changes have already brought the router to that
  * position or beyond. A router never moves backwards.
  */
-function take(follow: Follow, entities: readonly Entity[], position: Position, out: FollowEffects): Follow {
+function take(
+  follow: Follow,
+  entities: readonly Entity[],
+  { position, history }: SyncReply & { what: 'model' },
+  out: FollowEffects,
+): Follow {
   out.push({ effect: 'count', counter: 'resyncs' });
   if (follow.held !== null && comparable(follow.held, position) && follow.held.index >= position.index) return follow;
   const part = follow.own === null ? null : partOf(follow.own, entities);
   // An older controller sends the whole model, so filter it.
   const taken = part === null ? entities : entities.filter((entity) => contains(part, entity));
   out.push({ effect: 'replace', entities: taken, position, part });
-  return { ...follow, held: position, part };
+  return { ...follow, held: position, history, part };
 }
 
 /**
@@ -389,7 +415,7 @@ function apply(follow: Follow, change: ModelChange, source: 'event' | 'sync', ou
   const part = follow.part === null ? null : partAfter(follow.part, change);
   if (part === null && follow.part !== null) return null;
   out.push({ effect: 'apply', change, source, part });
-  return { ...follow, held: change.position, part };
+  return { ...follow, held: change.position, history: change.history, part };
 }
 
 /** Applies the buffered changes that follow the router's position without a gap. */
@@ -398,7 +424,7 @@ function drain(follow: Follow, out: FollowEffects): Follow {
   let next = follow;
   let taken = 0;
   for (const change of follow.buffer) {
-    const relation = relate(next.held, change.position, change.previousIndex);
+    const relation = relationOf(next, change);
     if (relation === 'next') {
       const applied = apply(next, change, 'event', out);
       if (applied === null) break;

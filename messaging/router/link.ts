@@ -275,7 +275,8 @@ export class RouterLink {
 export function changeOf(event: unknown): ModelChange | null {
   const parsed = compiled(entityChangeEventSchema).safeParse(event);
   if (!parsed.success) return null;
-  const { eventType, position, previousIndex, initialState, finalState } = parsed.data;
+  const { eventType, position, previousIndex, initialState, finalState, history, previousHistory } = parsed.data;
   const entity = eventType === 'deleted' ? (initialState ?? finalState) : finalState;
-  return entity === null || entity === undefined ? null : { position, previousIndex, type: eventType, entity };
+  if (entity === null || entity === undefined) return null;
+  return { position, previousIndex, type: eventType, entity, ...(history && { history, previousHistory }) };
 }

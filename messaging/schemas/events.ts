@@ -4,6 +4,7 @@
  * `event_id` where an event has no position.
  */
 import * as z from 'zod';
+import { historyLinkSchema } from '../history-mark.js';
 import { positionSchema, timelineSchema } from '../position.js';
 import { messageVersionSchema } from '../protocol.js';
 import { entitySchema } from './model.js';
@@ -114,6 +115,7 @@ export const entityChangeEventSchema = z.object({
   finalState: entitySchema.nullable().optional(),
   position: positionSchema,
   previousIndex: z.int().min(0),
+  ...historyLinkSchema.shape,
 });
 export type EntityChangeEvent = z.infer<typeof entityChangeEventSchema>;
 

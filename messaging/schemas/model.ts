@@ -1,5 +1,6 @@
 /** Entities of the model on the wire. The controllers check what a kind's `spec` must contain. */
 import * as z from 'zod';
+import { historyLinkSchema } from '../history-mark.js';
 import { positionSchema } from '../position.js';
 
 export const entityKindSchema = z.string().regex(/^[a-z][a-zA-Z]{0,31}$/, 'is not a kind of entity');
@@ -80,5 +81,6 @@ export const modelChangeSchema = z.object({
   /** Time of the change. `at` and `by` appear only in answers to `model.changes`, and older controllers do not send them. */
   at: z.number().optional(),
   by: z.string().optional(),
+  ...historyLinkSchema.shape,
 });
 export type ModelChange = z.infer<typeof modelChangeSchema>;

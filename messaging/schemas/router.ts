@@ -1,6 +1,7 @@
 /** Messages between routers and controllers. Each is JSON and carries the protocol version `v`. */
 import * as z from 'zod';
 import { wireErrorSchema } from '../errors.js';
+import { historyMarkSchema } from '../history-mark.js';
 import { identifierSchema } from '../identifiers.js';
 import { indexTypeSchema, positionSchema } from '../position.js';
 import { messageVersionSchema, versionRangeSchema } from '../protocol.js';
@@ -43,6 +44,10 @@ export type EndpointList = z.infer<typeof endpointListSchema> & {
 
 /** The cluster id in the router's list of controllers. Absent if the router has no list, or runs an older version. */
 const followedCluster = { clusterId: z.string().max(64).optional() };
+/** The mark of the last change in the router's model. Absent from older routers. */
+const heldHistory = { history: historyMarkSchema.optional() };
+/** The mark of the last change up to `position`. */
+const historyOfPosition = { history: historyMarkSchema.optional() };
 /** Number of entities that the router holds. Absent from older routers. */
 const heldEntities = { entities: z.int().min(0).optional() };
 /**
@@ -62,6 +67,7 @@ export const helloRequestSchema = z.object({
   /** Position of the router's list of controllers, or null if it has none. If absent, the answer always contains the list. */
   endpoints: positionSchema.nullable().optional(),
   ...followedCluster,
+  ...heldHistory,
   ...heldEntities,
   ...appliedByProgram,
   /** Increases at each start of the router. */
@@ -117,6 +123,7 @@ export const heartbeatSchema = z.object({
   /** Position of the router's list of controllers. */
   endpoints: positionSchema.nullable(),
   ...followedCluster,
+  ...heldHistory,
   ...heldEntities,
   ...appliedByProgram,
   /** The controller that answered the router's hello. */
@@ -147,6 +154,7 @@ export const syncRequestSchema = z.object({
   v: messageVersionSchema,
   router: identifierSchema,
   ...followedCluster,
+  ...heldHistory,
   want: z.discriminatedUnion('what', [
     z.object({ what: z.literal('changes'), after: positionSchema }),
     z.object({
@@ -187,6 +195,7 @@ export const syncReplySchema = z.discriminatedUnion('what', [
     changes: z.array(modelChangeSchema),
     /** Position of the controller's model. If `more` is false, `changes` contains every change up to this position. */
     position: positionSchema,
+    ...historyOfPosition,
     more: z.boolean(),
   }),
   z.object({
@@ -195,6 +204,7 @@ export const syncReplySchema = z.discriminatedUnion('what', [
     controller: identifierSchema,
     /** Position of the model. It is the same on all pages. */
     position: positionSchema,
+    ...historyOfPosition,
     entities: z.array(entitySchema),
     /** Cursor for requesting the next page. Null on the last page. */
     cursor: z.string().nullable(),
@@ -207,6 +217,7 @@ export const syncReplySchema = z.discriminatedUnion('what', [
     from: positionSchema,
     /** Position at which the current timeline begins. */
     position: positionSchema,
+    ...historyOfPosition,
     /** The changes that turn the model at `from` into the model at `position`. Empty after a migration. */
     changes: z.array(entityDifferenceSchema),
   }),

@@ -33,12 +33,13 @@ import {
 } from './commands.js';
 import { applyEntityCommand, isRepeated } from './entities.js';
 import { raiseGate } from './gates.js';
+import { recordChange } from './history.js';
 import { invariant } from './invariant.js';
 import { expiredRows, journalIndexesMax, journalSlice } from './journal.js';
 import { putOperation } from './operations.js';
 import { judgeRestore, pausesWrites } from './restore.js';
 import { putRollout, rolloutConflict, unfinishedRollout } from './rollout.js';
-import type { ChangeRow, JournalRow, ModelMeta, ModelStore } from './store.js';
+import type { ChangeRow, HistoryRange, JournalRow, ModelMeta, ModelStore } from './store.js';
 import { beginTimeline, continueTimeline } from './timeline.js';
 
 /** Outcome of one entry. Its proposer finds it by the index and term of the entry. */
@@ -100,6 +101,7 @@ class Batch {
   private membersIndex: number;
   private configuration: Configuration;
   private writesPausedBy: string | undefined;
+  private history: HistoryRange | undefined;
   /** Caches whether the gate `model-undo` is raised. Undefined until an update needs the answer. */
   private keepsReplaced: boolean | undefined;
   /** Caches the unfinished rollout, or null if there is none. Undefined until a write needs the answer. */
@@ -120,6 +122,7 @@ class Batch {
     this.membersIndex = meta.membersIndex;
     this.configuration = meta.configuration;
     this.writesPausedBy = meta.writesPausedBy;
+    this.history = meta.history;
   }
 
   meta(): ModelMeta {
@@ -134,6 +137,7 @@ class Batch {
       journalStart,
       configuration,
       ...(writesPausedBy === undefined ? {} : { writesPausedBy }),
+      ...(this.history && { history: this.history }),
     };
   }
 
@@ -247,6 +251,8 @@ class Batch {
     };
     this.store.appendJournal(change);
     this.lastChangeIndex = index;
+    const timeline = this.base.position.timeline.id;
+    this.history = recordChange(this.store, this.history, { leadership: command.leadership, timeline, index });
     return { type: 'changed', index, change, repeated: false };
   }
 

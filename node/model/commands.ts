@@ -43,6 +43,8 @@ export interface Stamp {
   readonly schemaSha256?: string;
   /** For a write of a staged rollout or of its undo: see `writerOf`. Needs the gate `staged-rollouts`. */
   readonly rollout?: string;
+  /** The random id of the proposer's leadership: see `history.ts`. Needs the gate `history-ids`. */
+  readonly leadership?: string;
 }
 
 /** The entity that an update or a deletion expects to find. */
@@ -212,13 +214,14 @@ export function encodeCommand(command: Command): Uint8Array {
  * encoding.
  */
 export function encodeCommandAsJson(command: EntityCommand): Uint8Array {
-  const { partOf, schemaSha256, rollout } = command;
+  const { partOf, schemaSha256, rollout, leadership } = command;
   const createdAt = 'createdAt' in command ? command.createdAt : undefined;
   const fields = layOut(command);
   const plain = partOf === undefined && createdAt === undefined ? 'json-commands' : 'lasting-journal';
-  const gate = rollout !== undefined ? 'staged-rollouts' : isAboutConfigs(command) ? 'typed-config' : plain;
+  const ofContents = rollout !== undefined ? 'staged-rollouts' : isAboutConfigs(command) ? 'typed-config' : plain;
+  const gate = leadership === undefined ? ofContents : 'history-ids';
   fields[0] = featureGates[gate].since;
-  if (gate !== 'json-commands') fields.push({ partOf, createdAt, schemaSha256, rollout });
+  if (gate !== 'json-commands') fields.push({ partOf, createdAt, schemaSha256, rollout, leadership });
   return Buffer.from(JSON.stringify(fields));
 }
 

@@ -20,6 +20,7 @@ export * from './entity-history.js';
 export * from './every-entity.js';
 export * from './gates.js';
 export * from './hash.js';
+export * from './history.js';
 export * from './invariant.js';
 export * from './journal.js';
 export { isUnderWay, operationsKeptMax } from './operations.js';

@@ -10,6 +10,7 @@
  * order.
  */
 
+import type { HistoryMark } from '../../messaging/history-mark.js';
 import type { Entity, EntityPatch, IndexType, Member, Operation, Position, Timeline } from '../../messaging/index.js';
 import type { EntityReference } from '../../messaging/kinds/kind.js';
 import type { EntityDifference } from '../../messaging/schemas/router.js';
@@ -42,7 +43,9 @@ export interface ModelMeta {
   readonly journalStart: number;
   /** The part of the journal that this timeline inherited: see `journal.ts`. */
   readonly earlier?: EarlierJournal;
-  /** Present if this timeline began because the cluster had lost part of its history. */
+  /** The newest range of changes: see `history.ts`. Absent until a change is made with the gate `history-ids`. */
+  readonly history?: HistoryRange;
+  /** Present if release 0.3.0 began this timeline because the cluster had lost part of its history. */
   readonly lostHistory?: LostHistoryRecord;
   /**
    * The highest legacy index used before this timeline, so that later legacy indexes can continue above it. Absent if
@@ -71,6 +74,20 @@ export interface EarlierJournal {
   readonly journalStart: number;
   /** The inherited timelines, newest first. */
   readonly spans: readonly JournalSpan[];
+}
+
+/** The changes that one leadership made in one timeline. */
+export interface HistoryRange {
+  /** The history id, as routers know it. */
+  readonly id: string;
+  readonly leadership: string;
+  /** Id of the timeline. */
+  readonly timeline: string;
+  /** The indexes of the first and the last change. */
+  readonly first: number;
+  readonly through: number;
+  /** The change before the first one. */
+  readonly previous?: HistoryMark;
 }
 
 export interface LostHistoryRecord {
@@ -152,6 +169,10 @@ export interface RecordTypes {
   /** Keyed by the id of an earlier cluster whose routers an operator has adopted into this cluster. */
   readonly predecessor: Record<string, never>;
   readonly transition: TransitionRecord;
+  /** Finished ranges, keyed by their history id. */
+  readonly historyRange: HistoryRange;
+  /** The number of the last range that was pruned. */
+  readonly historyPruned: { readonly through: number };
   /** The current or most recent staged rollout: see `rollout.ts`. */
   readonly rollout: StagedRollout;
   /** The plan of an unfinished rollout. It is stored apart from the record, which is read far more often. */

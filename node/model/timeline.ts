@@ -42,6 +42,7 @@ export function beginTimeline(previous: ModelMeta | undefined, beginning: Timeli
     lastChangeIndex: 0,
     journalStart: index,
     ...(legacyIndexMax === 0 ? {} : { legacyIndexMax }),
+    ...(previous?.history && { history: previous.history }),
   };
 }
 

@@ -34,6 +34,8 @@ export class MemoryModelStore implements ModelStore {
     gate: new Map(),
     predecessor: new Map(),
     transition: new Map(),
+    historyRange: new Map(),
+    historyPruned: new Map(),
     rollout: new Map(),
     rolloutPlan: new Map(),
     rolloutLock: new Map(),

@@ -17,10 +17,16 @@ import { needsSchemaCheck, SchemaChecks } from './schema-checks.js';
 export class EntityWrites {
   readonly #gates: GateCache;
   readonly #model: Pick<ModelStore, 'meta' | 'get' | 'outcomeOf'>;
+  readonly #leadershipId: (term: number) => string;
   readonly #inFlight = new Idempotency(0);
   readonly schemas = new SchemaChecks();
 
-  constructor(gates: GateCache, model: Pick<ModelStore, 'meta' | 'get' | 'outcomeOf'>) {
+  constructor(
+    gates: GateCache,
+    model: Pick<ModelStore, 'meta' | 'get' | 'outcomeOf'>,
+    leadershipId: (term: number) => string,
+  ) {
+    this.#leadershipId = leadershipId;
     this.#gates = gates;
     this.#model = model;
   }
@@ -57,8 +63,15 @@ export class EntityWrites {
     // Refuse early. The model would refuse the change too, but only after a log entry was appended, and a migration
     // fails if an entry is applied while it copies the model.
     if (this.#model.meta()?.writesPausedBy !== undefined) throw new QuorateError('paused');
-    const data = this.#encode(command);
+    const data = this.#encode(this.#withLeadership(replica, command));
     return new Promise((resolve) => replica.propose(data, resolve));
+  }
+
+  /** Adds the id of this leadership, until a change has opened its range of the history. */
+  #withLeadership(replica: Replica, command: EntityCommand): EntityCommand {
+    if (!this.#gates.isRaised('history-ids')) return command;
+    const leadership = this.#leadershipId(replica.leadership().term);
+    return this.#model.meta()?.history?.leadership === leadership ? command : { ...command, leadership };
   }
 
   #encode(command: EntityCommand): Uint8Array {

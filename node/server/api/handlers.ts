@@ -145,7 +145,7 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
   }
 
   const gates = new GateCache(storage.model);
-  const writes = new EntityWrites(gates, storage.model);
+  const writes = new EntityWrites(gates, storage.model, (term) => state.leadershipId(term));
 
   /**
    * Builds the result of a write. A change from before the current timeline is reported at the position where that

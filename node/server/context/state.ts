@@ -1,4 +1,5 @@
 /** The state of this controller (blank, member, removed, …), and the cluster and the log that it belongs to. */
+import { randomUUID } from 'node:crypto';
 import type { Timeline } from '../../../messaging/position.js';
 import type { NodeState } from '../../../messaging/schemas/status.js';
 
@@ -28,6 +29,7 @@ export class ControllerState {
   hasLostFiles = false;
 
   readonly #storage: Storage;
+  readonly #startId = randomUUID();
 
   constructor({ storage, removed }: { storage: Storage; removed: boolean }) {
     this.now = removed ? 'removed' : 'starting';
@@ -57,6 +59,11 @@ export class ControllerState {
   /** The generation of this controller's id. It is undefined unless the id was joined again after a removal. */
   generation(): number | undefined {
     return this.#storage.raft.identity()?.generation ?? this.preparedGeneration;
+  }
+
+  /** An id for leading in this term. No other process has it, not even one that starts from a copy of this directory. */
+  leadershipId(term: number): string {
+    return `${this.#startId}/${term}`;
   }
 
   /** The present timeline of the model. */

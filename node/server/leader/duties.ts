@@ -11,7 +11,7 @@ import type { Member as MemberRecord, NodeStatus } from '../../../messaging/sche
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { Replica } from '../../member/replica.js';
 import { invitationOf } from '../../member/transport/peer-messages.js';
-import { type ChangeRow, encodeCommand, type ModelMeta } from '../../model/index.js';
+import { type ChangeRow, encodeCommand, HistoryLookup, type ModelMeta } from '../../model/index.js';
 import type { Configuration } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
@@ -107,11 +107,12 @@ export class LeaderDuties {
   publishApplied(rows: readonly ChangeRow[]): void {
     const { storage, events } = this.#context;
     const position = storage.model.meta()?.position;
+    const history = new HistoryLookup(storage.model);
     setImmediate(() => {
       const [first] = rows;
       if (first === undefined || position === undefined || this.#stopWatching === undefined) return;
       if (this.#publishing || first.previousIndex > events.publishedIndex) this.publishChanges();
-      else events.changes(rows, position);
+      else events.changes(rows, position, history);
     });
   }
 
@@ -122,7 +123,7 @@ export class LeaderDuties {
     const meta = storage.model.meta();
     if (meta === undefined || meta.lastChangeIndex <= events.publishedIndex) return;
     const rows = storage.model.changesAfter(events.publishedIndex, publishSliceMax);
-    events.changes(rows, meta.position);
+    events.changes(rows, meta.position, new HistoryLookup(storage.model));
     if (rows.length === publishSliceMax) this.#publishSoon();
   }
 

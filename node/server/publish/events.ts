@@ -18,6 +18,7 @@ import type { Alarm } from '../../../messaging/schemas/status.js';
 import type { Subjects } from '../../../messaging/subjects.js';
 import { formatDuration } from '../../../messaging/util/words.js';
 import type { Clock } from '../../member/clock.js';
+import type { HistoryLookup } from '../../model/history.js';
 import type { ChangeRow } from '../../model/store.js';
 import type { Log } from '../log/index.js';
 import type { RouterServiceEvent } from '../routers/index.js';
@@ -189,13 +190,13 @@ export class EventPublisher {
   }
 
   /** Publishes the changes that were not published before; `rows` are in ascending order. */
-  changes(rows: readonly ChangeRow[], position: Position): void {
+  changes(rows: readonly ChangeRow[], position: Position, history?: HistoryLookup): void {
     for (const row of rows) {
       const { index } = row;
       if (index <= this.publishedIndex) continue;
       this.publishedIndex = index;
       this.#lookSoon?.();
-      this.#publish(changeEvent(row, position, this.#options.nodeId));
+      this.#publish(Object.assign(changeEvent(row, position, this.#options.nodeId), history?.ofChange(index)));
     }
   }
 

@@ -1,6 +1,9 @@
 /** The read-only view of the model that the router service needs, and its implementation on the controller's store. */
+
+import type { HistoryMark } from '../../../messaging/history-mark.js';
 import type { Position } from '../../../messaging/position.js';
 import type { Entity, ModelChange } from '../../../messaging/schemas/model.js';
+import { HistoryLookup, judgeMark, type MarkVerdict } from '../../model/history.js';
 import type { ModelMeta, ModelStore, TransitionRecord } from '../../model/store.js';
 import { lastChangeOf, presentTransition } from '../../model/transition.js';
 
@@ -17,6 +20,9 @@ export interface RouterModelReader {
    * longer reaches back that far.
    */
   changesAfter(index: number, limit: number): readonly ModelChange[] | 'snapshot-required';
+  /** The mark of the last change up to this index of the present timeline. */
+  historyAt(index: number): HistoryMark | undefined;
+  judge(mark: HistoryMark): MarkVerdict;
   /** The difference between the previous timeline and the current one, if a migration or a restore has recorded it. */
   transition(): TransitionRecord | undefined;
   entity(kind: string, id: string): Entity | undefined;
@@ -33,6 +39,8 @@ export function readerOf(store: ModelStore): RouterModelReader {
       const meta = store.meta();
       return meta === undefined ? null : lastChangeOf(meta);
     },
+    historyAt: (index) => new HistoryLookup(store).at(index),
+    judge: (mark) => judgeMark(store, mark),
     transition: () => presentTransition(store),
     changesAfter(index, limit) {
       const meta = store.meta();
@@ -44,11 +52,13 @@ export function readerOf(store: ModelStore): RouterModelReader {
       // no rows, the index of the model's last change.
       const reachesBack = first === undefined ? meta.lastChangeIndex <= index : first.previousIndex <= index;
       if (!reachesBack) return 'snapshot-required';
+      const history = new HistoryLookup(store);
       return rows.map(({ index: at, previousIndex, type, entity }) => ({
         position: positionAt(meta, at),
         previousIndex,
         type,
         entity,
+        ...history.ofChange(at),
       }));
     },
     entity: (kind, id) => store.get(kind, id),

@@ -60,6 +60,7 @@ export class SharedChanges {
       what: 'changes',
       controller: this.#options.controller,
       position,
+      history: this.#options.reader.historyAt(position.index),
       more,
     }).slice(0, -1);
     return Buffer.from(`${head},"changes":[${texts.join(',')}]}`);

@@ -43,6 +43,7 @@ export class SharedDifference {
       controller: this.#controller,
       from,
       position: to,
+      history: this.#reader.historyAt(to.index),
       changes: [...changes],
     };
     return { from, to, bytes: Buffer.from(JSON.stringify(reply)) };

@@ -5,6 +5,7 @@
  * by the same policies. Only the router's own entity is prepended.
  */
 import { QuorateError } from '../../../messaging/errors.js';
+import type { HistoryMark } from '../../../messaging/history-mark.js';
 import { comparable, type Position } from '../../../messaging/position.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
@@ -36,6 +37,7 @@ export interface Wanted {
 interface BuiltModel {
   readonly id: string;
   readonly position: Position;
+  readonly history: HistoryMark | undefined;
   /** The source of the pages. Null after it was released; finished pages are still served. */
   copy: { readonly entities: ReadonlyMap<string, Entity>; readonly index: PartIndex } | null;
   whole: Pages | null;
@@ -141,8 +143,11 @@ export class SharedModel {
     const part = pages.number < 0 ? '' : `/${pages.number}`;
     const cursor = number === bodies.length - 1 ? null : `${model.id}/${number + 1}${part}`;
     const { controller } = this.#options;
-    const { position } = model;
-    const head = JSON.stringify({ v: protocolVersion, what: 'model', controller, position, cursor }).slice(0, -1);
+    const { position, history } = model;
+    const head = JSON.stringify({ v: protocolVersion, what: 'model', controller, position, history, cursor }).slice(
+      0,
+      -1,
+    );
     const before = first === null ? '' : `${JSON.stringify(first)}${body.length === 0 ? '' : ','}`;
     return Buffer.concat([Buffer.from(`${head},"entities":[${before}`), body, Buffer.from(']}')]);
   }
@@ -195,6 +200,7 @@ export class SharedModel {
       const copy = await copyModel(reader, yieldTurn, sliceEntities);
       if (copy === null) continue;
       const { position, entities } = copy;
+      const history = reader.historyAt(position.index);
       const index = await PartIndex.of(entities);
       this.#built += 1;
       const now = this.#options.now();
@@ -202,6 +208,7 @@ export class SharedModel {
       const model: BuiltModel = {
         id,
         position,
+        history,
         copy: { entities, index },
         whole: null,
         parts: new Map(),

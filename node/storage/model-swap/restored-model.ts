@@ -14,7 +14,7 @@ import { syncFile, syncFolder } from '../../../messaging/util/atomic-file.js';
 import { rolloutBuckets } from '../../model/rollout.js';
 import type { ModelMeta } from '../../model/store.js';
 import { transitionBetween } from '../../model/transition.js';
-import { openDatabase, translate } from '../database.js';
+import { type Connection, openDatabase, translate } from '../database.js';
 import { isNoRoom, removeDatabase, sha256OfFile } from '../directory/files.js';
 import { modelSchema } from '../schema.js';
 import { differenceTo } from '../snapshots/compare-restore.js';
@@ -99,13 +99,35 @@ function rewrite(path: string, { meta, records, replaces }: RestoredModel): void
     // No journal is needed: an unfinished file is discarded after a crash, and the finished file is synced as a whole.
     database.pragma('journal_mode = OFF');
     database.pragma('synchronous = OFF');
+    const ranges = historyRowsOf(database);
     database.exec('DELETE FROM journal; DELETE FROM records; DELETE FROM meta; DROP TABLE IF EXISTS manifest');
     database.prepare('INSERT INTO meta (id, body) VALUES (1, ?)').run(JSON.stringify(meta));
     const insert = database.prepare('INSERT INTO records (bucket, key, value) VALUES (?, ?, ?)');
     for (const { bucket, key, value } of records) if (!rolloutBuckets.includes(bucket)) insert.run(bucket, key, value);
+    mergeHistoryRows(database, ranges);
     if (replaces !== undefined && changes !== null)
       recordTransition(database, transitionBetween(replaces.meta, meta, changes));
   } finally {
     database.close();
   }
+}
+
+/** The history ranges of a snapshot, including the newest one in its meta. See `node/model/history.ts`. */
+function historyRowsOf(database: Connection): readonly RecordRow[] {
+  return database
+    .prepare<[], RecordRow>(
+      `SELECT bucket, key, value FROM records WHERE bucket IN ('historyRange', 'historyPruned')
+       UNION ALL SELECT 'historyRange', body ->> '$.history.id', body -> '$.history' FROM meta
+       WHERE body -> '$.history' IS NOT NULL`,
+    )
+    .all();
+}
+
+/** Adds the snapshot's ranges to those of the cluster, because the changes that the snapshot contains are not lost. */
+function mergeHistoryRows(database: Connection, rows: readonly RecordRow[]): void {
+  const merge = database.prepare(
+    `INSERT INTO records (bucket, key, value) VALUES (@bucket, @key, @value)
+     ON CONFLICT DO UPDATE SET value = excluded.value WHERE excluded.value ->> '$.through' > value ->> '$.through'`,
+  );
+  for (const row of rows) merge.run(row);
 }

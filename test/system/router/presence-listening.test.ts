@@ -75,6 +75,8 @@ function busyController(routers: number, readMs = 0) {
     model: {
       position: () => position,
       transition: () => undefined,
+      historyAt: () => undefined,
+      judge: () => 'known',
       kinds: () => [],
       entity: () => undefined,
       entities: () => [],

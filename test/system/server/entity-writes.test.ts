@@ -18,7 +18,7 @@ test('a create and an import are refused during a pause without a proposal', asy
       throw new Error('proposed');
     },
   };
-  const writes = new EntityWrites(gates as GateCache, model);
+  const writes = new EntityWrites(gates as GateCache, model, String);
   const stamp = { requestId: 'request-1', at: 1, by: 'olga' };
   const draft = { kind: 'service', id: 'web', name: 'web', tags: {}, spec: {} };
   const entity = Object.assign({ version: 1, createdAt: 1, updatedAt: 1 }, draft);

@@ -89,6 +89,8 @@ export class ModelSource {
 
 /** One controller's copy: the steps that it has applied. */
 export class Replica implements RouterModelReader {
+  readonly historyAt: RouterModelReader['historyAt'] = () => undefined;
+  readonly judge: RouterModelReader['judge'] = () => 'known';
   readonly #source: ModelSource;
   #taken = 0;
   #position: Position | null = null;
