@@ -1,7 +1,27 @@
 /**
- * Formats the text that must be typed to confirm a change. Several words are quoted, so that their end is clear without
- * colour.
+ * The one rule for confirmations, in the console and on the command line: the operator types the action and the name of
+ * its target, such as `remove n3`. If an action has many targets, the name is that of the cluster.
  */
-export function quotedConfirmation(words: string): string {
-  return words.includes(' ') ? `"${words}"` : words;
+import { clean, harmless } from './text.js';
+
+export interface Confirmation {
+  /** The text that the prompt asks for. */
+  readonly words: string;
+  /** The shorter text that releases up to 0.3.0 asked for at this prompt, and that is still accepted. */
+  readonly released?: string | undefined;
+}
+
+export function confirmationFor(action: string, name: string, released?: string): Confirmation {
+  return { words: `${action} ${name}`.trim(), released };
+}
+
+/** A name with control characters cannot be typed, so it is also accepted as it is displayed. */
+export function isConfirmed(typed: string, { words, released = words }: Confirmation): boolean {
+  const forms = [words, released].flatMap((form) => [form, clean(form), harmless(form)]);
+  return typed.trim() !== '' && forms.some((form) => form.trim() === typed.trim());
+}
+
+/** The words are quoted, so that their end is clear without colour. */
+export function quotedConfirmation({ words }: Confirmation): string {
+  return `"${words}"`;
 }

@@ -2,13 +2,18 @@
 import { createInterface } from 'node:readline/promises';
 import { QuorateError } from '../../../messaging/errors.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
+import { confirmationFor, isConfirmed, quotedConfirmation } from '../../presentation/confirmation.js';
 import { harmless } from '../../presentation/text.js';
 import type { Output } from './output.js';
 
-export interface Confirmation {
-  /** The text to type. */
+export interface Question {
+  /** The verb of the command, which is typed first. */
+  readonly action: string;
+  /** The name of the target, which is typed after the action. */
   readonly word: string;
-  /** Completes "Type WORD to ...". */
+  /** The shorter answer that is accepted too. Default: `word`. */
+  readonly released?: string;
+  /** Completes "Type ACTION WORD to ...". */
   readonly purpose: string;
   readonly yes: boolean;
   /** Flags that replace the confirmation in a script. */
@@ -19,7 +24,7 @@ export interface Confirmation {
 /** @throws QuorateError `not-confirmed` if the text differs, or there is no terminal to ask on. */
 export async function confirm(
   out: Output,
-  { word, purpose, yes, inScript = '--yes', signal }: Confirmation,
+  { action, word, released = word, purpose, yes, inScript = '--yes', signal }: Question,
 ): Promise<void> {
   if (yes) return;
   if (!out.canAsk) {
@@ -27,11 +32,12 @@ export async function confirm(
       remedy: `Run it in a terminal, or give ${inScript} if you are sure.`,
     });
   }
-  const shown = harmless(word).trim();
+  const confirmation = confirmationFor(action, word, released);
+  const shown = harmless(quotedConfirmation(confirmation));
   const typed = await ask(out, `Type ${out.style('bold', shown, out.io.stderr)} to ${harmless(purpose)}: `, signal);
-  if (typed === word || typed === shown) return;
+  if (isConfirmed(typed, confirmation)) return;
   throw new QuorateError('not-confirmed', 'the name does not match; nothing was changed', {
-    remedy: `Run it again, and type exactly ${word}.`,
+    remedy: `Run it again, and type exactly ${shown}.`,
   });
 }
 

@@ -5,7 +5,7 @@ import { wallTime } from '../../../messaging/util/steady-time.js';
 import { formatAge, formatCount, formatTime } from '../../presentation/format.js';
 import { changeText, countsText, fieldsOf, fieldsOfStep, undoPartsText } from '../../presentation/past-changes.js';
 import { glyphs } from '../../presentation/tones.js';
-import { mayOverwrite, mayTypeUndo } from '../state/actions/undo.js';
+import { mayOverwrite, mayTypeUndo, undoConfirmation } from '../state/actions/undo.js';
 import type { UndoOverlay } from '../state/overlays.js';
 import { changeOfField } from './change.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
@@ -65,7 +65,7 @@ export function Undo({ dialog, target }: { readonly dialog: UndoOverlay; readonl
 function promptSpans(viewport: Viewport, target: Target, { input }: UndoOverlay): Spans {
   const { barred } = target;
   if (barred !== null) return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${barred}`, tone: 'warn' }];
-  return confirmationSpans(viewport, target, target.cluster, 'undo it', input);
+  return confirmationSpans(viewport, target, undoConfirmation(target.cluster), 'undo it', input);
 }
 
 function undoLines(viewport: Viewport, dialog: UndoOverlay): readonly Spans[] {

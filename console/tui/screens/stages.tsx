@@ -27,8 +27,8 @@ export function Stages({ dialog, target }: { readonly dialog: StagesOverlay; rea
 function promptSpans(viewport: Viewport, target: Target, dialog: StagesOverlay): Spans {
   if (target.barred !== null)
     return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${target.barred}`, tone: 'warn' }];
-  const word = stagesConfirmation(dialog, target.cluster);
-  return confirmationSpans(viewport, target, word, `${verbs[dialog.aim.type]} the rollout`, dialog.input);
+  const confirmation = stagesConfirmation(dialog, target.cluster);
+  return confirmationSpans(viewport, target, confirmation, `${verbs[dialog.aim.type]} the rollout`, dialog.input);
 }
 
 function dialogLines(viewport: Viewport, { aim, phase }: StagesOverlay): readonly Spans[] {

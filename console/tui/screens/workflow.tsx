@@ -6,7 +6,7 @@ import { knownUntil, operationState, resumptionSentences, titleOf } from '../../
 import { entityTexts } from '../../presentation/restored-entities.js';
 import { glyphs } from '../../presentation/tones.js';
 import { operationTitle } from '../../presentation/workflow-names.js';
-import { wordsToConfirm } from '../state/actions/workflow.js';
+import { workflowConfirmation } from '../state/actions/workflow.js';
 import { clusterText } from '../state/data/contexts.js';
 import { operationSilentMs } from '../state/limits.js';
 import type { PreparingOverlay, WorkflowOverlay } from '../state/overlays.js';
@@ -81,7 +81,7 @@ function promptSpans(viewport: Viewport, target: Target, dialog: WorkflowOverlay
   }
   if (target.withheld !== null)
     return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${target.withheld}`, tone: 'warn' }];
-  return confirmationSpans(viewport, target, wordsToConfirm(dialog), 'confirm', dialog.input);
+  return confirmationSpans(viewport, target, workflowConfirmation(dialog), 'confirm', dialog.input);
 }
 
 function dialogLines(viewport: Viewport, records: Records, dialog: WorkflowOverlay): readonly Spans[] {

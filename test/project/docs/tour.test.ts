@@ -51,7 +51,7 @@ const expectations: readonly Expectation[] = [
   { line: /model get/, see: /kind: service/ },
   { line: /model update service/, see: /service web updated/ },
   { line: /--watch/, see: /Healthy: 3 of 3/, interrupt: /Healthy: 3 of 3/ },
-  { line: /members join/, see: /ctrl4 is a voter in cluster demo/, confirm: 'ctrl4' },
+  { line: /members join/, see: /ctrl4 is a voter in cluster demo/, confirm: 'join ctrl4' },
   { line: /--dry-run/, see: /Nothing was changed/, mayBeEarly: true },
   { line: /members remove ctrl2$/, see: /ctrl2 is removed in cluster demo/, confirm: 'ctrl2' },
   { line: /snapshot create/, see: /tour\.snapshot/ },

@@ -24,7 +24,7 @@ function start(args: readonly string[], columns = 100): Promise<Terminal> {
 withTerminal('a removal asks for the id to be typed; anything else changes nothing', async (t) => {
   const [follower = ''] = await cluster.followers();
   const terminal = await start(['members', 'remove', follower]);
-  await terminal.waitForText(`Type ${follower} to remove ${follower} in cluster`);
+  await terminal.waitForText(`Type "remove ${follower}" to remove ${follower} in cluster`);
   await terminal.type('yes');
   await terminal.sendKeys('Enter');
   await terminal.waitForText('(not-confirmed)');
@@ -36,7 +36,7 @@ withTerminal('a removal asks for the id to be typed; anything else changes nothi
 withTerminal('Ctrl-C at the confirmation prompt changes nothing and exits with 130', async (t) => {
   const [follower = ''] = await cluster.followers();
   const terminal = await start(['members', 'remove', follower]);
-  await terminal.waitForText(`Type ${follower} to remove ${follower} in cluster`);
+  await terminal.waitForText(`Type "remove ${follower}" to remove ${follower} in cluster`);
   await terminal.sendKeys('C-c');
   t.is(await terminal.waitForExit(), 130);
   t.true(cluster.statuses().get(follower)?.raft?.configuration.voters.includes(follower));
@@ -46,8 +46,8 @@ withTerminal('Ctrl-C at the confirmation prompt changes nothing and exits with 1
 withTerminal('a transfer runs after the typed confirmation, and reports the new leader', async (t) => {
   const [follower = ''] = await cluster.followers();
   const terminal = await start(['members', 'transfer', follower]);
-  const asked = await terminal.waitForText(/Type (\S+) to transfer leadership/);
-  await terminal.type(/Type (\S+) to transfer/.exec(asked)?.[1] ?? '');
+  const asked = await terminal.waitForText(/Type "(transfer \S+)" to transfer leadership/);
+  await terminal.type(/Type "(transfer \S+)" to transfer/.exec(asked)?.[1] ?? '');
   await terminal.sendKeys('Enter');
   await terminal.waitForText(`✔ ${follower} leads in cluster`);
   t.is(await terminal.waitForExit(), 0);
@@ -58,7 +58,7 @@ withTerminal('a transfer runs after the typed confirmation, and reports the new 
 withTerminal('the instruction of a running step is shown in full, and is erased when the operation ends', async (t) => {
   const [follower = ''] = await cluster.followers();
   const terminal = await start(['upgrade', follower]);
-  await terminal.waitForText(`Type ${follower} to upgrade ${follower} in cluster`);
+  await terminal.waitForText(`Type "upgrade ${follower}" to upgrade ${follower} in cluster`);
   await terminal.type(follower);
   await terminal.sendKeys('Enter');
   const running = await terminal.waitForText(/it still runs/);

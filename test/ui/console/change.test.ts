@@ -56,8 +56,10 @@ test('an edited entity is written once its name was typed, as a patch against th
   t.is(changeOf(shown)?.phase.step, 'shown');
   const [typo, none] = confirmed(shown, 'bill');
   t.deepEqual(none, []);
-  t.regex(typo.view.flash?.sentence ?? '', /Type billing/);
-  const [, [request]] = confirmed(shown);
+  t.regex(typo.view.flash?.sentence ?? '', /Type "update billing"/);
+  const [, [request]] = confirmed(shown, 'update billing');
+  t.deepEqual(confirmed(shown, 'billing')[1], [request], 'the form of earlier releases');
+  t.deepEqual(confirmed(shown, 'delete billing')[1], []);
   t.is(request?.verb, 'model.update');
   t.like(request?.params, {
     kind: 'service',

@@ -47,7 +47,7 @@ const refusesNew: ApplyHandler = ({ entity }) => {
   await command(terminal, 'model config');
   await terminal.waitForText(/web +proxy\.v1/u, waitMs);
   await terminal.sendKeys('e');
-  t.regex(await terminal.waitForText('Type web to change it', waitMs), /spec\.data\.zone\s+- old\s+\+ new/u);
+  t.regex(await terminal.waitForText('Type "update web" to change it', waitMs), /spec\.data\.zone\s+- old\s+\+ new/u);
   await terminal.type('web');
   await terminal.sendKeys('Enter');
   await terminal.waitForText('Press f to follow', waitMs);
@@ -66,7 +66,7 @@ const refusesNew: ApplyHandler = ({ entity }) => {
   await terminal.sendKeys('7');
   await terminal.waitForText(/1 router rejects config web .* m\d/u, waitMs);
   await command(terminal, 'undo');
-  await terminal.waitForText(`Type ${cluster.name} to undo it`, waitMs);
+  await terminal.waitForText(`Type "undo ${cluster.name}" to undo it`, waitMs);
   await terminal.type(cluster.name);
   await terminal.sendKeys('Enter');
   await terminal.waitForText(/Undone in cluster .*: updated 1 config\./u, waitMs);

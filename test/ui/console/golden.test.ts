@@ -27,7 +27,7 @@ test('a narrow terminal shows what is typed to confirm, the cluster, and how man
     for (const columns of [60, 80]) {
       const state = scenes[scene]?.({ columns, rows: 20 });
       const frame = state === undefined ? '' : frameOf({ ...state, origin: { ...state.origin, from } });
-      t.regex(frame, /Type [\w" ]+ to .*in cluster demo.*: \w+▏/u);
+      t.regex(frame, /Type [\w" ]+ in cluster demo.*: \w+▏/u);
       t.regex(frame, /survives \w+ failure\b/u);
     }
 });

@@ -12,13 +12,13 @@ async function editByKeys(terminal: Terminal, cluster: TestCluster): Promise<voi
   await terminal.sendKeys('Escape', '4', 'Tab');
   await terminal.waitForText('zone=old', waitMs);
   await terminal.sendKeys('e');
-  await terminal.waitForText('Type billing to change it', waitMs);
+  await terminal.waitForText('Type "update billing" to change it', waitMs);
   await cluster.api.request('model.update', { ...entity, patch: { tags: { team: 'theirs' } } });
   await terminal.type('billing');
   await terminal.sendKeys('Enter');
   await terminal.waitForText('was not saved', waitMs);
   await terminal.sendKeys('r');
-  await terminal.waitForText('Type billing to change it', waitMs);
+  await terminal.waitForText('Type "update billing" to change it', waitMs);
   await terminal.type('billing');
   await terminal.sendKeys('Enter');
   await terminal.waitForText('service billing changed in', waitMs);

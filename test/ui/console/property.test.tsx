@@ -4,7 +4,7 @@ import test from 'ava';
 import { bindings } from '../../../console/tui/key-bindings.js';
 import { confirmationOf } from '../../../console/tui/state/actions/change.js';
 import { mayTypeUndo } from '../../../console/tui/state/actions/undo.js';
-import { wordsToConfirm } from '../../../console/tui/state/actions/workflow.js';
+import { workflowConfirmation } from '../../../console/tui/state/actions/workflow.js';
 import { commandsOf } from '../../../console/tui/state/commands/index.js';
 import { screenTitles } from '../../../console/tui/state/input/navigation.js';
 import type { Answer, Effect, Message, Request } from '../../../console/tui/state/messages.js';
@@ -282,7 +282,7 @@ function purposeful(random: Random, state: State, asked: Request[]): readonly Me
   if (overlay?.kind === 'change') {
     if (overlay.phase.step === 'editing') return [randomEdited(random, state)];
     return overlay.phase.step === 'shown'
-      ? confirmed(confirmationOf(overlay))
+      ? confirmed(confirmationOf(overlay).words)
       : keys(overlay.phase.step === 'refused' ? 'r' : 'e');
   }
   if (overlay?.kind === 'undo') {
@@ -295,8 +295,8 @@ function purposeful(random: Random, state: State, asked: Request[]): readonly Me
     // Few seeds reach a failed operation, so the seed that starts there reruns its checks.
     if (phase.step === 'planned' && overlay.aim.type === 'resume' && !reached.has('answer operation.plan-resume'))
       return keys('ctrl-r');
-    if (phase.step === 'planned') return confirmed(wordsToConfirm(overlay));
-    return phase.step === 'asking' ? confirmed(wordsToConfirm(overlay)) : keys(pick(random, ['r', 'esc']));
+    if (phase.step === 'planned') return confirmed(workflowConfirmation(overlay).words);
+    return phase.step === 'asking' ? confirmed(workflowConfirmation(overlay).words) : keys(pick(random, ['r', 'esc']));
   }
   // Few seeds stay on the screen of backups until its list is answered.
   if (state.view.places.at(-1)?.screen === 'backups' && !reached.has('answer snapshot.list'))

@@ -376,9 +376,9 @@ export const scenes: Readonly<Record<string, (size: Size) => State>> = {
   entity: (size) => entityShown(size),
   changes: (size) => changesShown(size),
   'change-past': (size) => stateAfter(changesShown(size), ...keys('enter')),
-  'undo-shown': (size) => stateAfter(undoing(size, undoPlan), ...typing('te')),
+  'undo-shown': (size) => stateAfter(undoing(size, undoPlan), ...typing('un')),
   'undo-in-the-way': (size) => undoing(size, undoPlanThatFails),
-  'change-shown': (size) => stateAfter(edited(size), ...typing('bil')),
+  'change-shown': (size) => stateAfter(edited(size), ...typing('upd')),
   'change-refused': (size) => refused(size),
   'change-invalid': (size) => edited(size, 'name: [billing\n'),
   'delete-shown': (size) =>

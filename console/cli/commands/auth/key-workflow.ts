@@ -145,7 +145,7 @@ async function passChecks(
   if (findings.every(({ outcome }) => outcome === 'ok')) return;
   // With static keys, scripts do not need --yes unless a check has failed, so that existing scripts keep working.
   const yes = given.yes || (failureIn(findings) === undefined && !out.canAsk && !isOperatorMode(access.deployment));
-  await confirm(out, { word: node, purpose: `cut ${node} off`, yes, signal });
+  await confirm(out, { action: 'revoke', word: node, purpose: `cut ${node} off`, yes, signal });
 }
 
 /**

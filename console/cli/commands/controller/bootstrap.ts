@@ -51,7 +51,7 @@ export const bootstrapCommand = defineCommand({
       refuseUnnamed(given, 'begin an empty cluster', word);
       out.note(`${preview}\n`);
       const purpose = `begin an empty cluster${inTarget(context)}`;
-      await confirm(out, { word, purpose, yes: given.yes, inScript: namedInScript(word), signal });
+      await confirm(out, { action: 'bootstrap', word, purpose, yes: given.yes, inScript: namedInScript(word), signal });
       await Promise.all(controllers.map((node) => client.request('cluster.bootstrap', {}, { node, signal })));
       const clusterId = await out.during('Waiting for a leader', clusterIdOfLeader(client, signal));
       if (out.json) return out.printJson({ controllers, signs, clusterId });

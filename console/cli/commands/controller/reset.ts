@@ -17,7 +17,7 @@ export const resetCommand = defineCommand({
   path: ['reset'],
   summary: 'Make the data directory of a stopped controller blank again',
   description:
-    'Shows what the directory holds, and asks you to type the id of its controller (if that is unknown: the name of the directory). The old contents are moved to backups/reset-TIME inside it, unless you give --no-backup; snapshots stay where they are. If interrupted, it leaves the directory either unchanged or blank. Remove a member from its cluster first: `quorate members remove ID`. Exit code 1 if nothing was reset, unless the directory was blank already.',
+    'Shows what the directory holds, and asks you to type `reset` and the id of its controller (if that is unknown: the name of the directory). The old contents are moved to backups/reset-TIME inside it, unless you give --no-backup; snapshots stay where they are. If interrupted, it leaves the directory either unchanged or blank. Remove a member from its cluster first: `quorate members remove ID`. Exit code 1 if nothing was reset, unless the directory was blank already.',
   settings: {
     dataDirectory: dataDirectorySetting,
     dryRun: dryRunSetting('Show what the directory holds, and change nothing'),
@@ -92,7 +92,7 @@ async function confirmReset(context: CommandContext, given: Given, directory: st
   refuseUnnamed(given, 'reset a directory', word);
   if (!given.yes) out.note(`${contentLines(out, directory, held).join('\n')}\n`);
   const purpose = given.noBackup ? 'delete all of this' : 'make the directory blank';
-  await confirm(out, { word, purpose, yes: given.yes, inScript: namedInScript(word), signal });
+  await confirm(out, { action: 'reset', word, purpose, yes: given.yes, inScript: namedInScript(word), signal });
 }
 
 function confirmationOf(directory: string, { node }: Contents): string {

@@ -287,7 +287,7 @@ export const deployRemoveCommand = defineFolderCommand({
     const purpose = `revoke the key of ${id} on ${address}, which is not a member`;
     let code: ExitCode = 0;
     if (isMember) code = await runWorkflow(context, given, { workflow: 'remove', node: id });
-    else if (!given.dryRun) await confirm(out, { word: id, purpose, yes: given.yes, signal });
+    else if (!given.dryRun) await confirm(out, { action: 'remove', word: id, purpose, yes: given.yes, signal });
     else if (!out.json) out.print(`Nothing was changed (--dry-run). It would ${purpose}.`);
     if (isMember && given.dryRun && !out.json)
       out.print(`Afterwards it would revoke the key of ${id}, which cannot be undone.`);

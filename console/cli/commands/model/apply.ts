@@ -144,7 +144,7 @@ export const applyCommand = defineCommand({
         out.print([...view.lines(out, asks ? undefined : shownMax), ...(staged?.lines() ?? [])].join('\n'));
       if (asks) await refuseReadOnly(connection, given);
       const purpose = `apply this, and delete ${plural(deletions, 'entity')}${inTarget(context)}`;
-      await confirm(out, { word: given.cluster, purpose, yes: !asks, signal });
+      await confirm(out, { action: 'apply', word: given.cluster, purpose, yes: !asks, signal });
       if (staged !== null)
         return printCompleted(context, await staged.run(context, client, prefixOf(input)), view.json());
       const command = await commandOfApply(client, leader, { ...input, writes: writes.length });

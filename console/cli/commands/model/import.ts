@@ -172,13 +172,15 @@ async function confirmImport(
 ): Promise<void> {
   const { out, signal } = context;
   const what = `import ${plural(count, 'entity')}${inTarget(context)}`;
-  if (!widensAccess) return confirm(out, { word: given.cluster, purpose: what, yes: given.yes, signal });
+  if (!widensAccess)
+    return confirm(out, { action: 'import', word: given.cluster, purpose: what, yes: given.yes, signal });
   refuseUnnamed(
     given,
     'import policies that lose their posture checks, and may grant more access than before',
     withoutPostureChecks,
   );
   return confirm(out, {
+    action: 'import',
     word: withoutPostureChecks,
     purpose: `${what}, although its policies may grant more access than before`,
     yes: given.yes,

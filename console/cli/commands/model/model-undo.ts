@@ -75,7 +75,13 @@ export const modelUndoCommand = defineCommand({
       await prepareWait(client, given);
       if (plan.steps.length > 0 && !yes) await refuseReadOnly(connection, given);
       if (plan.steps.length > 0)
-        await confirm(out, { word: given.cluster, purpose: `undo it${inTarget(context)}`, yes, signal });
+        await confirm(out, {
+          action: 'undo',
+          word: given.cluster,
+          purpose: `undo it${inTarget(context)}`,
+          yes,
+          signal,
+        });
       const undoing = client.request('model.undo', { change, only, overwrite: through }, { requestId, signal });
       const done = await out.during('Undoing', undoing);
       if (!out.json) out.print(outcomeLine(context, done));

@@ -294,6 +294,7 @@ export const modelDeleteCommand = defineCommand({
       const report = await reporter(context, client, given, 1);
       if (!given.yes) await refuseReadOnly(connection, given);
       await confirm(context.out, {
+        action: 'delete',
         word: entity.name,
         purpose: `delete this ${given.kind}${inTarget(context)}`,
         yes: given.yes,

@@ -49,7 +49,14 @@ export const operationCancelCommand = defineCommand({
       if (!given.yes && out.canAsk && !isFinished(wanted)) {
         out.note(cancelLines(context, wanted).join('\n'));
         const purpose = `cancel it${inTarget(context)}`;
-        await confirm(out, { word: 'cancel', purpose, yes: false, signal });
+        await confirm(out, {
+          action: 'cancel',
+          word: wanted.parameters.workflow,
+          released: 'cancel',
+          purpose,
+          yes: false,
+          signal,
+        });
       }
       const cancelled = session.client.request('operation.cancel', { id }, { signal });
       const operation = await out.during('Asking the leader', cancelled);
@@ -100,6 +107,7 @@ export const operationResumeCommand = defineCommand({
         const word = plan.confirmation;
         const inScript = inScriptOf(plan.parameters, word);
         await confirm(out, {
+          action: plan.parameters.workflow,
           word,
           purpose: `continue: ${operationTitle(plan)}${inTarget(context)}`,
           yes: given.yes,

@@ -98,6 +98,7 @@ export async function runOperation(
     const word = plan.confirmation;
     const inScript = inScriptOf(parameters, word);
     await confirm(out, {
+      action: plan.parameters.workflow,
       word,
       purpose: `${operationTitle(plan)}${inTarget(context)}`,
       yes: given.yes,

@@ -87,7 +87,7 @@ const promoteCommand = defineCommand({
       const rest = stages.slice(stage).reduce((sum, count) => sum + count, 0);
       if (!given.yes) await refuseReadOnly(connection, given);
       const purpose = `give ${clean(title)} to ${plural(rest, 'more router')} at once${inTarget(context)}`;
-      await confirm(out, { word: given.cluster, purpose, yes: given.yes, signal });
+      await confirm(out, { action: 'promote', word: given.cluster, purpose, yes: given.yes, signal });
       const waiting = { wait: true, undoOnReject: false, waitTimeoutMs: given.waitTimeoutMs };
       await prepareWait(client, waiting);
       const rollout = await client.request('rollout.end', { id, as: 'completed' });

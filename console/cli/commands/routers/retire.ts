@@ -88,7 +88,13 @@ export const routersRetireCommand = defineFolderCommand({
           remedy: failed.remedy,
           details: { findings },
         });
-      await confirm(out, { word: id, purpose: `retire this router${inTarget(context)}`, yes: given.yes, signal });
+      await confirm(out, {
+        action: 'retire',
+        word: id,
+        purpose: `retire this router${inTarget(context)}`,
+        yes: given.yes,
+        signal,
+      });
       return retire(context, client, access, id);
     });
   },

@@ -1,6 +1,6 @@
-/** The line that asks for a name before a change. */
+/** The line that asks for the confirmation before a change. */
 
-import { quotedConfirmation } from '../../../presentation/confirmation.js';
+import { type Confirmation, quotedConfirmation } from '../../../presentation/confirmation.js';
 import { cells, cutMiddle } from '../../../presentation/text.js';
 import { clusterText } from '../../state/data/contexts.js';
 import type { TextInput } from '../../state/input/text-input.js';
@@ -24,22 +24,26 @@ const sourceWidthMin = 12;
 export function confirmationSpans(
   { width }: Viewport,
   target: Target,
-  word: string,
+  confirmation: Confirmation,
   purpose: string,
   input: TextInput,
 ): Spans {
-  const room = width - cells(` Type ${quotedConfirmation(word)}: ▏`) - Math.max(cells(word), cells(input.text));
+  const room =
+    width -
+    cells(` Type ${quotedConfirmation(confirmation)}: ▏`) -
+    Math.max(cells(confirmation.words), cells(input.text));
   const inCluster = ` to ${purpose} in cluster ${target.cluster}`;
   const source = cutMiddle(target.origin.from, Math.max(sourceWidthMin, room - cells(`${inCluster} ()`)));
   const questions = [
     ` to ${purpose} in ${clusterText(target)}`,
     `${inCluster} (${source})`,
     inCluster,
+    ` in cluster ${target.cluster}`,
     ` to ${purpose}`,
   ];
   return [
     { text: ' Type ' },
-    { text: quotedConfirmation(word), tone: 'key' },
+    { text: quotedConfirmation(confirmation), tone: 'key' },
     { text: `${questions.find((each) => cells(each) <= room) ?? ''}: ` },
     ...inputSpans(input),
   ];

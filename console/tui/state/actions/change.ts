@@ -1,5 +1,5 @@
 /**
- * Changes one entity from the console: the operator edits it, reviews the differences, and confirms by typing its name.
+ * Changes one entity from the console: the operator edits it, reviews the differences, and types a confirmation.
  * The change is written only if the entity has not been changed concurrently. After a rejection, the operator can
  * return to the edited text, so it is never lost.
  */
@@ -7,9 +7,13 @@
 import { isErrorCode, toQuorateError, type WireError } from '../../../../messaging/errors.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import { entityYaml, parseDocuments, patchOf } from '../../../model-files/entity-document.js';
-import { quotedConfirmation } from '../../../presentation/confirmation.js';
+import {
+  type Confirmation,
+  confirmationFor,
+  isConfirmed,
+  quotedConfirmation,
+} from '../../../presentation/confirmation.js';
 import { fieldChanges } from '../../../presentation/field-changes.js';
-import { clean } from '../../../presentation/text.js';
 import { keysIn } from '../../key-bindings.js';
 import { clusterText } from '../data/contexts.js';
 import { readEntity, readModel } from '../data/model-data.js';
@@ -35,12 +39,10 @@ export function nameOf({ base, document }: ChangeOverlay): string {
   return base?.name ?? document?.name ?? '';
 }
 
-/**
- * The text that must be typed to confirm. For a deletion it includes the verb, so that a deletion is not mistaken for
- * an edit.
- */
-export function confirmationOf(dialog: ChangeOverlay): string {
-  return dialog.aim === 'delete' ? `delete ${nameOf(dialog)}` : nameOf(dialog);
+/** The name alone never confirms a deletion, which could be mistaken for an edit. */
+export function confirmationOf(dialog: ChangeOverlay): Confirmation {
+  const name = nameOf(dialog);
+  return confirmationFor(dialog.aim, name, dialog.aim === 'delete' ? undefined : name);
 }
 
 export function beginUpdate(state: State, entity: Entity): Step<State> {
@@ -132,9 +134,9 @@ export function confirmChange(state: State, dialog: ChangeOverlay): Step<State> 
   if (dialog.phase.step !== 'shown') return [state, []];
   const barred = barredBy(state);
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
-  const name = confirmationOf(dialog);
-  if (clean(dialog.input.text) !== clean(name))
-    return [flash(state, 'info', `Type ${quotedConfirmation(name)} to confirm.`), []];
+  const confirmation = confirmationOf(dialog);
+  if (!isConfirmed(dialog.input.text, confirmation))
+    return [flash(state, 'info', `Type ${quotedConfirmation(confirmation)} to confirm.`), []];
   const count = state.count + 1;
   return write({ ...state, count }, dialog, `${state.nonce}-${count}`);
 }

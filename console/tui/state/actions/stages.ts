@@ -1,10 +1,14 @@
 /** The dialog that starts the rollout of an edited config, or continues, completes or aborts the unfinished one. */
 import { isUnfinished, type StagedRollout } from '../../../../messaging/schemas/stages.js';
 import { patchOf } from '../../../model-files/entity-document.js';
-import { quotedConfirmation } from '../../../presentation/confirmation.js';
+import {
+  type Confirmation,
+  confirmationFor,
+  isConfirmed,
+  quotedConfirmation,
+} from '../../../presentation/confirmation.js';
 import { fieldChanges } from '../../../presentation/field-changes.js';
 import { causeText, sparedText, undoneText } from '../../../presentation/stages.js';
-import { clean } from '../../../presentation/text.js';
 import { defaultBakeMs, offeredStages } from '../../../rollout/stage-sizes.js';
 import { flash, flashed, open } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
@@ -60,9 +64,9 @@ function opening(state: State, aim: StagesOverlay['aim'], phase: StagesOverlay['
   return [withView({ ...state, count: number }, { overlay, prompt: null }), number];
 }
 
-/** The text that must be typed: the name of the edited config, or else that of the cluster. */
-export function stagesConfirmation({ aim }: StagesOverlay, cluster: string): string {
-  return aim.type === 'start' ? (aim.edit.base?.name ?? '') : cluster;
+export function stagesConfirmation({ aim }: StagesOverlay, cluster: string): Confirmation {
+  const [action, name] = aim.type === 'start' ? ['update', aim.edit.base?.name ?? ''] : [aim.type, cluster];
+  return confirmationFor(action, name, name);
 }
 
 function put(state: State, dialog: StagesOverlay, change: Partial<StagesOverlay>): State {
@@ -75,10 +79,10 @@ function dialogFor({ view: { overlay } }: State, number: number): StagesOverlay 
 
 export function confirmStages(state: State, dialog: StagesOverlay): Step<State> {
   const { aim, number } = dialog;
-  const [barred, word] = [barredBy(state), stagesConfirmation(dialog, state.cluster)];
+  const [barred, confirmation] = [barredBy(state), stagesConfirmation(dialog, state.cluster)];
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
-  if (clean(dialog.input.text) !== clean(word))
-    return flashed(state, 'info', `Type ${quotedConfirmation(word)} to confirm.`);
+  if (!isConfirmed(dialog.input.text, confirmation))
+    return flashed(state, 'info', `Type ${quotedConfirmation(confirmation)} to confirm.`);
   const sending = put(state, dialog, { phase: { step: 'sending', since: state.now } });
   if (aim.type === 'start')
     return aim.prepared === null ? [state, []] : [sending, [{ type: 'start-rollout', number, prepared: aim.prepared }]];

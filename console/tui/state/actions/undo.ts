@@ -1,5 +1,11 @@
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import type { UndoPlan } from '../../../../messaging/schemas/changes.js';
+import {
+  type Confirmation,
+  confirmationFor,
+  isConfirmed,
+  quotedConfirmation,
+} from '../../../presentation/confirmation.js';
 import { countsText } from '../../../presentation/past-changes.js';
 import type { Action } from '../../key-bindings.js';
 import { clusterText } from '../data/contexts.js';
@@ -14,6 +20,10 @@ import type { UndoOverlay, UndoPhase } from '../overlays.js';
 import { placeOf, type State, withView } from '../state.js';
 import { isUncertain } from './change.js';
 import { barredBy } from './offers.js';
+
+export function undoConfirmation(cluster: string): Confirmation {
+  return confirmationFor('undo', cluster, cluster);
+}
 
 export function mayTypeUndo({ phase }: UndoOverlay): boolean {
   return phase.step === 'planned' && phase.plan.mayRun && phase.plan.steps.length > 0;
@@ -105,7 +115,9 @@ function confirm(state: State, dialog: UndoOverlay): Step<State> {
   if (phase.step !== 'planned' || !mayTypeUndo(dialog)) return close(state, dialog);
   const barred = barredBy(state);
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
-  if (input.text.trim() !== state.cluster) return flashed(state, 'info', `Type ${state.cluster} to confirm.`);
+  const confirmation = undoConfirmation(state.cluster);
+  if (!isConfirmed(input.text, confirmation))
+    return flashed(state, 'info', `Type ${quotedConfirmation(confirmation)} to confirm.`);
   return undo(state, dialog, phase.plan, `${state.nonce}-${dialog.number}`);
 }
 

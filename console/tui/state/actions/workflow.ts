@@ -4,7 +4,12 @@
  * if no check failed. The leader decides whether an operation may run.
  */
 import type { OperationPlan, OperationView, ParametersView, WorkflowParameters } from '../../../../messaging/index.js';
-import { quotedConfirmation } from '../../../presentation/confirmation.js';
+import {
+  type Confirmation,
+  confirmationFor,
+  isConfirmed,
+  quotedConfirmation,
+} from '../../../presentation/confirmation.js';
 import { keysIn } from '../../key-bindings.js';
 import { takeOperation } from '../data/operations.js';
 import { flash } from '../input/navigation.js';
@@ -24,12 +29,9 @@ export function dialogOf(state: State): WorkflowOverlay | null {
   return state.view.overlay?.kind === 'workflow' ? state.view.overlay : null;
 }
 
-/**
- * The text that must be typed to confirm. It includes the action as well as its target, so that `remove n3` is not
- * mistaken for `replace n3`.
- */
-export function wordsToConfirm({ phase }: WorkflowOverlay): string {
-  return phase.step === 'planned' ? `${phase.plan.parameters.workflow} ${phase.plan.confirmation}`.trim() : 'cancel';
+export function workflowConfirmation({ aim, phase, parameters }: WorkflowOverlay): Confirmation {
+  if (aim.type === 'cancel') return confirmationFor('cancel', parameters.workflow, 'cancel');
+  return confirmationFor(parameters.workflow, phase.step === 'planned' ? phase.plan.confirmation : '');
 }
 
 /** Opens the dialog and asks the leader to run the checks. */
@@ -114,9 +116,9 @@ export function confirm(state: State, dialog: WorkflowOverlay): Step<State> {
   }
   const withheld = withheldBy(state);
   if (withheld !== null) return [flash(state, 'warn', `Nothing can be changed: ${withheld}`), []];
-  const words = wordsToConfirm(dialog);
-  if (dialog.input.text.trim() !== words)
-    return [flash(state, 'info', `Type ${quotedConfirmation(words)} to confirm.`), []];
+  const confirmation = workflowConfirmation(dialog);
+  if (!isConfirmed(dialog.input.text, confirmation))
+    return [flash(state, 'info', `Type ${quotedConfirmation(confirmation)} to confirm.`), []];
   const count = state.count + 1;
   return start({ ...state, count }, dialog, plan, `${state.nonce}-${count}`);
 }
