@@ -3,9 +3,11 @@
  * the statuses that controllers published, and the times at which this process received them. A missing status never
  * counts as healthy.
  */
+
 import type { ConfigurationView, NodeStatus } from '../schemas/status.js';
 import { joinPhrases, type Phrase, volatile } from '../util/phrase.js';
 import { formatClock, formatCount, formatDuration, inOrder, listed, plural } from '../util/words.js';
+import { certificateReasons } from './certificates.js';
 import { type RemedyCommands, shellCommands } from './commands.js';
 import { insecureReasons } from './insecurity.js';
 import type { Level } from './level.js';
@@ -21,6 +23,8 @@ import {
   membersOf,
   withoutSilent,
 } from './members.js';
+import { missingServerReasons, spareNatsServers } from './nats-servers.js';
+import { placeOf } from './places.js';
 import { type Statement, statementOf } from './reason.js';
 import {
   alarmReasons,
@@ -30,6 +34,7 @@ import {
   rivalReasons,
   routerReasons,
 } from './reasons.js';
+import { howTo } from './remedies.js';
 import { surroundingReasons } from './surroundings.js';
 import {
   awaitedMembers,
@@ -49,7 +54,7 @@ export interface Health extends Statement {
   readonly brief?: string;
   /** Worst first. */
   readonly reasons: readonly Reason[];
-  /** Number of voters that may still fail before writes stop; null while unknown. */
+  /** Number of voters or NATS servers that may still fail before writes stop; null while unknown. */
   readonly failuresSurvived: number | null;
   /**
    * Voters that could keep the cluster available: they are in contact with the leader, have free disk space and
@@ -165,6 +170,8 @@ function noCluster(facts: ClusterFacts, rows: readonly MemberRow[], commands: Re
     ...memberReasons(facts, rows, null, commands),
     ...insecureReasons(facts),
     ...alarmReasons(facts),
+    ...missingServerReasons(facts),
+    ...certificateReasons(facts),
   ].filter((reason) => reason.code !== 'waits-to-join');
   const standalone = rows.filter((row) => row.record?.status.state === 'standalone');
   const [alone] = standalone;
@@ -269,7 +276,7 @@ function withoutLeader(
       code: 'no-quorum',
       level: 'bad',
       sentence: 'No writes until a majority of the voters is back.',
-      remedy: `${away.length === 0 ? '' : `Start ${inOrder(away)}. `}If they are permanently lost, run \`quorate recover\` in a shell.`,
+      remedy: `${away.length === 0 ? '' : `Start ${inOrder(away)}${howToStart(facts, away)}. `}If they are permanently lost, run \`quorate recover\` in a shell.`,
       node: away[0] ?? null,
     };
     return result(
@@ -291,7 +298,7 @@ function withoutLeader(
       code: 'no-quorum',
       level: 'bad',
       sentence: `${inOrder(recovering)} lost log entries, and may not vote without an answer from ${inOrder(awaited)}.`,
-      remedy: `Start ${inOrder(awaited)} on the original data. If that is permanently lost, run \`quorate recover\` in a shell.`,
+      remedy: `Start ${inOrder(awaited)} on the original data${howToStart(facts, awaited)}. If that is permanently lost, run \`quorate recover\` in a shell.`,
       node: awaited[0] ?? null,
     };
     const count = `${voters.filter(mayVote).length} of ${voters.length} voters may vote`;
@@ -339,7 +346,10 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
       code: 'no-quorum',
       level: 'bad',
       sentence: `${id} leads term ${formatCount(raft.term)} but does not reach a majority: nothing can be committed.`,
-      remedy: 'Start the unreachable voters. If they are permanently lost, run `quorate recover` in a shell.',
+      remedy: `Start the unreachable voters${howToStart(
+        facts,
+        voters.filter((voter) => inabilities.get(voter) === 'away'),
+      )}. If they are permanently lost, run \`quorate recover\` in a shell.`,
       node: id,
     };
     return result(
@@ -365,12 +375,12 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
       takesWrites: false,
     });
   }
-  const refused = refusedWrites(record.status, reasons, spare, ableVoters);
+  const { survived, survives } = toleranceOf(facts, spare);
+  const refused = refusedWrites(record.status, reasons, survived, ableVoters);
   if (refused !== null) return refused;
   const [worst] = worstFirst(reasons);
-  const survives = `survives ${spare === 0 ? 'no failure' : plural(spare, 'failure')}`;
   const serving = (level: Level, verdict: string): Health => ({
-    ...result(level, `${verdict}: ${count}, leader ${id}, ${survives}`, reasons, spare, {
+    ...result(level, `${verdict}: ${count}, leader ${id}, ${survives}`, reasons, survived, {
       ableVoters,
       takesWrites: true,
     }),
@@ -387,6 +397,24 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
   // cluster is degraded.
   const level = reasons.some((reason) => reason.code === 'two-leaders-in-one-term') ? 'bad' : 'warn';
   return serving(level, reserveOnly ? 'NO RESERVE' : 'DEGRADED');
+}
+
+/** The cluster survives as many failures as both its voters and its NATS servers do. */
+function toleranceOf(facts: ClusterFacts, ofVoters: number): { readonly survived: number; readonly survives: string } {
+  const ofServers = spareNatsServers(facts);
+  const survived = typeof ofServers === 'number' ? Math.min(ofVoters, ofServers) : ofVoters;
+  if (survived === 0) return { survived, survives: 'survives no failure' };
+  return {
+    survived,
+    survives: `survives ${plural(survived, 'failure')}${ofServers === 'uncounted' ? ' of a controller' : ''}`,
+  };
+}
+
+function howToStart(facts: ClusterFacts, ids: readonly string[]): string {
+  return howTo(
+    ids.map((id) => placeOf(facts, id)),
+    'start',
+  );
 }
 
 function withSilentLeader(facts: ClusterFacts, { record }: Leader, reasons: readonly Reason[]): Health {

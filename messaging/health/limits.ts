@@ -26,3 +26,6 @@ export const commitMsMax = 1_000;
  * mistaken for a clock offset.
  */
 export const clockOffsetMsMax = 15_000;
+export const dayMs = 86_400_000;
+/** Certificates of NATS servers, and their authority, are reported this many days before they expire. */
+export const certificateWarnDays = 30;

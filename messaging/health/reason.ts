@@ -26,6 +26,8 @@ export interface Reason extends Statement {
   readonly remedy: string;
   /** The controller concerned. */
   readonly node: string | null;
+  /** True if the remedy needs a shell, so that the console must not offer a workflow in its place. */
+  readonly shellOnly?: boolean;
   /** The operation concerned. */
   readonly operation?: string;
   /** For a failed operation, whether it can be resumed. */

@@ -2,8 +2,11 @@
  * Findings that lower the cluster's health, each with its remedy. They come from the statuses that members publish about
  * themselves and each other.
  */
+
+import type { Place } from '../schemas/hosts.js';
 import type { ConfigurationView } from '../schemas/status.js';
 import { joinPhrases, type Phrase, volatile } from '../util/phrase.js';
+import { shellOperands } from '../util/shell-word.js';
 import { formatCount, formatDuration, inOrder, listed, plural } from '../util/words.js';
 import type { RemedyCommands } from './commands.js';
 import type { Level } from './level.js';
@@ -18,7 +21,9 @@ import {
   type MemberRow,
   mayJoin,
 } from './members.js';
+import { placeOf } from './places.js';
 import { type Reason, statementOf } from './reason.js';
+import { howTo, replaceCommand } from './remedies.js';
 import { versionReasons } from './version-reasons.js';
 import { isStalled, isUnheard } from './voters.js';
 
@@ -74,21 +79,45 @@ export function memberReasons(
   // If a blank controller is waiting, advise a replacement instead of a removal, because that keeps the number of
   // voters.
   const blank = rows.find(mayJoin)?.id;
-  const replacing = (id: string): string | null => (blank === undefined ? null : commands.replace(id, blank));
   return rows.flatMap((row) =>
     row.membership === 'none'
       ? outsiderReasons(row, leader, commands)
-      : insiderReasons(facts, row, leader, { remove: commands.remove(row.id), replace: replacing(row.id) }),
+      : insiderReasons(facts, row, leader, retirementOf(row.id, placeOf(facts, row.id), blank, commands)),
   );
 }
 
 const keepDamaged =
   'Keep its data directory while there is no leader: it may have the newest data. Examine it with `quorate doctor --data-dir DIR`.';
 
-/** The commands that take a lost member out of the cluster. `replace` is null without a blank controller. */
+/** The advice for a member that is lost, or whose data is damaged, while there is a leader. */
 interface Retirement {
-  readonly remove: string;
-  readonly replace: string | null;
+  readonly place: Place | null;
+  readonly ifLost: string;
+  readonly ifDamaged: string;
+}
+
+function retirementOf(
+  id: string,
+  place: Place | null,
+  blank: string | undefined,
+  commands: RemedyCommands,
+): Retirement {
+  // Removing only the member would leave the key of a deployed host valid, and the host in the plan.
+  const deploy = replaceCommand(place, id);
+  if (deploy !== null)
+    return {
+      place,
+      ifLost: `If it will not return, replace it: \`${deploy}\``,
+      ifDamaged: `Replace it: \`${deploy}\``,
+    };
+  if (place?.platform === 'kubernetes') {
+    const renew = `delete its volume claim, and then its pod${howTo([place], 'restart')}.`;
+    return { place, ifLost: `If its volume is lost, ${renew}`, ifDamaged: `To replace its data, ${renew}` };
+  }
+  const command = blank === undefined ? commands.remove(id) : commands.replace(id, blank);
+  const ifDamaged =
+    blank === undefined ? `${command}, reset its data directory, and join it again.` : `Replace it: ${command}`;
+  return { place, ifLost: `If it will not return: ${command}`, ifDamaged };
 }
 
 function outsiderReasons(row: MemberRow, leader: Leader | null, commands: RemedyCommands): readonly Reason[] {
@@ -120,7 +149,9 @@ function outsiderReasons(row: MemberRow, leader: Leader | null, commands: Remedy
           'was removed from the cluster, but is still running.',
           leader === null
             ? 'Keep its data directory while there is no leader: it may have the newest data. Compare with `quorate recover --dry-run`.'
-            : 'Stop it, or reset its data directory and join it again.',
+            : status.host?.platform === 'systemd'
+              ? `Stop it${howTo([status.host], 'stop')}. If it is still in the plan: \`quorate deploy remove ${shellOperands(row.id)}\``
+              : 'Stop it, or reset its data directory and join it again.',
         ),
       ];
     case 'damaged':
@@ -178,15 +209,21 @@ function insiderReasons(
   facts: ClusterFacts,
   row: MemberRow,
   leader: Leader | null,
-  { remove, replace }: Retirement,
+  retirement: Retirement,
 ): readonly Reason[] {
   if (hasLostFiles(row)) return [];
-  const found = [contactReason(row, leader, replace ?? remove), catchUpReason(row)];
+  const found = [contactReason(row, leader, retirement), catchUpReason(row)];
   const { record } = row;
   if (record?.status.state === 'damaged') {
-    const mend =
-      replace === null ? `${remove}, reset its data directory, and join it again.` : `Replace it: ${replace}`;
-    found.push(about(row, 'damaged', 'bad', 'has a damaged data directory.', leader === null ? keepDamaged : mend));
+    found.push(
+      about(
+        row,
+        'damaged',
+        'bad',
+        'has a damaged data directory.',
+        leader === null ? keepDamaged : retirement.ifDamaged,
+      ),
+    );
   }
   if (record !== null && isFresh(facts, record) && record.status.ignoredSettings.length > 0) {
     found.push(
@@ -199,11 +236,12 @@ function insiderReasons(
       ),
     );
   }
-  return found.filter((reason) => reason !== null);
+  const reasons = found.filter((reason) => reason !== null);
+  return retirement.place?.platform === undefined ? reasons : reasons.map((reason) => ({ ...reason, shellOnly: true }));
 }
 
 /** Reports a member that this process or the leader cannot reach, or that answers too slowly. */
-function contactReason(row: MemberRow, leader: Leader | null, commandIfLost: string): Reason | null {
+function contactReason(row: MemberRow, leader: Leader | null, { place, ifLost }: Retirement): Reason | null {
   const { progress } = row;
   const grave: Level = row.membership === 'voter' ? 'bad' : 'warn';
   // If the leader cannot reach the member and its last status is old, that status does not prove that the member is running.
@@ -224,9 +262,7 @@ function contactReason(row: MemberRow, leader: Leader | null, commandIfLost: str
           'member-silent',
           grave,
           joinPhrases([`(${row.membership}) `, how, '.']),
-          leader === null
-            ? 'Start it, or fix its network. It cannot be removed while there is no leader.'
-            : `Start it, or fix its network. If it will not return: ${commandIfLost}`,
+          `Start it${howTo([place], 'start')}, or fix its network. ${leader === null ? 'It cannot be removed while there is no leader.' : ifLost}`,
         );
   }
   if (progress === null) return null;
@@ -337,6 +373,9 @@ export function alarmReasons(facts: ClusterFacts): readonly Reason[] {
 export function configurationReasons(configuration: ConfigurationView, rows: readonly MemberRow[]): readonly Reason[] {
   const { voters, votersOutgoing } = configuration;
   const reasons: Reason[] = [];
+  const isDeployed = rows.some(({ record }) => record?.status.host?.platform === 'systemd');
+  const addHosts = (hosts: string) =>
+    isDeployed && { remedy: `Add ${hosts}: \`quorate deploy add ADDRESS --ssh USER\``, shellOnly: true };
   if (votersOutgoing.length > 0) {
     reasons.push({
       code: 'joint',
@@ -351,6 +390,7 @@ export function configurationReasons(configuration: ConfigurationView, rows: rea
       level: 'warn',
       sentence: 'There is only one voter: if it fails, the cluster stops.',
       remedy: 'Join two more controllers.',
+      ...addHosts('two hosts'),
       node: null,
     });
   } else if (voters.length % 2 === 0) {
@@ -359,6 +399,7 @@ export function configurationReasons(configuration: ConfigurationView, rows: rea
       level: voters.length === 2 ? 'warn' : 'info',
       sentence: `${voters.length} voters survive no more failures than ${voters.length - 1}, and need a larger quorum.`,
       remedy: 'Join or remove one controller.',
+      ...addHosts('a host'),
       node: null,
     });
   }

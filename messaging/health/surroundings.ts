@@ -1,17 +1,19 @@
 /**
- * Findings about the cluster's environment that need the statuses of several controllers: clock skew, and too few NATS
- * servers.
+ * Findings about the cluster's environment that need the statuses of several controllers: clock skew, and the NATS
+ * servers with their certificates.
  */
 
 import { volatile } from '../util/phrase.js';
 import { formatDuration } from '../util/words.js';
+import { certificateReasons } from './certificates.js';
 import { clockOffsetMsMax } from './limits.js';
 import { type ClusterFacts, configurationOf, isFresh } from './members.js';
+import { missingServerReasons, natsServersOf } from './nats-servers.js';
 import { type Reason, statementOf } from './reason.js';
 import { majority } from './voters.js';
 
 export function surroundingReasons(facts: ClusterFacts): readonly Reason[] {
-  return [...clockReasons(facts), ...natsReasons(facts)];
+  return [...clockReasons(facts), ...missingServerReasons(facts), ...certificateReasons(facts), ...natsReasons(facts)];
 }
 
 /**
@@ -47,7 +49,11 @@ function clockReasons(facts: ClusterFacts): readonly Reason[] {
 function natsReasons(facts: ClusterFacts): readonly Reason[] {
   const statuses = [...facts.nodes.values()].map(({ status }) => status);
   const known = statuses.flatMap(({ nats }) => nats ?? []);
-  const servers = Math.max(new Set(known.map(({ server }) => server)).size, ...known.map((each) => each.servers));
+  const servers = Math.max(
+    new Set(known.map(({ server }) => server)).size,
+    natsServersOf(facts).length,
+    ...known.map((each) => each.servers),
+  );
   const voters = configurationOf(facts)?.configuration.voters.length ?? 0;
   const survives = voters - majority(voters);
   if (known.length === 0 || servers > survives) return [];

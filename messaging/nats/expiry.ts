@@ -1,7 +1,8 @@
 /** Finds when the credentials of a connection expire, so that they can be renewed in time. */
-import { X509Certificate } from 'node:crypto';
+
 import * as z from 'zod';
 import { readTextFile } from '../util/text-file.js';
+import { certificatesOf } from './certificates.js';
 import type { TlsFiles } from './credential-files.js';
 
 export interface Expiry {
@@ -45,9 +46,7 @@ function jwtExpiry(text: string, file: string): Expiry[] {
 }
 
 function certificateExpiries(text: string, file: string): Expiry[] {
-  const blocks = text.match(/-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g) ?? [];
-  return blocks.map((block) => {
-    const { subject, validFrom, validTo } = new X509Certificate(block);
+  return certificatesOf(text).map(({ subject, validFrom, validTo }) => {
     const name = /CN=([^\n]+)/.exec(subject)?.[1] ?? 'without a name';
     return {
       subject: `the certificate ${name} in ${file}`,

@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { nodeIdSchema } from '../identifiers.js';
 import { positionSchema, timelineSchema } from '../position.js';
 import { messageVersionSchema, versionRangeSchema } from '../protocol.js';
+import { hostStatusSchema, natsServerStatusSchema } from './hosts.js';
 import { orNewer } from './newer.js';
 import { unhealthyRoutersSchema } from './rollout.js';
 import { rolloutSummarySchema } from './stages.js';
@@ -213,6 +214,10 @@ export const nodeStatusSchema = z.object({
     .nullable(),
   /** The NATS server that the controller is connected to, and the number of servers in its NATS cluster. */
   nats: z.object({ server: z.string(), servers: z.int() }).optional(),
+  /** The NATS servers that the cluster should have, as this controller finds them. Its preferred server comes first. */
+  natsServers: z.array(natsServerStatusSchema).optional(),
+  /** The machine of the controller. */
+  host: hostStatusSchema.optional(),
   /** Scheduled backups; null if none are configured. */
   backup: backupStatusSchema.nullable().default(null),
   /** Protections that the connection to a remote NATS server lacks. Empty unless the controller runs with `--insecure`. */

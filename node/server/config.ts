@@ -2,6 +2,7 @@
 
 import type { ConnectionOptions } from '../../messaging/nats/connection.js';
 import type { VersionRange } from '../../messaging/protocol.js';
+import type { Place } from '../../messaging/schemas/hosts.js';
 import type { LogFormat } from '../../messaging/util/log-line.js';
 import type { LogOutput } from '../../messaging/util/log-output.js';
 import type { CompactionPolicy } from '../member/disk/compaction.js';
@@ -33,6 +34,8 @@ export interface ControllerConfig {
   readonly nodeId: string;
   /** Display name. Default: the id. */
   readonly name: string;
+  /** Where `quorate deploy` has set this controller up, if it has. */
+  readonly place?: Place;
   readonly dataDirectory: string;
   readonly nats: Omit<ConnectionOptions, 'name' | 'waitForServer'>;
   /** NATS servers through which routers reach this controller, without credentials. */

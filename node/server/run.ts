@@ -1,4 +1,5 @@
 /** Starts one controller: storage, connections, then the controller itself. Stops them in the opposite order. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
 import {
@@ -31,6 +32,7 @@ import { LogLevels } from './log/levels.js';
 import { type ConnectionName, connectionNames, Observer } from './observe/index.js';
 import { returnHome } from './start/preferred-nats-server.js';
 import { decideStartMode, type StartMode } from './start/start-mode.js';
+import { HostWatch } from './watch/host.js';
 
 export { timingOf } from '../member/timing.js';
 export type { ControllerConfig } from './config.js';
@@ -179,6 +181,7 @@ async function start(
     ignoredSettings,
     removed: how === 'removed',
     httpAddress: observer.address,
+    hostWatch: new HostWatch(config, systemClock, connections.service),
     onFatal: (error) => {
       const { code, message, remedy } = toQuorateError(error);
       log.error('cannot-go-on', 'stopping because of an error', {

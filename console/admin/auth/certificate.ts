@@ -1,8 +1,8 @@
 /**
  * Creates the two certificates of a deployment: its own authority, and the certificate of the NATS servers (X.509 version 3, RFC
  * 5280). Node provides keys and signatures (ECDSA on P-256 with SHA-256); this module only encodes the certificates (DER, X.690).
- * This file never reads a certificate, because TLS verifies them.
  */
+
 import {
   createHash,
   createPrivateKey,
@@ -11,8 +11,14 @@ import {
   type KeyObject,
   randomBytes,
   sign,
+  type X509Certificate,
 } from 'node:crypto';
 import { isIP } from 'node:net';
+import { QuorateError } from '../../../messaging/errors.js';
+import { dateOf } from '../../../messaging/health/certificates.js';
+import { dayMs } from '../../../messaging/health/limits.js';
+import { certificatesOf, expiryOf } from '../../../messaging/nats/certificates.js';
+import { FolderError } from './folder-flags.js';
 import { plainHost } from './host.js';
 
 export interface Certificate {
@@ -22,7 +28,6 @@ export interface Certificate {
   readonly privateKey: string;
 }
 
-const dayMs = 24 * 3_600_000;
 /**
  * Validity of the certificate authority. It is long, because replacing the authority means giving every client a new
  * file.
@@ -48,7 +53,33 @@ const oids = {
 
 /** Creates a self-signed certificate authority. `now` is in milliseconds since 1970. */
 export function makeAuthority(name: string, now: number): Certificate {
-  const keys = newKeys();
+  return selfSigned(name, newKeys(), now);
+}
+
+/** Signs a new certificate for the name and key of an authority. @throws QuorateError `invalid-config` */
+export function extendAuthority(authority: Certificate & { readonly name: string }, now: number): Certificate {
+  const { privateKey } = parsed(authority);
+  return selfSigned(authority.name, { privateKey, publicKey: publicKeyOf(privateKey) }, now);
+}
+
+/** Milliseconds since 1970. @throws QuorateError `invalid-config` */
+export function authorityExpiry(authority: Certificate): number {
+  return expiryOf(parsed(authority).certificate);
+}
+
+function parsed(authority: Certificate): { readonly certificate: X509Certificate; readonly privateKey: KeyObject } {
+  const remedy = 'Restore both files from the backup of the folder.';
+  try {
+    const privateKey = createPrivateKey(authority.privateKey);
+    const certificate = certificatesOf(authority.certificate).find((each) => each.checkPrivateKey(privateKey));
+    if (certificate !== undefined) return { certificate, privateKey };
+  } catch (cause) {
+    throw new QuorateError('invalid-config', 'ca.key or nats/ca.pem is damaged', { remedy, cause });
+  }
+  throw new QuorateError('invalid-config', 'nats/ca.pem is not the certificate of ca.key', { remedy });
+}
+
+function selfSigned(name: string, keys: Keys, now: number): Certificate {
   const body = certificateBody({
     issuer: name,
     subject: name,
@@ -69,6 +100,9 @@ export function makeAuthority(name: string, now: number): Certificate {
  * Creates a server certificate that is valid for each of `hosts` (names or addresses). The cluster's NATS servers also
  * use it as their client certificate on the routes between them. A leaf node's certificate is not valid as a client
  * certificate, because it would let the leaf open a route, which carries every subject.
+ *
+ * The authority's certificate is appended, so that the server presents it, and clients learn of its renewal.
+ * @throws QuorateError `invalid-config` if the authority is damaged or has expired
  */
 export function makeServerCertificate(
   authority: Certificate & { readonly name: string },
@@ -78,13 +112,19 @@ export function makeServerCertificate(
 ): Certificate {
   const keys = newKeys();
   const purposes = server === 'leaf' ? [oids.serverAuth] : [oids.serverAuth, oids.clientAuth];
-  const issuerKey = createPrivateKey(authority.privateKey);
+  const { certificate: issuer, privateKey: issuerKey } = parsed(authority);
+  if (expiryOf(issuer) <= now)
+    throw new FolderError(
+      'invalid-config',
+      `the certificate authority expired on ${dateOf(expiryOf(issuer))}`,
+      ({ dir }) => `Renew it: \`quorate auth certificate --authority${dir}\`.`,
+    );
   const body = certificateBody({
     issuer: authority.name,
     subject: hosts[0] ?? 'nats-server',
     publicKey: keys.publicKey,
     notBefore: now - backdatedMs,
-    notAfter: now + serverDays * dayMs,
+    notAfter: Math.min(now + serverDays * dayMs, expiryOf(issuer)),
     extensions: [
       extension(oids.basicConstraints, sequence(), true),
       // digitalSignature: bit 0.
@@ -95,7 +135,8 @@ export function makeServerCertificate(
       extension(oids.authorityKeyIdentifier, sequence(tagged(0x80, keyIdentifier(publicKeyOf(issuerKey))))),
     ],
   });
-  return finished(body, issuerKey, keys.privateKey);
+  const { certificate, privateKey } = finished(body, issuerKey, keys.privateKey);
+  return { certificate: certificate + issuer.toString(), privateKey };
 }
 
 interface Keys {

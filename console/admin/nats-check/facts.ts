@@ -1,5 +1,5 @@
 /** The facts that `quorate check nats` gathers. Its findings are derived from these facts alone. */
-import type { Certificate, ServerProbe } from './server-probe.js';
+import type { Certificate, ServerProbe } from '../../../messaging/nats/server-probe.js';
 
 export type Role = (typeof checkedRoles)[number];
 export const checkedRoles = ['controller', 'router', 'operator', 'read-only'] as const;

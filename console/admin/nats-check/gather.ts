@@ -14,11 +14,11 @@ import {
 import { expiriesOf } from '../../../messaging/nats/expiry.js';
 import { denialOf } from '../../../messaging/nats/failure.js';
 import { isLoopback } from '../../../messaging/nats/security.js';
+import { type Certificate, probeServer, type TlsGiven } from '../../../messaging/nats/server-probe.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
 import type { NatsFacts, Role, RouteFacts, ServerFacts } from './facts.js';
 import { tryLimits } from './limits.js';
-import { type Certificate, probeServer, type TlsGiven } from './server-probe.js';
 import { principalOf, subjectsTriedOf, type Tried } from './subjects-tried.js';
 
 export interface GatherOptions {

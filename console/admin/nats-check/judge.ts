@@ -2,7 +2,10 @@
  * Evaluates the gathered facts against the needs of a deployment, and returns findings in the same form as all other
  * checks. This module is pure.
  */
+
 import { fail, ok, warn } from '../../../messaging/finding.js';
+import { dateOf } from '../../../messaging/health/certificates.js';
+import { certificateWarnDays, dayMs } from '../../../messaging/health/limits.js';
 import {
   connectionsPerController,
   maxPayloadNeededBytes,
@@ -11,15 +14,13 @@ import {
   natsServerVersionAdvised,
   natsServerVersionMin,
 } from '../../../messaging/nats/needs.js';
+import type { ServerProbe } from '../../../messaging/nats/server-probe.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import { formatBytes, listed, plural } from '../../presentation/format.js';
 import type { NatsFacts, ServerFacts } from './facts.js';
 import { needsOf } from './limits.js';
-import type { ServerProbe } from './server-probe.js';
 
-export const certificateWarnDays = 30;
 export const certificateFailDays = 3;
-const dayMs = 86_400_000;
 const deniedShownMax = 5;
 
 export function judgeNats(facts: NatsFacts): readonly Finding[] {
@@ -273,4 +274,3 @@ function certificateFindings({ servers, ownCertificates, now }: NatsFacts): read
 }
 
 const daysUntil = (at: number, now: number): number => Math.floor((at - now) / dayMs);
-const dateOf = (at: number): string => new Date(at).toISOString().slice(0, 10);

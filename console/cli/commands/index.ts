@@ -1,9 +1,10 @@
 /** Every command, in the order of the manual page. help/topics.ts arranges the top-level commands for the help. */
 
 import { anyText, repeated } from '../config/setting.js';
+import { authCertificateCommand } from './auth/certificate.js';
 import { authEnrolCommand, authServeCommand } from './auth/enrol.js';
 import { authAddCommand, authListCommand } from './auth/identities.js';
-import { authCertificateCommand, authGroup, authInitCommand, authSetCommand } from './auth/init.js';
+import { authGroup, authInitCommand, authSetCommand } from './auth/init.js';
 import { authLeafCommand } from './auth/leaf.js';
 import { authPushCommand, authRevokeCommand } from './auth/revoke.js';
 import { authRotateCommand } from './auth/rotate.js';

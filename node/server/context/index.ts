@@ -1,9 +1,11 @@
 /** The context of one controller: its settings, clock, connections, storage, state, log, events and alarms. */
+
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ApiClient, createApiClient } from '../../../messaging/api-client.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { supportedVersions, type VersionRange } from '../../../messaging/protocol.js';
+import type { Member, NodeStatus } from '../../../messaging/schemas/status.js';
 import { type Subjects, subjectsOf } from '../../../messaging/subjects.js';
 import type { Clock } from '../../member/clock.js';
 import { defaultTiming } from '../../member/timing.js';
@@ -41,6 +43,8 @@ export interface ControllerOptions {
   readonly removed: boolean;
   /** Address of the HTTP server for health and metrics. */
   readonly httpAddress: string | null;
+  /** Reports on the machine and the NATS servers. */
+  readonly hostWatch?: { status(): Pick<NodeStatus, 'host' | 'natsServers'>; look(members: Member[]): Promise<void> };
   /** Called after a fatal error, to end the process. */
   readonly onFatal: (error: unknown) => void;
 }

@@ -40,7 +40,10 @@ export class Report {
       subjects,
       nodeId,
       (sequence) => this.status(sequence),
-      (published) => parts.watches.board.note(published),
+      (published) => {
+        parts.watches.board.note(published);
+        if (published.state !== 'stopping') void context.hostWatch?.look(published.members);
+      },
     );
     signals.on('statusChanged', () => this.publisher.changed());
     signals.on('statusDue', () => this.publisher.now());
@@ -89,7 +92,12 @@ export class Report {
       sequence,
     );
     const rollout = state.isLeading && state.hasModel ? this.#parts.stagedRollouts.summary() : undefined;
-    return { ...status, clusterId: state.clusterId(), ...(rollout && { rollout }) };
+    return {
+      ...status,
+      ...this.#context.hostWatch?.status(),
+      clusterId: state.clusterId(),
+      ...(rollout && { rollout }),
+    };
   }
 
   facts(): ControllerFacts {

@@ -1,27 +1,22 @@
 /**
- * `quorate auth init`, `set` and `certificate`: create a deployment's identities and the configuration of its NATS servers.
+ * `quorate auth init` and `set`: create a deployment's identities and the configuration of its NATS servers.
  */
 
-import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { type KeyMode, keyModes } from '../../../../messaging/nats/permissions.js';
 import { shellOption, shellWord } from '../../../../messaging/util/shell-word.js';
 import { keyPathOf } from '../../../admin/auth/access.js';
-import { serverDays } from '../../../admin/auth/certificate.js';
-import { type Deployment, isOperatorMode, type ManagedRole, registrarName } from '../../../admin/auth/deployment.js';
+import { isOperatorMode, type ManagedRole, registrarName } from '../../../admin/auth/deployment.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { hostSchema } from '../../../admin/auth/host.js';
 import { operatorMode, type Who, withNewSeed } from '../../../admin/auth/keys.js';
 import { fileNames } from '../../../admin/auth/nats-config.js';
-import { reload } from '../../../admin/auth/reload.js';
 import type { AuthStore, NewDeployment } from '../../../admin/auth/store.js';
-import { readPlan } from '../../../deploy/plan.js';
 import { connectionSettings, setting, yesSetting } from '../../config/common.js';
 import { anyText, choice, integer, list, onOff, path, text } from '../../config/setting.js';
-import type { Output } from '../../output/output.js';
 import { defineGroup, usageError } from '../command.js';
-import { connectionFlags, done, folderSetting, openStore, pending } from './common.js';
+import { connectionFlags, done, folderSetting, openStore } from './common.js';
 import { defineFolderCommand } from './folder-command.js';
 
 const hostList = list(text(hostSchema));
@@ -262,79 +257,3 @@ export const authSetCommand = defineFolderCommand({
       out.print(`${done(out, `after each change, ${now}`)}\n  to try it: quorate auth push${folderFlags(given).dir}`);
   },
 });
-
-export const authCertificateCommand = defineFolderCommand({
-  path: ['auth', 'certificate'],
-  summary: 'Create a new certificate for the NATS servers',
-  description: `A certificate is valid for ${serverDays} days. The certificate authority stays the same, so clients need no change. With --nats-host, the names and addresses of the hosts change too.`,
-  settings: {
-    directory: folderSetting,
-    hosts: setting({
-      flag: 'nats-host',
-      placeholder: 'HOST,...',
-      repeatable: true,
-      group: 'Options',
-      describe: 'Names or addresses of the hosts of the NATS servers, as clients reach them',
-      defaultText: 'as before',
-      schema: z.union([z.undefined(), hostList]),
-    }),
-    yes: yesSetting,
-  },
-  examples: [{ comment: 'Before the old certificate expires', line: 'quorate auth certificate' }],
-  async run({ out }, given) {
-    const store = openStore(given.directory);
-    const { dir } = folderFlags(given);
-    if (given.hosts !== undefined && readPlan(store) !== null)
-      throw usageError(
-        'the hosts of a planned deployment come from its plan',
-        `Change them with \`quorate deploy add HOST${dir}\` and \`quorate deploy remove ID${dir}\`; in Kubernetes, with \`quorate deploy plan --external-hosts HOST${dir}\`.`,
-      );
-    const now = Date.now();
-    const deployment = await store.change(now, (held) => {
-      const changed = { ...held, hosts: given.hosts ?? held.hosts };
-      if (!isOperatorMode(changed)) store.renewCertificate(changed, now);
-      return changed;
-    });
-    if (isOperatorMode(deployment)) return renewForEachHost(out, store, deployment, now);
-    const told = await reload(store, deployment, certificateFileNames);
-    const certificate = `${store.natsFolder}/${fileNames.certificate}`;
-    const { hosts, reloadCommand } = deployment;
-    if (out.json) return out.printJson({ hosts, days: serverDays, certificate, reload: told });
-    out.print(
-      [
-        (told.done ? done : pending)(out, `${certificate} is valid for ${serverDays} days, for ${hosts.join(', ')}`),
-        `  ${told.sentence}`,
-        ...(reloadCommand === null
-          ? []
-          : [
-              `  if the reload command does not copy ${certificateFileNames.join(' and ')}, copy them yourself, and reload`,
-            ]),
-      ].join('\n'),
-    );
-  },
-});
-
-const certificateFileNames = [fileNames.certificate, fileNames.privateKey];
-
-async function renewForEachHost(
-  out: Output,
-  store: AuthStore,
-  { hosts, trust }: Deployment,
-  now: number,
-): Promise<void> {
-  const folders = (await operatorMode()).renewCertificates(store, now);
-  const isPlanned = trust?.natsFolder === undefined;
-  const sentence = [
-    ...(isPlanned
-      ? [
-          `run \`quorate deploy plan${folderFlags(store).dir}\` again, and install the new bundles, which hold new certificates`,
-        ]
-      : []),
-    ...(folders.length === 0
-      ? []
-      : [`copy ${certificateFileNames.join(' and ')} from each of these folders to its host, and reload its server`]),
-  ].join('; ');
-  const certificate = folders.length === 0 ? '' : `${folders[0]}/${fileNames.certificate}`;
-  if (out.json) out.printJson({ hosts, days: serverDays, certificate, folders, reload: { done: false, sentence } });
-  else out.print([pending(out, sentence), ...folders.map((folder) => `  ${folder}`)].join('\n'));
-}

@@ -1,10 +1,12 @@
 /** `quorate node`: runs a controller. */
+
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { withoutUserInfo } from '../../../../messaging/nats/security.js';
 import { spokenVersions } from '../../../../messaging/protocol.js';
+import { deployedPlace } from '../../../deploy/own-place.js';
 import {
   connectionSettings,
   controllerIdFlag,
@@ -300,6 +302,7 @@ export const nodeCommand = defineCommand({
         cluster: given.cluster,
         nodeId: given.id,
         name: given.name ?? given.id,
+        place: deployedPlace(given, context.env),
         dataDirectory: given.dataDirectory,
         nats,
         routerSigningKeyFile: given.routerSigningKeyFile,

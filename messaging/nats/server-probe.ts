@@ -2,12 +2,13 @@
  * Reads what a nats-server reveals before login: its first line, and its certificate if it uses TLS. This needs a plain socket,
  * because the client library exposes neither.
  */
+import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
-import { type DetailedPeerCertificate, connect as secure, TLSSocket } from 'node:tls';
+import { type DetailedPeerCertificate, type SecureContext, connect as secure, TLSSocket } from 'node:tls';
 import * as z from 'zod';
-import { QuorateError } from '../../../messaging/errors.js';
-import { isWebSocket } from '../../../messaging/nats/websocket.js';
+import { QuorateError } from '../errors.js';
+import { isWebSocket } from './websocket.js';
 
 const infoSchema = z.object({
   server_id: z.string(),
@@ -37,6 +38,8 @@ export interface ServerProbe {
   /** Null without TLS. The server's own certificate comes first, then those of the authorities that signed it. */
   readonly tls: {
     readonly certificates: readonly Certificate[];
+    /** The same certificates in full. */
+    readonly chain?: readonly X509Certificate[];
     /** Why the certificate is not trusted; null if it is. */
     readonly problem: string | null;
   } | null;
@@ -47,6 +50,8 @@ export interface TlsGiven {
   readonly ca?: string;
   readonly cert?: string;
   readonly key?: string;
+  /** The files in parsed form, for repeated probes. */
+  readonly secureContext?: SecureContext | undefined;
   readonly handshakeFirst?: boolean | undefined;
 }
 
@@ -93,6 +98,8 @@ async function probeSocket(url: string, tls: TlsGiven | undefined, timeoutMs: nu
   const secured = async (): Promise<TLSSocket> => {
     const made = secureSocket(socket, hostname, tls);
     sockets.push(made);
+    // A server may still refuse the client's certificate after the handshake.
+    made.on('error', () => undefined);
     await once(made, 'secureConnect');
     return made;
   };
@@ -176,7 +183,13 @@ function parsedOrNothing(text: string): unknown {
  * TLS options that accept an untrusted certificate. This is safe, because the certificate is only examined, and no data
  * is sent over the connection.
  */
-const examining = ({ ca, cert, key }: TlsGiven = {}) => ({ ca, cert, key, rejectUnauthorized: false });
+const examining = ({ ca, cert, key, secureContext }: TlsGiven = {}) => ({
+  ca,
+  cert,
+  key,
+  secureContext,
+  rejectUnauthorized: false,
+});
 
 function secureSocket(socket: Socket, hostname: string, given: TlsGiven | undefined): TLSSocket {
   const servername = isIP(hostname) === 0 ? hostname : undefined;
@@ -184,19 +197,24 @@ function secureSocket(socket: Socket, hostname: string, given: TlsGiven | undefi
 }
 
 function tlsOf(socket: TLSSocket): NonNullable<ServerProbe['tls']> {
+  const chain = chainOf(socket.getPeerCertificate(true));
   return {
-    certificates: chainOf(socket.getPeerCertificate(true)),
+    certificates: chain.map((each) => ({
+      subject: String(each.subject?.CN ?? 'without a name'),
+      expiresAt: Date.parse(each.valid_to),
+    })),
+    chain: chain.map(({ raw }) => new X509Certificate(raw)),
     problem: socket.authorized ? null : String(socket.authorizationError),
   };
 }
 
-function chainOf(first: DetailedPeerCertificate): readonly Certificate[] {
-  const chain: Certificate[] = [];
+function chainOf(first: DetailedPeerCertificate): readonly DetailedPeerCertificate[] {
+  const chain: DetailedPeerCertificate[] = [];
   const seen = new Set<string>();
   for (let each = first; chain.length < chainMax && !seen.has(each.fingerprint256); each = each.issuerCertificate) {
     if (each.valid_to === undefined) break;
     seen.add(each.fingerprint256);
-    chain.push({ subject: String(each.subject?.CN ?? 'without a name'), expiresAt: Date.parse(each.valid_to) });
+    chain.push(each);
     if (each.issuerCertificate === undefined) break;
   }
   return chain;

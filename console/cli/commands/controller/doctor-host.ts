@@ -1,0 +1,45 @@
+/** The checks of `quorate doctor` on a deployed host. They need no login, so they also work when the cluster is down. */
+import { fail, ok, warn } from '../../../../messaging/finding.js';
+import { expiryInWords, isExpiring } from '../../../../messaging/health/certificates.js';
+import { serverProblemOf } from '../../../../messaging/health/nats-servers.js';
+import { howTo, renewalRemedy } from '../../../../messaging/health/remedies.js';
+import { hostOf } from '../../../../messaging/nats/security.js';
+import { ServerInspector } from '../../../../messaging/nats/server-inspector.js';
+import type { NatsServerStatus } from '../../../../messaging/schemas/hosts.js';
+import type { Finding } from '../../../../messaging/schemas/operations.js';
+import { authorityFile, hostConfigPaths, units } from '../../../deploy/layout.js';
+import { unitState } from '../../../deploy/system.js';
+import { loadConfigFile } from '../../config/file.js';
+
+export async function hostFindings(): Promise<readonly Finding[]> {
+  const config = loadConfigFile(hostConfigPaths.controller, null);
+  const [own = ''] = String(config.get('nats')).split(',');
+  const inspector = new ServerInspector({ caFile: authorityFile, handshakeFirst: config.get('tls.first') === true });
+  const { status } = await inspector.inspect(own);
+  return judgeHost(unitState(units.controller).isActive, status, Date.now());
+}
+
+export function judgeHost(isRunning: boolean, server: NatsServerStatus, now: number): readonly Finding[] {
+  const place = { name: hostOf(server.address), platform: 'systemd' } as const;
+  const { problem, remedy } = serverProblemOf(server, place);
+  const expiry = (what: 'certificate' | 'authority', subject: string, at: number | undefined): readonly Finding[] => {
+    if (at === undefined) return [];
+    const sentence = `${subject} ${expiryInWords(at, now)}.`;
+    if (!isExpiring(at, now)) return [ok(what, sentence)];
+    return [(at < now ? fail : warn)(what, sentence, renewalRemedy(place.platform, what))];
+  };
+  return [
+    isRunning
+      ? ok('controller-service', `${units.controller} is running.`)
+      : fail(
+          'controller-service',
+          `${units.controller} is not running.`,
+          `Read its log${howTo([place], 'log')}, and start it${howTo([place], 'start')}.`,
+        ),
+    server.state === 'up'
+      ? ok('nats-server', `NATS server ${server.address} answers.`)
+      : fail('nats-server', `${problem}.`, remedy),
+    ...expiry('certificate', 'The certificate of the NATS server', server.certificateExpiresAt),
+    ...expiry('authority', 'The certificate authority', server.authorityExpiresAt),
+  ];
+}

@@ -1,0 +1,23 @@
+/** Recognises a controller that `quorate deploy` has set up, by the settings and files that every release installs. */
+import { existsSync } from 'node:fs';
+import { hostOf } from '../../messaging/nats/security.js';
+import type { Place } from '../../messaging/schemas/hosts.js';
+import * as at from './layout.js';
+
+interface Settings {
+  readonly id: string;
+  readonly nats: readonly string[];
+  readonly credsFile?: string | undefined;
+}
+
+export function deployedPlace(
+  { id, nats, credsFile }: Settings,
+  env: NodeJS.ProcessEnv,
+  exists: (path: string) => boolean = existsSync,
+): Place | undefined {
+  const host = hostOf(nats[0] ?? '');
+  const namespace = /\.quorate-nats\.([^.]+)\.svc$/.exec(host)?.[1];
+  if (namespace !== undefined && env['POD_NAME'] === id) return { name: id, platform: 'kubernetes', namespace };
+  const isInstalled = credsFile === at.credsFile && exists(`${at.unitFolder}/${at.units.controller}.d/10-program.conf`);
+  return isInstalled ? { name: host, platform: 'systemd' } : undefined;
+}

@@ -1,0 +1,96 @@
+/** Finds the state of a NATS server and the expiry of its certificates, without logging in. */
+import type { X509Certificate } from 'node:crypto';
+import { stat } from 'node:fs/promises';
+import { createSecureContext, type SecureContext } from 'node:tls';
+import type { NatsServerStatus } from '../schemas/hosts.js';
+import { readTextFile } from '../util/text-file.js';
+import { certificatesOf, expiryOf } from './certificates.js';
+import type { ConnectionOptions } from './options.js';
+import { addressOf } from './server-order.js';
+import { probeServer } from './server-probe.js';
+
+const answerMaxMs = 3_000;
+
+export interface Inspection {
+  readonly status: NatsServerStatus;
+  /** The addresses that the server announces for its NATS cluster. */
+  readonly peers: readonly string[];
+}
+
+interface Trust {
+  readonly texts: string;
+  readonly secureContext: SecureContext;
+  readonly authorities: readonly X509Certificate[];
+}
+
+export class ServerInspector {
+  readonly #files: ConnectionOptions['tls'];
+  #trust: Trust | undefined;
+  #reading: Promise<void> | undefined;
+
+  constructor(files: ConnectionOptions['tls']) {
+    this.#files = files;
+  }
+
+  /** Never rejects. */
+  async inspect(server: string): Promise<Inspection> {
+    // Calls share one reading, so that a hanging mount blocks at most one thread.
+    this.#reading ??= this.#readFiles().finally(() => {
+      this.#reading = undefined;
+    });
+    await this.#reading;
+    const address = addressOf(server);
+    const given = this.#files && {
+      handshakeFirst: this.#files.handshakeFirst,
+      secureContext: this.#trust?.secureContext,
+    };
+    const probe = await probeServer(server, given, answerMaxMs).catch(() => null);
+    if (probe === null) return { status: { address, state: 'down' }, peers: [] };
+    const { info, tls } = probe;
+    // Servers announce IP addresses, for which clients check the name that they were configured with.
+    const isTrusted = tls === null || tls.problem === null || tls.problem === 'ERR_TLS_CERT_ALTNAME_INVALID';
+    const status: NatsServerStatus = {
+      address,
+      name: info.server_name || info.server_id,
+      cluster: info.cluster || undefined,
+      state: isTrusted ? 'up' : 'untrusted',
+      ...expiriesIn(tls?.chain ?? [], this.#trust?.authorities ?? []),
+    };
+    return { status, peers: info.connect_urls };
+  }
+
+  async #readFiles(): Promise<void> {
+    if (this.#files === undefined) return;
+    const { caFile, certFile, keyFile } = this.#files;
+    const read = (file: string | undefined) => (file === undefined ? undefined : readTextAsync(file));
+    try {
+      const [ca, cert, key] = [await read(caFile), await read(certFile), await read(keyFile)];
+      const texts = [ca, cert, key].join();
+      const isNew = texts !== this.#trust?.texts;
+      const authorities = isNew ? certificatesOf(ca ?? '') : [];
+      if (isNew && (ca === undefined || authorities.length > 0))
+        this.#trust = { texts, secureContext: createSecureContext({ ca, cert, key }), authorities };
+    } catch {
+      // Like a connection, keep the last good files while they are being replaced.
+    }
+  }
+}
+
+/** Decodes the file as a connection does, after an asynchronous call has shown that its mount does not hang. */
+async function readTextAsync(file: string): Promise<string> {
+  await stat(file);
+  return readTextFile(file);
+}
+
+function expiriesIn(
+  chain: readonly X509Certificate[],
+  trusted: readonly X509Certificate[],
+): Pick<NatsServerStatus, 'certificateExpiresAt' | 'authorityExpiresAt'> {
+  const [own, ...issuers] = chain.map(expiryOf);
+  // A bundle may hold unrelated authorities, and several editions of the relevant one.
+  const editions = trusted.filter(
+    (each) => each.fingerprint256 !== chain[0]?.fingerprint256 && chain.some((link) => link.checkIssued(each)),
+  );
+  if (editions.length > 0) issuers.push(Math.max(...editions.map(expiryOf)));
+  return { certificateExpiresAt: own, authorityExpiresAt: issuers.length === 0 ? undefined : Math.min(...issuers) };
+}

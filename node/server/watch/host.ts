@@ -1,0 +1,90 @@
+/** Watches the controller's machine and the NATS servers for the status. It opens sockets, so the simulator has none. */
+import { statfs } from 'node:fs/promises';
+import { hostname } from 'node:os';
+import { serversOfMembers } from '../../../messaging/health/places.js';
+import type { NatsConnection } from '../../../messaging/nats/connection.js';
+import { type Inspection, ServerInspector } from '../../../messaging/nats/server-inspector.js';
+import { addressOf, ownFirst } from '../../../messaging/nats/server-order.js';
+import type { NatsServerStatus, Place } from '../../../messaging/schemas/hosts.js';
+import type { Member, NodeStatus } from '../../../messaging/schemas/status.js';
+import type { Clock } from '../../member/clock.js';
+import type { ControllerConfig } from '../config.js';
+import { type KnownServers, NatsServerList } from './nats-servers.js';
+
+/** The servers are also probed as soon as NATS announces a change. */
+const lookEveryMs = 5_000;
+const lookEveryMsWhileMissing = 1_500;
+
+export class HostWatch {
+  readonly #config: ControllerConfig;
+  readonly #clock: Clock;
+  readonly #connection: NatsConnection;
+  readonly #place: Place;
+  readonly #configured: readonly string[];
+  readonly #list: NatsServerList;
+  #servers: NatsServerStatus[] | undefined;
+  #freeBytes: number | undefined;
+  #last = { atMs: Number.NEGATIVE_INFINITY, known: '' };
+  #isLooking = false;
+  #isConnected = true;
+
+  constructor(config: ControllerConfig, clock: Clock, connection: NatsConnection) {
+    this.#config = config;
+    this.#clock = clock;
+    this.#connection = connection;
+    this.#place = config.place ?? { name: hostname() };
+    this.#configured = ownFirst(config.nats.servers);
+    const inspector = new ServerInspector(config.nats.tls);
+    this.#list = new NatsServerList(async (server) => {
+      const { info } = connection;
+      // Without TLS, the connection itself says everything about its server.
+      const isPlain = info !== undefined && info.tls_required !== true && info.tls_available !== true;
+      const connected = this.#connected();
+      return isPlain && connected?.status.address === addressOf(server) ? connected : inspector.inspect(server);
+    });
+    void this.#followConnection();
+  }
+
+  status(): Pick<NodeStatus, 'host' | 'natsServers'> {
+    return { host: { ...this.#place, freeBytes: this.#freeBytes }, natsServers: this.#servers };
+  }
+
+  /** Probes the servers and the disk if that is due. Call it about once a second. Never rejects. */
+  async look(members: Member[]): Promise<void> {
+    if (this.#isLooking) return;
+    const known = this.#known(members);
+    const now = { atMs: this.#clock.monotonicMs(), known: JSON.stringify(known) };
+    const everyMs = this.#servers?.every(({ state }) => state === 'up') ? lookEveryMs : lookEveryMsWhileMissing;
+    if (now.known === this.#last.known && now.atMs - this.#last.atMs < everyMs) return;
+    this.#last = now;
+    this.#isLooking = true;
+    const disk = await statfs(this.#config.dataDirectory).catch(() => undefined);
+    this.#freeBytes = disk && disk.bavail * disk.bsize;
+    this.#servers = await this.#list.look(known, now.atMs);
+    this.#isLooking = false;
+  }
+
+  /** On deployed hosts, the members decide which servers must run: the settings still list hosts that were removed. */
+  #known(members: Member[]): KnownServers {
+    const { advertise, nats } = this.#config;
+    const connected = this.#connected();
+    const ofMembers = serversOfMembers({ host: this.#place, addresses: [...advertise], members });
+    if (ofMembers !== null)
+      return { expected: [...nats.servers.slice(0, 1), ...ofMembers.values()], announced: null, connected };
+    const announced = this.#place.platform === 'kubernetes' ? null : (connected?.peers ?? []);
+    return { expected: this.#configured, announced, connected };
+  }
+
+  async #followConnection(): Promise<void> {
+    for await (const { type } of this.#connection.status())
+      if (type === 'disconnect' || type === 'reconnect') this.#isConnected = type === 'reconnect';
+  }
+
+  #connected(): Inspection | null {
+    if (!this.#isConnected) return null;
+    const { info } = this.#connection;
+    const name = info?.server_name || info?.server_id;
+    const status = { address: this.#connection.getServer(), name, cluster: info?.cluster, state: 'up' } as const;
+    return { status, peers: info?.connect_urls ?? [] };
+  }
+}
