@@ -1,7 +1,9 @@
 /**
- * Tags on a router's entity, in which `quorate auth` and the controllers record the router's keys. They contain no
- * secrets.
+ * Tags on a router's entity that show its keys. Until the gate `key-register` is raised, they are the only record of
+ * these keys. Afterwards they are a copy for readers, and the register decides.
  */
+
+import { type KeyEntry, keyEntrySchema } from './schemas/keys.js';
 import type { Entity } from './schemas/model.js';
 
 /** The time when the router's key was revoked. It is set and removed together with `disabled`. */
@@ -50,3 +52,35 @@ export function pendingTokenOf({ tags }: Pick<Entity, 'tags'>): PendingToken | n
 
 /** The tags that enrolment and revocation write. */
 export const keyTags: readonly string[] = [keyTag, replacedKeysTag, tokenTag, revokedTag];
+
+/**
+ * Converts the tags of routers into entries of the register, except for the keys in `known`. A key in several entities
+ * belongs to the oldest, from which the others were copied.
+ */
+export function entriesInTags(routers: Iterable<Entity>, known: readonly KeyEntry[]): readonly KeyEntry[] {
+  const seen = new Set(known.map(({ publicKey }) => publicKey));
+  const entries: KeyEntry[] = [];
+  for (const entry of [...routers].sort((a, b) => a.createdAt - b.createdAt).flatMap(entriesOfRouter)) {
+    if (!seen.has(entry.publicKey) && keyEntrySchema.safeParse(entry).success) entries.push(entry);
+    seen.add(entry.publicKey);
+  }
+  return entries;
+}
+
+function entriesOfRouter(entity: Entity): readonly KeyEntry[] {
+  const { id, name, tags, createdAt, updatedAt } = entity;
+  const alias = name === id ? {} : { alias: name };
+  const common = { role: 'router', name: id, ...alias, generation: 0, issuedAt: createdAt } as const;
+  const keys = keysOfRouter(entity).map(
+    (publicKey): KeyEntry => ({
+      ...common,
+      publicKey,
+      kind: 'key',
+      enrolled: true,
+      ...(publicKey === tags[keyTag] ? { serial: 1 } : { serial: 0, replacedAt: updatedAt }),
+      ...(revokedTag in tags ? { revokedAt: updatedAt } : {}),
+    }),
+  );
+  const token = pendingTokenOf(entity);
+  return token === null ? keys : [...keys, { ...common, ...token, kind: 'token', serial: 1 }];
+}

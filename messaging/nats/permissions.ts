@@ -62,6 +62,8 @@ const verbsOfRegistrar: readonly ApiVerb[] = [
   'key.create',
   'key.switch',
   'key.try',
+  'key.list',
+  'key.record',
   'key.start',
   'key.report',
   'operation.plan',

@@ -11,6 +11,7 @@ import { messageVersionSchema } from '../protocol.js';
 import { logLevels } from '../util/log-line.js';
 import { changeCountSchema, changeNameSchema, pastChangeSchema, undoPlanSchema } from './changes.js';
 import { historyPageSchema, historyParamsSchema } from './history.js';
+import { keyEntrySchema, keyHolderSchema, keyPageMax } from './keys.js';
 import {
   entityDraftSchema,
   entityIdSchema,
@@ -629,6 +630,27 @@ export const apiVerbs = {
     since: 7,
     params: z.object({ revoked: z.string().max(4_096), valid: z.string().max(4_096) }),
     result: z.object({ servers: z.array(z.object({ name: z.string(), refuses: z.boolean() })) }),
+  },
+  'key.list': {
+    summary:
+      'Lists the register of keys and tokens, or the entries of one `holder`. To get the next page, set `after` to `ROLE/NAME/PUBLICKEY` of the last entry.',
+    to: 'leader',
+    changes: false,
+    since: 9,
+    params: z.object({
+      holder: keyHolderSchema.optional(),
+      after: z.string().max(256).optional(),
+      limit: z.int().min(1).max(keyPageMax).default(keyPageMax),
+    }),
+    result: z.object({ entries: z.array(keyEntrySchema), more: z.boolean() }),
+  },
+  'key.record': {
+    summary: 'Merges entries into the register of keys. Only the registrar (`quorate auth`) may send it.',
+    to: 'leader',
+    changes: true,
+    since: 9,
+    params: z.object({ entries: z.array(keyEntrySchema).min(1).max(keyPageMax) }),
+    result: none,
   },
   'key.start': {
     summary: 'Like `operation.start`, but only for the workflows `revoke-key` and `rotate-key`.',

@@ -36,6 +36,7 @@ import { raiseGate } from './gates.js';
 import { recordChange } from './history.js';
 import { invariant } from './invariant.js';
 import { expiredRows, journalIndexesMax, journalSlice } from './journal.js';
+import { migrateKeyTags, recordKeys, recordRegistrarWrite } from './keys.js';
 import { putOperation } from './operations.js';
 import { judgeRestore, pausesWrites } from './restore.js';
 import { putRollout, rolloutConflict, unfinishedRollout } from './rollout.js';
@@ -176,6 +177,7 @@ class Batch {
         const { index, configuration, protocol } = this;
         const raise = raiseGate(this.store, command, { index, configuration, protocol });
         this.keepsReplaced = undefined;
+        if (raise.ok && raise.raised && command.gate === 'key-register') migrateKeyTags(this.store);
         return raise.ok
           ? { type: 'gate', index, gate: command.gate, raised: raise.raised }
           : { type: 'refused', index, code: raise.code, message: raise.message };
@@ -194,6 +196,10 @@ class Batch {
           ? { type: 'rollout', index: this.index }
           : { type: 'refused', index: this.index, ...refusal };
       }
+      case 'key.record':
+        return recordKeys(this.store, command)
+          ? { type: 'nothing', index: this.index }
+          : { type: 'refused', index: this.index, code: 'version-mismatch', message: 'the token or key was just used' };
       case 'member.describe':
         if (!isMember(this.configuration, command.member.id)) return { type: 'nothing', index: this.index };
         this.store.putRecord('member', command.member.id, command.member);
@@ -238,6 +244,7 @@ class Batch {
     const { type, entity, replaced } = result;
     // The outcome is not recorded in the journal, because a retry would not change anything either.
     if (type === 'unchanged') return { type, index, entity };
+    recordRegistrarWrite(this.store, command, entity);
     const change: ChangeRow = {
       index,
       requestId: command.requestId,

@@ -20,6 +20,7 @@ import { usesConfigs } from '../../messaging/kinds/config.js';
 import type { Spec } from '../../messaging/kinds/index.js';
 import type { Timeline } from '../../messaging/position.js';
 import { supportedVersions } from '../../messaging/protocol.js';
+import type { KeyEntry } from '../../messaging/schemas/keys.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import type { Operation } from '../../messaging/schemas/operations.js';
 import type { RolloutPlan, StagedRollout } from '../../messaging/schemas/stages.js';
@@ -150,6 +151,14 @@ export interface RestoreCommand {
   readonly timeline: Timeline;
 }
 
+/** Merges entries into the register of keys: see `keys.ts`. Needs the gate `key-register`. */
+export interface KeyRecordCommand {
+  readonly type: 'key.record';
+  readonly entries: readonly KeyEntry[];
+  /** For an enrolment, the id of the token or key that authorises it. The command is refused if that was used meanwhile. */
+  readonly uses: string | null;
+}
+
 /** Has no effect; used as a barrier. */
 export interface NoopCommand {
   readonly type: 'noop';
@@ -166,6 +175,7 @@ export type Command =
   | ClusterSucceedCommand
   | GateRaiseCommand
   | RestoreCommand
+  | KeyRecordCommand
   | NoopCommand;
 
 /** The entity that a command changes, and the fields of its spec that the command sets. */
@@ -262,6 +272,8 @@ function layOut(command: Command): unknown[] {
       return [1, 'operation.put', command.revision, command.operation];
     case 'rollout.put':
       return [featureGates['staged-rollouts'].since, 'rollout.put', command.rollout, command.plan];
+    case 'key.record':
+      return [featureGates['key-register'].since, 'key.record', command.entries, command.uses];
     case 'member.describe':
       return [1, 'member.describe', command.member];
     case 'timeline.begin':
@@ -350,6 +362,8 @@ function takeUp(type: string, fields: unknown[]): Command | undefined {
       return as<OperationPutCommand>({ type, revision: first, operation: at });
     case 'rollout.put':
       return as<RolloutPutCommand>({ type, rollout: first, plan: at });
+    case 'key.record':
+      return as<KeyRecordCommand>({ type, entries: first, uses: at });
     case 'member.describe':
       return as<MemberDescribeCommand>({ type, member: first });
     case 'timeline.begin':

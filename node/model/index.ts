@@ -23,6 +23,7 @@ export * from './hash.js';
 export * from './history.js';
 export * from './invariant.js';
 export * from './journal.js';
+export { keyEntries } from './keys.js';
 export { isUnderWay, operationsKeptMax } from './operations.js';
 export { OverlayStore } from './overlay-store.js';
 export * from './prepare.js';

@@ -7,6 +7,7 @@ import type { Operation, Position, Timeline } from '../../messaging/index.js';
 import { initialConfiguration, membersOf, type NodeId, withGeneration } from '../raft/index.js';
 import { invariant } from './invariant.js';
 import { expiredRows } from './journal.js';
+import { markKeysRestored } from './keys.js';
 import { isUnderWay, putOperation } from './operations.js';
 import { byCodeUnit, type ModelMeta, type ModelStore } from './store.js';
 import { continueTimeline } from './timeline.js';
@@ -55,6 +56,7 @@ export function recoverModel(store: ModelStore, recovery: ModelRecovery): ModelM
       });
     }
     store.pruneJournal(expiredRows(meta));
+    markKeysRestored(store);
     store.putMeta(meta);
     if (record !== undefined) putFirst(store, record({ position: meta.position }));
     return meta;

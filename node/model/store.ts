@@ -13,6 +13,7 @@
 import type { HistoryMark } from '../../messaging/history-mark.js';
 import type { Entity, EntityPatch, IndexType, Member, Operation, Position, Timeline } from '../../messaging/index.js';
 import type { EntityReference } from '../../messaging/kinds/kind.js';
+import type { KeyEntry } from '../../messaging/schemas/keys.js';
 import type { EntityDifference } from '../../messaging/schemas/router.js';
 import type { RolloutPlan, StagedRollout } from '../../messaging/schemas/stages.js';
 import type { Configuration } from '../raft/index.js';
@@ -164,6 +165,8 @@ export interface RecordTypes {
   readonly member: Member;
   /** Keyed by the operation's id. */
   readonly operation: OperationRecord;
+  /** The register of keys, keyed by `entryIdOf`. */
+  readonly key: KeyEntry;
   /** Keyed by the gate's name. */
   readonly gate: GateRecord;
   /** Keyed by the id of an earlier cluster whose routers an operator has adopted into this cluster. */
@@ -260,6 +263,13 @@ export interface ModelStore extends EntityStore {
   records<Bucket extends RecordBucket>(
     bucket: Bucket,
   ): readonly { readonly key: string; readonly value: RecordTypes[Bucket] }[];
+  /** Returns the first records whose keys lie strictly between `after` and `before`, sorted by key. */
+  recordsBetween<Bucket extends RecordBucket>(
+    bucket: Bucket,
+    after: string,
+    before: string,
+    limit: number,
+  ): readonly RecordTypes[Bucket][];
 
   /**
    * Runs `work` atomically: if it throws, none of its writes are kept. A store that combines several transactions into

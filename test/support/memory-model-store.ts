@@ -31,6 +31,7 @@ export class MemoryModelStore implements ModelStore {
   private readonly buckets: { readonly [Bucket in RecordBucket]: Map<string, RecordTypes[Bucket]> } = {
     member: new Map(),
     operation: new Map(),
+    key: new Map(),
     gate: new Map(),
     predecessor: new Map(),
     transition: new Map(),
@@ -187,6 +188,18 @@ export class MemoryModelStore implements ModelStore {
     bucket: Bucket,
   ): readonly { readonly key: string; readonly value: RecordTypes[Bucket] }[] {
     return [...this.buckets[bucket]].map(([key, value]) => ({ key, value })).sort((a, b) => byCodeUnit(a.key, b.key));
+  }
+
+  recordsBetween<Bucket extends RecordBucket>(
+    bucket: Bucket,
+    after: string,
+    before: string,
+    limit: number,
+  ): readonly RecordTypes[Bucket][] {
+    return this.records(bucket)
+      .filter(({ key }) => key > after && key < before)
+      .slice(0, limit)
+      .map(({ value }) => value);
   }
 
   transaction<Result>(work: () => Result): Result {

@@ -28,6 +28,7 @@ import { inWords } from '../../workflows/index.js';
 import type { SnapshotDownloads } from '../backups/downloads.js';
 import type { Context } from '../context/index.js';
 import { OwnKey } from '../enrolment/own-key.js';
+import type { KeyRegister } from '../enrolment/register.js';
 import { ServerTrials } from '../enrolment/server-trials.js';
 import type { History } from '../history/index.js';
 import type { RecentMetrics } from '../history/recent-metrics.js';
@@ -61,6 +62,7 @@ export interface HandlerParts {
   readonly stagedRollouts: StagedRollouts;
   readonly restoreFiles: RestoreFiles;
   readonly recovery: Recovery;
+  readonly keyRegister: KeyRegister;
   readonly history: History;
   readonly recentMetrics: RecentMetrics;
   readonly downloads: SnapshotDownloads;
@@ -291,6 +293,13 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
     'key.create': () => ownKey.create(),
     'key.switch': (params) => ownKey.switchTo(params),
     'key.try': (keys) => serverTrials.run(keys),
+    'key.list': (params) => parts.keyRegister.list(params),
+    'key.record': ({ entries }, { from }) => {
+      if (from === 'registrar') return parts.keyRegister.record(entries);
+      throw new QuorateError('invalid-request', 'only the registrar may change the register of keys', {
+        remedy: 'Use the commands of `quorate auth`.',
+      });
+    },
     'key.start': async (parameters, context) => inWords(await operations().start(parameters, context)),
     'key.report': async ({ id, report }, context) => inWords(await operations().reportKey(id, report, context)),
 

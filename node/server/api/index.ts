@@ -63,6 +63,7 @@ export type LeaderSubject = 'untested' | 'works' | 'denied';
 
 export class ApiServer {
   readonly #context: Context;
+  readonly #admit: ((from: string) => void) | undefined;
   readonly #subscriptions: Subscription[] = [];
   #handlers: DispatchOptions['handlers'] | undefined;
   #leader: Subscription | undefined;
@@ -79,7 +80,9 @@ export class ApiServer {
   /** Refused requests by error code. */
   readonly refusedBy: Record<string, number> = {};
 
-  constructor(context: Context) {
+  /** @param admit throws if the requests of this sender must be refused */
+  constructor(context: Context, admit?: (from: string) => void) {
+    this.#admit = admit;
     this.#context = context;
     const now = () => context.clock.monotonicMs();
     const perSecondMax = context.config.requestsPerSecondMax ?? requestsPerSecondMaxDefault;
@@ -184,6 +187,7 @@ export class ApiServer {
 
   #dispatch(body: unknown, asked: Asked): unknown {
     if (this.#handlers === undefined) throw new QuorateError('behind', 'this controller is still starting');
+    this.#admit?.(asked.from);
     return dispatch(body, asked, { handlers: this.#handlers, protocol: this.#context.protocol });
   }
 

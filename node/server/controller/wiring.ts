@@ -7,6 +7,7 @@ import { SnapshotDownloads } from '../backups/downloads.js';
 import { ScheduledBackups } from '../backups/schedule.js';
 import type { Context } from '../context/index.js';
 import { answerEnrolments } from '../enrolment/index.js';
+import { KeyRegister } from '../enrolment/register.js';
 import { History } from '../history/index.js';
 import { RecentMetrics } from '../history/recent-metrics.js';
 import { Probation, prioritiesOf } from '../leader/preference.js';
@@ -45,7 +46,8 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
   board.onStatus((status) => recentMetrics.note(status));
   const backups = config.backup && new ScheduledBackups(context, config.backup);
   const downloads = new SnapshotDownloads(context);
-  const api = new ApiServer(context);
+  const keyRegister = new KeyRegister(context, { replica });
+  const api = new ApiServer(context, (from) => keyRegister.refuseRevoked(from));
   const services = new Services(context, { watches, replica, snapshotServer, restoreFiles, api });
   const stagedRollouts = new StagedRollouts(context);
   const report = new Report(context, { watches, replica, snapshotServer, backups, api, services, stagedRollouts });
@@ -70,6 +72,7 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
     candidate,
     bootstrapper,
     recovery,
+    keyRegister,
   };
   log.describe(() => ({ term: replica.member?.core.term }));
   informMember(context, parts);

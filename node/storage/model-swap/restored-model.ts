@@ -8,7 +8,9 @@ import { constants, copyFileSync, mkdirSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { FeatureGate } from '../../../messaging/feature-gates.js';
+import { entryIdOf } from '../../../messaging/key-register.js';
 import { withoutNext } from '../../../messaging/kinds/config.js';
+import type { KeyEntry } from '../../../messaging/schemas/keys.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { syncFile, syncFolder } from '../../../messaging/util/atomic-file.js';
 import { rolloutBuckets } from '../../model/rollout.js';
@@ -19,6 +21,7 @@ import { isNoRoom, removeDatabase, sha256OfFile } from '../directory/files.js';
 import { modelSchema } from '../schema.js';
 import { differenceTo } from '../snapshots/compare-restore.js';
 import { recordTransition } from './record-transition.js';
+import { restoredKeys } from './restored-keys.js';
 
 export interface RestoredModel {
   /** Path of the snapshot, which is not changed. */
@@ -88,10 +91,10 @@ function dropStagedData(path: string): void {
 }
 
 function rewrite(path: string, { meta, records, replaces }: RestoredModel): void {
-  // Members of earlier versions would keep the staged data, and the models would differ.
-  const gate: FeatureGate = 'staged-rollouts';
-  if (replaces === undefined || records.some(({ bucket, key }) => bucket === 'gate' && key === gate))
-    dropStagedData(path);
+  // Members of earlier versions would skip the gated steps, and the models would differ.
+  const mayUse = (gate: FeatureGate): boolean =>
+    replaces === undefined || records.some(({ bucket, key }) => bucket === 'gate' && key === gate);
+  if (mayUse('staged-rollouts')) dropStagedData(path);
   const changes = replaces === undefined ? null : differenceTo(replaces.path, path);
   // Opening the database migrates an older schema.
   const database = openDatabase(path, modelSchema, { synchronous: 'FULL', journalMode: 'DELETE' });
@@ -100,11 +103,14 @@ function rewrite(path: string, { meta, records, replaces }: RestoredModel): void
     database.pragma('journal_mode = OFF');
     database.pragma('synchronous = OFF');
     const ranges = historyRowsOf(database);
+    const heldKeys = records.filter(({ bucket }) => bucket === 'key').map(({ value }): KeyEntry => JSON.parse(value));
+    const keys = mayUse('key-register') ? restoredKeys(database, heldKeys) : [];
     database.exec('DELETE FROM journal; DELETE FROM records; DELETE FROM meta; DROP TABLE IF EXISTS manifest');
     database.prepare('INSERT INTO meta (id, body) VALUES (1, ?)').run(JSON.stringify(meta));
-    const insert = database.prepare('INSERT INTO records (bucket, key, value) VALUES (?, ?, ?)');
+    const insert = database.prepare('INSERT OR REPLACE INTO records (bucket, key, value) VALUES (?, ?, ?)');
     for (const { bucket, key, value } of records) if (!rolloutBuckets.includes(bucket)) insert.run(bucket, key, value);
     mergeHistoryRows(database, ranges);
+    for (const entry of keys) insert.run('key', entryIdOf(entry), JSON.stringify(entry));
     if (replaces !== undefined && changes !== null)
       recordTransition(database, transitionBetween(replaces.meta, meta, changes));
   } finally {

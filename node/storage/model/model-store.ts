@@ -249,6 +249,19 @@ export class SqliteModelStore implements SelfDurableModelStore {
     );
   }
 
+  recordsBetween<Bucket extends RecordBucket>(
+    bucket: Bucket,
+    after: string,
+    before: string,
+    limit: number,
+  ): readonly RecordTypes[Bucket][] {
+    return this.#read(() =>
+      this.#statements.recordsBetween
+        .all(bucket, after, before, limit)
+        .map((value) => parse<RecordTypes[Bucket]>(value)),
+    );
+  }
+
   /** All records, as the rows of their table. */
   recordRows(): readonly RecordRow[] {
     return this.#read(() => this.#statements.recordRows.all());
@@ -560,6 +573,11 @@ function prepare(database: Connection) {
       'INSERT OR REPLACE INTO records (bucket, key, value) VALUES (?, ?, ?)',
     ),
     deleteRecord: database.prepare<[string, string]>('DELETE FROM records WHERE bucket = ? AND key = ?'),
+    recordsBetween: database
+      .prepare<[string, string, string, number], string>(
+        'SELECT value FROM records WHERE bucket = ? AND key > ? AND key < ? ORDER BY key LIMIT ?',
+      )
+      .pluck(),
     recordRows: database.prepare<[], RecordRow>('SELECT bucket, key, value FROM records ORDER BY bucket, key'),
     records: database.prepare<[string], { key: string; value: string }>(
       'SELECT key, value FROM records WHERE bucket = ? ORDER BY key',

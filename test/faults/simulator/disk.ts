@@ -631,6 +631,7 @@ class SimulatedModelStore implements DurableModelStore {
   journalAfter: ModelStore['journalAfter'] = (index, limit) => this.#disk.model.journalAfter(index, limit);
   record: ModelStore['record'] = (bucket, key) => this.#disk.model.record(bucket, key);
   records: ModelStore['records'] = (bucket) => this.#disk.model.records(bucket);
+  recordsBetween: ModelStore['recordsBetween'] = (...args) => this.#disk.model.recordsBetween(...args);
 
   putMeta: ModelStore['putMeta'] = (meta) => this.#do((store) => store.putMeta(meta));
   insert: ModelStore['insert'] = (entity, references) => this.#do((store) => store.insert(entity, references));

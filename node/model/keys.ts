@@ -1,0 +1,71 @@
+/** The state machine's side of the register of keys. `messaging/key-register.ts` has the rules for merging entries. */
+import {
+  asRestored,
+  changedEntries,
+  entryIdOf,
+  holderIdOf,
+  isCurrent,
+  nextOrder,
+} from '../../messaging/key-register.js';
+import { entriesInTags, revokedTag, tokenTag } from '../../messaging/revocation.js';
+import type { KeyEntry, KeyHolder } from '../../messaging/schemas/keys.js';
+import type { Entity } from '../../messaging/schemas/model.js';
+import type { EntityCommand, KeyRecordCommand } from './commands.js';
+import { everyEntity } from './every-entity.js';
+import { isGateRaised } from './gates.js';
+import type { ModelStore } from './store.js';
+
+/** The entries of one identity or of all, in the order of their ids. */
+export function keyEntries(
+  store: Pick<ModelStore, 'recordsBetween'>,
+  holder?: KeyHolder,
+  { after = '', limit = Number.MAX_SAFE_INTEGER } = {},
+): readonly KeyEntry[] {
+  const prefix = holder === undefined ? '' : holderIdOf(holder);
+  return store.recordsBetween('key', after > prefix ? after : prefix, `${prefix}~`, limit);
+}
+
+function merge(store: ModelStore, entries: readonly KeyEntry[]): void {
+  for (const added of Map.groupBy(entries, holderIdOf).values())
+    for (const entry of changedEntries(keyEntries(store, added[0]), added))
+      store.putRecord('key', entryIdOf(entry), entry);
+}
+
+/** Applies `key.record`. Returns false, and changes nothing, if the entry that it uses is no longer current. */
+export function recordKeys(store: ModelStore, { entries, uses }: KeyRecordCommand): boolean {
+  const used = uses === null ? undefined : store.record('key', uses);
+  if (used !== undefined && !isCurrent(used)) return false;
+  merge(store, entries);
+  return true;
+}
+
+/** Takes over the keys in the tags of routers. This happens once, when the gate `key-register` is raised. */
+export function migrateKeyTags(store: ModelStore): void {
+  merge(store, entriesInTags(everyEntity(store, 'router'), keyEntries(store)));
+}
+
+/** The survivor of a lost quorum may have missed the last enrolments. */
+export function markKeysRestored(store: ModelStore): void {
+  merge(store, keyEntries(store).map(asRestored));
+}
+
+/**
+ * `quorate auth` of release 0.3.0 issues tokens and revokes routers by writing tags. Only its key may use the name
+ * `registrar`, so these writes are the only changes of entities that reach the register.
+ */
+export function recordRegistrarWrite(store: ModelStore, command: EntityCommand, entity: Entity): void {
+  if (command.by !== 'registrar' || entity.kind !== 'router' || !isGateRaised(store, 'key-register')) return;
+  const tags = command.type === 'update' ? (command.patch.tags ?? {}) : entity.tags;
+  const held = keyEntries(store, { role: 'router', name: entity.id });
+  if (typeof tags[tokenTag] === 'string') {
+    const tokens = entriesInTags([entity], held).filter(({ kind }) => kind === 'token');
+    merge(
+      store,
+      tokens.map((token) => ({ ...token, ...nextOrder(held) })),
+    );
+  } else if (typeof tags[revokedTag] === 'string')
+    merge(
+      store,
+      held.map((entry) => ({ ...entry, identityRevokedAt: command.at })),
+    );
+}

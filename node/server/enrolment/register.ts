@@ -1,0 +1,89 @@
+/** A controller's access to the register of keys. */
+import { QuorateError } from '../../../messaging/errors.js';
+import { isInAccount, isValidKey } from '../../../messaging/key-register.js';
+import { readCreds } from '../../../messaging/nats/credential-files.js';
+import { userClaimsOf } from '../../../messaging/nats/creds.js';
+import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
+import type { KeyEntry, KeyHolder } from '../../../messaging/schemas/keys.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { propose, readBarrier, refusalOf } from '../../member/callers/requests.js';
+import type { Replica } from '../../member/replica.js';
+import { isGateRaised, keyEntries } from '../../model/index.js';
+import type { Context } from '../context/index.js';
+import type { LocalReplica } from '../replica/local-replica.js';
+
+/** How long a sender that is not revoked is admitted without reading the register again. */
+const admittedForMs = 100;
+
+export class KeyRegister {
+  readonly #context: Context;
+  readonly #local: Pick<LocalReplica, 'current'>;
+  readonly #admitted = new Set<string>();
+  #admittedUntilMs = 0;
+
+  constructor(context: Context, { replica }: { readonly replica: Pick<LocalReplica, 'current'> }) {
+    this.#context = context;
+    this.#local = replica;
+  }
+
+  get isEnabled(): boolean {
+    return isGateRaised(this.#context.storage.model, 'key-register');
+  }
+
+  /** The NATS account in which this controller runs. */
+  account(): string {
+    return userClaimsOf(readCreds(this.#context.config.nats.credsFile ?? ''))?.nats.issuer_account ?? '';
+  }
+
+  /** The entries of an identity in this controller's account. */
+  heldBy(holder: KeyHolder): readonly KeyEntry[] {
+    const account = this.account();
+    return keyEntries(this.#context.storage.model, holder).filter((entry) => isInAccount(entry, account));
+  }
+
+  async list({ holder, after, limit }: ApiParsedParams<'key.list'>): Promise<ApiResult<'key.list'>> {
+    await readBarrier(this.#replica());
+    if (!this.isEnabled) throw new QuorateError('gate-closed');
+    const entries = keyEntries(this.#context.storage.model, holder, { after, limit: limit + 1 });
+    return { entries: entries.slice(0, limit), more: entries.length > limit };
+  }
+
+  /** Commits the entries. See `KeyRecordCommand` for `uses`. */
+  async record(entries: readonly KeyEntry[], uses: string | null = null): Promise<ApiResult<'key.record'>> {
+    const replica = this.#replica();
+    if (!this.isEnabled) throw new QuorateError('gate-closed');
+    // A migration fails if an entry is applied while it copies the model.
+    if (this.#context.storage.model.meta()?.writesPausedBy !== undefined) throw new QuorateError('paused');
+    const { outcome } = await propose(replica, { type: 'key.record', entries, uses });
+    if (outcome.type === 'refused') throw refusalOf(outcome);
+    this.#admitted.clear();
+    return {};
+  }
+
+  /** @throws QuorateError `key-revoked` if the sender is a revoked operator, whom a NATS server has still admitted. */
+  refuseRevoked(name: string): void {
+    const { config, clock, storage } = this.#context;
+    if (config.nats.credsFile === undefined || this.#local.current === undefined) return;
+    if (clock.monotonicMs() > this.#admittedUntilMs) {
+      this.#admitted.clear();
+      this.#admittedUntilMs = clock.monotonicMs() + admittedForMs;
+    }
+    if (this.#admitted.has(name)) return;
+    const isEnded = (entry: KeyEntry): boolean => entry.identityRevokedAt !== undefined;
+    if (keyEntries(storage.model, { role: 'operator', name }).some(isEnded)) {
+      // A controller may have been given the name since.
+      const held = [...this.heldBy({ role: 'operator', name }), ...this.heldBy({ role: 'controller', name })];
+      if (held.some(isEnded) && !held.some(isValidKey))
+        throw new QuorateError('key-revoked', `operator ${name} was revoked`, {
+          remedy: `Create a new key with \`quorate auth add operator ${shellOperands(name)}\`. If that was done while the cluster had no quorum, run \`quorate auth push\` with the same key folder.`,
+        });
+    }
+    this.#admitted.add(name);
+  }
+
+  #replica(): Replica {
+    const { current } = this.#local;
+    if (current === undefined) throw new QuorateError(this.#context.state.absence);
+    return current;
+  }
+}
