@@ -2,7 +2,9 @@
  * Adds a running or failed operation to the reasons of the cluster's health, and replaces advice that would interfere
  * with a running operation. Used by the console and by `quorate status`.
  */
+
 import { worstFirst } from '../../messaging/health/judge.js';
+import { awaitedRestart } from '../../messaging/health/operator-wait.js';
 import type { Reason } from '../../messaging/health/reasons.js';
 import { isResumable, type OperationView } from '../../messaging/schemas/operations.js';
 import { capital } from './format.js';
@@ -28,7 +30,11 @@ function reasonOf(operation: OperationView, now: number): Reason | null {
   const about = { node: null, operation: id };
   const title = capital(operationTitle(operation));
   if (finishedAt === null) {
-    const sentence = `${title}, requested by ${requestedBy}, is running.`;
+    const node = awaitedRestart(operation);
+    const sentence =
+      node === null
+        ? `${title}, requested by ${requestedBy}, is running.`
+        : `${title} is waiting for ${requestedBy} to restart ${node}.`;
     // Show what the operation is waiting for, because it may be waiting for the operator.
     const activity = activityOf(operation);
     const remedy = activity === null ? 'Watch it.' : `Current step: ${activity}`;

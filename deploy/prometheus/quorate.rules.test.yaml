@@ -80,7 +80,7 @@ tests:
             exp_annotations:
               summary: Cluster three cannot tolerate another failure
               description: In cluster three, led by n1, at most a bare majority of the voters can store entries. One more failure stops all writes.
-              remedy: "`quorate status` shows the unhealthy voters. Free space on their disks, restart them, or replace them with `quorate members replace OLD NEW`."
+              remedy: "`quorate status` shows the unhealthy voters. Free space on their disks, restart them, or replace them as it advises."
       - eval_time: 120s
         alertname: QuorateNoFailureTolerated
         exp_alerts: []
@@ -110,7 +110,7 @@ tests:
             exp_annotations:
               summary: Cluster c cannot tolerate another failure
               description: In cluster c, led by n1, at most a bare majority of the voters can store entries. One more failure stops all writes.
-              remedy: "`quorate status` shows the unhealthy voters. Free space on their disks, restart them, or replace them with `quorate members replace OLD NEW`."
+              remedy: "`quorate status` shows the unhealthy voters. Free space on their disks, restart them, or replace them as it advises."
       - eval_time: 45s
         alertname: QuorateNoWrites
         exp_alerts: []
@@ -478,6 +478,80 @@ tests:
               remedy: "`quorate status` shows the reason, and the command that undoes the change if that is safe."
       - eval_time: 11m
         alertname: QuorateRoutersRejectChange
+        exp_alerts: []
+
+  - name: NATS servers and their certificates
+    interval: 1m
+    input_series:
+      - series: quorate_nats_server_up{cluster="c", node="n1", server="a:4222"}
+        values: 1x2 0x4 1x4
+      - series: quorate_nats_server_up{cluster="c", node="n1", server="b:4222"}
+        values: 1x12
+      - series: quorate_nats_server_up{cluster="c", node="n2", server="b:4222"}
+        values: 0x12
+      - series: quorate_nats_server_up{cluster="development", node="n1", server="a:4222"}
+        values: 1x12
+      # 30 days and 2 minutes, and then renewed.
+      - series: quorate_nats_certificate_expiry_timestamp_seconds{cluster="c", node="n1", server="a:4222"}
+        values: 2592120x7 63072000x4
+      - series: quorate_nats_authority_expiry_timestamp_seconds{cluster="c", node="n1", server="a:4222"}
+        values: 2592120x7 63072000x4
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: QuorateNatsServerMissing
+        exp_alerts: []
+      - eval_time: 5m
+        alertname: QuorateNatsServerMissing
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, server: "a:4222" }
+            exp_annotations:
+              summary: NATS server a:4222 of cluster c is missing
+              description: No controller can use this server. It is down, has no route to the others, or has no valid certificate.
+              remedy: "`quorate status` shows the cause, and the command that repairs it."
+      - eval_time: 10m
+        alertname: QuorateNatsServerMissing
+        exp_alerts: []
+      - eval_time: 1m
+        alertname: QuorateLastNatsServer
+        exp_alerts: []
+      - eval_time: 5m
+        alertname: QuorateLastNatsServer
+        exp_alerts:
+          - exp_labels: { severity: critical, cluster: c }
+            exp_annotations:
+              summary: Cluster c has only one NATS server left
+              description: If this server fails too, the cluster stops.
+              remedy: "Start the NATS servers that `quorate status` names."
+      - eval_time: 10m
+        alertname: QuorateLastNatsServer
+        exp_alerts: []
+      - eval_time: 1m
+        alertname: QuorateCertificateExpires
+        exp_alerts: []
+      - eval_time: 5m
+        alertname: QuorateCertificateExpires
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c, server: "a:4222" }
+            exp_annotations:
+              summary: The certificate of NATS server a:4222 of cluster c expires within 30 days
+              description: When it has expired, nothing can connect to this server.
+              remedy: "Run `quorate deploy renew --ssh USER`. For other setups, `quorate status` names the command."
+      - eval_time: 10m
+        alertname: QuorateCertificateExpires
+        exp_alerts: []
+      - eval_time: 1m
+        alertname: QuorateAuthorityExpires
+        exp_alerts: []
+      - eval_time: 5m
+        alertname: QuorateAuthorityExpires
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster: c }
+            exp_annotations:
+              summary: The certificate authority of cluster c expires within 30 days
+              description: When it has expired, nothing can connect to any NATS server.
+              remedy: "Run `quorate auth certificate --authority`, and install the new certificates as it says."
+      - eval_time: 10m
+        alertname: QuorateAuthorityExpires
         exp_alerts: []
 
   - name: stuck and unhealthy routers

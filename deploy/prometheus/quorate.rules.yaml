@@ -67,7 +67,7 @@ groups:
         annotations:
           summary: Cluster {{ $labels.cluster }} cannot tolerate another failure
           description: In cluster {{ $labels.cluster }}, led by {{ $labels.node }}, at most a bare majority of the voters can store entries. One more failure stops all writes.
-          remedy: "`quorate status` shows the unhealthy voters. Free space on their disks, restart them, or replace them with `quorate members replace OLD NEW`."
+          remedy: "`quorate status` shows the unhealthy voters. Free space on their disks, restart them, or replace them as it advises."
 
       - alert: QuorateTwoLeaders
         expr: count by (cluster) (quorate_raft_is_leader == 1) > 1
@@ -200,6 +200,44 @@ groups:
           summary: Controller {{ $labels.node }} of cluster {{ $labels.cluster }} has lost a connection to NATS
           description: The controller is running, but at least one of its connections is down, which cuts it off from the other controllers or from routers.
           remedy: Check its NATS server and the network path to it. `quorate check nats` tests everything that a controller needs.
+
+      - alert: QuorateNatsServerMissing
+        expr: max by (cluster, server) (quorate_nats_server_up) == 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: NATS server {{ $labels.server }} of cluster {{ $labels.cluster }} is missing
+          description: No controller can use this server. It is down, has no route to the others, or has no valid certificate.
+          remedy: "`quorate status` shows the cause, and the command that repairs it."
+
+      - alert: QuorateLastNatsServer
+        expr: sum by (cluster) (max by (cluster, server) (quorate_nats_server_up)) == 1 and count by (cluster) (max by (cluster, server) (quorate_nats_server_up)) > 1
+        for: 30s
+        labels:
+          severity: critical
+        annotations:
+          summary: Cluster {{ $labels.cluster }} has only one NATS server left
+          description: If this server fails too, the cluster stops.
+          remedy: "Start the NATS servers that `quorate status` names."
+
+      - alert: QuorateCertificateExpires
+        expr: min by (cluster, server) (quorate_nats_certificate_expiry_timestamp_seconds) - time() < 30 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: The certificate of NATS server {{ $labels.server }} of cluster {{ $labels.cluster }} expires within 30 days
+          description: When it has expired, nothing can connect to this server.
+          remedy: "Run `quorate deploy renew --ssh USER`. For other setups, `quorate status` names the command."
+
+      - alert: QuorateAuthorityExpires
+        expr: min by (cluster) (quorate_nats_authority_expiry_timestamp_seconds) - time() < 30 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: The certificate authority of cluster {{ $labels.cluster }} expires within 30 days
+          description: When it has expired, nothing can connect to any NATS server.
+          remedy: "Run `quorate auth certificate --authority`, and install the new certificates as it says."
 
       - alert: QuorateStorageLow
         expr: quorate_storage_free_bytes < 1e9 or quorate_storage_free_bytes < 2 * sum without (database) (quorate_storage_size_bytes)

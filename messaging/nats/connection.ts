@@ -3,6 +3,7 @@
  * indefinitely, detects a dead server within two seconds by default, and converts the library's errors to
  * QuorateErrors.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   type Authenticator,
@@ -17,6 +18,7 @@ import {
   usernamePasswordAuthenticator,
 } from 'nats';
 import { QuorateError } from '../errors.js';
+import { learnRenewals } from './authority-renewal.js';
 import { readCreds, readSecret, readSeed, renewable, tlsMaterial } from './credential-files.js';
 import { expiriesOf } from './expiry.js';
 import { exceededLimitOf, natsFailureOf } from './failure.js';
@@ -64,6 +66,7 @@ const trialsMax = 12;
 export async function openConnection(options: ConnectionOptions): Promise<NatsConnection> {
   const { servers, onConnectFailure: report } = options;
   const failureAt = (server: string): Promise<QuorateError | null> => tryServer(server, options);
+  await learnRenewals(options, Date.now());
   const connecting = connectAs(options);
   if (report !== undefined) void explainOutages(connecting, { servers, failureAt, report });
   try {
@@ -83,6 +86,8 @@ export async function connect(options: NatsOptions): Promise<NatsConnection> {
 
 /** Makes a trial connection to one server, and returns its error; null if the server accepted it. */
 async function tryServer(server: string, options: ConnectionOptions): Promise<QuorateError | null> {
+  // The authority may have expired during this outage.
+  await learnRenewals({ ...options, servers: [server] }, Date.now());
   for (let trials = 1; ; trials += 1) {
     try {
       const natsOptions = toNatsOptions({ ...options, name: `${options.name} trial`, inOrder: false });
@@ -276,11 +281,7 @@ export function asConnectionError(
       remedy: 'Read the log of the NATS server: it may be at its limit of connections, or refuse the TLS settings.',
       cause: error,
     });
-  if (code === 'CERT_HAS_EXPIRED')
-    return new QuorateError('nats-unreachable', `the certificate of the NATS server at ${where} has expired`, {
-      remedy: 'Renew the certificate of the server, and reload the server.',
-      cause: error,
-    });
+  if (code === 'CERT_HAS_EXPIRED') return expiredCertificate(error, where, files.tls?.caFile);
   if (code === 'ERR_SSL_WRONG_VERSION_NUMBER' && files.tls?.handshakeFirst === true)
     return new QuorateError(
       'nats-unreachable',
@@ -297,6 +298,22 @@ export function asConnectionError(
       { remedy: 'Give the certificate of the authority that signed it with --tls-ca.', cause: error },
     );
   return new QuorateError('nats-unreachable', `no NATS server answers at ${where}: ${reason}`, { cause: error });
+}
+
+/** TLS reports the expiry of the server's certificate and that of its authority with the same code. */
+function expiredCertificate(cause: unknown, where: string, caFile: string | undefined): QuorateError {
+  const authority = expiriesOf({ tls: { caFile } }).at(-1);
+  const install =
+    'On deployed hosts, run `quorate deploy plan`, and install each bundle with `quorate deploy install`.';
+  if (authority !== undefined && authority.expiresAt <= Date.now())
+    return new QuorateError('nats-unreachable', `the certificate authority in ${caFile} has expired`, {
+      remedy: `Renew it with \`quorate auth certificate --authority\`, and copy the new ca.pem here. ${install}`,
+      cause,
+    });
+  return new QuorateError('nats-unreachable', `the certificate of the NATS server at ${where} has expired`, {
+    remedy: `Renew the certificate of the server (\`quorate auth certificate\`), and reload the server. ${install}`,
+    cause,
+  });
 }
 
 /**

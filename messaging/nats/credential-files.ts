@@ -3,11 +3,14 @@
  * file would otherwise look like a refusal by the server. They are read again at each attempt to connect, so renewing
  * them needs no restart.
  */
+
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { QuorateError } from '../errors.js';
 import { shellWord } from '../util/shell-word.js';
 import { readTextFile } from '../util/text-file.js';
+import { withRenewals } from './authority-renewal.js';
+import { certificatePattern } from './certificates.js';
 import { formatCreds, parseCreds } from './creds.js';
 import { publicKeyOf } from './nkeys.js';
 
@@ -100,7 +103,8 @@ export function tlsMaterial(files: TlsFiles): () => TlsMaterial {
 
 function readTls({ caFile, certFile, keyFile }: TlsFiles): TlsMaterial {
   const read = (file: string | undefined): string | undefined => (file === undefined ? undefined : readPem(file));
-  return { ca: read(caFile), cert: read(certFile), key: read(keyFile) };
+  const ca = read(caFile);
+  return { ca: ca && withRenewals(ca), cert: read(certFile), key: read(keyFile) };
 }
 
 function check({ ca, cert, key }: TlsMaterial, { caFile = '', certFile = '', keyFile = '' }: TlsFiles): void {
@@ -133,7 +137,7 @@ function isBinaryCertificate(path: string): boolean {
 }
 
 function certificatesIn(text: string, path: string): readonly X509Certificate[] {
-  const blocks = text.match(/-----BEGIN CERTIFICATE-----[\s\S]*?-----END CERTIFICATE-----/g) ?? [];
+  const blocks = text.match(certificatePattern) ?? [];
   const what = /-----BEGIN [A-Z ]*PRIVATE KEY-----/.test(text) ? 'a private key, not a certificate' : 'no certificate';
   if (blocks.length === 0)
     throw new QuorateError('invalid-config', `${path} contains ${what}`, {

@@ -34,11 +34,11 @@ export class ServerInspector {
 
   /** Never rejects. */
   async inspect(server: string): Promise<Inspection> {
-    // Calls share one reading, so that a hanging mount blocks at most one thread.
+    // Calls share one reading, so that a hanging mount blocks one thread, and no later probe.
     this.#reading ??= this.#readFiles().finally(() => {
       this.#reading = undefined;
     });
-    await this.#reading;
+    if (this.#trust === undefined) await this.#reading;
     const address = addressOf(server);
     const given = this.#files && {
       handshakeFirst: this.#files.handshakeFirst,

@@ -1,4 +1,5 @@
 /** The router client: runs the pure state machine of `router-state.ts` with a NATS connection, files and a clock. */
+
 import { join } from 'node:path';
 import * as z from 'zod';
 import { QuorateError, toQuorateError, validate } from '../errors.js';
@@ -17,6 +18,7 @@ import { Emitter } from '../util/emitter.js';
 import { slottedDelay } from '../util/time-slots.js';
 import type { NewAlarm } from './alerts.js';
 import type { ApplyHandler } from './applier.js';
+import { AuthorityKeeper } from './authority-keeper.js';
 import { ChangeQueue } from './change-queue.js';
 import type { RouterClient, RouterCounters, RouterEvents, RouterLog, RouterOptions, StaleModel } from './client-api.js';
 import { type RouterClock, realClock } from './clock.js';
@@ -101,6 +103,7 @@ class NatsRouterClient implements RouterClient {
   readonly #clock: RouterClock;
   readonly #log: RouterLog;
   readonly #link: RouterLink;
+  readonly #authority: AuthorityKeeper;
   readonly #model = new RouterModel();
   readonly #view = copyingView(this.#model);
   readonly #emitter: Emitter<RouterEvents>;
@@ -120,6 +123,7 @@ class NatsRouterClient implements RouterClient {
     this.id = options.id;
     this.#clock = options.clock ?? realClock;
     this.#log = options.log ?? (() => {});
+    this.#authority = new AuthorityKeeper(options, this.#clock, this.#log);
     this.#emitter = new Emitter((error) => {
       this.#counters.handlerErrors += 1;
       this.#log('error', 'a handler of the application failed', {
@@ -183,6 +187,7 @@ class NatsRouterClient implements RouterClient {
       handlers: {
         connected: (server) => {
           this.#log('info', 'connected', { server });
+          this.#authority.connected(server);
           this.#dispatch({ input: 'connected' });
         },
         disconnected: () => this.#dispatch({ input: 'disconnected' }),
@@ -321,6 +326,7 @@ class NatsRouterClient implements RouterClient {
     }
     for (const cancel of this.#timers.values()) cancel();
     this.#timers.clear();
+    this.#authority.stop();
     for (const reject of this.#waitingForLive) reject(closedError());
     // Start saving first, because closing the connection to a hung server takes long.
     const saving = Promise.all([this.#reporter.close(), this.#saver?.close()]);

@@ -16,6 +16,11 @@ export const routerLogCodes = {
     meaning: 'A message from a controller could not be handled because of an error in the client; it was dropped.',
     remedy: 'Report the error, and include this log line. The router requests any data that it missed.',
   },
+  'router.authority.unsaved': {
+    meaning:
+      'The file of the certificate authority could not be updated. The router keeps a renewed authority in memory.',
+    remedy: 'Replace the file with `nats/ca.pem` from the folder of `quorate auth`, within a year of its expiry.',
+  },
   'router.handler.failed': {
     meaning: "A change handler of the router's program threw an error.",
     remedy: 'Fix the program. The client continues, and does not report the change again.',

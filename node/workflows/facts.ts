@@ -2,6 +2,7 @@
  * Facts for the checks of a workflow: plain data, gathered once, so that every check is a pure function and a finding can be
  * explained afterwards. A `FactGatherer` collects them; this file makes no requests.
  */
+import { placeAmong } from '../../messaging/health/places.js';
 import { type Inability, inabilitiesInWords, inabilityOf } from '../../messaging/health/voters.js';
 import type {
   IndexType,
@@ -14,6 +15,7 @@ import type {
   VersionRange,
   WorkflowParameters,
 } from '../../messaging/index.js';
+import type { Place } from '../../messaging/schemas/hosts.js';
 import type { RaisedGate } from '../model/index.js';
 import { type Configuration, isVoter, membersOf, votersOf } from '../raft/index.js';
 
@@ -229,6 +231,13 @@ export function unableVoters(facts: Facts, except?: string): string {
 
 export function progressOf(facts: Facts, id: string): ProgressView | undefined {
   return facts.progress.find((each) => each.id === id);
+}
+
+export function placeIn({ heard }: Facts, id: string): Place | null {
+  return placeAmong(
+    heard.map(({ status }) => status),
+    id,
+  );
 }
 
 export function heardOf(facts: Facts, id: string): Heard | undefined {

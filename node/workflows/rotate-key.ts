@@ -32,7 +32,7 @@ const targetConnected: Verification = {
       otherwise: () =>
         failed(
           `${target} has been silent since its old key was revoked`,
-          `Read the log of ${target}, and run \`quorate check nats\` on its host.`,
+          `Read the log of ${target}, and run \`quorate check nats\` on ${work.actions.status(target)?.status.host?.name ?? 'its host'}.`,
         ),
     });
     return isHeard() ? 'it is connected' : 'it is cut off until it has the new file';

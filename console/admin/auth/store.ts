@@ -7,6 +7,7 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { QuorateError, validate } from '../../../messaging/errors.js';
+import { authorityNamePrefix } from '../../../messaging/nats/certificates.js';
 import { writeSecretFile } from '../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../messaging/nats/nkeys.js';
 import { pollUntil } from '../../../messaging/util/poll.js';
@@ -229,7 +230,7 @@ function createLock(path: string): boolean {
 }
 
 function authorityName(cluster: string): string {
-  return `Quorate ${cluster}`;
+  return authorityNamePrefix + cluster;
 }
 
 function read(path: string): string {

@@ -5,6 +5,7 @@
  * raised it too, and followers remember it in case the leader dies.
  */
 
+import { replaceCommand } from '../../../messaging/health/remedies.js';
 import { type ModelComparison, minorityOf } from '../../../messaging/model-comparison.js';
 import type { Position } from '../../../messaging/position.js';
 import type { Alarm, NodeStatus } from '../../../messaging/schemas/status.js';
@@ -80,7 +81,7 @@ export class ModelWatch {
   diverged(node: string, position: Position): void {
     if (this.#isAlarmed || !this.#members().includes(node)) return;
     const message = `${node} has acknowledged writes that the leader lacks: another member's disk was rolled back`;
-    this.#raise({ message, remedy: saveAndReplace(node) }, { differing: [node], position });
+    this.#raise({ message, remedy: saveAndReplace(this.#context, node) }, { differing: [node], position });
   }
 
   /** Called for the status of every member, even while this controller is not the leader. */
@@ -192,7 +193,7 @@ export class ModelWatch {
     const remedy =
       agreeing.length === 0
         ? 'Find out which model is right: `quorate model list KIND` shows the model of the leader, and `quorate members transfer ID` changes the leader. Then remove the member with the wrong model.'
-        : saveAndReplace(differing[0] ?? '');
+        : saveAndReplace(this.#context, differing[0] ?? '');
     this.#raise({ message, remedy }, { differing, position });
   }
 
@@ -222,6 +223,11 @@ export class ModelWatch {
   }
 }
 
-function saveAndReplace(node: string): string {
-  return `Save its model, which may contain writes that the others lost: \`quorate snapshot create ${shellOption('node', node)}\`. Then start a blank controller with a new id, NEW, and replace the member: \`quorate members replace ${shellOperands([node, 'NEW'])}\`.`;
+function saveAndReplace({ config }: Pick<Context, 'config'>, node: string): string {
+  const deploy = replaceCommand(config.place ?? null, node);
+  const replace =
+    deploy === null
+      ? `start a blank controller with a new id, NEW, and replace the member: \`quorate members replace ${shellOperands([node, 'NEW'])}\``
+      : `replace its host: \`${deploy}\``;
+  return `Save its model, which may contain writes that the others lost: \`quorate snapshot create ${shellOption('node', node)}\`. Then ${replace}.`;
 }

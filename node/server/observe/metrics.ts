@@ -3,8 +3,10 @@
  * value. Names follow the Prometheus conventions (base units last, `_total` on counters). A metric that currently has
  * no value is omitted.
  */
+
 import { processMetrics, storageMetrics } from './machine-metrics.js';
 import type { Metric } from './metric.js';
+import { natsMetrics } from './nats-metrics.js';
 import { controllerMetrics, latencyMetrics, raftMetrics, replicationMetrics } from './raft-metrics.js';
 import { messageMetrics, queueMetrics, routerMetrics } from './traffic-metrics.js';
 
@@ -13,6 +15,7 @@ export const metrics: readonly Metric[] = [
   ...raftMetrics,
   ...replicationMetrics,
   ...latencyMetrics,
+  ...natsMetrics,
   ...messageMetrics,
   ...queueMetrics,
   ...routerMetrics,

@@ -205,6 +205,13 @@ export const replicationMetrics: readonly Metric[] = [
     read: of(({ status, health }) => (status.raft?.role === 'leader' ? health.ableVoters.length : null)),
   },
   {
+    name: 'quorate_failures_survived',
+    type: 'gauge',
+    group: 'Replication',
+    help: 'Leader only: number of further failures of voters or NATS servers that the cluster survives',
+    read: of(({ status, health }) => (status.raft?.role === 'leader' ? health.failuresSurvived : null)),
+  },
+  {
     name: 'quorate_raft_commit_stalled_seconds',
     type: 'gauge',
     group: 'Replication',

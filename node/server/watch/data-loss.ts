@@ -4,7 +4,9 @@
  * (`node/raft/data-loss.ts`). If a recovery has left the log behind, or committed data is damaged, the member waits for
  * an operator, because replacing the log would destroy data.
  */
+
 import { QuorateError } from '../../../messaging/errors.js';
+import { replaceCommand } from '../../../messaging/health/remedies.js';
 import type { Timeline } from '../../../messaging/position.js';
 import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
 import { writeWhenRoom } from '../../member/disk/full-disk.js';
@@ -172,7 +174,9 @@ export class DataLossWatch {
 
   /** Returns the remedy for damage. Replacing this member is possible only if there is another voter. */
   #remedy(): string {
-    const { nodeId, dataDirectory } = this.#context;
+    const { nodeId, dataDirectory, config } = this.#context;
+    const replace = replaceCommand(config.place ?? null, nodeId);
+    if (replace !== null && !this.#isAlone()) return `Replace it: \`${replace}\`.`;
     const blank = `make it blank with \`quorate reset --data-dir ${shellWord(dataDirectory)}\``;
     return this.#isAlone()
       ? `No other member has its model. Stop it, and run \`quorate doctor --data-dir ${shellWord(dataDirectory)}\`: it shows what is undamaged, and how to continue.`

@@ -1,7 +1,9 @@
 /** Checks of the cluster's current state, which run before every change of membership or leadership. */
+import { awaitedRestart } from '../../../messaging/health/operator-wait.js';
+import { howTo } from '../../../messaging/health/remedies.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
-import { heardNow, unableVoters } from '../facts.js';
+import { heardNow, placeIn, unableVoters } from '../facts.js';
 import { impactNow } from '../impact.js';
 import { type Check, fail, ok, quorumInWords, warn } from './check.js';
 
@@ -41,13 +43,25 @@ export const noChangePending: Check = {
 export const noOperationRunning: Check = {
   name: 'no-operation-running',
   remedy: 'Wait until it ends, or watch it: `quorate operations watch ID`.',
-  answer: ({ running }) =>
-    running === null
-      ? ok('no operation is running')
-      : fail(
-          `the operation ${running.id} (${running.parameters.workflow}) is running on ${running.runner}`,
-          `Wait until it ends, or watch it: \`quorate operations watch ${shellOperands(running.id)}\`.`,
-        ),
+  answer: (facts) => {
+    const { running } = facts;
+    if (running === null) return ok('no operation is running');
+    const { parameters, requestedBy, runner } = running;
+    const [name, id] = [`the operation ${running.id} (${parameters.workflow})`, shellOperands(running.id)];
+    const node = awaitedRestart(running);
+    if (node === null)
+      return fail(
+        `${name} is running on ${runner}`,
+        `Wait until it ends, or watch it: \`quorate operations watch ${id}\`.`,
+      );
+    const place = placeIn(facts, node);
+    const repeat =
+      place?.platform === 'systemd' ? ' If `quorate deploy` began it and was interrupted, repeat that command.' : '';
+    return fail(
+      `${name} is waiting for ${requestedBy} to restart ${node}`,
+      `It does not continue by itself. Finish the installation and restart ${node}${howTo([place], 'restart')}, or cancel the operation: \`quorate operations cancel ${id}\`.${repeat}`,
+    );
+  },
 };
 
 export const noTransferRunning: Check = {

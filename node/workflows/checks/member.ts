@@ -1,5 +1,6 @@
 /** Checks of an existing member, for example one that is about to be removed or to become the leader. */
 
+import { replaceCommand } from '../../../messaging/health/remedies.js';
 import { inabilitiesInWords } from '../../../messaging/health/voters.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
@@ -11,6 +12,7 @@ import {
   inabilityIn,
   isHealthy,
   isMemberNow,
+  placeIn,
   progressOf,
   statusFreshMs,
   unableVoters,
@@ -114,6 +116,8 @@ export const failuresSurvived: Check = {
     const before = impactNow(facts).failuresSurvived;
     const said = `the cluster survives ${plural(after, 'failure')} afterwards, ${before} before`;
     if (after >= before && after > 0) return ok(said);
+    const replace = parameters.workflow === 'remove' ? replaceCommand(placeIn(facts, target), target) : null;
+    if (replace !== null) return warn(said, `Replace its host instead, which also revokes its key: \`${replace}\`.`);
     const blank = heardNow(facts).find(({ status }) => status.state === 'blank' && !isMemberNow(facts, status.node));
     if (parameters.workflow !== 'remove' || blank === undefined) return warn(said);
     const { node } = blank.status;

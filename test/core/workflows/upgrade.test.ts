@@ -41,6 +41,8 @@ test('an upgrade that waits for the installation tells the operator what to do, 
   const detail = () => world.store.record('operation', 'operation-1')?.operation.steps[1]?.detail ?? '';
   await world.clock.until(() => detail() !== '', 'it says what it waits for');
   t.is(detail(), 'stop c, install the new version, and start it with the same command; it still runs 0.1.0');
+  const other = world.controller('a').engine.start({ workflow: 'transfer', to: 'b' }, { ...olga, id: 'operation-2' });
+  await t.throwsAsync(other, { message: /is waiting for olga to restart c/ });
   const cancelled = world.controller('a').engine.cancel('operation-1', olga);
   t.is((await ending).state, 'cancelled');
   t.like((await cancelled).cancellation, { by: 'olga' });

@@ -391,6 +391,8 @@ export const authCertificateSchema = z.object({
   certificate: z.string(),
   /** In operator mode, the folders of hosts and leaf nodes that hold a new certificate. */
   folders: z.array(z.string()).optional(),
+  /** What to do because the certificate authority was renewed, or because it shortens the certificate. */
+  notice: z.string().optional(),
   reload: reloadSchema,
 });
 

@@ -69,7 +69,7 @@ const statusSchema = z.object({
   health: z.object({
     level: levelSchema,
     sentence: z.string(),
-    /** Number of further voter failures that the cluster tolerates. Null if it is unknown. */
+    /** Number of further failures of voters or NATS servers that the cluster tolerates. Null if it is unknown. */
     failuresSurvived: z.int().nullable(),
     /** Voters that are reachable, have free disk space and acknowledge entries. Empty if there is no leader. */
     ableVoters: z.array(z.string()),
@@ -86,6 +86,8 @@ const statusSchema = z.object({
         remedy: z.string(),
         /** The controller concerned. */
         node: z.string().nullable(),
+        /** True if the remedy is a command of the deployment, which the console cannot run. */
+        shellOnly: z.boolean().optional(),
         /** The operation concerned. */
         operation: z.string().optional(),
         /** For a failed operation, whether it can be resumed. */

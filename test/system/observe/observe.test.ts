@@ -334,13 +334,14 @@ test.serial(
       const missing = metrics.filter(
         ({ name }) =>
           !name.startsWith('quorate_backup') &&
+          !name.endsWith('_expiry_timestamp_seconds') &&
           name !== 'quorate_alarms' &&
           ![...before.keys()].some((key) => key.startsWith(name)),
       );
       t.deepEqual(
         missing.map(({ name }) => name),
         [],
-        'a leader without backups and alarms has all other metrics',
+        'a leader without backups, TLS and alarms has all other metrics',
       );
 
       const blank = await cluster.startBlank('n4');

@@ -48,6 +48,7 @@ test('health advises removing a silent member, unless that member is being upgra
   const remedies = new Map(reasons.map(({ node, remedy }) => [node, remedy]));
   t.is(remedies.get('n2'), 'Upgrade n2 is running: start n2 again');
   t.regex(remedies.get('n3') ?? '', /:remove n3/);
+  t.is(reasons.at(-1)?.sentence, 'Upgrade n2 is waiting for olga to restart n2.');
   t.like(reasons.at(-1), { code: 'operation-running', operation: 'upgrade-1', remedy: 'Current step: start n2 again' });
 });
 

@@ -1,0 +1,9 @@
+import { isKnown, type OperationView } from '../schemas/operations.js';
+
+/** The member that a person, or their command, must restart. Null if the operation continues by itself. */
+export function awaitedRestart({ parameters, state, steps }: OperationView): string | null {
+  const isRestarting = steps.some((each) => each.step === 'restart' && each.state === 'running');
+  return state === 'running' && isKnown(parameters) && parameters.workflow === 'upgrade' && isRestarting
+    ? parameters.node
+    : null;
+}
