@@ -82,6 +82,7 @@ export function outcomeText({ counts, rejections, pending, offline, lost = [] }:
     part(counts.lost ?? 0, 'lost', causes.length === 0 ? '' : reasonsText(causes, counts.lost ?? 0)),
     part(counts.pending, 'pending', namesText(pending, counts.pending)),
     part(counts.offline, 'offline', namesText(offline, counts.offline)),
+    part(counts.unconcerned ?? 0, 'not concerned', ''),
   ].flat();
   return parts.length === 0 ? 'no routers' : parts.join(', ');
 }

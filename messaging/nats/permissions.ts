@@ -164,6 +164,10 @@ export const rules: Readonly<Record<SubjectName, Rule>> = {
     publish: { controller: (subjects) => [subjects.routerDirect(anyone)] },
     subscribe: { router: (subjects, name) => [subjects.routerDirect(name)] },
   },
+  // Controllers may publish here by the rule for `routerDirect`.
+  routerBroadcast: { publish: {}, subscribe: { router: (subjects) => [subjects.routerBroadcast()] } },
+  // The rules for a hello to one controller cover these subjects.
+  routerPart: { publish: {}, subscribe: {} },
   enrolment: {
     publish: { enrolment: (subjects, name) => [subjects.enrolment(name)] },
     subscribe: { registrar: (subjects) => [subjects.enrolment(anyone)] },

@@ -3,18 +3,22 @@
  * immutable to its users, but appending does not copy it. A router that catches up during ongoing writes appends every
  * new change, and copying a thousand changes each time would cost more than applying the change.
  */
+import type { PartChange } from '../schemas/directed.js';
 import type { ModelChange } from '../schemas/model.js';
+
+/** A change of the model or, with directed delivery, of the router's part. `isForAll` marks a broadcast. */
+export type Change = ModelChange | (PartChange & { readonly isForAll?: true });
 
 export class ChangeBuffer {
   /**
    * Buffers that are derived from each other share this array. Only the items from `#from` up to `#to` belong to this
    * buffer.
    */
-  readonly #store: ModelChange[];
+  readonly #store: Change[];
   readonly #from: number;
   readonly #to: number;
 
-  constructor(store: ModelChange[] = [], from = 0, to = store.length) {
+  constructor(store: Change[] = [], from = 0, to = store.length) {
     this.#store = store;
     this.#from = from;
     this.#to = to;
@@ -25,7 +29,7 @@ export class ChangeBuffer {
   }
 
   /** Returns the same buffer if it already holds a change with this index. */
-  with(change: ModelChange): ChangeBuffer {
+  with(change: Change): ChangeBuffer {
     const { index } = change.position;
     const last = this.#store[this.#to - 1];
     const belongsAtEnd = this.size === 0 || last === undefined || last.position.index < index;
@@ -45,14 +49,14 @@ export class ChangeBuffer {
     return new ChangeBuffer(this.#store, from, this.#to);
   }
 
-  *[Symbol.iterator](): Iterator<ModelChange> {
+  *[Symbol.iterator](): Iterator<Change> {
     for (let place = this.#from; place < this.#to; place += 1) {
       const change = this.#store[place];
       if (change !== undefined) yield change;
     }
   }
 
-  #withWithin(change: ModelChange): ChangeBuffer {
+  #withWithin(change: Change): ChangeBuffer {
     const { index } = change.position;
     const held = [...this];
     const place = held.findLastIndex((each) => each.position.index <= index);

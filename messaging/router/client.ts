@@ -6,6 +6,7 @@ import { QuorateError, toQuorateError, validate } from '../errors.js';
 import { identifierSchema } from '../identifiers.js';
 import { openConnection } from '../nats/connection.js';
 import { protocolVersion, supportedVersions, versionRangeSchema } from '../protocol.js';
+import { partReplySchema } from '../schemas/directed.js';
 import {
   type EndpointList,
   type HelloRequest,
@@ -47,6 +48,7 @@ import {
   refusedAsDisabled,
 } from './router-state.js';
 import { serverListsOf } from './servers.js';
+import { wantsDirected } from './turn.js';
 
 export type { RouterClient, RouterOptions };
 
@@ -93,10 +95,9 @@ function checkOptions(options: RouterOptions): void {
     throw new QuorateError('invalid-config', 'the version has more than 64 characters');
 }
 
-const syncOutcomeSchema = z.union([
-  syncReplySchema,
-  z.unknown().transform(() => ({ what: 'not-understood' }) as const),
-]);
+const notUnderstood = z.unknown().transform(() => ({ what: 'not-understood' }) as const);
+const syncOutcomeSchema = z.union([syncReplySchema, notUnderstood]);
+const partOutcomeSchema = z.union([partReplySchema, notUnderstood]);
 
 class NatsRouterClient implements RouterClient {
   readonly id: string;
@@ -194,6 +195,7 @@ class NatsRouterClient implements RouterClient {
         unreachable: (error) =>
           this.#log('warn', error.message, { code: 'router.nats.unreachable' satisfies RouterLogCodeName }),
         change: (change) => this.#dispatch({ input: 'change', change }),
+        broadcastsHeard: (position) => this.#dispatch({ input: 'broadcasts-heard', position }),
         endpoints: (list) => this.#dispatch({ input: 'endpoints', list }),
         direct: (direct) => {
           if (direct.what === 'retry') this.#reporter.retry();
@@ -256,6 +258,7 @@ class NatsRouterClient implements RouterClient {
       if (this.#closing !== null) return;
       for (const effect of effects) this.#perform(effect);
       for (const change of created) this.#emit(change);
+      if (wantsDirected(this.#state.settings)) this.#setDirected(true);
       if (this.#closing === null) this.#link.start();
     });
   }
@@ -320,6 +323,7 @@ class NatsRouterClient implements RouterClient {
         version: this.#state.settings.version,
         scope: this.#state.settings.scope,
         applied: this.#reporter.report(),
+        ...this.#delivery(),
         leaving: true,
         counters: this.#counters,
       });
@@ -372,6 +376,9 @@ class NatsRouterClient implements RouterClient {
       case 'continue':
         for (const change of this.#model.continueAt(effect.position, effect.changes, effect.part)) this.#tell(change);
         return;
+      case 'patch':
+        this.#patch(effect);
+        return;
       case 'advance':
         this.#model.advance(effect.position);
         return;
@@ -386,6 +393,7 @@ class NatsRouterClient implements RouterClient {
       case 'heartbeat':
         this.#link.publish('heartbeat', {
           ...effect.heartbeat,
+          ...this.#delivery(),
           entities: this.#model.size,
           applied: this.#reporter.reportInHeartbeat(),
           counters: this.#counters,
@@ -424,15 +432,40 @@ class NatsRouterClient implements RouterClient {
     }
   }
 
+  #patch({ delta, source }: RouterEffect & { readonly effect: 'patch' }): void {
+    // The part of a router that is not in the model is empty.
+    if (delta.isForAll && this.#model.get('router', this.id) === undefined) this.#model.advance(delta.position);
+    else for (const change of this.#model.patch(delta, delta.position, source)) this.#tell(change);
+  }
+
+  #setDirected(directed: boolean): void {
+    this.#link.setDirected(directed);
+    const entities = this.#model.kinds().flatMap((kind) => this.#model.list(kind));
+    this.#dispatch({ input: 'delivery', directed, entities });
+  }
+
+  /** The fields with which a heartbeat says how the router receives changes. */
+  #delivery(): Pick<HelloRequest, 'directed' | 'broadcasts'> {
+    const { follow, session } = this.#state;
+    const unheard = follow.directed !== undefined && (session === null || !follow.directed) ? 'untested' : undefined;
+    return { directed: follow.directed, broadcasts: this.#link.hearsBroadcasts ? 'heard' : unheard };
+  }
+
   async #greet(request: number, hello: HelloRequest, controller: string | null): Promise<void> {
     const body: HelloRequest = { ...hello, entities: this.#model.size, applied: this.#reporter.report() };
     const reply = await this.#link.request(
       'hello',
-      body,
+      wantsDirected(this.#state.settings) ? { ...body, ...this.#delivery(), directed: true } : body,
       helloReplySchema,
       limits.helloTimeoutMs,
       controller ?? undefined,
     );
+    const { follow, hello: newest } = this.#state;
+    if (reply?.ok && request === newest.request && follow.directed === (reply.directed !== true)) {
+      this.#setDirected(!follow.directed);
+      // The position in this answer predates the new subscription, so a change in between would go unnoticed.
+      return this.#greet(request, hello, reply.controller);
+    }
     this.#dispatch({ input: 'hello-answered', request, reply });
   }
 
@@ -446,7 +479,7 @@ class NatsRouterClient implements RouterClient {
     const reply = await this.#link.request(
       'sync',
       body,
-      syncOutcomeSchema,
+      this.#state.follow.directed === true ? partOutcomeSchema : syncOutcomeSchema,
       limits.syncTimeoutMs,
       controller ?? undefined,
     );

@@ -20,16 +20,19 @@ import {
   relateTimelines,
   type Timeline,
 } from '../position.js';
+import type { PartDelta, PartReply } from '../schemas/directed.js';
 import type { Entity, ModelChange } from '../schemas/model.js';
 import type { EntityDifference, SyncReply, SyncRequest } from '../schemas/router.js';
-import { type ChangeBuffer, noChanges } from './change-buffer.js';
+import { type Change, type ChangeBuffer, noChanges } from './change-buffer.js';
 import { routerLimits as limits } from './limits.js';
 import { contains, type Part, partAfter, partAfterAll, partOf } from './part.js';
 
 export interface Follow {
   /** The router's id if it holds only its own part of the model; null if it holds the whole model. */
   readonly own: string | null;
-  /** The part that the router holds; null if it holds the whole model. */
+  /** Whether the controllers send the router the changes of its part, so that it does not evaluate policies itself. */
+  readonly directed?: boolean;
+  /** The part that the router holds; null if it holds the whole model, or is directed. */
   readonly part: Part | null;
   readonly held: Position | null;
   /** The mark of the last change in the router's model. */
@@ -104,6 +107,12 @@ export type FollowEffect =
       readonly source: 'event' | 'sync';
       readonly part: Part | null;
     }
+  /** Applies a change of a directed router's part, or the difference to a new timeline if `source` is `model`. */
+  | {
+      readonly effect: 'patch';
+      readonly delta: PartDelta & { readonly position: Position; readonly isForAll?: true };
+      readonly source: 'event' | 'sync' | 'model';
+    }
   /** Advances the position without changing any entity. */
   | { readonly effect: 'advance'; readonly position: Position }
   | {
@@ -126,7 +135,9 @@ export type FollowEffect =
 export type FollowEffects = FollowEffect[];
 
 /** Outcome of a request for changes or for a page: an answer, an unreadable answer, or none. */
-export type SyncOutcome = SyncReply | { readonly what: 'not-understood' } | { readonly what: 'failed' };
+export type SyncOutcome = SyncReply | PartReply | { readonly what: 'not-understood' } | { readonly what: 'failed' };
+
+type Reply<What> = Extract<SyncOutcome, { readonly what: What }>;
 
 /** @param own the router's id, if it holds only its own part of the model */
 export function initialFollow(anchor: Timeline | null, own: string | null = null): Follow {
@@ -146,13 +157,16 @@ function historyOf(follow: Follow): Timeline | null {
  * How a published change relates to the router's model. If its index fits but its history may not, it counts as a gap,
  * so that a controller judges the router's mark before anything is applied.
  */
-function relationOf({ held, history }: Follow, change: ModelChange): PositionRelation {
+function relationOf({ held, history }: Follow, change: Change): PositionRelation {
   const relation = relate(held, change.position, change.previousIndex);
-  return relation === 'next' && !continues(history, change) ? 'gap' : relation;
+  // A directed router has skipped the changes that did not concern it, so its mark may precede the end of its history.
+  const end = 'put' in change ? change.previousHistory : undefined;
+  const isWithin = end !== undefined && history?.id === end.id && history.index <= end.index;
+  return relation === 'next' && !isWithin && !continues(history, change) ? 'gap' : relation;
 }
 
 /** Handles a change that was published. */
-export function onChange(follow: Follow, change: ModelChange, out: FollowEffects): Follow {
+export function onChange(follow: Follow, change: Change, out: FollowEffects): Follow {
   const known = historyOf(follow);
   const timelines = known === null ? 'newer' : relateTimelines(known, change.position.timeline);
   if (timelines === 'conflict' && known !== null) return conflict(follow, known, change.position.timeline, out);
@@ -217,6 +231,21 @@ export function reload(follow: Follow, out: FollowEffects): Follow {
   return startModel({ ...raise(follow, held), held: null, anchor: held.timeline, sync: null }, 0, out, held);
 }
 
+/**
+ * Switches between directed delivery and the events of all entities. A request of the other kind is started again.
+ * @param entities the entities that the router holds
+ */
+export function setDirected(
+  follow: Follow,
+  directed: boolean,
+  entities: readonly Entity[],
+  out: FollowEffects,
+): Follow {
+  const part = directed || follow.own === null ? null : partOf(follow.own, entities);
+  const sync = follow.sync?.what === 'model' ? { ...follow.sync, pages: null } : follow.sync;
+  return resume({ ...follow, directed, part, sync, buffer: noChanges }, out);
+}
+
 /** After a disconnect, no request is outstanding any more. */
 export function pause(follow: Follow): Follow {
   return follow.sync === null ? follow : { ...follow, sync: { ...follow.sync, request: null } };
@@ -247,12 +276,7 @@ export function onSyncReply(follow: Follow, request: number, outcome: SyncOutcom
   }
 }
 
-function onChangesReply(
-  follow: Follow,
-  sync: ChangesSync,
-  reply: SyncReply & { what: 'changes' },
-  out: FollowEffects,
-): Follow {
+function onChangesReply(follow: Follow, sync: ChangesSync, reply: Reply<'changes'>, out: FollowEffects): Follow {
   const { held } = follow;
   if (held === null) return beginModel(follow, sync, out);
   const timelines = relateTimelines(held.timeline, reply.position.timeline);
@@ -323,18 +347,20 @@ function onPage(follow: Follow, sync: ModelSync, reply: SyncReply & { what: 'mod
   return catchUp(take({ ...raise(follow, reply.position), sync: null }, received.flat(), reply, out), out);
 }
 
-function onDifference(
-  follow: Follow,
-  sync: ModelSync,
-  { from, position, history, changes }: SyncReply & { what: 'difference' },
-  out: FollowEffects,
-): Follow {
+function onDifference(follow: Follow, sync: ModelSync, reply: Reply<'difference'>, out: FollowEffects): Follow {
+  const { from, position, history } = reply;
+  const changes = 'changes' in reply ? reply.changes : [];
   const { held } = follow;
   const fits =
     held !== null && isSamePosition(held, from) && relateTimelines(held.timeline, position.timeline) === 'newer';
   const part = follow.part === null ? null : partAfterAll(follow.part, changes);
   if (!fits || (part === null && follow.part !== null)) return ask(follow, { ...sync, needsPages: true }, out);
-  out.push({ effect: 'count', counter: 'continuations' }, { effect: 'continue', changes, position, part });
+  out.push(
+    { effect: 'count', counter: 'continuations' },
+    'put' in reply
+      ? { effect: 'patch', delta: reply, source: 'model' }
+      : { effect: 'continue', changes, position, part },
+  );
   return catchUp({ ...raise(follow, position), held: position, history, part, sync: null }, out);
 }
 
@@ -369,7 +395,7 @@ function take(
 ): Follow {
   out.push({ effect: 'count', counter: 'resyncs' });
   if (follow.held !== null && comparable(follow.held, position) && follow.held.index >= position.index) return follow;
-  const part = follow.own === null ? null : partOf(follow.own, entities);
+  const part = follow.directed === true || follow.own === null ? null : partOf(follow.own, entities);
   // An older controller sends the whole model, so filter it.
   const taken = part === null ? entities : entities.filter((entity) => contains(part, entity));
   out.push({ effect: 'replace', entities: taken, position, part });
@@ -411,7 +437,12 @@ function onOlderReply(follow: Follow, sync: ModelSync, out: FollowEffects): Foll
  * Applies a change. Returns null if the change cannot be applied, because it extends the router's part of the model
  * with entities that the router does not have.
  */
-function apply(follow: Follow, change: ModelChange, source: 'event' | 'sync', out: FollowEffects): Follow | null {
+function apply(follow: Follow, change: Change, source: 'event' | 'sync', out: FollowEffects): Follow | null {
+  if ('put' in change) {
+    if (change.fetch === true) return null;
+    out.push({ effect: 'patch', delta: change, source });
+    return { ...follow, held: change.position, history: change.history };
+  }
   const part = follow.part === null ? null : partAfter(follow.part, change);
   if (part === null && follow.part !== null) return null;
   out.push({ effect: 'apply', change, source, part });
@@ -466,7 +497,7 @@ function raise(follow: Follow, position: Position): Follow {
   return { ...follow, target: position, buffer: noChanges };
 }
 
-function buffer(follow: Follow, change: ModelChange, out: FollowEffects): Follow {
+function buffer(follow: Follow, change: Change, out: FollowEffects): Follow {
   if (follow.target === null || !comparable(follow.target, change.position)) return follow;
   if (follow.buffer.size >= limits.bufferedChangesMax) {
     out.push({ effect: 'count', counter: 'bufferOverflows' });

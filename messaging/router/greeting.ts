@@ -7,6 +7,7 @@ import { isRetryable, QuorateError, type WireError } from '../errors.js';
 import { identifierSchema } from '../identifiers.js';
 import { relateTimelines, type Timeline } from '../position.js';
 import { agreeVersion } from '../protocol.js';
+import { supportsDirected } from '../schemas/directed.js';
 import { controllersMax, type EndpointList, type HelloReply, type HelloRequest } from '../schemas/router.js';
 import { decideEndpoints, type EndpointRule } from './endpoints.js';
 import * as following from './follow.js';
@@ -201,6 +202,13 @@ export function takeEndpoints(
       );
       onNewHistory(turn, decision.list.position.timeline);
       onRemoved(turn, decision.list);
+      // An older controller would send nothing to a directed router if it became the leader.
+      if (
+        state.session !== null &&
+        state.follow.directed === true &&
+        !decision.list.controllers.every(supportsDirected)
+      )
+        helloSoon(turn);
       turn.state = {
         ...turn.state,
         endpoints: decision.list,

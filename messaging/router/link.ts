@@ -1,5 +1,5 @@
 /** The router's NATS connection and subscriptions. This module decodes and validates messages; decisions are made elsewhere. */
-import type { z } from 'zod';
+import * as z from 'zod';
 import { parseJson } from '../api-client.js';
 import { toQuorateError } from '../errors.js';
 import {
@@ -8,14 +8,18 @@ import {
   type NatsConnection,
   NatsEvents,
   openConnection,
+  type Subscription,
 } from '../nats/connection.js';
 import type { Position } from '../position.js';
 import { protocolVersion } from '../protocol.js';
+import { broadcastSchema, partMessageSchema } from '../schemas/directed.js';
 import { entityChangeEventSchema } from '../schemas/events.js';
 import type { ModelChange } from '../schemas/model.js';
 import { type RouterDirect, routerDirectSchema, type SyncRequest } from '../schemas/router.js';
 import { type RouterVerb, subjectsOf } from '../subjects.js';
 import { compiled } from '../util/compiled-schema.js';
+import { Broadcasts } from './broadcasts.js';
+import type { Change } from './change-buffer.js';
 import type { RouterClock } from './clock.js';
 import { routerLimits as limits } from './limits.js';
 
@@ -37,7 +41,9 @@ export interface LinkHandlers {
   disconnected(): void;
   /** An attempt to connect failed; the link tries again. */
   unreachable(error: Error): void;
-  change(change: ModelChange): void;
+  change(change: Change): void;
+  /** Called for the first broadcast on a connection, with the leader's position. */
+  broadcastsHeard?(position: Position): void;
   /** Called with a list of controllers that is not validated yet. `endpoints.ts` validates it. */
   endpoints(list: unknown): void;
   direct(direct: RouterDirect): void;
@@ -58,10 +64,35 @@ export class RouterLink {
   #closed = false;
   #cancelWait: () => void = () => {};
   #attempt = 0;
+  #isDirected = false;
+  /** The subscription to the events of all entities, or to the broadcasts for directed routers. */
+  #changes: Subscription | undefined;
+  readonly #broadcasts: Broadcasts;
 
   constructor(options: LinkOptions) {
     this.#options = options;
     this.#subjects = subjectsOf(options.cluster);
+    this.#broadcasts = new Broadcasts(options.router);
+  }
+
+  get hearsBroadcasts(): boolean {
+    return this.#broadcasts.areHeard;
+  }
+
+  /** Chooses the subjects of directed delivery, or those of the events of all entities. */
+  setDirected(isDirected: boolean): void {
+    this.#isDirected = isDirected;
+    this.#broadcasts.reset();
+    if (this.#connection === null || this.#connection.isClosed()) return;
+    this.#changes?.unsubscribe();
+    this.#subscribeToChanges(this.#connection);
+  }
+
+  #subjectOf(verb: RouterVerb, controller?: string): string {
+    const { router } = this.#options;
+    return verb === 'sync' && this.#isDirected
+      ? this.#subjects.routerPart(router, controller)
+      : this.#subjects.routerRequest(router, verb, controller);
   }
 
   start(): void {
@@ -86,7 +117,7 @@ export class RouterLink {
     timeoutMs: number,
     controller?: string,
   ): Promise<z.output<Schema> | null> {
-    const subject = this.#subjects.routerRequest(this.#options.router, verb, controller);
+    const subject = this.#subjectOf(verb, controller);
     const connection = this.#connection;
     if (connection === null) return null;
     try {
@@ -139,7 +170,7 @@ export class RouterLink {
    */
   async probe(position: Position | null): Promise<boolean> {
     const { router, servers } = this.#options;
-    const subject = this.#subjects.routerRequest(router, 'sync');
+    const subject = this.#subjectOf('sync');
     const want = { what: 'changes', after: position ?? nowhere } as const;
     const body = JSON.stringify({ v: protocolVersion, router, want } satisfies SyncRequest);
     for (const list of servers()) {
@@ -197,6 +228,7 @@ export class RouterLink {
   }
 
   #down(): void {
+    this.#broadcasts.reset();
     if (!this.#isUp) return;
     this.#isUp = false;
     this.#options.handlers.disconnected();
@@ -244,32 +276,55 @@ export class RouterLink {
 
   #subscribe(connection: NatsConnection): void {
     const { handlers, router } = this.#options;
-    const subscribe = (subject: string, handle: (message: Msg) => void): void => {
-      connection.subscribe(subject, {
-        callback: (error, message) => {
-          if (error !== null || connection !== this.#connection) return;
-          try {
-            handle(message);
-          } catch (failure) {
-            // Do not let the exception escape, because the library would then close the connection.
-            handlers.failed(toQuorateError(failure));
-          }
-        },
-      });
-    };
-    subscribe(this.#subjects.event('entityChange.>'), (message) => {
-      const change = changeOf(parseJson(message));
-      if (change === null) handlers.undecodable(message.subject);
-      else handlers.change(change);
+    this.#subscribeToChanges(connection);
+    this.#listen(connection, this.#subjects.endpoints(), (message) => handlers.endpoints(parseJson(message)));
+    this.#listen(connection, this.#subjects.routerDirect(router), (message) => {
+      const { data } = compiled(toRouterSchema).safeParse(parseJson(message));
+      if (data === undefined) handlers.undecodable(message.subject);
+      else if (data.what === 'part') for (const change of data.changes) handlers.change(change);
+      else handlers.direct(data);
     });
-    subscribe(this.#subjects.endpoints(), (message) => handlers.endpoints(parseJson(message)));
-    subscribe(this.#subjects.routerDirect(router), (message) => {
-      const parsed = routerDirectSchema.safeParse(parseJson(message));
-      if (parsed.success) handlers.direct(parsed.data);
-      else handlers.undecodable(message.subject);
+  }
+
+  #subscribeToChanges(connection: NatsConnection): void {
+    this.#changes = this.#isDirected
+      ? this.#listen(connection, this.#subjects.routerBroadcast(), (message) => this.#onBroadcast(message))
+      : this.#listen(connection, this.#subjects.event('entityChange.>'), (message) => this.#onEvent(message));
+  }
+
+  #onEvent(message: Msg): void {
+    const { handlers } = this.#options;
+    const change = changeOf(parseJson(message));
+    if (change === null) handlers.undecodable(message.subject);
+    else handlers.change(change);
+  }
+
+  #onBroadcast(message: Msg): void {
+    const { handlers } = this.#options;
+    const { data } = compiled(broadcastSchema).safeParse(parseJson(message));
+    if (data === undefined) return handlers.undecodable(message.subject);
+    const isFirst = !this.#broadcasts.areHeard;
+    const change = this.#broadcasts.take(data);
+    if (change !== null) handlers.change(change);
+    if (isFirst) handlers.broadcastsHeard?.(data.position);
+  }
+
+  #listen(connection: NatsConnection, subject: string, handle: (message: Msg) => void): Subscription {
+    return connection.subscribe(subject, {
+      callback: (error, message) => {
+        if (error !== null || connection !== this.#connection) return;
+        try {
+          handle(message);
+        } catch (failure) {
+          // Do not let the exception escape, because the library would then close the connection.
+          this.#options.handlers.failed(toQuorateError(failure));
+        }
+      },
     });
   }
 }
+
+const toRouterSchema = z.discriminatedUnion('what', [partMessageSchema, ...routerDirectSchema.options]);
 
 /** The model change in an event; null if the event holds none that this version understands. */
 export function changeOf(event: unknown): ModelChange | null {

@@ -5,6 +5,7 @@ import { RunningSum } from '../entity-sum.js';
 import { configOf } from '../kinds/config.js';
 import { isJsonMap, type JsonMap } from '../kinds/document.js';
 import type { Position } from '../position.js';
+import type { PartDelta } from '../schemas/directed.js';
 import type { Entity, ModelChange } from '../schemas/model.js';
 import type { EntityDifference, ModelReport, ModelSum } from '../schemas/router.js';
 import { contains, type Part } from './part.js';
@@ -87,6 +88,16 @@ export class RouterModel implements ModelView {
   /** Moves to a new timeline, and applies the differences between the old timeline and the new one. */
   continueAt(position: Position, changes: readonly EntityDifference[], part: Part | null): readonly RouterChange[] {
     return this.#applyAll(changes, position, 'model', part);
+  }
+
+  /** Applies what the controllers have worked out for the router's part. */
+  patch({ put, removed }: PartDelta, position: Position, source: RouterChange['source']): readonly RouterChange[] {
+    const changes = put.map(
+      (entity): EntityDifference => ({ type: this.get(entity.kind, entity.id) ? 'updated' : 'created', entity }),
+    );
+    for (const entity of removed.flatMap(({ kind, id }) => this.get(kind, id) ?? []))
+      changes.push({ type: 'deleted', entity });
+    return this.#applyAll(changes, position, source, null);
   }
 
   #applyAll(

@@ -2,14 +2,13 @@
  * The part of the model that one router needs: its own entity, the policies that select it, the services and identities
  * that those policies select, and the configs of the router and of those services, with their types.
  *
- * Controllers select the part when they send the model. From then on, the router keeps it up to date by applying the
+ * Controllers select the part when they send the model. A router without directed delivery then applies the
  * same rules to the changes that all routers receive. That works because the router's own entity and its policies
  * determine what belongs to the part. Only one case needs a controller: if a change selects *more* entities, or refers
  * to another config, the router does not have those entities. It then fetches the part again instead of applying the
  * change.
  *
- * The alternative, sending each router its own changes, would cost the leader work and memory for each router. The
- * functions are pure, and a `Part` is immutable.
+ * The functions are pure, and a `Part` is immutable.
  */
 import { configIdsOf, typeOfConfig } from '../kinds/config.js';
 import type { Entity, ModelChange } from '../schemas/model.js';

@@ -4,7 +4,7 @@
  * and `turn.ts` contains their shared types and helpers. There is no clock, randomness or I/O. A timer is an effect
  * with a minimum and a maximum, and the client (`client.ts`) picks a random time between them.
  */
-import type { Position, Timeline } from '../position.js';
+import { comparable, type Position, type Timeline } from '../position.js';
 import { protocolVersion } from '../protocol.js';
 import type { Heartbeat } from '../schemas/router.js';
 import { answered, type NewAlarm, noAlerts } from './alerts.js';
@@ -80,11 +80,17 @@ export function reduce(
   step(turn, input);
   // Operations wait until the routers have moved to a new timeline, so report the new position before the next heartbeat is due.
   const { session } = turn.state;
-  if (session !== null && turn.out.some(({ effect }) => effect === 'replace' || effect === 'continue'))
+  if (session !== null && turn.out.some(installsModel))
     timer(turn, 'heartbeat', 0, Math.min(session.heartbeatMs, limits.resyncedHeartbeatMs));
   const phase = phaseOf(turn.state);
   if (phase !== phaseOf(before)) turn.out.push({ effect: 'phase', phase });
   return { state: turn.state, effects: turn.out };
+}
+
+function installsModel(effect: RouterEffect): boolean {
+  return effect.effect === 'patch'
+    ? effect.source === 'model'
+    : effect.effect === 'replace' || effect.effect === 'continue';
 }
 
 function step(turn: Turn, input: RouterInput | DiskInput): void {
@@ -118,7 +124,15 @@ function step(turn: Turn, input: RouterInput | DiskInput): void {
       // Ignore changes while the hello is refused, because the controllers may use a protocol version that this router
       // would misread.
       if (turn.state.hello.refusal !== null) return;
+      // A message of the other kind of delivery may still arrive after a switch.
+      if ('put' in input.change !== (turn.state.follow.directed === true)) return;
       follow(turn, (state, out) => following.onChange(state, input.change, out));
+      return;
+    case 'delivery':
+      follow(turn, (state, out) => following.setDirected(state, input.directed, input.entities, out));
+      return;
+    case 'broadcasts-heard':
+      onBroadcastsHeard(turn, input.position);
       return;
     case 'endpoints':
       takeEndpoints(turn, input.list);
@@ -178,6 +192,18 @@ function onStart(turn: Turn, finding: EndpointFinding): void {
     message: `the configured list of servers is used: ${finding.sentence}`,
     details: [finding.found],
   });
+}
+
+/** Catches up to the position from which broadcasts can be applied, and tells the leader that they arrive. */
+function onBroadcastsHeard(turn: Turn, position: Position): void {
+  const {
+    session,
+    follow: { held },
+  } = turn.state;
+  if (session === null) return;
+  if (held !== null && comparable(held, position))
+    follow(turn, (state, out) => following.onControllerPosition(state, position, out).follow);
+  timer(turn, 'heartbeat', 0, Math.min(session.heartbeatMs, limits.resyncedHeartbeatMs));
 }
 
 function onDisconnected(turn: Turn): void {

@@ -1,8 +1,9 @@
 /** Types of the router's state machine (state, inputs, effects), and helpers that its parts share. */
 import type { WireError } from '../errors.js';
-import type { IndexType, Timeline } from '../position.js';
+import type { IndexType, Position, Timeline } from '../position.js';
 import type { VersionRange } from '../protocol.js';
-import type { ModelChange } from '../schemas/model.js';
+import { supportsDirected } from '../schemas/directed.js';
+import type { Entity } from '../schemas/model.js';
 import type {
   EndpointList,
   Heartbeat,
@@ -12,6 +13,7 @@ import type {
   RouterDirect,
 } from '../schemas/router.js';
 import { type Alerts, type NewAlarm, nextToSend, type RouterAlarm, raiseAlarm } from './alerts.js';
+import type { Change } from './change-buffer.js';
 import type { EndpointFinding } from './endpoint-file.js';
 import type * as following from './follow.js';
 
@@ -85,7 +87,11 @@ export type RouterInput =
   | { readonly input: 'hello-answered'; readonly request: number; readonly reply: HelloReply | null }
   | { readonly input: 'sync-answered'; readonly request: number; readonly outcome: following.SyncOutcome }
   | { readonly input: 'alert-answered'; readonly id: string; readonly taken: boolean }
-  | { readonly input: 'change'; readonly change: ModelChange }
+  | { readonly input: 'change'; readonly change: Change }
+  /** The router switches to directed delivery, or away from it, while it holds `entities`. */
+  | { readonly input: 'delivery'; readonly directed: boolean; readonly entities: readonly Entity[] }
+  /** The first broadcast has arrived on this connection, while the leader was at `position`. */
+  | { readonly input: 'broadcasts-heard'; readonly position: Position }
   /** `list` is not validated yet. */
   | { readonly input: 'endpoints'; readonly list: unknown }
   | { readonly input: 'endpoints-unsaved'; readonly reason: string }
@@ -131,6 +137,10 @@ export interface Turn {
   state: RouterState;
   readonly nowMs: number;
   readonly out: RouterEffect[];
+}
+
+export function wantsDirected(settings: RouterSettings): boolean {
+  return settings.scope === 'own' && supportsDirected(settings);
 }
 
 export function timer(turn: Turn, name: RouterTimer, minMs: number, maxMs: number): void {

@@ -124,6 +124,8 @@ export const rolloutSchema = z.object({
     superseded: z.int().optional(),
     /** Number of routers that were online at the write, and went offline or restarted. Absent if there are none. */
     lost: z.int().optional(),
+    /** Number of routers with directed delivery whose parts the change does not touch. Absent if there are none. */
+    unconcerned: z.int().optional(),
   }),
   /** One rejection for each of the first 20 routers that rejected the change. */
   rejections: z.array(

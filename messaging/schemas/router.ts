@@ -56,6 +56,16 @@ const heldEntities = { entities: z.int().min(0).optional() };
  */
 const appliedByProgram = { applied: appliedSchema.optional() };
 
+const delivery = {
+  /**
+   * In a hello, true if the router asks for directed delivery. In a heartbeat, true if it uses directed delivery, and
+   * false if it has asked for it in vain.
+   */
+  directed: z.boolean().optional(),
+  /** `untested` in the first hello after subscribing to `to-router.$all`; `heard` once a message has arrived there. */
+  broadcasts: z.enum(['untested', 'heard']).optional(),
+};
+
 export const helloRequestSchema = z.object({
   router: identifierSchema,
   /** Software version of the router, for display. */
@@ -70,6 +80,7 @@ export const helloRequestSchema = z.object({
   ...heldHistory,
   ...heldEntities,
   ...appliedByProgram,
+  ...delivery,
   /** Increases at each start of the router. */
   incarnation: z.int(),
 });
@@ -87,8 +98,10 @@ export const helloReplySchema = z.discriminatedUnion('ok', [
      * answer. Absent if the router has a newer list.
      */
     endpoints: z.unknown().optional(),
-    /** Position of the answering controller's model. */
+    /** Position of the answering controller's model. A directed router that has missed nothing may get its own. */
     position: positionSchema,
+    /** True if the router has asked for directed delivery, and all controllers support it. */
+    directed: z.boolean().optional(),
   }),
   z.object({ v: messageVersionSchema, ok: z.literal(false), error: wireErrorSchema }),
 ]);
@@ -132,6 +145,7 @@ export const heartbeatSchema = z.object({
   version: z.string().max(64),
   /** Whether the router holds the whole model, which is the default, or only its own part. */
   scope: z.enum(['whole', 'own']).optional(),
+  ...delivery,
   /** The index types that the router understands. */
   indexTypes: z.array(indexTypeSchema).min(1).optional(),
   /** Position and hash of the router's model. Present if the heartbeat answers a `report` message. */
@@ -299,6 +313,8 @@ export const routerViewSchema = z.object({
   connectedTo: z.string().nullable(),
   /** Whether the router holds the whole model, or only its own part. */
   scope: z.enum(['whole', 'own']).default('whole'),
+  /** True if the router receives only the changes of its part. Its positions then include the changes of other parts. */
+  directed: z.boolean().optional(),
   /** The index types that the router understands, or null if it has not reported them yet. */
   indexTypes: z.array(indexTypeSchema).nullable().default(null),
   refused: wireErrorSchema.nullable(),

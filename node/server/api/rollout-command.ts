@@ -33,6 +33,8 @@ interface Written extends Pick<ChangeRow, 'index' | 'type'> {
 const selectingKinds: ReadonlySet<string> = new Set(['router', 'service', 'policy']);
 
 export class Command {
+  /** The indexes of the command's changes. */
+  readonly indexes = new Set<number>();
   readonly #model: ModelStore;
   readonly #target: Position;
   readonly #written = new Map<string, Written>();
@@ -125,6 +127,7 @@ export class Command {
     };
     written.changesSpec ||= replaced === undefined || replaced.spec !== undefined;
     this.#written.set(keyOf(entity), written);
+    this.indexes.add(index);
     this.#first = row;
   }
 

@@ -46,9 +46,10 @@ export class Rollouts {
   async rollout(reports: RouterReports, params: Params): Promise<Rollout> {
     const position = this.#target(params.position);
     const wanted = params.routers && new Set(params.routers);
-    const routers = [...reports.progress()].filter(({ id }) => wanted?.has(id) ?? true);
+    const unconcerned = await this.#unconcerned(reports, position, params);
+    const routers = [...reports.progress((id) => wanted?.has(id) ?? !unconcerned.has(id))];
     const known = new Set(routers.map(({ id }) => id));
-    const absent = [...(wanted ?? this.#routersOfModel())].filter((id) => !known.has(id));
+    const absent = [...(wanted ?? this.#routersOfModel())].filter((id) => !unconcerned.has(id) && !known.has(id));
     const needsJournal = absent.length > 0 || routers.some((router) => !isPlain(router, position));
     const command = needsJournal && !params.allRejections ? await this.#commandAt(position) : null;
     const outcomes = routers.map((router) => ({ id: router.id, ...outcomeOf(router, position, command, params) }));
@@ -70,6 +71,7 @@ export class Rollouts {
         offline: offline.length,
         ...(superseded > 0 && { superseded }),
         ...(lost.length > 0 && { lost: lost.length }),
+        ...(unconcerned.size > 0 && { unconcerned: unconcerned.size }),
       },
       rejections: rejected
         .sort((one, other) => certaintyOf(other) - certaintyOf(one))
@@ -109,6 +111,15 @@ export class Rollouts {
     );
   }
 
+  /** The directed routers that the command does not concern. None if the request names routers, or no command. */
+  async #unconcerned(reports: RouterReports, last: Position, params: Params): Promise<ReadonlySet<string>> {
+    if (params.routers !== undefined || params.position === undefined || params.allRejections) return new Set();
+    return reports.unconcerned(async () => {
+      const { first, indexes } = await this.#commandAt(last);
+      return { first, last, indexes };
+    });
+  }
+
   async #commandAt(position: Position): Promise<Command> {
     const key = `${position.timeline.id}/${position.index}`;
     const command = await remembered(this.#commands, key, () => Command.at(this.#model, position));
@@ -141,7 +152,7 @@ function outcomeOf(router: Progress, target: Position, command: Command | null, 
     if (!hasReached(session.until, command.first)) continue;
     // A session that began after the write says nothing about a router that was online at the write.
     if (lost === 'unconfirmed' && hasReached(session.from, target)) continue;
-    const { state } = command.verdictOf(session);
+    const { state } = command.verdictOf(router.lift?.(session) ?? session);
     if (lost === 'any' || state === 'pending' || state === 'rejected') return { state: 'lost', cause: session.cause };
   }
   return present;

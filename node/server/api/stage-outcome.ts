@@ -26,7 +26,7 @@ export async function outcomeOfStage(
   // The controllers refuse a router that the rollout itself disables, so it goes offline without being lost.
   for (const { kind, id, patch } of plan.writes)
     if (kind === 'router' && patch.spec?.['disabled'] === true) ids.delete(id);
-  const present = () => [...reports.progress()].filter(({ id }) => ids.has(id));
+  const present = () => [...reports.progress((id) => ids.has(id))];
   const routers = present();
   const lost = watch.lostAmong(routers, rollout);
   const gone = new Set(lost.map(({ router }) => router));

@@ -4,21 +4,23 @@ import { parseJson } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
 import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
-import { type HelloRequest, syncRequestSchema } from '../../../messaging/schemas/router.js';
-import { anyControllerQueue } from '../../../messaging/subjects.js';
+import { type HelloRequest, type SyncRequest, syncRequestSchema } from '../../../messaging/schemas/router.js';
+import { anyControllerQueue, isPartRequest, partToken } from '../../../messaging/subjects.js';
 import { TokenBucket } from '../limits/token-bucket.js';
 import type { OwnCounters, RouterServiceOptions } from './contract.js';
+import type { DirectedDelivery } from './directed/index.js';
 import { answerHello, type HelloFacts, refusalByModel } from './hello.js';
 import { serviceLimits as limits } from './limits.js';
 import { overloaded, type RouterMessages } from './messages.js';
 import { isOtherCluster } from './objections.js';
 import { SharedChanges } from './shared-changes.js';
 import { SharedDifference } from './shared-difference.js';
-import { SharedModel } from './shared-model.js';
+import { SharedModel, type Wanted } from './shared-model.js';
 
 export interface RouterAnswersOptions
   extends Pick<RouterServiceOptions, 'subjects' | 'nodeId' | 'model' | 'endpoints' | 'log' | 'sharedModelLimits'> {
   readonly messages: RouterMessages;
+  readonly directed: DirectedDelivery;
   readonly counters: OwnCounters;
   readonly now: () => number;
   readonly helloIn: (message: Msg) => HelloRequest;
@@ -76,7 +78,17 @@ export class RouterAnswers {
   #start(): void {
     const { subjects, nodeId } = this.#options;
     const queue = anyControllerQueue;
+    // NATS 2.9 does not pass a narrower subscription over the link of a leaf node.
+    const answerParts = (token: string, group?: string): Subscription =>
+      this.#messages.subscribe(
+        subjects.routerRequests('hello', '*'),
+        (message) => void this.#answerSync(message),
+        group,
+        (subject) => subject.endsWith(`.${token}`),
+      );
     this.#answering = [
+      answerParts(partToken(), queue),
+      answerParts(partToken(nodeId)),
       this.#messages.subscribe(subjects.routerRequests('hello'), (message) => this.#answerHello(message), queue),
       this.#messages.subscribe(subjects.routerRequests('hello', nodeId), (message) => this.#answerHello(message)),
       this.#messages.subscribe(subjects.routerRequests('sync'), (message) => void this.#answerSync(message), queue),
@@ -95,6 +107,8 @@ export class RouterAnswers {
       this.#messages.checkLimit(message);
       const hello = this.#options.helloIn(message);
       const reply = answerHello(hello, this.#options.facts(hello));
+      if (reply.ok && reply.directed === true)
+        reply.position = this.#options.directed.targetOf(hello.router, hello.position, reply.position);
       this.#options.counters[reply.ok ? 'hellos' : 'hellosRefused'] += 1;
       answer = JSON.stringify(reply);
     } catch (error) {
@@ -142,6 +156,7 @@ export class RouterAnswers {
       this.#options.counters.refused += 1;
       throw QuorateError.fromWire(disabled);
     }
+    if (isPartRequest(message.subject)) return this.#whileWaiting(() => this.#partAnswer(router, want));
     if (want.what === 'changes') {
       this.#options.counters.changesAnswers += 1;
       return this.#changes.after(want.after);
@@ -151,13 +166,42 @@ export class RouterAnswers {
       this.#options.counters.changesAnswers += 1;
       return difference;
     }
+    const own = want.scope === 'own' ? router : undefined;
+    return this.#whileWaiting(() => this.#page(want.cursor, { own, configs: want.configs, atLeast: want.atLeast }));
+  }
+
+  /** Never answers with anything outside the router's part. A key with the scope `own` can make no other sync request. */
+  async #partAnswer(router: string, want: SyncRequest['want']): Promise<Uint8Array> {
+    const { directed, counters } = this.#options;
+    if (want.what === 'changes') {
+      counters.changesAnswers += 1;
+      return directed.changesAfter(router, want.after);
+    }
+    if (want.scope === 'whole')
+      throw new QuorateError('invalid-request', "this subject serves only the router's own part of the model", {
+        remedy: 'Request the scope `own`.',
+      });
+    const { cursor, from } = want;
+    const difference = from === undefined || cursor !== null ? null : await directed.differenceFrom(router, from);
+    if (difference !== null) {
+      counters.changesAnswers += 1;
+      return difference;
+    }
+    const atLeast = await directed.earliestFor(router, want.atLeast);
+    return this.#page(cursor, { own: router, configs: true, isConfined: true, atLeast });
+  }
+
+  async #page(cursor: string | null, wanted: Wanted): Promise<Uint8Array> {
+    const page = await this.#model.page(cursor, wanted);
+    this.#options.counters.pages += 1;
+    return page;
+  }
+
+  async #whileWaiting(answer: () => Promise<Uint8Array>): Promise<Uint8Array> {
     if (this.#waiting >= limits.syncWaitingMax) throw overloaded(limits.retryAfterMaxMs);
     this.#waiting += 1;
     try {
-      const own = want.scope === 'own' ? router : undefined;
-      const page = await this.#model.page(want.cursor, { own, configs: want.configs, atLeast: want.atLeast });
-      this.#options.counters.pages += 1;
-      return page;
+      return await answer();
     } finally {
       this.#waiting -= 1;
     }

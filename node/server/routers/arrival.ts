@@ -13,7 +13,9 @@ import { advanceCopy, copyModel, type ModelCopy } from './model-copy.js';
 import type { RouterModelReader } from './model-reader.js';
 
 export interface ArrivalOptions {
-  readonly routers: () => Pick<RouterService, 'routers' | 'askReports' | 'reportOf' | 'hasLeft'> | undefined;
+  readonly routers: () =>
+    | (Pick<RouterService, 'routers' | 'askReports' | 'reportOf' | 'hasLeft'> & Partial<Pick<RouterService, 'reach'>>)
+    | undefined;
   readonly reader: RouterModelReader;
   /** A monotonic clock, in milliseconds. */
   readonly now: () => number;
@@ -179,7 +181,7 @@ export class RouterArrival {
     if (reports.length === 0) return;
     const { reader } = this.#options;
     this.#copy ??= await copyModel(reader, () => nextTurn(), limits.sliceEntities);
-    const byIndex = Map.groupBy(reports, ({ report }) => report.position.index);
+    const byIndex = Map.groupBy(reports, (reported) => this.#indexOf(reported));
     const indexes = [...byIndex.keys()]
       .sort((a, b) => a - b)
       .filter((index) => index >= (this.#copy?.position.index ?? 0));
@@ -189,6 +191,17 @@ export class RouterArrival {
       if (this.#copy === null) this.end();
       else await this.#compare(this.#copy, byIndex.get(index) ?? []);
     }
+  }
+
+  /**
+   * The index at which a report is compared. That of a directed router holds until the next change of its part, so most
+   * of them can be compared with the copy where it stands.
+   */
+  #indexOf({ router, report: { position } }: Reported): number {
+    const reach = router.directed === true ? this.#options.routers()?.reach?.(router.id, position) : undefined;
+    if (reach === undefined) return position.index;
+    const copied = this.#copy?.position.index ?? 0;
+    return position.index <= copied ? Math.min(copied, reach.index) : reach.index;
   }
 
   async #compare({ entities }: ModelCopy, reports: readonly Reported[]): Promise<void> {

@@ -1,6 +1,7 @@
 /** The interface between a controller and its service for routers. */
 
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
+import type { Position } from '../../../messaging/position.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
 import type { AlertEvent, RouterEvent } from '../../../messaging/schemas/events.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
@@ -109,6 +110,8 @@ export interface RouterService {
   askReports(routers: readonly string[]): void;
   /** The router's latest report of its contents. Null if it was never asked, or does not support the request. */
   reportOf(router: string): ContentsReport | null;
+  /** The furthest position at which the part of a directed router is known to be the same as at `held`. */
+  reach(router: string, held: Position): Position;
   /** Whether the router announced its shutdown in its last message. */
   hasLeft(router: string): boolean;
   /** Call this with applied changes, so that a router is notified immediately when it is disabled or enabled. */

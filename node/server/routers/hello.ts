@@ -4,6 +4,7 @@ import { QuorateError, type WireError } from '../../../messaging/errors.js';
 import { comparable, type Position } from '../../../messaging/position.js';
 import { agreeVersion, protocolVersion, supportedVersions, type VersionRange } from '../../../messaging/protocol.js';
 import { revokedTag } from '../../../messaging/revocation.js';
+import { supportsDirected } from '../../../messaging/schemas/directed.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { EndpointList, HelloReply, HelloRequest } from '../../../messaging/schemas/router.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
@@ -91,6 +92,14 @@ export function namesOthers(refusal: WireError): boolean {
   return Array.isArray(others) && others.length > 0;
 }
 
+/** Directed delivery is offered only if every controller supports it, because any of them may become the leader. */
+export function offersDirected({
+  protocol = supportedVersions,
+  endpoints,
+}: Pick<HelloFacts, 'protocol' | 'endpoints'>): boolean {
+  return supportsDirected({ protocol }) && endpoints?.controllers.every(supportsDirected) === true;
+}
+
 export function answerHello(hello: HelloRequest, facts: HelloFacts): HelloReply {
   const refusal = refusalOf(hello, facts);
   if (refusal !== null) return { v: protocolVersion, ok: false, error: refusal };
@@ -110,6 +119,7 @@ export function answerHello(hello: HelloRequest, facts: HelloFacts): HelloReply 
     heartbeatMs: facts.heartbeatMs,
     ...(holdsNewerThan(facts.endpoints, hello) ? {} : { endpoints: facts.endpoints }),
     position: facts.position,
+    ...(hello.directed === true && offersDirected(facts) && { directed: true }),
   };
 }
 

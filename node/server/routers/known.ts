@@ -10,7 +10,9 @@ import { replaceFileSync } from '../../../messaging/util/atomic-file.js';
 
 const knownRoutersSchema = z.object({
   clusterId: z.string(),
-  routers: z.array(z.object({ id: z.string(), version: z.string(), heardAt: z.number() })),
+  routers: z.array(
+    z.object({ id: z.string(), version: z.string(), heardAt: z.number(), directed: z.boolean().optional() }),
+  ),
 });
 /** `heardAt`: milliseconds since 1970. */
 export type KnownRouter = z.infer<typeof knownRoutersSchema>['routers'][number];

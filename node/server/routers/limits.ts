@@ -28,6 +28,25 @@ export const serviceLimits = {
   changesMax: 1_000,
   /** Number of cached answers with changes. They are cached because many routers miss the same changes. */
   changesKeptMax: 64,
+  /** Number of changes whose effects on the routers' parts are worked out before they are sent. */
+  trackedSliceChanges: 200,
+  /** Memory for the recent changes of the routers' parts. A router that is further behind fetches its part. */
+  partLogBytesMax: 64 * 1024 * 1024,
+  /** Number of past changes whose effects a controller works out when it first hears of a directed router. */
+  rewoundChangesMax: 4_096,
+  /**
+   * The routers fetch their parts if one change may move more entities than this into a part or out of it, or if that
+   * number, multiplied by the number of routers, exceeds the second limit.
+   */
+  deltaEntitiesMax: 1_000,
+  deltaChecksMax: 1_000_000,
+  /** Number of messages to directed routers in one turn of the event loop. */
+  directedSliceMessages: 250,
+  /** After this many bytes to directed routers, the leader waits until the NATS server has read them. */
+  directedWindowBytes: 1024 * 1024,
+  /** A change is published once if at least this many routers receive it that way, and few must ignore it. */
+  broadcastRoutersMin: 4,
+  broadcastExceptionsMax: 32,
   /** Maximum number of requests that may wait for the model to be built. */
   syncWaitingMax: 20_000,
   /** Bytes of models and changes to send per second, so that they do not delay the controllers' other messages. */

@@ -56,11 +56,17 @@ export class RouterMessages {
     });
   }
 
-  subscribe(subject: string, handle: (message: Msg) => void, queue?: string): Subscription {
+  /** @param accepts if given, messages on other subjects are dropped before they are queued */
+  subscribe(
+    subject: string,
+    handle: (message: Msg) => void,
+    queue?: string,
+    accepts?: (subject: string) => boolean,
+  ): Subscription {
     return this.#options.connection.subscribe(subject, {
       queue,
       callback: (error, message) => {
-        if (error !== null || this.#stopped) return;
+        if (error !== null || this.#stopped || accepts?.(message.subject) === false) return;
         // If the queue is full, drop the message. The router sends it again.
         const read = (): void => handle(message);
         if (!this.#said.push({ bytes: message.data.length, read })) this.#options.counters.overloaded += 1;

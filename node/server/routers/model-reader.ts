@@ -2,8 +2,10 @@
 
 import type { HistoryMark } from '../../../messaging/history-mark.js';
 import type { Position } from '../../../messaging/position.js';
+import type { Content } from '../../../messaging/schemas/changes.js';
 import type { Entity, ModelChange } from '../../../messaging/schemas/model.js';
 import { HistoryLookup, judgeMark, type MarkVerdict } from '../../model/history.js';
+import { contentBefore } from '../../model/index.js';
 import type { ModelMeta, ModelStore, TransitionRecord } from '../../model/store.js';
 import { lastChangeOf, presentTransition } from '../../model/transition.js';
 
@@ -25,10 +27,17 @@ export interface RouterModelReader {
   judge(mark: HistoryMark): MarkVerdict;
   /** The difference between the previous timeline and the current one, if a migration or a restore has recorded it. */
   transition(): TransitionRecord | undefined;
+  /** The changes of the present timeline up to `index`, newest first, as far as the journal reaches. */
+  changesBack?(index: number): Iterable<ReversibleChange>;
   entity(kind: string, id: string): Entity | undefined;
   kinds(): readonly string[];
   /** Up to `limit` entities of a kind whose ids follow `after`, ordered by id. */
   entities(kind: string, after: string | undefined, limit: number): readonly Entity[];
+}
+
+export interface ReversibleChange extends Pick<ModelChange, 'entity' | 'previousIndex'> {
+  /** The entity before the change. Null if it did not exist, and undefined if its earlier state is unknown. */
+  readonly before: Content | null | undefined;
 }
 
 /** The reader over a controller's own model. */
@@ -60,6 +69,16 @@ export function readerOf(store: ModelStore): RouterModelReader {
         entity,
         ...history.ofChange(at),
       }));
+    },
+    *changesBack(index) {
+      for (let before = index + 1; ; ) {
+        const rows = store.changesBefore({ before, after: store.meta()?.journalStart ?? index, limit: 100 });
+        if (rows.length === 0) return;
+        for (const row of rows) {
+          before = row.index;
+          yield { entity: row.entity, previousIndex: row.previousIndex, before: contentBefore(row) };
+        }
+      }
     },
     entity: (kind, id) => store.get(kind, id),
     kinds: () => Object.keys(store.countsByKind()),

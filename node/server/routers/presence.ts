@@ -13,10 +13,11 @@ import { comparable, type IndexType, type Position } from '../../../messaging/po
 import { type ApplyState, applyStateOf } from '../../../messaging/rollout.js';
 import { type Applied, reasonCharactersMax, stuckAfterMs } from '../../../messaging/schemas/rollout.js';
 import type { Heartbeat, HelloRequest, RouterView } from '../../../messaging/schemas/router.js';
+import { lifted } from './directed/lifted.js';
 import type { ContentsReport } from './expected-contents.js';
 import type { KnownRouter } from './known.js';
 import type { Holding } from './objections.js';
-import { type EndedSession, Sessions } from './sessions.js';
+import { type EndedSession, type Report, Sessions } from './sessions.js';
 
 export interface PresenceOptions {
   readonly heartbeatMs: number;
@@ -26,6 +27,8 @@ export interface PresenceOptions {
   readonly reconnectGraceMs: number;
   /** Maximum number of tracked routers. The offline router that has been silent longest is evicted first. */
   readonly routersMax: number;
+  /** The furthest position at which the part of a directed router is the same as at `held`. */
+  readonly reach?: (router: string, held: Position) => Position;
 }
 
 export interface Transition {
@@ -51,6 +54,9 @@ interface Seen {
   protocolVersion: number | null;
   controller: string | null;
   scope: 'whole' | 'own';
+  /** Whether the router receives only the changes of its part, and whether broadcasts of such changes reach it. */
+  directed: boolean;
+  hearsAll: boolean;
   position: Position | null;
   /** The first position that the router reported to this controller. */
   first?: Position | null;
@@ -88,6 +94,11 @@ interface Seen {
   twin: number | null;
   readonly sessions: Sessions;
 }
+
+/** What directed delivery needs to know about a router. */
+export type Recipient = Readonly<
+  Pick<Seen, 'id' | 'online' | 'recalled' | 'refused' | 'directed' | 'hearsAll' | 'position'>
+>;
 
 /** A heartbeat is overdue after this many intervals. The margin allows for the 10% jitter that routers add. */
 const overdueHeartbeats = 1.3;
@@ -130,6 +141,8 @@ export interface Claim {
 /** How far one router has got in receiving and applying changes. */
 export interface Progress extends Pick<RouterView, 'id' | 'position' | 'applied'> {
   readonly ended: readonly EndedSession[];
+  /** For a directed router, moves the report of an ended session over the changes that did not concern it. */
+  readonly lift?: (report: Report) => Report;
   /** Time of the router's last message, on a monotonic clock. */
   readonly heardAt: number;
   /** `unheard`: the router is known from before this controller started, and its first heartbeat is not due yet. */
@@ -172,7 +185,7 @@ export class Presence {
   /** Counts the routers in each state. */
   states(standing: Standing): RouterStates {
     const states = { 'in-sync': 0, behind: 0, refused: 0, away: 0 };
-    for (const seen of this.#routers.values()) states[stateOf(seen, standing, this.#listenedMs)] += 1;
+    for (const seen of this.#routers.values()) states[stateOf(seen, this.#syncOf(seen, standing))] += 1;
     return states;
   }
 
@@ -194,6 +207,9 @@ export class Presence {
       clusterId: hello.clusterId ?? null,
       entities: hello.entities ?? null,
       indexTypes: hello.indexTypes,
+      ...(hello.directed === true && { scope: 'own' }),
+      directed: hello.directed === true,
+      hearsAll: hello.broadcasts === 'heard',
       applied: withShortReasons(hello.applied),
       refused,
       left: false,
@@ -267,6 +283,8 @@ export class Presence {
     if (heartbeat.incarnation < seen.incarnation) return null;
     const { expected } = seen;
     const isLeaving = heartbeat.leaving === true;
+    seen.directed = heartbeat.directed === true;
+    const { position } = this.#lifted(seen, { position: heartbeat.position });
     Object.assign(seen, {
       online: !isLeaving,
       left: isLeaving,
@@ -276,6 +294,7 @@ export class Presence {
       protocolVersion: heartbeat.protocolVersion,
       controller: heartbeat.controller,
       scope: heartbeat.scope ?? 'whole',
+      hearsAll: heartbeat.broadcasts === 'heard',
       position: heartbeat.position,
       endpoints: heartbeat.endpoints,
       clusterId: heartbeat.clusterId ?? null,
@@ -286,14 +305,13 @@ export class Presence {
       applied: withShortReasons(heartbeat.applied),
       expected: standing,
       follows:
-        (!seen.isOverdue && keptUp(heartbeat.position, expected.model, standing.model)) ||
-        !isBehind(heartbeat.position, standing.model),
+        (!seen.isOverdue && keptUp(position, expected.model, standing.model)) || !isBehind(position, standing.model),
       isOverdue: false,
     });
     this.#model = standing.model;
     this.#changed(seen);
     if (isLeaving) return null;
-    if (isBehind(heartbeat.position, expected.model) && !this.#isComingOver(seen, expected.model, nowMs))
+    if (isBehind(position, expected.model) && !this.#isComingOver(seen, expected.model, nowMs))
       return 'the model has changed';
     return isBehind(heartbeat.endpoints, expected.endpoints) ? 'the list of controllers has changed' : null;
   }
@@ -356,6 +374,15 @@ export class Presence {
     }));
   }
 
+  recipient(router: string): Recipient | undefined {
+    return this.#routers.get(router);
+  }
+
+  /** The directed routers, in no particular order. */
+  directed(): Iterable<Recipient> {
+    return this.#routers.values().filter(({ directed }) => directed);
+  }
+
   reportOf(router: string): ContentsReport | null {
     return this.#routers.get(router)?.report ?? null;
   }
@@ -378,14 +405,26 @@ export class Presence {
    * Yields the progress of all known routers, ordered by id. A router whose contents differ from the model is given no
    * position, so that it does not count as having reached any change.
    */
-  *progress({ contentsOf }: Standing): Generator<Progress> {
+  *progress({ contentsOf }: Standing, isWanted: (id: string) => boolean = () => true): Generator<Progress> {
     const isEarly = this.#listenedMs < this.#options.heartbeatMs * overdueHeartbeats;
-    for (const seen of this.#sortedIds().flatMap((id) => this.#routers.get(id) ?? [])) {
-      const { id, position, applied, heardAt } = seen;
+    for (const seen of this.#sortedIds()
+      .filter(isWanted)
+      .flatMap((id) => this.#routers.get(id) ?? [])) {
+      const { id, heardAt } = seen;
+      const { position, applied } = this.#lifted(seen);
+      const { ended } = seen.sessions;
       const claim = claimOf(seen);
       const presence = seen.online ? 'online' : seen.recalled && isEarly ? 'unheard' : 'offline';
       const differs = claim !== null && contentsOf?.(claim) === 'differs';
-      yield { id, presence, applied, heardAt, position: differs ? null : position, ended: seen.sessions.ended };
+      yield {
+        id,
+        presence,
+        applied,
+        heardAt,
+        position: differs ? null : position,
+        ended,
+        ...(seen.directed && { lift: (report) => this.#lifted(seen, report) }),
+      };
     }
   }
 
@@ -393,9 +432,8 @@ export class Presence {
   applyStates(standing: Standing): Readonly<Record<ApplyState, number>> {
     const states = { applied: 0, pending: 0, rejected: 0, received: 0 };
     for (const seen of this.#routers.values()) {
-      const { online, applied, position } = seen;
-      if (online)
-        states[applyStateOf({ applied, position, inSync: syncOf(seen, standing, this.#listenedMs).inSync })] += 1;
+      const { applied, position } = this.#lifted(seen);
+      if (seen.online) states[applyStateOf({ applied, position, inSync: this.#syncOf(seen, standing).inSync })] += 1;
     }
     return states;
   }
@@ -407,10 +445,11 @@ export class Presence {
 
   /** Adds the routers that were known before this controller started. They count as away until they send a message. */
   recall(known: readonly KnownRouter[], nowMs: number, now: number): void {
-    for (const { id, version, heardAt } of known) {
+    for (const { id, version, heardAt, directed = false } of known) {
       if (this.#routers.has(id)) continue;
       const seen = this.#hear(id, nowMs, false);
-      if (seen !== null) Object.assign(seen, { recalled: true, version, heardAt: nowMs - Math.max(0, now - heardAt) });
+      if (seen !== null)
+        Object.assign(seen, { recalled: true, version, directed, heardAt: nowMs - Math.max(0, now - heardAt) });
     }
   }
 
@@ -419,7 +458,12 @@ export class Presence {
     return [...this.#routers.values()]
       .sort((one, other) => other.heardAt - one.heardAt)
       .slice(0, limit)
-      .map(({ id, version, heardAt }) => ({ id, version, heardAt: Math.round(now - (nowMs - heardAt)) }));
+      .map(({ id, version, heardAt, directed }) => ({
+        id,
+        version,
+        ...(directed && { directed }),
+        heardAt: Math.round(now - (nowMs - heardAt)),
+      }));
   }
 
   /** Yields the positions of the online routers, as of their last heartbeat. */
@@ -453,13 +497,13 @@ export class Presence {
         online: seen.online,
         version: seen.version,
         protocolVersion: seen.protocolVersion,
-        position: seen.position,
+        ...this.#lifted(seen),
         endpointsIndex: seen.endpoints?.index ?? 0,
-        ...syncOf(seen, standing, this.#listenedMs),
-        applied: seen.applied,
+        ...this.#syncOf(seen, standing),
         lastContactMs: Math.max(0, Math.round(nowMs - seen.heardAt)),
         connectedTo: seen.controller,
         scope: seen.scope,
+        ...(seen.directed && { directed: true }),
         indexTypes: seen.indexTypes === null ? null : [...seen.indexTypes],
         refused: seen.refused,
         counters: { ...seen.counters },
@@ -494,6 +538,8 @@ export class Presence {
       protocolVersion: null,
       controller: null,
       scope: 'whole',
+      directed: false,
+      hearsAll: false,
       position: null,
       endpoints: null,
       clusterId: null,
@@ -527,8 +573,20 @@ export class Presence {
     return this.#ids;
   }
 
+  #lifted(seen: Seen, report: Report = seen): Report {
+    const { reach } = this.#options;
+    if (seen.directed && reach !== undefined) return lifted(report, (held) => reach(seen.id, held));
+    return { position: report.position, applied: report.applied };
+  }
+
+  #syncOf(seen: Seen, standing: Standing): Pick<RouterView, 'inSync' | 'contents' | 'stuck'> {
+    const sync = modelSyncOf(seen, this.#lifted(seen, { position: seen.position }).position, standing);
+    return isStuck(seen, this.#listenedMs) ? { ...sync, inSync: false, stuck: true } : sync;
+  }
+
   #changed(seen: Seen): void {
-    seen.sessions.observe(seen, this.#model, this.#listenedMs);
+    const { online, incarnation, refused } = seen;
+    seen.sessions.observe({ online, incarnation, refused, ...this.#lifted(seen) }, this.#model, this.#listenedMs);
     this.#compare(seen);
   }
 
@@ -578,25 +636,24 @@ function isStuck({ sessions }: Seen, listenedMs: number): boolean {
   return sessions.pendingMs(listenedMs) > stuckAfterMs;
 }
 
-function syncOf(seen: Seen, standing: Standing, listenedMs: number): Pick<RouterView, 'inSync' | 'contents' | 'stuck'> {
-  const sync = modelSyncOf(seen, standing);
-  return isStuck(seen, listenedMs) ? { ...sync, inSync: false, stuck: true } : sync;
-}
-
-function modelSyncOf(seen: Seen, { model, contentsOf }: Standing): Pick<RouterView, 'inSync' | 'contents'> {
+function modelSyncOf(
+  seen: Seen,
+  reached: Position | null,
+  { model, contentsOf }: Standing,
+): Pick<RouterView, 'inSync' | 'contents'> {
   const claim = claimOf(seen);
   if (claim === null) return { inSync: false };
   const contents = contentsOf?.(claim);
   if (contents !== undefined) return { inSync: false, contents };
   // A router on another timeline has a different model, whatever its index.
   if (model !== null && !comparable(claim.position, model)) return { inSync: false };
-  return { inSync: (seen.follows && !seen.isOverdue) || !isBehind(claim.position, model) };
+  return { inSync: (seen.follows && !seen.isOverdue) || !isBehind(reached, model) };
 }
 
-function stateOf(seen: Seen, standing: Standing, listenedMs: number): keyof RouterStates {
+function stateOf(seen: Seen, { inSync }: Pick<RouterView, 'inSync'>): keyof RouterStates {
   if (seen.refused !== null) return 'refused';
   if (!seen.online) return 'away';
-  return syncOf(seen, standing, listenedMs).inSync ? 'in-sync' : 'behind';
+  return inSync ? 'in-sync' : 'behind';
 }
 
 /** Binary search for the first id after `after`. */

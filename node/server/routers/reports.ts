@@ -11,6 +11,7 @@ import type { RouterDirect } from '../../../messaging/schemas/router.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import { formatCount } from '../../../messaging/util/words.js';
+import type { ChangeSet } from './directed/part-log.js';
 import { serviceLimits as limits } from './limits.js';
 import type { RouterModelReader } from './model-reader.js';
 import { keyOf } from './part-index.js';
@@ -18,6 +19,7 @@ import type { Presence, Progress, Standing } from './presence.js';
 
 export interface RouterReportsOptions {
   readonly presence: Presence;
+  readonly directed?: { untouchedBy(changes: () => Promise<ChangeSet>): Promise<ReadonlySet<string>> };
   readonly standing: () => Standing;
   readonly model: Pick<RouterModelReader, 'entity'>;
   readonly publishEvent: (
@@ -52,8 +54,13 @@ export class RouterReports {
     return this.#rejections;
   }
 
-  progress(): Iterable<Progress> {
-    return this.#options.presence.progress(this.#options.standing());
+  progress(isWanted?: (router: string) => boolean): Iterable<Progress> {
+    return this.#options.presence.progress(this.#options.standing(), isWanted);
+  }
+
+  /** The directed routers that none of these changes concerned. `changes` is called only if there are directed routers. */
+  async unconcerned(changes: () => Promise<ChangeSet>): Promise<ReadonlySet<string>> {
+    return (await this.#options.directed?.untouchedBy(changes)) ?? new Set();
   }
 
   states(): Readonly<Record<ApplyState, number>> {

@@ -8,6 +8,7 @@
 import { parseJson } from '../../../messaging/api-client.js';
 import { toQuorateError, validate, type WireError } from '../../../messaging/errors.js';
 import { type Msg, NatsEvents, type Subscription } from '../../../messaging/nats/connection.js';
+import type { Position } from '../../../messaging/position.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import { retiredTag } from '../../../messaging/revocation.js';
 import { routerEventSchema } from '../../../messaging/schemas/events.js';
@@ -21,12 +22,14 @@ import {
   type RouterView,
   routerAlertSchema,
 } from '../../../messaging/schemas/router.js';
+import { isPartRequest } from '../../../messaging/subjects.js';
 import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import { compiled } from '../../../messaging/util/compiled-schema.js';
 import { RouterAnswers } from './answers.js';
 import type { OwnCounters, RouterService, RouterServiceCounters, RouterServiceOptions } from './contract.js';
+import { DirectedDelivery } from './directed/index.js';
 import type { ContentsReport } from './expected-contents.js';
-import { type HelloFacts, namesOthers, refusalByModel, refusalOf } from './hello.js';
+import { type HelloFacts, namesOthers, offersDirected, refusalByModel, refusalOf } from './hello.js';
 import { serviceLimits as limits } from './limits.js';
 import { RouterMessages } from './messages.js';
 import { type Objection, objectionOf } from './objections.js';
@@ -43,6 +46,7 @@ class NatsRouterService implements RouterService {
   readonly #now: () => number;
   readonly #heartbeatMs: number;
   readonly #presence: Presence;
+  readonly #directed: DirectedDelivery;
   readonly #messages: RouterMessages;
   readonly #answers: RouterAnswers;
   readonly #listening: Subscription[] = [];
@@ -79,8 +83,10 @@ class NatsRouterService implements RouterService {
       heartbeatsMissedMax: options.heartbeatsMissedMax ?? limits.heartbeatsMissedMax,
       reconnectGraceMs: limits.reconnectGraceMs,
       routersMax: limits.routersMax,
+      reach: (router, held) => this.#directed.reach(router, held),
     });
-    const shared = { ...options, now: this.#now, counters: this.#counters };
+    this.#directed = new DirectedDelivery({ ...options, presence: this.#presence });
+    const shared = { ...options, now: this.#now, counters: this.#counters, directed: this.#directed };
     this.reports = new RouterReports({
       ...shared,
       presence: this.#presence,
@@ -149,6 +155,7 @@ class NatsRouterService implements RouterService {
   }
 
   changed(changes: readonly { readonly entity: Entity }[]): void {
+    if (changes.length > 0) this.#directed.changed();
     for (const { entity } of changes) {
       if (entity.kind !== 'router') continue;
       if (retiredTag in entity.tags && this.#options.model.entity('router', entity.id) === undefined) {
@@ -175,6 +182,10 @@ class NatsRouterService implements RouterService {
     return this.#presence.reportOf(router);
   }
 
+  reach(router: string, held: Position): Position {
+    return this.#directed.reach(router, held);
+  }
+
   hasLeft(router: string): boolean {
     return this.#presence.hasLeft(router);
   }
@@ -184,6 +195,7 @@ class NatsRouterService implements RouterService {
     this.#stopTicking();
     this.#writeKnown();
     for (const subscription of this.#listening) subscription.unsubscribe();
+    this.#directed.stop();
     this.#answers.stop();
     this.#messages.stop();
   }
@@ -196,8 +208,11 @@ class NatsRouterService implements RouterService {
       this.#messages.subscribe(subjects.routerRequests('hello'), (message) =>
         this.#messages.observe(message, () => this.#observeHello(this.#helloIn(message))),
       ),
-      this.#messages.subscribe(subjects.routerRequests('hello', '*'), (message) =>
-        this.#messages.observe(message, () => this.#observeHello(this.#helloIn(message))),
+      this.#messages.subscribe(
+        subjects.routerRequests('hello', '*'),
+        (message) => this.#messages.observe(message, () => this.#observeHello(this.#helloIn(message))),
+        undefined,
+        (subject) => !isPartRequest(subject),
       ),
       this.#messages.subscribe(subjects.routerRequests('heartbeat'), (message) =>
         this.#messages.observe(message, () => this.#onHeartbeat(message)),
@@ -222,12 +237,15 @@ class NatsRouterService implements RouterService {
   }
 
   #observeHello(hello: HelloRequest): void {
-    const refusal = refusalOf(hello, this.#facts(hello));
+    const facts = this.#facts(hello);
+    const refusal = refusalOf(hello, facts);
+    const directed = hello.directed === true && offersDirected(facts);
     const now = this.#now();
     const isTwin = this.#presence.isTwin(hello);
     if (refusal !== null && namesOthers(refusal)) return this.#presence.elsewhere(hello, refusal, now);
     // A hello from a second process with the same id must not change the record of the original router.
-    if (!isTwin) this.#presence.hello(hello, refusal, now, this.#options.model.position());
+    if (!isTwin) this.#presence.hello({ ...hello, directed }, refusal, now, this.#options.model.position());
+    if (refusal === null && directed) this.#directed.arrived(hello.router, hello.broadcasts);
     if (refusal === null) this.#refusedAt.delete(hello.router);
     else if (
       this.#options.isLeader() &&
@@ -252,12 +270,13 @@ class NatsRouterService implements RouterService {
     this.#counters.heartbeats += 1;
     const disabled = this.#disabled(heartbeat.router);
     if (disabled !== null) this.#counters.refused += 1;
+    this.#directed.hears(heartbeat);
     const nudge = this.#presence.heartbeat(heartbeat, this.#standing(), this.#now());
     if (disabled !== null) this.#presence.refuse(heartbeat.router, disabled);
     if (!this.#options.isLeader()) return;
     this.#publishTransitions();
     this.reports.heard(heartbeat.router);
-    const reason = disabled?.message ?? nudge;
+    const reason = disabled?.message ?? nudge ?? (heartbeat.directed === false ? this.#offer() : null);
     if (reason !== null) this.#nudge(heartbeat.router, reason);
   }
 
@@ -267,6 +286,12 @@ class NatsRouterService implements RouterService {
    */
   #disabled(router: string): WireError | null {
     return this.#presence.refusalOf(router) === null ? null : refusalByModel(router, this.#options.model);
+  }
+
+  /** The reason for a new hello of a router that has fallen back to the events of all entities, if it need not any more. */
+  #offer(): string | null {
+    const { protocol, endpoints } = this.#options;
+    return offersDirected({ protocol, endpoints: endpoints() }) ? 'directed delivery is available' : null;
   }
 
   #nudge(router: string, reason: string): void {
@@ -324,6 +349,7 @@ class NatsRouterService implements RouterService {
     const known = this.#options.known?.read() ?? [];
     const recent = known.filter(({ heardAt }) => now - heardAt < limits.knownForgottenMs);
     this.#presence.recall(recent, this.#now(), now);
+    for (const { id } of this.#presence.directed()) this.#directed.arrived(id);
     this.#written = { count: this.#presence.known, atMs: this.#now() };
   }
 
@@ -345,6 +371,7 @@ class NatsRouterService implements RouterService {
     // Without a connection, no heartbeats can arrive, and events would be sent late.
     if (!this.#isConnected) return;
     this.#listen();
+    this.#directed.tick();
     if (this.#options.isLeader()) {
       this.#publishTransitions();
       if (this.#options.isCurrent()) this.#broadcastEndpoints();
@@ -412,6 +439,7 @@ class NatsRouterService implements RouterService {
         this.#isConnected = true;
         this.#asking = null;
         this.#presence.listenAgain();
+        this.#directed.interrupted();
         // Routers may have missed a broadcast sent just before the connection broke.
         this.#broadcast = null;
       }

@@ -67,7 +67,8 @@ export class SharedChanges {
   }
 }
 
-function checkReachable(after: Position, position: Position): void {
+/** @throws QuorateError if no changes lead from `after` to `position` */
+export function checkReachable(after: Position, position: Position): void {
   switch (relateTimelines(after.timeline, position.timeline)) {
     case 'older':
       throw new QuorateError('behind', 'this controller is on an older timeline');

@@ -30,6 +30,8 @@ export interface Wanted {
   readonly own?: string;
   /** Whether that part includes configs. */
   readonly configs?: boolean;
+  /** If true, a cursor is valid only for the pages of that part. */
+  readonly isConfined?: boolean;
   /** The earliest position that the router can use. */
   readonly atLeast?: Position;
 }
@@ -43,6 +45,8 @@ interface BuiltModel {
   whole: Pages | null;
   /** Pages of each part, keyed by the policies of its routers. A cursor refers to a part by its index in this map. */
   readonly parts: Map<string, Pages>;
+  /** The part that each router has begun to read. */
+  readonly partOfRouter: Map<string, Pages>;
   readonly builtAt: number;
   usedAt: number;
 }
@@ -91,7 +95,7 @@ export class SharedModel {
     }
     const [id, number, part] = cursor.split('/');
     const model = this.#kept.find((each) => each.id === id);
-    const pages = part === undefined ? model?.whole : [...(model?.parts.values() ?? [])][Number(part)];
+    const pages = model && pagesAt(model, part, wanted);
     if (model === undefined || pages === undefined || pages === null) throw gone();
     return this.#page(model, pages, Number(number), null);
   }
@@ -128,10 +132,13 @@ export class SharedModel {
       const rest: Pages = pages;
       pages = model.parts.get(group.key) ?? {
         number: model.parts.size,
-        bodies: Promise.all([this.#encode(group.entities), rest.bodies]).then((both) => both.flat()),
+        bodies: Promise.all([this.#encode(group.entities), rest.bodies]).then((both) =>
+          both.flat().filter(({ length }) => length > 0),
+        ),
       };
       model.parts.set(group.key, pages);
     }
+    model.partOfRouter.set(router, pages);
     return this.#page(model, pages, 0, found?.self ?? null);
   }
 
@@ -212,6 +219,7 @@ export class SharedModel {
         copy: { entities, index },
         whole: null,
         parts: new Map(),
+        partOfRouter: new Map(),
         builtAt: now,
         usedAt: now,
       };
@@ -254,6 +262,14 @@ export class SharedModel {
     bodies.push(Buffer.from(texts.join(',')));
     return bodies;
   }
+}
+
+/** The pages that a cursor names. `part` is undefined for the whole model. */
+function pagesAt(model: BuiltModel, part: string | undefined, { own, isConfined }: Wanted): Pages | null | undefined {
+  const ownPages = own === undefined ? undefined : model.partOfRouter.get(own);
+  if (ownPages?.number === Number(part)) return ownPages;
+  if (isConfined === true) return undefined;
+  return part === undefined ? model.whole : [...model.parts.values()][Number(part)];
 }
 
 function copyOf(model: BuiltModel): NonNullable<BuiltModel['copy']> {

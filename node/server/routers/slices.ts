@@ -27,3 +27,17 @@ export async function inSlices(entities: Search, work: (entity: Entity) => void)
     weight += weightOf(entity.kind);
   }
 }
+
+/** A computation that can be interrupted. It yields the number of lookups that it has made since it last yielded. */
+export type Work<Result> = Generator<number, Result>;
+
+export async function runInSlices<Result>(work: Work<Result>): Promise<Result> {
+  for (let lookups = 0; ; ) {
+    const { done, value } = work.next();
+    if (done) return value;
+    lookups += value;
+    if (lookups < limits.sliceSkipped) continue;
+    lookups = 0;
+    await nextTurn();
+  }
+}

@@ -46,8 +46,8 @@ async function checkWait(cluster: TestCluster, newer: RouterClient, older: numbe
     const { code, stdout, stderr } = await callQuorate(['model', ...words.split(' '), '--wait', ...where], {
       timeoutMs: 2 * waitMs,
     });
-    if (code !== 0 || !stdout.includes(`  1 applied, ${older} received\n`))
-      throw new Error(`model ${words} --wait: ${stdout}${stderr}`);
+    const outcome = words.includes('outside') ? `${older} received, 1 not concerned` : `1 applied, ${older} received`;
+    if (code !== 0 || !stdout.includes(`  ${outcome}\n`)) throw new Error(`model ${words} --wait: ${stdout}${stderr}`);
   }
 }
 

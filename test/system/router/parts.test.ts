@@ -4,8 +4,8 @@ import type { Entity } from '../../../messaging/index.js';
 import { RouterModel } from '../../../messaging/router/model-view.js';
 import { partAfter, partOf } from '../../../messaging/router/part.js';
 import { syncReplySchema } from '../../../messaging/schemas/router.js';
-import { selectionOf, selects } from '../../../messaging/selection.js';
 import { SharedModel, type Wanted } from '../../../node/server/routers/shared-model.js';
+import { bySpecification } from '../../support/parts.js';
 import { type Random, seededRandom } from '../../support/random.js';
 import { eventually } from '../../support/wait.js';
 import { ModelSource, Replica, sorted } from './support/source.js';
@@ -33,17 +33,6 @@ function randomModel(random: Random): ModelSource {
       identityRoles: some(roles('identity')),
     });
   return source;
-}
-
-/** The simplest definition of a router's part, as a reference. */
-function bySpecification(entities: Iterable<Entity>, router: string): readonly Entity[] {
-  const all = [...entities];
-  const self = all.find((each) => each.kind === 'router' && each.id === router);
-  if (self === undefined) return [];
-  const policies = all.filter((each) => each.kind === 'policy' && selects(selectionOf(each, 'routerRoles'), self));
-  const joined = (kind: string, side: 'serviceRoles' | 'identityRoles') =>
-    all.filter((each) => each.kind === kind && policies.some((policy) => selects(selectionOf(policy, side), each)));
-  return sorted([self, ...policies, ...joined('service', 'serviceRoles'), ...joined('identity', 'identityRoles')]);
 }
 
 function sharedOver(source: ModelSource) {
@@ -175,13 +164,13 @@ test('a router never applies a policy change locally if it selects an entity tha
   t.deepEqual(missed, []);
 });
 
-test('a router with scope "own" stays in sync while entities enter and leave its part', async (t) => {
+test('a router that evaluates policies itself stays in sync while entities enter and leave its part', async (t) => {
   const cluster = await clusterFor(t);
   cluster.put('router', 'r1', undefined, { roleAttributes: ['eu'] });
   for (let index = 0; index < 40; index += 1)
     cluster.put('service', `s${index}`, undefined, { roleAttributes: [index % 2 === 0 ? 'even' : 'odd'] });
   cluster.put('policy', 'p1', undefined, { serviceRoles: ['#even'], routerRoles: ['#eu'] });
-  const { client, changes } = await liveRouter(t, cluster, { scope: 'own' });
+  const { client, changes } = await liveRouter(t, cluster, { scope: 'own', protocol: { min: 1, max: 8 } });
   const expected = () => bySpecification(cluster.source.entities.values(), 'r1');
   await inSync(t, cluster, client, expected);
   t.is(client.model.size, 22);

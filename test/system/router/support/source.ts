@@ -1,8 +1,10 @@
 /** The source against which routers are tested: a model in memory with its history, and controllers that may lag. */
 import type { Entity, IndexType, ModelChange, Position, Timeline } from '../../../../messaging/index.js';
+import type { Content } from '../../../../messaging/schemas/changes.js';
 import type { EntityDifference } from '../../../../messaging/schemas/router.js';
 import type { TransitionRecord } from '../../../../node/model/store.js';
 import type { RouterModelReader } from '../../../../node/server/routers/index.js';
+import type { ReversibleChange } from '../../../../node/server/routers/model-reader.js';
 
 type Step =
   | { readonly step: 'change'; readonly change: ModelChange }
@@ -96,6 +98,7 @@ export class Replica implements RouterModelReader {
   #position: Position | null = null;
   #entities = new Map<string, Entity>();
   #journal: ModelChange[] = [];
+  readonly #before = new WeakMap<ModelChange, Content | null>();
   #journalStart = 0;
   #transition: TransitionRecord | undefined;
 
@@ -130,6 +133,8 @@ export class Replica implements RouterModelReader {
 
   #apply(change: ModelChange): void {
     const key = `${change.entity.kind}/${change.entity.id}`;
+    const old = this.#entities.get(key);
+    this.#before.set(change, old === undefined ? null : { name: old.name, tags: old.tags, spec: old.spec });
     if (change.type === 'deleted') this.#entities.delete(key);
     else this.#entities.set(key, change.entity);
     this.#position = change.position;
@@ -146,6 +151,11 @@ export class Replica implements RouterModelReader {
   changesAfter(index: number, limit: number): readonly ModelChange[] | 'snapshot-required' {
     if (index < this.#journalStart) return 'snapshot-required';
     return this.#journal.filter((change) => change.position.index > index).slice(0, limit);
+  }
+
+  *changesBack(index: number): Generator<ReversibleChange> {
+    for (const change of this.#journal.toReversed())
+      if (change.position.index <= index) yield { ...change, before: this.#before.get(change) };
   }
 
   transition(): TransitionRecord | undefined {

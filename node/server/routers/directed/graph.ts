@@ -1,0 +1,177 @@
+/**
+ * The model as a graph, in which a router's part is everything that can be reached from its entity:
+ *
+ *     router -> policy -> service -> config -> configType
+ *     router -> config,   policy -> identity
+ *
+ * Links are indexed in both directions, so the cost of a lookup depends on its result and not on the size of the model.
+ * A reference to a missing entity is no link, so entities can be added in any order.
+ */
+import { configIdsOf, typeOfConfig } from '../../../../messaging/kinds/config.js';
+import type { Entity } from '../../../../messaging/schemas/model.js';
+import {
+  attributesOf,
+  type PolicySide,
+  policySides,
+  type Selection,
+  selectionOf,
+  selects,
+} from '../../../../messaging/selection.js';
+
+const sides = Object.keys(policySides) as readonly PolicySide[];
+const sideOfKind = new Map<string, PolicySide>(sides.map((side) => [policySides[side], side]));
+const none: ReadonlyMap<string, Entity> = new Map();
+
+export class ModelGraph {
+  /** Entities by id, under each of their {@link termsOf}. */
+  readonly #index = new Map<string, Map<string, Entity>>();
+  readonly #selections = new WeakMap<Entity, Partial<Record<PolicySide, Selection>>>();
+
+  get(kind: string, id: string): Entity | undefined {
+    return this.#under(kind).get(id);
+  }
+
+  /** Replaces `before` with `after`. Either is undefined if the entity does not exist at that time. */
+  replace(before: Entity | undefined, after: Entity | undefined): void {
+    const terms = new Set(after && termsOf(after));
+    if (after !== undefined)
+      for (const term of terms) this.#index.set(term, (this.#index.get(term) ?? new Map()).set(after.id, after));
+    if (before === undefined) return;
+    for (const term of termsOf(before)) {
+      const entities = terms.has(term) ? undefined : this.#index.get(term);
+      if (entities?.delete(before.id) && entities.size === 0) this.#index.delete(term);
+    }
+  }
+
+  get routers(): ReadonlyMap<string, Entity> {
+    return this.#under('router');
+  }
+
+  /** The ids of the routers whose part contains the entity, or would contain it if it were in the graph. */
+  audienceOf(entity: Entity): ReadonlySet<string> {
+    const routers = new Set<string>(entity.kind === 'router' ? [entity.id] : []);
+    for (const config of this.#configsAt(entity))
+      for (const id of this.#under(`router>${config.id}`).keys()) routers.add(id);
+    const seen = new Set<string>();
+    for (const policy of this.#policiesAbove(entity)) {
+      // Many policies select their routers in the same way.
+      const roles = `${policy.spec['semantic']} ${JSON.stringify(policy.spec['routerRoles'])}`;
+      if (seen.has(roles)) continue;
+      seen.add(roles);
+      for (const { id } of this.#selectedBy(policy, 'routerRoles')) routers.add(id);
+    }
+    return routers;
+  }
+
+  /** Returns a test of whether a router's part contains the entity. It is valid until the graph changes. */
+  holdersOf(entity: Entity): (router: string) => boolean {
+    const isType = entity.kind === 'configType';
+    const policies = isType ? [] : [...new Set(this.#policiesAbove(entity))];
+    // A type may have a config for each router, so search for it from the router's side.
+    const known = new Map<Entity, boolean>();
+    const leadsToType = (from: Entity): boolean => {
+      const leads = known.get(from) ?? (from === entity || this.#towardTypes(from).some(leadsToType));
+      known.set(from, leads);
+      return leads;
+    };
+    return (id) => {
+      const router = this.get('router', id);
+      if (router === undefined) return false;
+      if (isType) return leadsToType(router);
+      return this.links(router, entity) || policies.some((policy) => this.links(router, policy));
+    };
+  }
+
+  /** Yields the entities that this one links to, possibly more than once. */
+  *childrenOf(entity: Entity): Generator<Entity> {
+    const { kind } = entity;
+    if (kind === 'router' || kind === 'service') yield* this.#named('config', configIdsOf(entity));
+    if (kind === 'router') yield* this.#selecting(entity);
+    if (kind === 'config') yield* this.#named('configType', [typeOfConfig(entity)]);
+    if (kind !== 'policy') return;
+    yield* this.#selectedBy(entity, 'serviceRoles');
+    yield* this.#selectedBy(entity, 'identityRoles');
+  }
+
+  links(parent: Entity, child: Entity): boolean {
+    if (parent.kind === 'policy') return this.#selects(parent, child);
+    if (parent.kind === 'config') return typeOfConfig(parent) === child.id;
+    if (child.kind === 'policy') return this.#selects(child, parent);
+    return child.kind === 'config' && configIdsOf(parent).includes(child.id);
+  }
+
+  /** Like {@link childrenOf}, without the entities that cannot lead to a config type. */
+  *#towardTypes(entity: Entity): Generator<Entity> {
+    if (entity.kind !== 'policy') yield* this.childrenOf(entity);
+    else if (this.#under(configuredServices).size > 0) yield* this.#selectedBy(entity, 'serviceRoles');
+  }
+
+  *#policiesAbove(entity: Entity): Generator<Entity> {
+    if (entity.kind === 'policy') yield entity;
+    if (entity.kind === 'service' || entity.kind === 'identity') yield* this.#selecting(entity);
+    for (const config of this.#configsAt(entity))
+      for (const service of this.#under(`service>${config.id}`).values()) yield* this.#selecting(service);
+  }
+
+  /** A config itself, or the configs of a type. */
+  #configsAt(entity: Entity): Iterable<Entity> {
+    if (entity.kind === 'configType') return this.#under(`config>${entity.id}`).values();
+    return entity.kind === 'config' ? [entity] : [];
+  }
+
+  *#selecting(entity: Entity): Generator<Entity> {
+    for (const role of ['#all', `@${entity.id}`, ...attributesOf(entity).map((each) => `#${each}`)])
+      for (const policy of this.#under(`${sideOfKind.get(entity.kind)}${role}`).values())
+        if (this.#selects(policy, entity)) yield policy;
+  }
+
+  *#selectedBy(policy: Entity, side: PolicySide): Generator<Entity> {
+    const kind = policySides[side];
+    const { all, ids, attributes, semantic } = this.#selectionOf(policy, side);
+    if (all) return yield* this.#under(kind).values();
+    yield* this.#named(kind, [...ids]);
+    const groups = attributes.map((each) => this.#under(`${kind}#${each}`)).sort((a, b) => a.size - b.size);
+    if (semantic === 'AnyOf') for (const group of groups) yield* group.values();
+    else yield* (groups[0] ?? none).values().filter(({ id }) => groups.every((group) => group.has(id)));
+  }
+
+  #selects(policy: Entity, entity: Entity): boolean {
+    const side = sideOfKind.get(entity.kind);
+    return side !== undefined && selects(this.#selectionOf(policy, side), entity);
+  }
+
+  #selectionOf(policy: Entity, side: PolicySide): Selection {
+    const known = this.#selections.get(policy) ?? {};
+    this.#selections.set(policy, known);
+    known[side] ??= selectionOf(policy, side);
+    return known[side];
+  }
+
+  #named(kind: string, ids: readonly string[]): readonly Entity[] {
+    return ids.flatMap((id) => this.get(kind, id) ?? []);
+  }
+
+  #under(term: string): ReadonlyMap<string, Entity> {
+    return this.#index.get(term) ?? none;
+  }
+}
+
+const configuredServices = 'service>';
+
+/** Whether two versions of an entity have the same links in any graph. */
+export function haveSameLinks(one: Entity, other: Entity): boolean {
+  const [these, those] = [termsOf(one), termsOf(other)];
+  const areSame = these.length === those.length && these.every((term, place) => term === those[place]);
+  return areSame && one.spec['semantic'] === other.spec['semantic'];
+}
+
+/** The terms under which an entity is indexed: its kind, `KIND#attribute`, `KIND>reference`, and each role by its side. */
+function termsOf(entity: Entity): readonly string[] {
+  const { kind, spec } = entity;
+  if (kind === 'config') return [kind, `config>${typeOfConfig(entity)}`];
+  if (kind === 'policy')
+    return [kind, ...sides.flatMap((side) => [spec[side] ?? []].flat().map((role) => `${side}${role}`))];
+  const configs = configIdsOf(entity).map((id) => `${kind}>${id}`);
+  if (kind === 'service' && configs.length > 0) configs.push(configuredServices);
+  return [kind, ...attributesOf(entity).map((each) => `${kind}#${each}`), ...configs];
+}

@@ -1,0 +1,122 @@
+/** Sends the changes of their parts to the directed routers. Only the leader sends. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { comparable } from '../../../../messaging/position.js';
+import { protocolVersion } from '../../../../messaging/protocol.js';
+import { digestOfRouter } from '../../../../messaging/schemas/directed.js';
+import type { RouterServiceOptions } from '../contract.js';
+import { serviceLimits as limits } from '../limits.js';
+import type { Presence } from '../presence.js';
+import { planBroadcast } from './broadcast.js';
+import type { StepEncoder } from './encoder.js';
+import type { LinkedStep, PartLog } from './part-log.js';
+import type { Addressed, Tracked } from './tracker.js';
+
+export interface SenderOptions extends Pick<RouterServiceOptions, 'connection' | 'subjects' | 'isLeader'> {
+  readonly presence: Pick<Presence, 'recipient'>;
+  readonly encoder: StepEncoder;
+}
+
+/** The steps for single routers, followed by one broadcast or none. */
+interface Batch {
+  readonly steps: Map<string, LinkedStep[]>;
+  broadcast?: string;
+}
+
+export class PartSender {
+  readonly #options: SenderOptions;
+  readonly #batches: Batch[] = [];
+  readonly #reminded = new Set<string>();
+  #unconfirmedBytes = 0;
+
+  constructor(options: SenderOptions) {
+    this.#options = options;
+  }
+
+  /** Queues the steps of one change. A router that the change disables gets it as its last one. */
+  add(tracked: Tracked, steps: readonly Addressed[], disabled: string | null): void {
+    const { presence, isLeader, encoder } = this.#options;
+    if (!isLeader()) return;
+    for (const addressed of steps) {
+      const { step, routers } = addressed;
+      const { position } = step;
+      const plan = steps.length === 1 ? planBroadcast(tracked, addressed, (id) => presence.recipient(id)) : null;
+      for (const router of plan?.others ?? routers)
+        if (this.#receives(router) || (router === disabled && presence.recipient(router)?.directed))
+          this.#queue(router, { step, previousIndex: tracked.log.lastBefore(router, position.index) });
+      if (plan === null) continue;
+      const head = JSON.stringify({ v: protocolVersion, position, except: [...plan.except].map(digestOfRouter) });
+      const { text } = encoder.take([{ step, previousIndex: plan.previousIndex }]);
+      this.#openBatch().broadcast = `${head.slice(0, -1)},"change":${text}}`;
+    }
+  }
+
+  /**
+   * Has the newest change of a router's part sent again, unless the router has confirmed it. The router then applies
+   * it, notices a gap, or drops it as a duplicate.
+   */
+  remind(router: string): void {
+    this.#reminded.add(router);
+  }
+
+  /** Sends what is queued, in slices, and no faster than the NATS server reads it. */
+  async flush({ log }: Tracked): Promise<void> {
+    const { connection, isLeader } = this.#options;
+    for (const router of this.#reminded) this.#queueNewest(log, router);
+    this.#reminded.clear();
+    let count = 0;
+    for (const [subject, text] of this.#messages(this.#batches.splice(0))) {
+      if (!isLeader() || connection.isClosed() || connection.isDraining()) return;
+      connection.publish(subject, Buffer.from(text));
+      count += 1;
+      this.#unconfirmedBytes += text.length;
+      if (this.#unconfirmedBytes >= limits.directedWindowBytes) {
+        this.#unconfirmedBytes = 0;
+        // If the connection breaks, the routers are reminded when it is back.
+        await connection.flush().catch(() => {});
+      } else if (count % limits.directedSliceMessages === 0) await nextTurn();
+    }
+  }
+
+  *#messages(batches: readonly Batch[]): Generator<readonly [subject: string, text: string]> {
+    const { subjects, encoder } = this.#options;
+    for (const { steps, broadcast } of batches) {
+      for (const [router, all] of steps) {
+        for (let rest = all; rest.length > 0; ) {
+          const { text, through } = encoder.take(rest);
+          yield [subjects.routerDirect(router), `{"v":${protocolVersion},"what":"part","changes":[${text}]}`];
+          rest = rest.filter(({ step }) => step.position.index > through);
+        }
+      }
+      if (broadcast !== undefined) yield [subjects.routerBroadcast(), broadcast];
+    }
+  }
+
+  #queueNewest(log: PartLog, router: string): void {
+    const held = this.#options.presence.recipient(router)?.position;
+    const last = log.lastBefore(router, Infinity);
+    // A router without a model on this timeline fetches its part anyway.
+    const isBehind = held != null && comparable(held, log.position) && held.index < last;
+    if (!isBehind || !this.#receives(router) || this.#openBatch().steps.has(router)) return;
+    for (const linked of log.after(router, last - 1)) this.#queue(router, linked);
+  }
+
+  #receives(router: string): boolean {
+    const recipient = this.#options.presence.recipient(router);
+    return recipient?.directed === true && recipient.refused === null && (recipient.online || recipient.recalled);
+  }
+
+  #queue(router: string, linked: LinkedStep): void {
+    const { steps } = this.#openBatch();
+    const queued = steps.get(router);
+    if (queued === undefined) steps.set(router, [linked]);
+    else queued.push(linked);
+  }
+
+  #openBatch(): Batch {
+    const last = this.#batches.at(-1);
+    if (last !== undefined && last.broadcast === undefined) return last;
+    const batch = { steps: new Map() };
+    this.#batches.push(batch);
+    return batch;
+  }
+}

@@ -1,0 +1,207 @@
+/** Directed delivery between real router clients and the real router service, on a real NATS server. */
+import test, { type ExecutionContext } from 'ava';
+import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
+import { connectRouterWith, type RouterClient } from '../../../messaging/router/client.js';
+import { subjectsOf } from '../../../messaging/subjects.js';
+import { bySpecification, differenceOf } from '../../support/parts.js';
+import { seededRandom } from '../../support/random.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+import { clusterName, type FakeCluster, type FakeClusterOptions } from './support/fake-cluster.js';
+import { randomChange, routerIds } from './support/random-changes.js';
+import { clusterFor } from './support/watched.js';
+
+const subjects = subjectsOf(clusterName);
+
+/** A router whose subscriptions can lose messages. */
+interface Site {
+  readonly client: RouterClient;
+  readonly wire: { readonly received: string[]; loses: (subject: string) => boolean };
+  readonly changes: string[];
+}
+
+async function siteOf(t: ExecutionContext, cluster: FakeCluster, id: string): Promise<Site> {
+  const wire: Site['wire'] = { received: [], loses: () => false };
+  const open: typeof openConnection = async (options) => {
+    const connection = await openConnection(options);
+    const subscribe: NatsConnection['subscribe'] = connection.subscribe.bind(connection);
+    connection.subscribe = (subject, given) =>
+      subscribe(subject, {
+        callback: (error, message) => {
+          if (message.string().includes('"previousIndex"')) wire.received.push(subject);
+          if (!wire.loses(subject)) given?.callback?.(error, message);
+        },
+      });
+    return connection;
+  };
+  const where = { cluster: clusterName, servers: [cluster.url], dataDirectory: temporaryDirectory(id) };
+  const client = await connectRouterWith(open, { ...where, id, scope: 'own', saveModel: false });
+  t.teardown(() => client.close());
+  await client.whenLive();
+  const changes: string[] = [];
+  client.on('change', ({ type, entity }) => changes.push(`${type} ${entity.id}`));
+  return { client, wire, changes };
+}
+
+/** Each router has a config of its own, and all have the config `shared`. */
+async function fleetOf(t: ExecutionContext, count: number, options?: FakeClusterOptions) {
+  const cluster = await clusterFor(t, options);
+  const ids = routerIds.slice(0, count);
+  const write = (id: string, data = '') => cluster.put('config', id, id, { type: 'site', data });
+  write('shared');
+  for (const id of ids) {
+    write(id);
+    cluster.put('router', id, id, { configs: [id, 'shared'] });
+  }
+  const sites = await Promise.all(ids.map((id) => siteOf(t, cluster, id)));
+  const differences = () =>
+    sites.flatMap(
+      ({ client }) => differenceOf(client.model, bySpecification(cluster.source.entities.values(), client.id)) ?? [],
+    );
+  const agree = () =>
+    eventually(() => differences().length === 0, { what: 'each router to hold its part', show: differences });
+  const views = () => cluster.controller(cluster.leader ?? '').service?.routers() ?? [];
+  const areReported = () =>
+    views().filter(({ id, position }) => ids.includes(id) && position?.index === cluster.source.position.index)
+      .length === count;
+  const settle = async (): Promise<void> => {
+    await agree();
+    await eventually(areReported, { what: 'the leader to know that' });
+    for (const { wire, changes } of sites) wire.received.length = changes.length = 0;
+  };
+  await settle();
+  const [first, second] = sites as [Site, Site];
+  return { cluster, sites, first, second, write, agree, settle, views };
+}
+
+test('a change reaches only the router that it concerns, and the others stay in sync without any work', async (t) => {
+  const { cluster, first, second, write, agree, views } = await fleetOf(t, 2);
+  const { position } = second.client.model;
+  write('router0');
+  cluster.put('service', 'web');
+  cluster.put('policy', 'p', 'p', { routerRoles: ['@router0'], serviceRoles: ['#all'] });
+  cluster.put('router', 'router0', 'router0', { configs: ['shared'] });
+  await agree();
+  t.deepEqual(first.changes, ['updated router0', 'created web', 'created p', 'updated router0', 'deleted router0']);
+  t.like(first.client.counters, { resyncs: 1, gaps: 0 });
+  t.like(views()[1], { directed: true, inSync: true, position: cluster.source.position });
+  t.deepEqual([second.wire.received, second.client.model.position], [[], position]);
+});
+
+test('a router notices a lost message, also the last one, and is shown as behind until then', async (t) => {
+  const { first, write, agree, views } = await fleetOf(t, 2);
+  first.wire.loses = () => true;
+  write('router0');
+  await eventually(() => views()[0]?.inSync === false, { what: 'the router to be behind' });
+  first.wire.loses = () => false;
+  await agree();
+  t.deepEqual([first.changes, first.client.counters.resyncs], [['updated router0'], 1]);
+});
+
+test('a new leader sends what the previous one did not', async (t) => {
+  const { cluster, first, write, agree } = await fleetOf(t, 1, { heartbeatMs: 60_000 });
+  await cluster.kill('n1');
+  write('router0');
+  write('shared');
+  await cluster.flush();
+  cluster.elect('n2');
+  await agree();
+  t.deepEqual(first.changes, ['updated router0', 'updated shared']);
+});
+
+test('a change for all routers is published once, and hides no lost change of a single router', async (t) => {
+  const { cluster, sites, first, second, write, agree, settle } = await fleetOf(t, 6);
+  const stranger = await siteOf(t, cluster, 'stranger');
+  const isPublishedOnce = async (): Promise<boolean> => {
+    write('shared');
+    await agree();
+    return sites.map(({ wire }) => wire.received.splice(0).join()).every((each) => each === subjects.routerBroadcast());
+  };
+  await eventually(isPublishedOnce, { what: 'the leader to know who receives broadcasts' });
+  for (const id of routerIds) write(id);
+  await settle();
+  t.true(await isPublishedOnce());
+  await settle();
+  first.wire.loses = (subject) => subject !== subjects.routerBroadcast();
+  write('router0');
+  write('shared');
+  await eventually(() => first.wire.received.includes(subjects.routerBroadcast()), { what: 'the broadcast' });
+  first.wire.loses = () => false;
+  await agree();
+  t.deepEqual(first.changes, ['updated router0', 'updated shared']);
+  t.deepEqual(second.wire.received, [subjects.routerBroadcast()]);
+  t.deepEqual(stranger.changes, []);
+});
+
+test('routers hold their parts through random changes, lost messages, new leaders and restores', async (t) => {
+  const { cluster, sites, agree } = await fleetOf(t, 6);
+  const [random, losses] = [seededRandom(1), seededRandom(2)];
+  for (const { wire } of sites) wire.loses = () => losses.chance(0.1);
+  for (let epoch = 2; epoch < 6; epoch += 1) {
+    const entities = [...cluster.source.entities.values()];
+    for (let count = 0; count < 100; count += 1) {
+      cluster.changed(randomChange(cluster.source, random));
+      if (random.chance(0.05)) cluster.elect(random.pick(['n1', 'n2', 'n3']));
+      await cluster.flush();
+    }
+    await t.notThrowsAsync(agree());
+    if (epoch % 2 === 0) continue;
+    cluster.source.begin({ timeline: { id: `t${epoch}`, epoch }, entities, keepsDifference: epoch === 3 });
+    cluster.follow();
+    cluster.setMembers(['n1', 'n2', 'n3']);
+    await agree();
+  }
+});
+
+test('a router fetches a change that is too large for one message', async (t) => {
+  const { cluster, first, write, agree } = await fleetOf(t, 1);
+  const configs = Array.from({ length: 20 }, (_, number) => write(`large${number}`, 'x'.repeat(60_000)).entity.id);
+  cluster.put('router', 'router0', 'router0', { configs });
+  await agree();
+  t.is(first.client.counters.resyncs, 2);
+});
+
+test('a router follows the events of all entities while any controller is older, and not afterwards', async (t) => {
+  const { cluster, first, write, agree, settle, views } = await fleetOf(t, 2);
+  for (const [max, subject] of [
+    [8, subjects.event('entityChange.>')],
+    [9, subjects.routerDirect('router0')],
+  ] as const) {
+    const { hellos } = first.client.counters;
+    cluster.setMembers(['n1', 'n2', 'n3'], undefined, (id) => ({ min: 1, max: id === 'n3' ? max : 9 }));
+    const hasSwitched = async (): Promise<boolean> => {
+      await settle();
+      write('router0');
+      await agree();
+      return first.wire.received.join() === subject;
+    };
+    await eventually(hasSwitched, { what: `changes on ${subject}` });
+    t.true(first.client.counters.hellos > hellos);
+    await eventually(() => (views()[0]?.directed === true) === (max === 9), { what: 'the leader to show it' });
+  }
+  t.is(first.client.counters.resyncs, 1);
+});
+
+test('no request for a part is answered with anything outside that part', async (t) => {
+  const cluster = await clusterFor(t, { controllers: ['n1'] });
+  const from = cluster.source.position;
+  const configs = [1, 2, 3, 4, 5, 6].map(
+    (n) => cluster.put('config', `secret${n}`, undefined, { data: 'x'.repeat(60_000) }).entity.id,
+  );
+  cluster.put('router', 'other', 'other', { configs });
+  cluster.put('router', 'own');
+  const connection = await openConnection({ servers: [cluster.url], name: 'own' });
+  t.teardown(() => connection.close());
+  const ask = async (want: object, subject = subjects.routerPart('own'), router = 'own'): Promise<string> =>
+    (await connection.request(subject, JSON.stringify({ v: 1, router, want }), { timeout: 30_000 })).string();
+  const firstPage = { what: 'model', cursor: null };
+  t.regex(await ask(firstPage), /"entities":\[\{"kind":"router","id":"own"[^[]*\]/);
+  for (const subject of [subjects.routerPart('other'), subjects.routerRequest('other', 'sync')]) {
+    const next = { what: 'model', cursor: JSON.parse(await ask(firstPage, subject, 'other')).cursor };
+    t.regex(await ask(next, subject, 'other'), /secret/);
+    t.regex(await ask(next), /^\{"v":1,"what":"refused"/);
+  }
+  t.regex(await ask({ ...firstPage, scope: 'whole' }), /invalid-request/);
+  t.regex(await ask(firstPage, subjects.routerPart('own'), 'other'), /invalid-request/);
+  t.notRegex(await ask({ what: 'changes', after: from }), /secret|other|refused/);
+});

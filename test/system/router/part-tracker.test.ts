@@ -1,0 +1,131 @@
+/** What the controllers work out for directed routers, compared with the definition of a part. */
+import { isDeepStrictEqual } from 'node:util';
+import test from 'ava';
+import type { Entity } from '../../../messaging/index.js';
+import { Broadcasts } from '../../../messaging/router/broadcasts.js';
+import { digestOfRouter, type PartDelta } from '../../../messaging/schemas/directed.js';
+import { PartLog } from '../../../node/server/routers/directed/part-log.js';
+import { PartTracker } from '../../../node/server/routers/directed/tracker.js';
+import { serviceLimits } from '../../../node/server/routers/limits.js';
+import { partsOf } from '../../support/parts.js';
+import { seededRandom } from '../../support/random.js';
+import { randomChange, routerIds } from './support/random-changes.js';
+import { ModelSource, Replica, sorted } from './support/source.js';
+
+function trackerOf(source: ModelSource) {
+  const model = new Replica(source);
+  const onError = (error: unknown) => {
+    throw error;
+  };
+  const tracker = new PartTracker({ model, onChange() {}, onBuilt() {}, async afterSlice() {}, onError });
+  const catchUp = (): Promise<void> => {
+    model.catchUp();
+    return tracker.catchUp();
+  };
+  return { tracker, catchUp };
+}
+
+const keyOf = ({ kind, id }: Pick<Entity, 'kind' | 'id'>): string => `${kind}/${id}`;
+const inOrder = ({ put, removed }: PartDelta) => ({ put: sorted(put), removed: removed.map(keyOf).sort() });
+const nothing = { put: [], removed: [] };
+
+function deltaBetween(before: readonly Entity[], after: readonly Entity[]) {
+  const put = after.filter((entity) => !before.some((old) => isDeepStrictEqual(old, entity)));
+  return inOrder({ put, removed: before.filter((old) => !after.map(keyOf).includes(keyOf(old))) });
+}
+
+test('each router gets exactly the difference of its part, also from a controller that started later', async (t) => {
+  for (let seed = 1; seed <= 12; seed += 1) {
+    const [source, random] = [new ModelSource(), seededRandom(seed)];
+    const [early, late] = [trackerOf(source), trackerOf(source)];
+    await early.catchUp();
+    const past = Array.from({ length: 150 }, () => {
+      const before = partsOf(source.entities.values());
+      return { before, index: randomChange(source, random).position.index, after: partsOf(source.entities.values()) };
+    });
+    await Promise.all([early.catchUp(), late.catchUp()]);
+    for (const router of routerIds) {
+      const expected = past
+        .map(({ before, index, after }) => ({ index, delta: deltaBetween(before(router), after(router)) }))
+        .filter(({ delta }) => !isDeepStrictEqual(delta, nothing))
+        .map((each, place, all) => ({ ...each, previousIndex: all[place - 1]?.index ?? 0 }));
+      for (const { tracker } of [early, late]) {
+        const found = [...(tracker.log?.after(router, 0) ?? [])].map(
+          ({ step: { position, delta }, previousIndex }) => ({
+            index: position.index,
+            delta: delta && inOrder(delta),
+            previousIndex,
+          }),
+        );
+        t.true(isDeepStrictEqual(found, expected), `seed ${seed}, ${router}`);
+      }
+    }
+  }
+});
+
+test('after a restore, a router learns of no entity that is in neither its old part nor its new one', async (t) => {
+  for (let seed = 1; seed <= 40; seed += 1) {
+    const [source, random] = [new ModelSource(), seededRandom(seed)];
+    const { tracker, catchUp } = trackerOf(source);
+    const change = (): readonly Entity[] => {
+      for (let count = 0; count < 50; count += 1) randomChange(source, random);
+      return [...source.entities.values()];
+    };
+    const [backup, last, from] = [change(), change(), source.position];
+    await catchUp();
+    source.begin({ timeline: { id: 'second', epoch: 2 }, entities: backup, keepsDifference: true });
+    await catchUp();
+    for (const router of routerIds) {
+      const delta = tracker.restoredPartOf(router, from);
+      t.deepEqual(delta && inOrder(delta), deltaBetween(partsOf(last)(router), partsOf(backup)(router)), `${seed}`);
+    }
+  }
+});
+
+test('a router fetches its part if too much enters it, or a version that the controller no longer has', async (t) => {
+  const source = new ModelSource(undefined, undefined, 3);
+  for (let count = 0; count <= serviceLimits.deltaEntitiesMax; count += 1) source.put('service', `s${count}`);
+  const { index } = source.put('config', 'c').position;
+  source.put('router', 'r', 'r', { configs: ['c'] });
+  source.put('config', 'c');
+  source.put('policy', 'p', 'p', { routerRoles: ['#all'], serviceRoles: ['#all'] });
+  const { tracker, catchUp } = trackerOf(source);
+  await catchUp();
+  t.is(tracker.log?.floorOf('r'), index);
+  t.deepEqual(
+    [...(tracker.log?.after('r', index) ?? [])].map(({ step }) => step.delta === null),
+    [true, false, true],
+  );
+});
+
+const at = (index: number) => ({ ...new ModelSource().position, index });
+
+test('the log drops old steps, and still knows that an idle router has missed nothing', (t) => {
+  const log = new PartLog(at(0), 10_000);
+  for (let index = 1; index <= 100; index += 1) {
+    log.add({ position: at(index), modelPreviousIndex: index - 1, delta: nothing }, [index === 2 ? 'idle' : 'busy']);
+    log.advance(at(index), 500);
+  }
+  t.true([...log.after('busy', 0)].length <= 10);
+  t.deepEqual(
+    [log.reach('idle', at(2)), log.reach('idle', at(1)), log.reach('busy', at(99))],
+    [at(100), at(1), at(99)],
+  );
+  const only = (index: number) => ({ first: at(index), last: at(index), indexes: new Set([index]) });
+  t.deepEqual(
+    [2, 3, 101].map((index) => log.isUntouched('idle', only(index))),
+    [false, true, false],
+  );
+});
+
+test('a router applies broadcasts only after the first one of its connection, and not if it is excepted', (t) => {
+  const broadcasts = new Broadcasts('r');
+  const take = (index: number, except: string[] = []) =>
+    broadcasts.take({
+      v: 1,
+      position: at(index),
+      except,
+      change: { position: at(index), previousIndex: 3, ...nothing },
+    });
+  t.deepEqual([take(7)?.previousIndex, take(9)?.previousIndex, take(11, [digestOfRouter('r')])], [7, 7, null]);
+});
