@@ -8,15 +8,19 @@
  * - whether any router misses an event while a nats-server and a leader are killed, the model is restored, and the
  *   cluster is rolled back and migrated
  *
+ * Directed, whole-model and released routers run together. After each fault, every router is compared with its part of
+ * the model, entity by entity.
+ *
  * The routers are real router clients, thousands per process, each with its own NATS connection. They share the machine
  * with the controllers and use most of its CPU time. Each figure is therefore printed with the routers' CPU time and
  * the machine's load before the measurement.
  */
 import { loadavg } from 'node:os';
 import type { EntityDraft, OperationView } from '../../messaging/index.js';
+import { olderBuildOf } from '../project/released/older-build.js';
 import { startCluster, type TestCluster } from '../support/cluster.js';
 import { CountedLoad, differences, inJournal, servingNode } from '../support/counted-load.js';
-import { createFleet, type Fleet, fleetRouterId, machineMs } from '../support/fleet.js';
+import { createFleet, type Fleet, type FleetMix, fleetRouterId, machineMs } from '../support/fleet.js';
 import { readOptions } from '../support/options.js';
 import { runQuorate } from '../support/process.js';
 import { eventually } from '../support/wait.js';
@@ -42,6 +46,14 @@ const given = readOptions(
       default: 'own',
       describe: '`own`: each follows its part of the model; `whole`: all of it',
     },
+    whole: {
+      type: 'string',
+      number: 'any',
+      default: '10',
+      describe: 'of the routers hold the whole model in any case',
+    },
+    released: { type: 'string', number: 'any', default: '10', describe: 'of the routers run the client of a release' },
+    release: { type: 'string', default: 'f709e193', describe: 'the commit of that release, which is built once' },
     entities: { type: 'string', number: 'whole', default: '50', describe: 'of the model, beside those of the routers' },
     rounds: { type: 'string', number: 'whole', default: '20', describe: 'events one at a time, for the latency' },
     'idle-seconds': { type: 'string', number: 'any', default: '15', describe: 'in which nothing happens' },
@@ -183,6 +195,30 @@ async function createModel(cluster: TestCluster): Promise<void> {
   await cluster.settles(patienceMs);
 }
 
+/** The first routers hold the whole model, and the last ones run the released client. */
+function mixOf(): FleetMix {
+  const ids = Array.from({ length: routers }, (_, index) => fleetRouterId(index));
+  const released = ids.toReversed().slice(0, Number(given.released));
+  const releasedDist = released.length === 0 ? '' : olderBuildOf(given.release);
+  return { whole: ids.slice(0, Number(given.whole)), released, releasedDist };
+}
+
+let moves = 0;
+
+/** Moves a service of each group to another group, so that entities enter and leave the routers' parts. */
+async function moveServices({ api }: TestCluster): Promise<void> {
+  const groups = given.scope === 'whole' ? 0 : Math.ceil(routers / groupSize);
+  moves += 1;
+  for (let group = 0; group < groups; group += 1) {
+    const patch = { spec: { roleAttributes: [`group-${(group + moves) % groups}`] } };
+    await api.request(
+      'model.update',
+      { kind: 'service', id: `group-${group}-service-0`, patch },
+      { timeoutMs: patienceMs },
+    );
+  }
+}
+
 async function fanOut({ cluster, fleet }: Bench): Promise<Figures> {
   const lateMs: number[] = [];
   const committedMs: number[] = [];
@@ -312,17 +348,20 @@ async function through(
   await measured(what, bench, async () => {
     load.start();
     await load.progress(someEvents);
+    await moveServices(cluster);
     const figures = await fault(bench);
     await load.progress(someEvents);
     await load.stop();
     const report = await fleet.reaches(load.lastIndex, patienceMs, load.timeline);
-    const wrong = await differences(cluster, report);
+    const model = await cluster.modelOf(await servingNode(cluster, patienceMs));
+    const wrong = [...(await differences(cluster, report)), ...(await fleet.differences(model))];
     if (wrong.length > 0) throw new Error(`${what}: ${wrong.join('; ')}`);
     const { counters, quietMs } = report;
     return {
       ...figures,
       'no write was acknowledged for': `${Math.round(load.gapMs())} ms`,
       'no event came for': `${quietMs} ms`,
+      'compared entity by entity': `each router holds its part of ${model.length} entities`,
       'counted at both ends': `each of ${routers} routers got what the journal holds, once, in order; refused as old ${counters['staleEvents']}`,
     };
   });
@@ -380,9 +419,11 @@ async function faults({ cluster, fleet }: Bench, perSecondMax: number): Promise<
 async function main(): Promise<void> {
   const scope = given.scope === 'whole' ? 'whole' : 'own';
   const env = given['leader-flags'] === '' ? undefined : { NODE_OPTIONS: given['leader-flags'] };
+  const mix = mixOf();
   const began = performance.now();
   const cluster = await startCluster({ controllers: 3, env });
   say(`${routers} routers (${scope}) in ${given.processes} processes, ${modelDrafts().length} entities, 3 controllers`);
+  say(`${mix.whole.length} of them hold the whole model, and ${mix.released.length} run ${given.release}`);
   await createModel(cluster);
   const offline = new Map<string, string[]>();
   cluster.api.watchEvents((event) => {
@@ -394,6 +435,7 @@ async function main(): Promise<void> {
     servers: [cluster.natsUrl],
     routers,
     scope,
+    mix,
     processes: Number(given.processes),
     execArgv: given['router-flags'].split(' '),
     onProgress: (what, { connected, live, lowestIndex }) =>

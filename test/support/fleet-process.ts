@@ -3,13 +3,16 @@
  * For each router, the process counts the changes tagged `count: N`, each of which must arrive exactly once.
  */
 import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
 import { entitiesSha256 } from '../../messaging/entity-hash.js';
-import type { Position, RouterChange } from '../../messaging/index.js';
+import type { Entity, Position, RouterChange } from '../../messaging/index.js';
 import { connectRouter, type RouterClient } from '../../messaging/router/client.js';
 import { type Counted, distinct, type FleetOrder, type FleetReport, type FleetSettings } from './fleet.js';
+import { differenceOf, partsOf } from './parts.js';
 
 interface Watched {
   readonly client: RouterClient;
+  readonly scope: FleetSettings['scope'];
   /** Count since the whole model was last fetched. */
   counted: Counted;
   last: Position | null;
@@ -63,14 +66,19 @@ function onChange(watched: Watched, { type, entity, position, source }: RouterCh
 }
 
 async function start(settings: FleetSettings, ids: readonly string[]): Promise<void> {
+  const { mix } = settings;
+  const released: typeof connectRouter = mix?.released.length
+    ? (await import(pathToFileURL(join(mix.releasedDist, 'messaging', 'index.js')).href)).connectRouter
+    : connectRouter;
+  const scopeOf = (id: string) => (mix?.whole.includes(id) ? 'whole' : settings.scope);
   const begun = await Promise.all(
     ids.map((id) =>
-      connectRouter({
+      (mix?.released.includes(id) ? released : connectRouter)({
         cluster: settings.cluster,
         id,
         servers: settings.servers,
         dataDirectory: join(settings.directory, id),
-        scope: settings.scope,
+        scope: scopeOf(id),
         version: 'simulated',
         // Saving is too expensive here: real routers each have their own CPU and disk, but these share one machine.
         saveModel: false,
@@ -79,7 +87,14 @@ async function start(settings: FleetSettings, ids: readonly string[]): Promise<v
   );
   for (const client of begun) {
     const counted = { count: 0, sum: 0, after: 0 };
-    const watched: Watched = { client, counted, last: null, changedAt: performance.now(), quietMs: 0 };
+    const watched: Watched = {
+      client,
+      scope: scopeOf(client.id),
+      counted,
+      last: null,
+      changedAt: performance.now(),
+      quietMs: 0,
+    };
     routers.push(watched);
     client.on('change', (change) => onChange(watched, change));
     if (settings.reports) client.onApply(() => {});
@@ -126,6 +141,14 @@ function modelHashes(): readonly string[] {
   return [...new Set(routers.map(hashOf))];
 }
 
+function differences(model: readonly Entity[]): readonly string[] {
+  const partOf = partsOf(model);
+  return routers.flatMap(({ client, scope }) => {
+    const difference = differenceOf(client.model, scope === 'own' ? partOf(client.id) : model);
+    return difference === undefined ? [] : [`${client.id} ${difference}`];
+  });
+}
+
 async function obey(order: FleetOrder): Promise<unknown> {
   switch (order.order) {
     case 'start':
@@ -140,6 +163,8 @@ async function obey(order: FleetOrder): Promise<unknown> {
       return routers.map(({ quietMs }) => quietMs);
     case 'hashes':
       return modelHashes();
+    case 'differences':
+      return differences(order.model);
     case 'arrivals': {
       const taken = arrivals.get(order.id) ?? [];
       if (order.forget) arrivals.delete(order.id);

@@ -1,11 +1,22 @@
 /** Controls thousands of router clients in a few processes, and reports their combined state. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
+import type { Entity } from '../../messaging/index.js';
 import { endWithUs, hasEnded } from './children.js';
 import { memoryDirectory } from './temporary-directory.js';
 import { eventually } from './wait.js';
 
+/** Routers that differ from the rest of a fleet. */
+export interface FleetMix {
+  /** Ids of the routers that hold the whole model. */
+  readonly whole: readonly string[];
+  /** Ids of the routers that run the client of the build in the folder `releasedDist`. */
+  readonly released: readonly string[];
+  readonly releasedDist: string;
+}
+
 export interface FleetSettings {
+  readonly mix: FleetMix | undefined;
   readonly cluster: string;
   readonly servers: readonly string[];
   readonly scope: 'whole' | 'own';
@@ -20,6 +31,7 @@ export type FleetOrder =
   | { readonly order: 'mark' }
   | { readonly order: 'pauses' }
   | { readonly order: 'hashes' }
+  | { readonly order: 'differences'; readonly model: readonly Entity[] }
   | { readonly order: 'arrivals'; readonly id: string; readonly forget: boolean }
   | { readonly order: 'end' };
 
@@ -68,6 +80,7 @@ export interface FleetOptions {
   readonly reports?: boolean;
   /** The type of config that the routers take through `onConfig`. They apply it immediately, and are healthy. */
   readonly configType?: string;
+  readonly mix?: FleetMix | undefined;
   /** Prefix of the routers' ids, followed by a number; default `router`. */
   readonly prefix?: string;
   /** Arguments for Node in the routers' processes. */
@@ -93,6 +106,8 @@ export interface Fleet {
    * hash.
    */
   modelHashes(): Promise<readonly string[]>;
+  /** Compares each router with its part of this model, entity by entity, and describes those that differ. */
+  differences(model: readonly Entity[]): Promise<readonly string[]>;
   /** When each router received the entity (`timed-…`), in milliseconds of {@link machineMs}. Waits until all have. */
   arrivals(id: string, timeoutMs: number): Promise<readonly number[]>;
   end(): Promise<void>;
@@ -127,7 +142,15 @@ class ForkedFleet implements Fleet {
     this.scope = scope;
     // Keep the routers' files in memory: real routers have their own disks, but here thousands would slow down the controllers'
     // disk.
-    this.#settings = { cluster, servers, scope, reports, configType, directory: memoryDirectory('fleet') };
+    this.#settings = {
+      cluster,
+      servers,
+      scope,
+      reports,
+      configType,
+      mix: options.mix,
+      directory: memoryDirectory('fleet'),
+    };
     this.#children = Array.from({ length: options.processes ?? 1 }, () => new Child(options.execArgv ?? []));
   }
 
@@ -165,6 +188,12 @@ class ForkedFleet implements Fleet {
   async modelHashes(): Promise<readonly string[]> {
     const all = await Promise.all(this.#children.map((child) => child.ask<string[]>({ order: 'hashes' })));
     return [...new Set(all.flat())];
+  }
+
+  async differences(model: readonly Entity[]): Promise<readonly string[]> {
+    return (
+      await Promise.all(this.#children.map((child) => child.ask<string[]>({ order: 'differences', model })))
+    ).flat();
   }
 
   async arrivals(id: string, timeoutMs: number): Promise<readonly number[]> {
