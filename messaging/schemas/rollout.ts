@@ -150,10 +150,14 @@ export const rolloutSchema = z.object({
   unhealthy: unhealthyRoutersSchema.optional(),
   /** True if the change concerns routers, and none of them is online. */
   unconfirmed: z.boolean().optional(),
+  /** The ids that `list` asked for. Absent if they exceed 256 KiB, or if the leader is older than 0.4.0. */
+  listed: z.array(z.string()).optional(),
 });
 export type Rollout = z.infer<typeof rolloutSchema>;
 
 export const rolloutParamsSchema = z.object({
+  /** Asks for the ids of all routers that are online, or that the change does not concern. */
+  list: z.enum(['online', 'unconcerned']).optional(),
   /** Position of a change, by default the newest one. The other changes of the same command are included. */
   position: positionSchema.optional(),
   /** If true, also counts rejections that the command at `position` did not cause. */

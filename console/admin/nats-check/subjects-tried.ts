@@ -5,6 +5,7 @@
  * as not tested.
  */
 import { type Permissions, type Principal, permissionsOf } from '../../../messaging/nats/permissions.js';
+import { subjectsOf } from '../../../messaging/subjects.js';
 import type { Role } from './facts.js';
 
 export interface Tried {
@@ -29,7 +30,9 @@ export function principalOf(role: Role, name: string): Principal {
 
 export function subjectsTriedOf(role: Role, cluster: string, name: string): Tried {
   const needed = permissionsOf(cluster, principalOf(role, name));
-  return { ...publishingTried(needed), subscribe: needed.subscribe.map(subscriptionOf) };
+  // A router works without the broadcasts, which the permissions of earlier releases do not allow.
+  const subscribed = needed.subscribe.filter((each) => each !== subjectsOf(cluster).routerBroadcast());
+  return { ...publishingTried(needed), subscribe: subscribed.map(subscriptionOf) };
 }
 
 function publishingTried({ publish }: Permissions): Pick<Tried, 'publish' | 'notTried'> {

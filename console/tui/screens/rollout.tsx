@@ -126,11 +126,15 @@ function barSpans(rollout: Rollout, width: number): Spans {
 function countSpans(rollout: Rollout, spoken: boolean): Spans {
   const counts = countsOf(rollout);
   const present = fills.filter(([state]) => counts[state] > 0);
-  if (present.length === 0) return [{ text: ' There are no routers.', tone: 'dim' }];
-  return present.map(([state, fill]) => ({
+  const { unconcerned } = rollout.counts;
+  if (present.length === 0 && unconcerned === undefined) return [{ text: ' There are no routers.', tone: 'dim' }];
+  const spans = present.map(([state, fill]) => ({
     text: ` ${spoken ? '' : `${fill} `}${formatCount(counts[state])} ${state} `,
     tone: rolloutLevels[state],
   }));
+  return unconcerned === undefined
+    ? spans
+    : [...spans, { text: ` ${formatCount(unconcerned)} not concerned`, tone: 'dim' }];
 }
 
 function countsOf({ counts }: Rollout): Readonly<Record<RolloutState, number>> {

@@ -15,7 +15,7 @@ import {
 } from '../../../messaging/schemas/rollout.js';
 import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import type { ModelStore } from '../../model/index.js';
-import { type Progress, type RouterReports, readerOf } from '../routers/index.js';
+import { type Progress, type RouterReports, readerOf, serviceLimits } from '../routers/index.js';
 import { listRemedy, metaOf } from './past-changes.js';
 import { described, type LastChange, lastChangeOf, listRejections } from './rejections.js';
 import { Command, stateAt, type Verdict } from './rollout-command.js';
@@ -81,6 +81,7 @@ export class Rollouts {
       offline: offline.slice(0, rolloutListedMax),
       ...(params.lost && { lost: lost.slice(0, rolloutListedMax) }),
       ...(unhealthy && { unhealthy }),
+      ...(params.list && listOf(params.list === 'online' ? online.map(({ id }) => id) : [...unconcerned])),
       ...(areAllOffline(command, offline, routers.length + absent.length) && { unconfirmed: true }),
     };
   }
@@ -177,6 +178,10 @@ function areAllOffline(command: Command | null, offline: readonly string[], tota
   if (offline.length === total) return true;
   const concerned = command?.concerned();
   return concerned != null && concerned.size > 0 && offline.filter((id) => concerned.has(id)).length === concerned.size;
+}
+
+function listOf(listed: string[]): Pick<Rollout, 'listed'> {
+  return JSON.stringify(listed).length <= serviceLimits.replyBytesMax ? { listed } : {};
 }
 
 function certaintyOf({ final }: { readonly final: boolean | undefined }): number {

@@ -15,6 +15,12 @@ import {
   undoStepSchema,
 } from '../../../messaging/schemas/changes.js';
 import {
+  broadcastSchema,
+  partChangeSchema,
+  partMessageSchema,
+  partReplySchema,
+} from '../../../messaging/schemas/directed.js';
+import {
   alertEventSchema,
   clusterEventSchema,
   clusterEventTypes,
@@ -70,6 +76,7 @@ const named = {
   entityDraftSchema: { title: 'Entity draft', schema: entityDraftSchema },
   entityPatchSchema: { title: 'Entity patch', schema: entityPatchSchema },
   modelChangeSchema: { title: 'Model change', schema: modelChangeSchema },
+  partChangeSchema: { title: 'Part change', schema: partChangeSchema },
   pastChangeSchema: { title: 'Past change', schema: pastChangeSchema },
   changeCountSchema: { title: 'Change count', schema: changeCountSchema },
   undoPlanSchema: { title: 'Undo plan', schema: undoPlanSchema },
@@ -104,6 +111,9 @@ const messages = {
   syncReplySchema,
   routerAlertSchema,
   routerAlertReplySchema,
+  partMessageSchema,
+  broadcastSchema,
+  partReplySchema,
   routerDirectSchema,
   clusterEventSchema,
   routerEventSchema,

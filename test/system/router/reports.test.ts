@@ -169,6 +169,17 @@ test.serial('a policy that brings a bad entity into the part of a router is reje
   t.regex((await wait(position)).printed, /1 rejected \(a: port 22 is in use\)/);
 });
 
+test.serial('a directed router that a change does not concern is neither awaited nor counted as applied', async (t) => {
+  for (const id of ['near', 'far']) await api.request('model.create', { kind: 'router', id, name: id });
+  await startRouter(t, 'near', () => {}, 'own');
+  await startRouter(t, 'far', () => new Promise(() => {}), 'own');
+  const position = await update('router', 'near', { tags: { site: 'berlin' } });
+  t.regex((await wait(position)).printed, /^ {2}1 applied, (.* offline .*, )?\d not concerned$/m);
+  const { listed } = await api.request('routers.rollout', { position, list: 'unconcerned' });
+  t.deepEqual([listed?.includes('far'), listed?.includes('near')], [true, false]);
+  for (const id of ['near', 'far']) await api.request('model.delete', { kind: 'router', id });
+});
+
 const update = async (kind: string, id: string, patch: EntityPatch): Promise<Position> =>
   (await api.request('model.update', { kind, id, patch })).position;
 
@@ -178,7 +189,7 @@ const olderLeader: typeof api = {
   async request(verb, params, options) {
     const answer = await api.request(
       verb,
-      verb === 'routers.rollout' ? { ...params, lost: undefined } : params,
+      verb === 'routers.rollout' ? { ...params, lost: undefined, list: undefined } : params,
       options,
     );
     return JSON.parse(JSON.stringify(answer, (key, value) => (key === 'final' ? undefined : value)));

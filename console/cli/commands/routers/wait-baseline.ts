@@ -17,17 +17,21 @@ const unheardMaxMs = 15_000;
 
 export class Baseline {
   /** The routers that were online, and have not been seen to confirm the change. */
-  readonly #awaited: Map<string, RouterView>;
+  readonly #awaited: Map<string, RouterView | null>;
   readonly #lost = new Map<string, LostRouter['cause']>();
   #unheardSinceMs: number | undefined;
 
-  private constructor(online: readonly RouterView[]) {
-    this.#awaited = new Map(online.map((view) => [view.id, view]));
+  private constructor(online: readonly (readonly [string, RouterView | null])[]) {
+    this.#awaited = new Map(online);
   }
 
-  /** Call this before the write. */
-  static async read(client: ApiClient): Promise<Baseline> {
-    return new Baseline((await allRouters(client)).filter(({ online }) => online));
+  /**
+   * Call this before the write.
+   * @param listed the online routers, if the leader has named them. That saves reading the details of a whole fleet.
+   */
+  static async read(client: ApiClient, listed?: readonly string[]): Promise<Baseline> {
+    if (listed !== undefined) return new Baseline(listed.map((id) => [id, null]));
+    return new Baseline((await allRouters(client)).filter(({ online }) => online).map((view) => [view.id, view]));
   }
 
   /** Adds the lost routers that the leader does not know of. */
@@ -44,7 +48,7 @@ export class Baseline {
       const now = views.get(id);
       if (now === undefined || (!now.online && now.position === null && now.protocolVersion === null)) unheard.push(id);
       else if (now.refused !== null) this.#awaited.delete(id);
-      else if (isOlder && hasRestarted(before, now)) this.#lost.set(id, 'restarted');
+      else if (isOlder && before !== null && hasRestarted(before, now)) this.#lost.set(id, 'restarted');
       else if (hasConfirmed(now, rollout.position)) this.#awaited.delete(id);
       else if (isOlder && !now.online) this.#lost.set(id, 'offline');
     }

@@ -62,13 +62,15 @@ export function isWaiting({ wait, waitTimeoutMs, undoOnReject }: WaitSettings): 
  */
 export async function prepareWait(client: ApiClient, given: WaitSettings): Promise<void> {
   if (!isWaiting(given)) return;
-  await client.request('routers.rollout', { allRejections: true }).catch((error: unknown) => {
-    if (toQuorateError(error).code !== 'unknown-verb') throw error;
-    throw new QuorateError('unknown-verb', 'the leader is too old to report on routers; nothing was changed', {
-      remedy: 'Upgrade the controllers, or repeat the command without waiting for the routers.',
+  const { listed } = await client
+    .request('routers.rollout', { allRejections: true, list: 'online' })
+    .catch((error: unknown) => {
+      if (toQuorateError(error).code !== 'unknown-verb') throw error;
+      throw new QuorateError('unknown-verb', 'the leader is too old to report on routers; nothing was changed', {
+        remedy: 'Upgrade the controllers, or repeat the command without waiting for the routers.',
+      });
     });
-  });
-  baselines.set(client, await Baseline.read(client));
+  baselines.set(client, await Baseline.read(client, listed));
   if (given.requestId === undefined) return;
   // Fail if an earlier run with this request id was undone. The retry would get the first run's answer and find no
   // rejection, because the undo has cleared it.

@@ -25,7 +25,7 @@ export function pollRollout(state: State): Step<State> {
   const shown = rollout.staged?.rollout;
   if (rollout.of === null && (servingStatus(state)?.rollout !== undefined || (shown != null && isUnfinished(shown))))
     return [asking, [pollRequest({ verb: 'rollout.get', params: { details: rollout.staged?.details === undefined } })]];
-  const params = { position: rollout.of ?? undefined, prompt: true };
+  const params = { position: rollout.of ?? undefined, prompt: true, list: 'unconcerned' } as const;
   return [asking, [pollRequest({ verb: 'routers.rollout', params })]];
 }
 

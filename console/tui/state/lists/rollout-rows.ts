@@ -12,7 +12,7 @@ import type { Level } from '../../../presentation/tones.js';
 import type { State } from '../state.js';
 
 /** Only a staged rollout has lost routers, and routers that are `waiting` for their stage. */
-export type RolloutState = keyof Rollout['counts'] | 'waiting';
+export type RolloutState = Exclude<keyof Rollout['counts'], 'unconcerned'> | 'waiting';
 
 /** Routers that need attention come first. */
 const order: readonly RolloutState[] = [
@@ -66,7 +66,9 @@ const neverConnected = { state: 'offline', detail: 'has not connected yet' } as 
 function plainRows(views: readonly RouterView[], rollout: Rollout): readonly RolloutRow[] {
   const listed = new Set(views.map(({ id }) => id));
   const absent = rollout.offline.filter((id) => !listed.has(id));
-  return [...views.map((view) => rowOf(view, rollout)), ...absent.map((id) => ({ id, ...neverConnected }))];
+  const unconcerned = new Set(rollout.listed);
+  const concerned = views.filter(({ id }) => !unconcerned.has(id));
+  return [...concerned.map((view) => rowOf(view, rollout)), ...absent.map((id) => ({ id, ...neverConnected }))];
 }
 
 function stagedRows(

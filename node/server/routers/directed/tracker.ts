@@ -20,7 +20,11 @@ export interface Tracked {
   readonly graph: ModelGraph;
   readonly log: PartLog;
   /** The log of the previous timeline, and the effects of the migration or restore that ended it, if they are known. */
-  readonly earlier?: { readonly log: PartLog; readonly changed: ReadonlySet<Entity>; readonly deltas: ReadonlyMap<string, readonly (Delta | null)[]> };
+  readonly earlier?: {
+    readonly log: PartLog;
+    readonly changed: ReadonlySet<Entity>;
+    readonly deltas: ReadonlyMap<string, readonly (Delta | null)[]>;
+  };
 }
 
 export interface Addressed {
@@ -190,7 +194,11 @@ function* crossOver({ graph, log }: Tracked, { to, changes }: TransitionRecord):
     }
   }
   log.dropThrough(Infinity);
-  return { graph, log: new PartLog(to), earlier: { log, changed: new Set(changes.map(({ entity }) => entity)), deltas: restored } };
+  return {
+    graph,
+    log: new PartLog(to),
+    earlier: { log, changed: new Set(changes.map(({ entity }) => entity)), deltas: restored },
+  };
 }
 
 function isDisabledRouter(entity: Entity | undefined): boolean {
