@@ -75,6 +75,7 @@ export function readerOf(store: ModelStore): RouterModelReader {
         const rows = store.changesBefore({ before, after: store.meta()?.journalStart ?? index, limit: 100 });
         if (rows.length === 0) return;
         for (const row of rows) {
+          if ('trimmed' in row && row.trimmed) return;
           before = row.index;
           yield { entity: row.entity, previousIndex: row.previousIndex, before: contentBefore(row) };
         }

@@ -118,7 +118,7 @@ export class PartTracker {
       const changes = model.changesAfter(log.position.index, limits.trackedSliceChanges);
       if (changes === 'snapshot-required') return false;
       await runInSlices(this.#apply(tracked, changes, hooks));
-      if (changes.length < limits.trackedSliceChanges) log.advance(newest, 0);
+      if (changes.length === 0) log.advance(newest, 0);
       await hooks?.afterSlice(tracked);
       if (log.position.index >= target.index) break;
       await nextTurn();
