@@ -6,6 +6,7 @@
 
 import * as z from 'zod';
 import { byKindAndId, entitiesSha256 } from '../../messaging/entity-hash.js';
+import { historyMarkSchema } from '../../messaging/history-mark.js';
 import { isJsonMap } from '../../messaging/kinds/document.js';
 import { positionSchema } from '../../messaging/position.js';
 import { type Entity, entitySchema } from '../../messaging/schemas/model.js';
@@ -41,6 +42,8 @@ const headSchema = z.object({
    */
   router: z.string().optional(),
   scope: z.string().optional(),
+  /** The last change in a router's saved model. */
+  history: historyMarkSchema.optional(),
 });
 export type ExportHead = z.infer<typeof headSchema> & {
   /** Keys of the file that this version does not read; absent if there are none. */

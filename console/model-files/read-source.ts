@@ -98,21 +98,27 @@ function wantedIn(lists: readonly Iterable<Entity>[]): Iterable<Wanted> {
   };
 }
 
-function wantedOf(entity: Entity): Wanted {
+export function wantedOf(entity: Entity): Wanted {
   const { kind, id, name, tags, spec } = entity;
   return { kind, id, name, tags, spec, entity };
 }
 
+export const beyondParts =
+  'the files of scoped routers cannot contain routers whose file is missing, policies that select none of the given routers, services and identities that no other policy selects, or unused configs and config types';
+
 function sourceOfExport(head: ExportHead, wanted: Iterable<Wanted>): AnySource {
   const { cluster, position, exportedAt, entitiesSha256, router, scope, ignoredKeys = [] } = head;
   const what = router === undefined ? 'an export of' : `router ${router}'s saved model of`;
-  const part = `it contains only the part of the model that concerns ${router}: import the files of the other routers too, and this one again if a policy was refused`;
+  const part = `it contains only the part of the model that concerns ${router}. Give the files of all routers in one command: imported alone, an older file brings back policies and other entities that were deleted since`;
   return {
     title: `${what} the cluster ${cluster} at ${formatPosition(position)}, written at ${exportedAt}`,
     wanted,
     leftOut: [],
     changed: [],
-    notes: [...(scope === 'own' ? [part] : []), ...ignoredKeys.map((key) => `the key "${key}" is ignored`)],
+    notes: [
+      ...(scope === 'own' ? [part, beyondParts] : []),
+      ...ignoredKeys.map((key) => `the key "${key}" is ignored`),
+    ],
     isPart: scope === 'own',
     entitiesSha256,
   };

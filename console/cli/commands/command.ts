@@ -25,6 +25,8 @@ export interface Argument<T> {
   readonly required?: boolean;
   /** Accepts all remaining words. */
   readonly repeatable?: boolean;
+  /** Replaces the generated word in the usage line, which must stay the same once it is released. */
+  readonly usage?: string;
   readonly choices?: readonly string[];
   readonly completes?: Completes;
   /** Parses a string or undefined; for a repeatable argument, an array of strings. */

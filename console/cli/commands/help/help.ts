@@ -72,7 +72,7 @@ export function childrenOf(command: Command, commands: readonly Command[]): read
 export function usageLines(command: Command, commands: readonly Command[]): readonly string[] {
   const line = commandLine(command.path);
   const words = Object.values(command.args).map((each) => {
-    const name = each.repeatable === true ? `${each.placeholder}...` : each.placeholder;
+    const name = each.usage ?? (each.repeatable === true ? `${each.placeholder}...` : each.placeholder);
     return each.required === true ? name : `[${name}]`;
   });
   const lines = command.execute === undefined ? [] : [[line, ...words, '[options]'].join(' ')];

@@ -1,4 +1,5 @@
 /** `quorate import FILE`: imports an export of Quorate or OpenZiti into the model. */
+
 import { statSync } from 'node:fs';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
@@ -7,6 +8,7 @@ import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { closedGate, entityRules } from '../../../model-files/entity-rules.js';
 import { linesOfFile, linesOfText } from '../../../model-files/export-stream.js';
+import { mergeSaved, readSaved } from '../../../model-files/merge-saved.js';
 import {
   entitiesByKind,
   type ImportPlan,
@@ -18,6 +20,7 @@ import {
 import { later, pagesOf } from '../../../model-files/read-model.js';
 import { readSource, streamSource } from '../../../model-files/read-source.js';
 import { type ImportOutcome, runImport } from '../../../model-files/run-import.js';
+import type { SavedModel } from '../../../model-files/saved-order.js';
 import {
   type Remark,
   type AnySource as Source,
@@ -31,7 +34,7 @@ import { anyText, choice } from '../../config/setting.js';
 import { confirm, namedInScript, refuseUnnamed, refuseWrongName } from '../../output/confirm.js';
 import type { Output } from '../../output/output.js';
 import { ProgressLine } from '../../output/progress.js';
-import { always, argument, type CommandContext, defineCommand, inTarget } from '../command.js';
+import { always, argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
 import { nameOfGiven, readGiven } from '../given-file.js';
 import { prepareWait, type WaitSettings, waitForRouters, waitSettings } from '../routers/wait.js';
 import { withSession } from '../session.js';
@@ -41,15 +44,17 @@ export const importCommand = defineCommand({
   path: ['import'],
   summary: 'Import entities from an export of Quorate or OpenZiti, a spreadsheet (CSV), or the saved model of a router',
   description:
-    'First shows what will be imported, what exists already, and what is left out and why. Nothing that exists is overwritten. Entities from `quorate export` keep their ids, versions and times, and the result is verified. From `ziti ops export`, it imports identities, edge routers, services, policies, configs and config types. From a table (CSV), it imports the columns that the header names; --dry-run shows how each column was interpreted. If an import is interrupted, run it again to continue. Nothing is written unless the whole file is valid. Exit code 1 if the model refused something.',
+    'First shows what will be imported, what exists already, and what is left out and why. Nothing that exists is overwritten. Entities from `quorate export` keep their ids, versions and times, and the result is verified. From `ziti ops export`, it imports identities, edge routers, services, policies, configs and config types. From a table (CSV), it imports the columns that the header names; --dry-run shows how each column was interpreted. The saved models of several routers are merged, and the newest position decides. If an import is interrupted, run it again to continue. Nothing is written unless the whole file is valid. Exit code 1 if the model refused something.',
   changes: always,
   args: {
-    file: argument({
+    files: argument({
       placeholder: 'FILE',
       required: true,
+      repeatable: true,
+      usage: 'FILE',
       completes: 'file',
-      describe: 'JSON, YAML or CSV; - is standard input',
-      schema: anyText,
+      describe: 'JSON, YAML or CSV; - is standard input. Several saved models of routers may be given',
+      schema: anyText.array(),
     }),
   },
   settings: {
@@ -77,11 +82,13 @@ export const importCommand = defineCommand({
       line: 'quorate export -f model.json && quorate import model.json --cluster two',
     },
     { comment: 'Routers from a spreadsheet', line: 'quorate import routers.csv --kind router --dry-run' },
+    { comment: 'From the saved models of two routers', line: 'quorate import a/model.json b/model.json --dry-run' },
     { comment: 'In a script: what was left out', line: "quorate import ziti.yaml --yes --json | jq '.leftOut[]'" },
   ],
   async run(context, given) {
-    const where = nameOfGiven(given.file);
-    const file = await readFile(given.file, given.kind);
+    const [first = '', ...others] = given.files;
+    const where = others.length === 0 ? nameOfGiven(first) : 'the merged files';
+    const file = await (others.length === 0 ? readFile(first, given.kind) : readFiles(given.files, given.kind));
     return withSession(context, given, async ({ client, connection }) => {
       const { out, signal } = context;
       const leader = await client.request('status.get', {}, { node: 'leader', signal });
@@ -116,6 +123,8 @@ export const importCommand = defineCommand({
   },
 });
 
+const unreadable = { code: 'import-invalid', remedy: 'Correct the path; - reads standard input.' } as const;
+
 /**
  * Reads the file to import. An export in a regular file is streamed. Other files, and input from a pipe, are first read
  * into memory completely.
@@ -125,10 +134,17 @@ async function readFile(file: string, kind: string | undefined): Promise<Source>
   const isFile = file !== '-' && isRegularFile(file);
   const streamed = isFile && kind === undefined ? streamSource(linesOfFile(file), where) : null;
   if (streamed !== null) return streamed;
-  const text = await readGiven(file, { code: 'import-invalid', remedy: 'Correct the path; - reads standard input.' });
+  const text = await readGiven(file, unreadable);
   return (
     (isFile || kind !== undefined ? null : streamSource(linesOfText(text), where)) ?? readSource(text, where, kind)
   );
+}
+
+async function readFiles(files: readonly string[], kind: string | undefined): Promise<Source> {
+  if (kind !== undefined) throw usageError('--kind is for a single table (CSV)', 'Import tables one at a time.');
+  const saved: SavedModel[] = [];
+  for (const file of new Set(files)) saved.push(readSaved(await readGiven(file, unreadable), nameOfGiven(file)));
+  return mergeSaved(saved);
 }
 
 /** Drops the configs that the cluster cannot take yet, or that a table only seems to name. */
