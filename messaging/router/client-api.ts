@@ -62,9 +62,9 @@ export type RouterEvents = {
 
 export type RouterCounters = Readonly<Record<RouterCounter | 'handlerErrors', number>>;
 
-/** A model that was read from disk, and that no controller has confirmed yet. */
+/** A model that may be outdated, because it was read from disk or the controllers have stopped answering. */
 export interface StaleModel {
-  /** When the router was last live with this model, in milliseconds since 1970. */
+  /** When a controller last confirmed this model, in milliseconds since 1970. */
   readonly liveAt: number;
   readonly ageMs: number;
 }
@@ -72,7 +72,7 @@ export interface StaleModel {
 export interface RouterClient {
   readonly id: string;
   readonly model: ModelView;
-  /** Set if the router started with its saved model and has not been live since; otherwise null. */
+  /** Set if the router started with its saved model or lost contact, and has not been live since; otherwise null. */
   readonly stale: StaleModel | null;
   /** The last valid list of controllers; null until the router has one. */
   readonly endpoints: EndpointList | null;

@@ -24,6 +24,7 @@ import { ChangeQueue } from './change-queue.js';
 import type { RouterClient, RouterCounters, RouterEvents, RouterLog, RouterOptions, StaleModel } from './client-api.js';
 import { type RouterClock, realClock } from './clock.js';
 import type { ConfigHandler } from './config-handler.js';
+import { ContactWatch } from './contact.js';
 import { EndpointFileWriter, type EndpointFinding, endpointFileName, readEndpointFile } from './endpoint-file.js';
 import { routerLimits as limits } from './limits.js';
 import { RouterLink } from './link.js';
@@ -31,6 +32,7 @@ import type { RouterLogCodeName } from './log-codes.js';
 import { type ModelFinding, readModelFile } from './model-file.js';
 import { ModelSaver } from './model-saver.js';
 import { type ModelView, type RouterChange, RouterModel } from './model-view.js';
+import { type Origin, readOrigin } from './origin.js';
 import { partOf } from './part.js';
 import { copyingView, copyOf, copyOfChange } from './program-copies.js';
 import { Reporter } from './reporter.js';
@@ -70,8 +72,9 @@ export async function connectRouterWith(open: typeof openConnection, options: Ro
   const list = endpoints.found === 'list' ? endpoints.list : null;
   const now = (options.clock ?? realClock).wallMs();
   const saved = options.saveModel === false ? null : await readModelFile({ ...diskOptionsOf(options), list, now });
+  const origin = list === null ? await readOrigin(options.dataDirectory, options.cluster) : null;
   const client = new NatsRouterClient(options, path, open, saved);
-  client.begin(endpoints, saved);
+  client.begin(endpoints, saved, origin);
   return client;
 }
 
@@ -115,8 +118,10 @@ class NatsRouterClient implements RouterClient {
   readonly #file: EndpointFileWriter;
   readonly #saver: ModelSaver | null;
   readonly #reporter: Reporter;
-  /** While the router uses the model from disk, the time when it was last live with that model; otherwise null. */
-  #staleSince: number | null = null;
+  readonly #contact: ContactWatch;
+  /** When a controller last confirmed the model, in milliseconds since 1970. */
+  #liveAt: number | null = null;
+  #isStale = true;
   #state: RouterState;
   #closing: Promise<void> | null = null;
 
@@ -152,6 +157,11 @@ class NatsRouterClient implements RouterClient {
       raise: (alarm: NewAlarm) => this.#raise(alarm),
     };
     this.#saver = saved && new ModelSaver({ ...disk, finding: saved });
+    this.#contact = new ContactWatch({
+      ...disk,
+      onQuiet: () => this.#dispatch({ input: 'quiet' }),
+      onSilent: (silentMs) => this.#onSilent(silentMs),
+    });
     this.#reporter = new Reporter({
       ...disk,
       log: this.#log,
@@ -161,6 +171,26 @@ class NatsRouterClient implements RouterClient {
       probe: () => this.#link.probe(this.#model.position),
       sendHeartbeat: () => this.#dispatch({ input: 'timer', timer: 'heartbeat' }),
     });
+  }
+
+  #onSilent(silentMs: number): void {
+    this.#isStale = true;
+    if (this.#state.connected && this.phase !== 'refused')
+      this.#log('warn', 'no controller answers; the model may be outdated', {
+        code: 'router.controllers.silent' satisfies RouterLogCodeName,
+        silentMs: Math.round(silentMs),
+      });
+    this.#dispatch({ input: 'silent' });
+  }
+
+  /** An accepted hello and an advance of the model both prove contact with the router's own cluster. */
+  #noteContact(before: RouterState): void {
+    const { session, follow } = this.#state;
+    if (session === null || (session === before.session && follow.held === before.follow.held)) return;
+    this.#contact.heard();
+    if (this.phase !== 'live') return;
+    this.#liveAt = this.#clock.wallMs();
+    this.#saver?.confirmed(this.#liveAt);
   }
 
   #raise(alarm: NewAlarm): void {
@@ -217,7 +247,7 @@ class NatsRouterClient implements RouterClient {
   }
 
   get stale(): StaleModel | null {
-    const liveAt = this.#staleSince;
+    const liveAt = this.#isStale ? this.#liveAt : null;
     return liveAt === null ? null : { liveAt, ageMs: Math.max(0, this.#clock.wallMs() - liveAt) };
   }
 
@@ -238,15 +268,16 @@ class NatsRouterClient implements RouterClient {
     return { ...this.#counters };
   }
 
-  begin(finding: EndpointFinding, saved: ModelFinding | null): void {
+  begin(finding: EndpointFinding, saved: ModelFinding | null, origin: Origin | null): void {
     const effects = [...this.#reduce({ input: 'start', finding })];
+    if (origin !== null) this.#reduce({ input: 'origin-read', origin });
     let created: readonly RouterChange[] = [];
     if (saved?.found === 'model') {
       const { entities, position, liveAt } = saved.copy;
       const part = this.#state.settings.scope === 'own' ? partOf(this.id, entities) : null;
       effects.push(...this.#reduce({ input: 'model-read', position, part }));
       created = this.#model.replace(entities, position, part);
-      this.#staleSince = liveAt;
+      this.#liveAt = liveAt;
       this.#log('info', 'started with the saved model', { entities: entities.length, ageMs: this.stale?.ageMs });
     } else if (saved !== null && saved.found !== 'missing') {
       const message = `the saved model is ignored: ${saved.sentence}`;
@@ -331,6 +362,7 @@ class NatsRouterClient implements RouterClient {
     for (const cancel of this.#timers.values()) cancel();
     this.#timers.clear();
     this.#authority.stop();
+    this.#contact.close();
     for (const reject of this.#waitingForLive) reject(closedError());
     // Start saving first, because closing the connection to a hung server takes long.
     const saving = Promise.all([this.#reporter.close(), this.#saver?.close()]);
@@ -342,10 +374,12 @@ class NatsRouterClient implements RouterClient {
   #dispatch(input: RouterInput | DiskInput): void {
     if (this.#closing !== null) return;
     const before = this.#model.position;
+    const stateBefore = this.#state;
     const effects = this.#reduce(input);
     const { held } = this.#state.follow;
     const isNewTimeline = held !== null && held.timeline.id !== before?.timeline.id;
     if (isNewTimeline) this.#saver?.leavesTimeline();
+    this.#noteContact(stateBefore);
     for (const effect of effects) this.#perform(effect);
     const { position } = this.#model;
     if (position === null || position === before || this.#closing !== null) return;
@@ -354,7 +388,7 @@ class NatsRouterClient implements RouterClient {
   }
 
   #saveSoon(): void {
-    if (this.#closing === null) this.#saver?.changed(this.#state.endpoints?.clusterId ?? null);
+    if (this.#closing === null) this.#saver?.changed((this.#state.endpoints ?? this.#state.origin)?.clusterId ?? null);
   }
 
   #reduce(input: RouterInput | DiskInput): readonly RouterEffect[] {
@@ -419,7 +453,7 @@ class NatsRouterClient implements RouterClient {
       case 'phase':
         this.#saver?.setLive(effect.phase === 'live');
         if (effect.phase === 'live') {
-          this.#staleSince = null;
+          this.#isStale = false;
           this.#reporter.hurry();
         }
         this.#reporter.phaseChanged();
@@ -473,7 +507,7 @@ class NatsRouterClient implements RouterClient {
     const body: SyncRequest = {
       v: protocolVersion,
       router: this.id,
-      clusterId: this.#state.endpoints?.clusterId,
+      clusterId: (this.#state.endpoints ?? this.#state.origin)?.clusterId,
       want,
     };
     const reply = await this.#link.request(

@@ -2,11 +2,13 @@
  * Decides which lists of controllers a router accepts, so that no message can leave the router unable to find a
  * controller. Pure; `endpoint-file.ts` keeps the accepted list on disk.
  */
+
 import * as z from 'zod';
 import { comparable, formatPosition, positionSchema, relateTimelines } from '../position.js';
 import { supportedVersions } from '../protocol.js';
 import { type EndpointList, endpointListSchema, endpointSchema } from '../schemas/router.js';
 import { firstProblem, plainWords } from '../util/schema-problem.js';
+import type { Origin } from './origin.js';
 
 /** The rule by which a list was refused. */
 export type EndpointRule =
@@ -78,13 +80,20 @@ function brokenEntry(
   return null;
 }
 
-function compare(held: EndpointList, list: EndpointList, at: string): EndpointDecision {
+/** Like {@link decideEndpoints}, for a router that has lost its list but knows its cluster from another file. */
+export function decideByOrigin(origin: Origin, incoming: unknown, cluster: string): EndpointDecision {
+  const decision = decideEndpoints(null, incoming, cluster);
+  if (decision.decision !== 'accept') return decision;
+  return compare(origin, decision.list, formatPosition(decision.list.position));
+}
+
+function compare(held: EndpointList | Origin, list: EndpointList, at: string): EndpointDecision {
   // Accept another cluster of the same name only if an operator has made it adopt this cluster's routers, and if its
   // timeline has a higher epoch. Lists of older controllers have no `succeeds`, so only their epoch is checked.
   const isAdopted = list.succeeds?.includes(held.clusterId) ?? true;
   const isSuccessor = isAdopted && list.position.timeline.epoch > held.position.timeline.epoch;
   if (held.clusterId !== list.clusterId && !isSuccessor) {
-    return refuse('other-cluster', `its cluster id is ${list.clusterId}, but the current list has ${held.clusterId}`);
+    return refuse('other-cluster', `its cluster id is ${list.clusterId}, but the router belongs to ${held.clusterId}`);
   }
   switch (relateTimelines(held.position.timeline, list.position.timeline)) {
     case 'older':

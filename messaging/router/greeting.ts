@@ -8,8 +8,14 @@ import { identifierSchema } from '../identifiers.js';
 import { relateTimelines, type Timeline } from '../position.js';
 import { agreeVersion } from '../protocol.js';
 import { supportsDirected } from '../schemas/directed.js';
-import { controllersMax, type EndpointList, type HelloReply, type HelloRequest } from '../schemas/router.js';
-import { decideEndpoints, type EndpointRule } from './endpoints.js';
+import {
+  controllersMax,
+  type EndpointList,
+  type HelloReply,
+  type HelloRequest,
+  predecessorsMax,
+} from '../schemas/router.js';
+import { decideByOrigin, decideEndpoints, type EndpointRule } from './endpoints.js';
 import * as following from './follow.js';
 import { routerLimits as limits } from './limits.js';
 import { follow, type RouterState, raise, type Session, sendAlert, type Turn, timer } from './turn.js';
@@ -19,6 +25,8 @@ export function sayHello(turn: Turn, controller: string | null): void {
   const { settings } = state;
   const request = state.hello.request + 1;
   const { endpoints } = state;
+  const known = endpoints ?? state.origin;
+  const succeeds = endpoints?.succeeds;
   turn.state = { ...state, hello: { ...state.hello, request, controller, endpoints, outstanding: true, due: null } };
   const hello: HelloRequest = {
     router: settings.router,
@@ -26,8 +34,9 @@ export function sayHello(turn: Turn, controller: string | null): void {
     protocol: settings.protocol,
     indexTypes: [...settings.indexTypes],
     position: state.follow.held,
-    endpoints: endpoints?.position ?? null,
-    clusterId: endpoints?.clusterId,
+    endpoints: known?.position ?? null,
+    clusterId: known?.clusterId,
+    ...(succeeds !== undefined && succeeds.length <= predecessorsMax && { succeeds }),
     incarnation: settings.incarnation,
   };
   turn.out.push({ effect: 'count', counter: 'hellos' }, { effect: 'hello', request, hello, controller });
@@ -176,16 +185,16 @@ export function takeEndpoints(
   heldBefore: EndpointList | null = turn.state.endpoints,
 ): EndpointRule | null {
   const { state } = turn;
-  const decision = decideEndpoints(state.endpoints, incoming, state.settings.cluster);
+  const decide = (held: EndpointList | null) =>
+    held === null && state.origin !== undefined
+      ? decideByOrigin(state.origin, incoming, state.settings.cluster)
+      : decideEndpoints(held, incoming, state.settings.cluster);
+  const decision = decide(state.endpoints);
   switch (decision.decision) {
     case 'same':
       return null;
     case 'refuse':
-      if (
-        wasOvertaken(decision.rule) &&
-        decideEndpoints(heldBefore, incoming, state.settings.cluster).decision !== 'refuse'
-      )
-        return decision.rule;
+      if (wasOvertaken(decision.rule) && decide(heldBefore).decision !== 'refuse') return decision.rule;
       turn.out.push({ effect: 'count', counter: 'endpointsRefused' });
       raise(turn, {
         code: 'router.endpoints.refused',

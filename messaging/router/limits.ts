@@ -48,6 +48,11 @@ export const routerLimits = {
    * sends heartbeats.
    */
   unservedRetryMs: 5_000,
+  /** A router that has heard no controller for this long sends a hello. `modelAgeMaxMs` can lower it to the minimum. */
+  quietMs: 20_000,
+  quietMinMs: 1_000,
+  /** If no controller answers for this much longer, the router is no longer live. */
+  unansweredMs: 10_000,
   /** An alert of the same kind is raised at most once in this time. */
   alertWindowMs: 60_000,
   /** Maximum number of alerts that wait for a leader. Beyond this, the oldest is dropped. */

@@ -12,6 +12,11 @@ export const routerLogCodes = {
     meaning: 'The router cannot connect to any NATS server. It keeps its model and keeps trying.',
     remedy: 'Check the servers, the network, and the credentials of the router.',
   },
+  'router.controllers.silent': {
+    meaning:
+      'The router is connected to NATS, but no controller of its cluster answers. It keeps its model, which may be outdated, and keeps asking.',
+    remedy: 'Check the controllers with `quorate status`. If the router uses a leaf node, check the link of that node.',
+  },
   'router.message.failed': {
     meaning: 'A message from a controller could not be handled because of an error in the client; it was dropped.',
     remedy: 'Report the error, and include this log line. The router requests any data that it missed.',

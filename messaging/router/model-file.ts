@@ -28,7 +28,7 @@ export interface ModelCopy {
   readonly clusterId: string | null;
   readonly position: Position;
   readonly entities: readonly Entity[];
-  /** When the router was last live with this model, in milliseconds since 1970. */
+  /** When a controller last confirmed this model, in milliseconds since 1970. */
   readonly liveAt: number;
 }
 
@@ -119,8 +119,11 @@ async function confirmedAt(directory: string, position: Position): Promise<numbe
   return data !== undefined && positionText(data.position) === positionText(position) ? data.liveAt : 0;
 }
 
-export function writeConfirmation(directory: string, position: Position, liveAt: number): Promise<void> {
-  return replaceFile(join(directory, confirmationFileName), [`${JSON.stringify({ position, liveAt })}\n`]);
+export function writeConfirmation(
+  directory: string,
+  confirmation: Pick<Owner & ModelCopy, 'cluster' | 'clusterId' | 'position' | 'liveAt'>,
+): Promise<void> {
+  return replaceFile(join(directory, confirmationFileName), [`${JSON.stringify(confirmation)}\n`]);
 }
 
 export function writeModelFile(path: string, owner: Owner, copy: ModelCopy): Promise<void> {

@@ -40,7 +40,7 @@ export class ModelSaver {
   #clusterId: string | null;
   #saved: Position | null;
   #isLive = false;
-  /** The time when the router last stopped being live. */
+  /** The time when a controller last confirmed the model. */
   #liveAt: number | null;
   #confirmedAt: number | null;
   #delayMs: number = limits.saveDelayMs;
@@ -79,8 +79,12 @@ export class ModelSaver {
   }
 
   setLive(isLive: boolean): void {
-    if (this.#isLive) this.#liveAt = this.#options.clock.wallMs();
     this.#isLive = isLive;
+  }
+
+  /** Records that a message from a controller has shown the model to be current. */
+  confirmed(at: number): void {
+    this.#liveAt = at;
   }
 
   /** Stops the timers, and saves any unsaved changes. */
@@ -99,15 +103,11 @@ export class ModelSaver {
     });
   }
 
-  #lastLiveAt(): number | null {
-    return this.#isLive ? this.#options.clock.wallMs() : this.#liveAt;
-  }
-
   #copy(): ModelCopy | null {
     const { model, clock } = this.#options;
     if (model.position === null) return null;
     const entities = model.kinds().flatMap((kind) => model.list(kind));
-    const liveAt = this.#lastLiveAt() ?? clock.wallMs();
+    const liveAt = this.#liveAt ?? clock.wallMs();
     return { clusterId: this.#clusterId, position: model.position, entities, liveAt };
   }
 
@@ -128,9 +128,10 @@ export class ModelSaver {
   }
 
   async #confirm(): Promise<void> {
-    const liveAt = this.#lastLiveAt();
+    const liveAt = this.#liveAt;
     if (this.#saved === null || liveAt === null || liveAt === this.#confirmedAt) return;
-    await writeConfirmation(this.#options.directory, this.#saved, liveAt);
+    const { directory, cluster } = this.#options;
+    await writeConfirmation(directory, { cluster, clusterId: this.#clusterId, position: this.#saved, liveAt });
     this.#confirmedAt = liveAt;
   }
 

@@ -5,6 +5,7 @@
  * with a minimum and a maximum, and the client (`client.ts`) picks a random time between them.
  */
 import { comparable, type Position, type Timeline } from '../position.js';
+
 import { protocolVersion } from '../protocol.js';
 import type { Heartbeat } from '../schemas/router.js';
 import { answered, type NewAlarm, noAlerts } from './alerts.js';
@@ -12,6 +13,7 @@ import type { EndpointFinding } from './endpoint-file.js';
 import * as following from './follow.js';
 import { helloSoon, onHelloAnswered, sayHello, takeEndpoints } from './greeting.js';
 import { routerLimits as limits } from './limits.js';
+import type { Origin } from './origin.js';
 import type { Part } from './part.js';
 import {
   follow,
@@ -30,8 +32,12 @@ import {
 
 export type * from './turn.js';
 
-/** Inputs that concern the router's own disk. */
+/** Inputs that concern the router's own disk, and the age of its model. */
 export type DiskInput =
+  /** The router has no list of controllers, but another file names its cluster. */
+  | { readonly input: 'origin-read'; readonly origin: Origin }
+  /** No controller was heard for a while (`quiet`), and none has answered since (`silent`). */
+  | { readonly input: 'quiet' | 'silent' }
   /** After `start`: the router begins with the model that it had saved. */
   | { readonly input: 'model-read'; readonly position: Position; readonly part: Part | null }
   | { readonly input: 'alarm'; readonly alarm: NewAlarm };
@@ -97,6 +103,15 @@ function step(turn: Turn, input: RouterInput | DiskInput): void {
   switch (input.input) {
     case 'model-read':
       turn.state = { ...turn.state, follow: { ...turn.state.follow, held: input.position, part: input.part } };
+      return;
+    case 'origin-read':
+      turn.state = { ...turn.state, origin: input.origin };
+      return;
+    case 'quiet':
+      if (turn.state.session !== null) helloSoon(turn);
+      return;
+    case 'silent':
+      onSilent(turn);
       return;
     case 'alarm':
       raise(turn, input.alarm);
@@ -204,6 +219,14 @@ function onBroadcastsHeard(turn: Turn, position: Position): void {
   if (held !== null && comparable(held, position))
     follow(turn, (state, out) => following.onControllerPosition(state, position, out).follow);
   timer(turn, 'heartbeat', 0, Math.min(session.heartbeatMs, limits.resyncedHeartbeatMs));
+}
+
+/** Ends the session although NATS is still connected, as behind a leaf node that has lost its link. */
+function onSilent(turn: Turn): void {
+  const { state } = turn;
+  if (state.session === null) return;
+  turn.state = { ...state, session: null, reportDue: null, follow: following.pause(state.follow) };
+  helloSoon(turn);
 }
 
 function onDisconnected(turn: Turn): void {

@@ -1,4 +1,5 @@
 /** Types of the router's state machine (state, inputs, effects), and helpers that its parts share. */
+
 import type { WireError } from '../errors.js';
 import type { IndexType, Position, Timeline } from '../position.js';
 import type { VersionRange } from '../protocol.js';
@@ -16,6 +17,7 @@ import { type Alerts, type NewAlarm, nextToSend, type RouterAlarm, raiseAlarm } 
 import type { Change } from './change-buffer.js';
 import type { EndpointFinding } from './endpoint-file.js';
 import type * as following from './follow.js';
+import type { Origin } from './origin.js';
 
 export interface RouterSettings {
   readonly cluster: string;
@@ -32,7 +34,7 @@ export interface RouterSettings {
 /**
  * The phase of a router.
  * - `disconnected`: no NATS server is reachable.
- * - `greeting`: no controller has answered the hello yet.
+ * - `greeting`: no controller has answered the hello yet, or the controllers have stopped answering.
  * - `refused`: the controllers do not accept this router, and it retries periodically.
  * - `syncing`: changes or the whole model are being fetched.
  * - `live`: the router has caught up with every change that it knows of.
@@ -65,6 +67,8 @@ export interface RouterState {
   /** The checksum of the router's model that the next heartbeat will include, if any. */
   readonly reportDue: ReportKind | null;
   readonly endpoints: EndpointList | null;
+  /** The router's cluster according to its model files. It counts only while the router has no list. */
+  readonly origin?: Origin;
   readonly follow: following.Follow;
   readonly alerts: Alerts;
 }

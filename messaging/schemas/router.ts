@@ -10,6 +10,7 @@ import { appliedSchema } from './rollout.js';
 
 export const controllersMax = 128;
 export const addressesMax = 16;
+export const predecessorsMax = 32;
 
 export const endpointSchema = z.object({
   id: identifierSchema,
@@ -78,6 +79,8 @@ export const helloRequestSchema = z.object({
   endpoints: positionSchema.nullable().optional(),
   ...followedCluster,
   ...heldHistory,
+  /** `succeeds` of the router's list of controllers. Absent if the router has no list, or if it has over 32 ids. */
+  succeeds: z.array(z.string().max(64)).max(predecessorsMax).optional(),
   ...heldEntities,
   ...appliedByProgram,
   ...delivery,

@@ -135,7 +135,7 @@ function saverOf(directory: string) {
   return { saver, clock, alarms, hold, read };
 }
 
-test('the age of a saved model counts from when the router was last live, not from the last change', async (t) => {
+test('the age of a saved model counts from the last answer of a controller, not from the last change', async (t) => {
   const { saver, clock, hold, read } = saverOf(temporaryDirectory());
   hold(
     1,
@@ -144,7 +144,7 @@ test('the age of a saved model counts from when the router was last live, not fr
   await saver.close();
   clock.advance(30 * dayMs);
   const liveAt = clock.wallMs();
-  saver.setLive(false);
+  saver.confirmed(liveAt);
   clock.advance(dayMs / 2);
   await saver.close();
   t.like(await read(), { found: 'model', copy: { liveAt, entities: { length: 1_200 } } });
