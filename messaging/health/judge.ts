@@ -8,6 +8,7 @@ import type { ConfigurationView, NodeStatus } from '../schemas/status.js';
 import { joinPhrases, type Phrase, volatile } from '../util/phrase.js';
 import { formatClock, formatCount, formatDuration, inOrder, listed, plural } from '../util/words.js';
 import { certificateReasons } from './certificates.js';
+import { callBackAdvice } from './call-back.js';
 import { type RemedyCommands, shellCommands } from './commands.js';
 import { insecureReasons } from './insecurity.js';
 import type { Level } from './level.js';
@@ -293,12 +294,13 @@ function withoutLeader(
   );
   const mayVote = (id: string): boolean => heard.has(id) && !isRecovering(facts.nodes.get(id)?.status);
   if (awaited.length > 0 && spareVoters(configuration, mayVote) < 0) {
+    const running = rows.flatMap(({ silent, record }) => (silent ? [] : (record?.status ?? [])));
     const recovering = voters.filter((id) => heard.has(id) && !mayVote(id));
     const reason: Reason = {
       code: 'no-quorum',
       level: 'bad',
-      sentence: `${inOrder(recovering)} lost log entries, and may not vote without an answer from ${inOrder(awaited)}.`,
-      remedy: `Start ${inOrder(awaited)} on the original data${howToStart(facts, awaited)}. If that is permanently lost, run \`quorate recover\` in a shell.`,
+      sentence: `${inOrder(recovering)} may lack log entries, and must not vote without an answer from ${inOrder(awaited)}.`,
+      remedy: `${callBackAdvice(awaited, running, (ids) => howToStart(facts, ids))} If that is permanently lost, run \`quorate recover\` in a shell.`,
       node: awaited[0] ?? null,
     };
     const count = `${voters.filter(mayVote).length} of ${voters.length} voters may vote`;

@@ -88,7 +88,7 @@ const inabilityWords: Readonly<Record<Inability, (names: string, areMany: boolea
   unheard: (names, areMany) => `${names} ${areMany ? 'have' : 'has'} not answered the new leader yet`,
   unanswered: (names, areMany) => `${names} ${areMany ? 'acknowledge' : 'acknowledges'} no entries`,
   behind: (names, areMany) => `${names} ${areMany ? 'need' : 'needs'} a snapshot first`,
-  recovering: (names, areMany) => `${names} ${areMany ? 'are' : 'is'} receiving lost entries again`,
+  recovering: (names, areMany) => `${names} ${areMany ? 'are' : 'is'} catching up after a possible loss of entries`,
 };
 
 /**

@@ -156,7 +156,15 @@ export function awaitedEnds(s: MemberState): readonly NodeId[] {
 
 /** Members that have not reported the end of their log yet. */
 function missingEnds(s: MemberState): readonly NodeId[] {
-  return othersHeardOf(s).filter((id) => !s.ends.has(id));
+  return othersHeardOf(s).filter((id) => !s.ends.has(id) && !isStillJoining(s, id));
+}
+
+/**
+ * Whether a member has never received its first snapshot, so that its log is known to be empty. A blank controller that
+ * is a voter, or has ever promised anything, is still awaited, because its real directory may only be unmounted.
+ */
+function isStillJoining(s: MemberState, id: NodeId): boolean {
+  return s.blank.includes(id) && !isVoter(s.configuration, id) && (s.pasts.get(id)?.term ?? 0) === 0;
 }
 
 /**

@@ -233,6 +233,10 @@ export class Raft implements RaftCore {
     return this.#state.isRecovering;
   }
 
+  reportBlank(ids: readonly NodeId[]): void {
+    this.#state.blank = ids;
+  }
+
   waitsFor(): readonly NodeId[] {
     return awaitedEnds(this.#state);
   }

@@ -186,6 +186,8 @@ export class MemberState {
    * The terms and log ends that the other members have reported. Used while this member is recovering without a leader.
    */
   readonly ends = new Map<NodeId, { readonly term: Term; readonly last: RequiredLogEnd }>();
+  /** Controllers that currently report an empty data directory. */
+  blank: readonly NodeId[] = [];
   /** The term in which this member asked for the log ends a second time; 0 before the second round. */
   askedAgainIn: Term = 0;
   /** Members from which this incarnation has received records of promises. */

@@ -655,6 +655,8 @@ export interface RaftCore {
    * log.
    */
   waitsFor(): readonly NodeId[];
+  /** Reports the controllers that are running on an empty directory, and therefore cannot answer Raft messages. */
+  reportBlank(ids: readonly NodeId[]): void;
   /** Whether this member has voted or acknowledged entries in this incarnation. */
   readonly hasPromised: boolean;
   /**

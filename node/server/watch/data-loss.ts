@@ -7,32 +7,43 @@
 
 import { QuorateError } from '../../../messaging/errors.js';
 import { replaceCommand } from '../../../messaging/health/remedies.js';
+import { callBackAdvice } from '../../../messaging/health/call-back.js';
+import { silentAfterMs } from '../../../messaging/health/limits.js';
 import type { Timeline } from '../../../messaging/position.js';
+import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
 import { writeWhenRoom } from '../../member/disk/full-disk.js';
 import type { Member } from '../../member/member.js';
 import type { Context } from '../context/index.js';
+import type { StatusBoard } from './status-board.js';
 
 const watchEveryMs = 500;
 const lateAlarm = 'voted-after-loss';
 type Owed = 'past-lost' | 'log-damaged';
 
-function describeLoss(nodeId: string, code: Owed, missing: readonly string[]): { message: string; remedy: string } {
+function describeLoss(
+  nodeId: string,
+  code: Owed,
+  awaited: readonly string[],
+  running: readonly NodeStatus[],
+): { message: string; remedy: string } {
   const disk = `Check the disk of ${nodeId}. If this happens again, replace the controller.`;
   if (code === 'log-damaged')
     return {
       message: `damaged entries in the log of ${nodeId} were dropped; it requests them again, and does not vote until it has them`,
       remedy: `Wait: this normally resolves automatically. ${disk}`,
     };
-  const lost = `the data directory of ${nodeId} is an older copy: it lacks entries that ${nodeId} had acknowledged`;
+  const lost = `the data directory of ${nodeId} was moved, restored or emptied: it may lack entries that ${nodeId} had acknowledged`;
+  const missing = awaited.filter((id) => !running.some(({ node, raft }) => node === id && raft !== null));
   if (missing.length === 0)
     return {
-      message: `${lost}; it does not vote until it has received them again`,
-      remedy: 'Wait: this resolves automatically while a majority of the other voters is healthy.',
+      message: `${lost}; it does not vote until it has caught up with the other members`,
+      remedy:
+        'Wait: this resolves automatically while a majority of the other voters is healthy, or all members are running.',
     };
   return {
     message: `${lost}; there is no leader, and it must not vote until it reaches ${missing.join(', ')}, which may have them`,
-    remedy: `Start ${missing.join(', ')}. If that is not possible, use \`quorate recover\`: it finds the member with the newest data, and shows what would be lost.`,
+    remedy: `${callBackAdvice(missing, running)} If that is not possible, use \`quorate recover\`: it finds the member with the newest data, and shows what would be lost.`,
   };
 }
 
@@ -54,14 +65,20 @@ export function idTakenOver({ nodeId, dataDirectory }: { nodeId: string; dataDir
   );
 }
 
+export interface DataLossParts {
+  readonly board: Pick<StatusBoard, 'all'>;
+}
+
 export class DataLossWatch {
   readonly #context: Context;
+  readonly #parts: DataLossParts | undefined;
   #stopWatching: (() => void) | undefined;
   #owes: Owed | undefined;
   /** The value of the current member's `core.lateRecoveries` that has already been reported. */
   #lateRecoveries = 0;
 
-  constructor(context: Context) {
+  constructor(context: Context, parts?: DataLossParts) {
+    this.#parts = parts;
     this.#context = context;
   }
 
@@ -110,6 +127,12 @@ export class DataLossWatch {
     return true;
   }
 
+  #running(): readonly NodeStatus[] {
+    const nowMs = this.#context.clock.monotonicMs();
+    const heard = this.#parts?.board.all() ?? [];
+    return heard.flatMap(({ status, heardAtMs }) => (nowMs - heardAtMs <= silentAfterMs ? [status] : []));
+  }
+
   #lookAtLostEntries(core: Member['core']): void {
     const { nodeId, log, alarms, storage } = this.#context;
     const before = this.#owes;
@@ -117,12 +140,14 @@ export class DataLossWatch {
     this.#owes =
       core.requiredLogEnd === undefined ? undefined : core.isRecovering ? 'past-lost' : (before ?? 'log-damaged');
     const code = this.#owes;
+    const running = code === undefined ? [] : this.#running();
+    core.reportBlank(running.flatMap(({ node, state }) => (state === 'blank' ? [node] : [])));
     if (before !== undefined && before !== code) alarms.clear(before);
     if (code === undefined) {
-      if (before !== undefined) log.info('the lost log entries were received again');
+      if (before !== undefined) log.info('the log has every entry that this member had acknowledged');
       return;
     }
-    const { message, remedy } = describeLoss(nodeId, code, core.waitsFor());
+    const { message, remedy } = describeLoss(nodeId, code, core.waitsFor(), running);
     const type = code === 'past-lost' ? 'member.doubtful' : 'log.damaged';
     alarms.raise(code, {
       code,
