@@ -146,6 +146,10 @@ export const nodeStatusSchema = z.object({
    * member that no recovery has left behind.
    */
   held: heldSchema.nullable().default(null),
+  /** Ids of the clusters that this one has replaced, by a restore or an adoption. Absent if there are none. */
+  succeeds: z.array(z.string()).optional(),
+  /** The cluster that has replaced this one, and its epoch when it was first heard. This one answers no requests. */
+  supersededBy: z.object({ clusterId: z.string(), epoch: z.int() }).optional(),
   /** True if the data directory was found to be a copy during the current timeline. */
   copied: z.boolean().optional(),
   /** Members that have stopped publishing their status, with the state of their logs in the last status. */

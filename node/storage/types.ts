@@ -171,6 +171,8 @@ export interface SnapshotFile {
   /** Checksum of the whole file in hexadecimal, to verify the transfer. The manifest has the checksum of the contents. */
   readonly sha256: string;
   readonly manifest: SnapshotManifest;
+  /** Ids of the clusters that the file's cluster had replaced. Set if there are any, and the file was inspected. */
+  readonly predecessors?: readonly string[];
 }
 
 /** Reason for a snapshot: a request, the schedule, an operation that replaces the model, or a follower. */
@@ -231,7 +233,7 @@ export interface Staging {
 }
 
 /** A complete and verified snapshot on disk, ready for `install`. */
-export interface StagedSnapshot {
+export interface StagedSnapshot extends Pick<SnapshotFile, 'predecessors'> {
   readonly path: string;
   readonly sizeBytes: number;
   readonly manifest: SnapshotManifest;

@@ -59,9 +59,12 @@ export const adopt: Workflow<ParametersOf<'adopt'>> = {
   needs: 'adoption',
   settle: (given, facts) => {
     const routers = facts.adoption?.routers ?? [];
-    const clusterIds = new Set(routers.flatMap(({ otherClusterId }) => otherClusterId ?? []));
+    const clusterIds = new Set([
+      ...routers.flatMap(({ otherClusterId }) => otherClusterId ?? []),
+      ...routers.flatMap(({ predecessors }) => predecessors ?? []),
+    ]);
     const epoch = routers.reduce((highest, each) => Math.max(highest, each.epoch), 0);
-    return { ...given, clusterIds: [...clusterIds].sort().slice(0, clusterIdsMax), epoch };
+    return { ...given, clusterIds: [...clusterIds].slice(0, clusterIdsMax).sort(), epoch };
   },
   impact: (_parameters, facts) => impactNow(facts),
   checks: [

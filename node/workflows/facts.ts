@@ -92,6 +92,8 @@ export interface AdoptionFacts {
     readonly id: string;
     /** The id of the other cluster that the router follows. Null if it follows this cluster, or reports no id. */
     readonly otherClusterId: string | null;
+    /** The clusters that the router's cluster had replaced. Offline routers may still belong to them. */
+    readonly predecessors?: readonly string[];
     readonly epoch: number;
     /** Number of entities in the router's model. Null if the router does not report it. */
     readonly entities: number | null;

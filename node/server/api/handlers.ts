@@ -67,7 +67,7 @@ export interface HandlerParts {
   readonly recentMetrics: RecentMetrics;
   readonly downloads: SnapshotDownloads;
   readonly bootstrapper: Pick<Bootstrapper, 'overruleSigns'>;
-  readonly watches: Pick<Watches, 'dataLoss'>;
+  readonly watches: Pick<Watches, 'dataLoss' | 'rivals'>;
 }
 
 /** Number of rows searched in one step. A step takes a few milliseconds, even with a filter. */
@@ -84,6 +84,7 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
   const scheduleFolder = config.backup && context.openBackupFolder(config.backup.directory);
 
   function replica(): Replica {
+    parts.watches.rivals.refuseIfSuperseded();
     const running = state.now === 'removed' ? undefined : parts.replica.current;
     if (running === undefined) throw new QuorateError(state.absence);
     return running;

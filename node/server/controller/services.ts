@@ -2,6 +2,7 @@
  * The services of a controller that has a model: operations, the router service, and the duties of a leader. They start
  * and stop with the replica. Some of them run only while this controller is the leader.
  */
+
 import { join } from 'node:path';
 import { silentAfterMs } from '../../../messaging/health/limits.js';
 import { compareModels } from '../../../messaging/model-comparison.js';
@@ -15,6 +16,7 @@ import { LeaderDuties } from '../leader/duties.js';
 import { LateJoins } from '../leader/late-joins.js';
 import { LeadershipNews } from '../leader/leadership-events.js';
 import { LostHistory } from '../leader/lost-history.js';
+import { Succession } from '../leader/succession.js';
 import { OperationService } from '../operations/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
 import type { OperationParts } from '../operations/sources.js';
@@ -61,6 +63,7 @@ export class Services {
   #leaderTasks: readonly LeaderTask[] = [];
   /** When this controller began to listen to routers. */
   #routersSinceMs = 0;
+  #isElected = false;
 
   constructor(context: Context, parts: ServiceParts) {
     this.#context = context;
@@ -99,6 +102,7 @@ export class Services {
     const { board, rivals } = watches;
     const replica = this.#parts.replica.current;
     if (replica === undefined) return;
+    rivals.recall();
     const meta = storage.model.meta();
     // Changes applied just before the last stop may not have been published. Readers remove duplicates.
     events.restart(Math.max(meta?.journalStart ?? 0, (meta?.position.index ?? 0) - republishedMax));
@@ -106,7 +110,12 @@ export class Services {
     const operations = this.#createOperations(replica, compare);
     this.#operations = operations;
     const [lateJoins, lostHistory] = this.#createLeaderTasks(replica, operations);
-    this.#leaderTasks = [lateJoins, lostHistory];
+    const succession = new Succession(this.#context, {
+      replica,
+      routers: () => this.#routers,
+      mustWait: () => operations.running() !== null || rivals.isAnyHeard || !this.#catchUp.leads,
+    });
+    this.#leaderTasks = [lateJoins, lostHistory, succession];
     this.#routersSinceMs = clock.monotonicMs();
     this.#routers = this.#createRouterService(lostHistory);
     this.#duties = new LeaderDuties(this.#context, { replica, board, compare });
@@ -251,7 +260,10 @@ export class Services {
     signals.emit('statusChanged');
   }
 
-  setLeading(leading: boolean): void {
+  setLeading(isElected: boolean): void {
+    this.#isElected = isElected;
+    // A superseded cluster must not publish events, or invite the blank controllers that are meant for its successor.
+    const leading = isElected && !this.#parts.watches.rivals.isSuperseded;
     if (this.#leading === leading) return;
     this.#context.state.isLeading = leading;
     this.#parts.api.setLeading(this.#answersAsLeader());
@@ -276,6 +288,7 @@ export class Services {
     if (standsAside)
       log.warn('standing-aside', 'another cluster with this name has priority; this one stops answering');
     else log.info('no other cluster with this name has priority; this one answers again');
+    this.setLeading(this.#isElected);
     api.setLeading(this.#answersAsLeader());
     api.setServing(!standsAside && this.#operations !== undefined);
     this.#routers?.refresh();

@@ -14,10 +14,12 @@ import { invitationOf } from '../../member/transport/peer-messages.js';
 import { type ChangeRow, encodeCommand, HistoryLookup, type ModelMeta } from '../../model/index.js';
 import type { Configuration } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
+import { readLineage } from '../../storage/lineage.js';
 import type { Context } from '../context/index.js';
 import { isActive } from '../publish/status.js';
 import type { StatusBoard } from '../watch/status-board.js';
 import { hasDiverged } from './diverged-log.js';
+import { foreignAlarm } from './foreign-alarm.js';
 import { GateKeeper } from './gate-keeper.js';
 import { ModelWatch, type ModelWatchParts } from './model-comparison.js';
 
@@ -212,12 +214,7 @@ export class LeaderDuties {
         status.clusterId !== meta.clusterId &&
         clock.monotonicMs() - heardAtMs < foreignForgottenMs;
       if (isForeign) {
-        alarms.raise(`foreign-cluster.${status.node}`, {
-          code: 'foreign-cluster',
-          severity: 'error',
-          message: `${status.node} belongs to another cluster of the same name (cluster id ${status.clusterId}); its messages are ignored`,
-          remedy: `Find out which cluster is the right one. Then stop ${status.node}, or rename its cluster.`,
-        });
+        alarms.raise(`foreign-cluster.${status.node}`, foreignAlarm(status, readLineage(storage)));
         continue;
       }
       alarms.clear(`foreign-cluster.${status.node}`);

@@ -147,9 +147,9 @@ export const logCodes = {
   'standing-aside': {
     level: 'warn',
     meaning:
-      'Another cluster with this name has more voters, or is older. This cluster therefore answers no requests and serves no routers.',
+      'Another cluster with this name has replaced this one, has more voters, or is older. This cluster therefore answers no requests and serves no routers.',
     remedy:
-      'Decide which cluster has the data to keep. To give up the data of this one, stop this controller, make it blank with `quorate reset --data-dir DIR` (a backup is kept), and join it. Otherwise stop the other cluster.',
+      'Decide which cluster has the data to keep. To give up the data of this one, stop this controller, make it blank with `quorate reset --data-dir DIR` (a backup is kept), and join it. Otherwise stop the other cluster, or, if it has replaced this one, restore a snapshot of this one.',
   },
   'left-behind': {
     level: 'warn',
@@ -265,7 +265,7 @@ export const logCodes = {
   'past-lost': {
     level: 'warn',
     meaning:
-      'The data directory of a member is empty or an older copy: it lacks entries that the member had acknowledged. The member does not vote until it has received them again.',
+      'The data directory of a member is empty, or was moved or restored from a copy: it may lack entries that the member had acknowledged. The member does not vote until it has received them again.',
     remedy: 'Do nothing while a majority of the other voters is healthy. Otherwise, start them.',
   },
   'member-not-recalled': {

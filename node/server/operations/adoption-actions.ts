@@ -7,22 +7,22 @@ import type { Actions } from '../../workflows/actions.js';
 import type { AdoptionFacts } from '../../workflows/facts.js';
 import type { WorkflowSources } from './sources.js';
 
+type Sources = Pick<WorkflowSources, 'storage' | 'replica'>;
+
 export function gatherAdoption({ storage, routers }: WorkflowSources): AdoptionFacts {
   return {
     entities: Object.values(storage.model.countsByKind()).reduce((sum, each) => sum + each, 0),
-    routers: (routers()?.objections() ?? []).map(({ id, reason, clusterId, position, entities }) => ({
+    routers: (routers()?.objections() ?? []).map(({ id, reason, clusterId, position, entities, succeeds }) => ({
       id,
       otherClusterId: reason === 'other-cluster' ? clusterId : null,
+      predecessors: succeeds,
       epoch: position.timeline.epoch,
       entities,
     })),
   };
 }
 
-export async function adoptRouters(
-  sources: WorkflowSources,
-  given: Parameters<Actions['adoptRouters']>[0],
-): Promise<void> {
+export async function adoptRouters(sources: Sources, given: Parameters<Actions['adoptRouters']>[0]): Promise<void> {
   const { storage, replica } = sources;
   await succeed(sources, given.clusterIds);
   const epoch = Math.max(given.epoch, storage.model.meta()?.position.timeline.epoch ?? 0);
@@ -42,8 +42,8 @@ export async function adoptRouters(
  * Records this cluster as the successor of the given clusters. Their routers then follow it as soon as its epoch is
  * higher than theirs.
  */
-export async function succeed(sources: WorkflowSources, clusterIds: readonly string[]): Promise<void> {
-  const others = clusterIds.filter((id) => id !== sources.storage.model.meta()?.clusterId);
+export async function succeed(sources: Sources, clusterIds: readonly string[]): Promise<void> {
+  const others = [...new Set(clusterIds)].filter((id) => id !== sources.storage.model.meta()?.clusterId);
   if (others.length > 0 && isGateRaised(sources.storage.model, 'router-adoption'))
     await propose(sources.replica, { type: 'cluster.succeed', clusterIds: others });
 }

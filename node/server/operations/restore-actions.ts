@@ -1,4 +1,5 @@
 /** Actions of a restore on a running leader: see `node/workflows/actions.ts`. */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { decode, encode } from '@msgpack/msgpack';
@@ -12,6 +13,7 @@ import type { Command } from '../../model/index.js';
 import { membersOf } from '../../raft/index.js';
 import type { Actions, RestoreFile } from '../../workflows/actions.js';
 import type { RestoreAnswer, RestoreFacts } from '../../workflows/facts.js';
+import { clustersOf } from '../routers/objections.js';
 import { succeed } from './adoption-actions.js';
 import type { WorkflowSources } from './sources.js';
 
@@ -91,7 +93,14 @@ export function createRestoreActions(
   async function proposeRestore(given: Parameters<Actions['proposeRestore']>[0]): Promise<void> {
     const { sha256 } = given.file;
     const file = restoreFiles.manifestOf(sha256)?.meta;
-    const before = [meta().position, file?.position].filter((position): position is Position => position !== undefined);
+    const clusterIds = restoreFiles.clusterIdsOf(sha256);
+    // The file's cluster may have begun timelines, or been replaced, after it wrote the file.
+    const routers = (sources.routers()?.objections() ?? []).filter(
+      (each) => each.reason !== 'other-cluster' || clustersOf(each).some((id) => clusterIds.includes(id)),
+    );
+    const before = [meta().position, file?.position, ...routers.map(({ position }) => position)].filter(
+      (position): position is Position => position !== undefined,
+    );
     const timeline = createTimeline(
       before.map((position) => position.timeline),
       () => given.timelineId,
@@ -100,7 +109,7 @@ export function createRestoreActions(
     if (outcome.type !== 'restored') throw refusalOf(outcome);
     // Adopt the routers of the file's cluster only after the restore, or they could load the model that is being
     // replaced. If this entry is lost, they keep their own model, and an alarm asks the operator to adopt them.
-    if (file !== undefined) await succeed(sources, [file.clusterId]);
+    await succeed(sources, [...clusterIds, ...routers.flatMap(clustersOf)]);
   }
 
   return {

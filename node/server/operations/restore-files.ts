@@ -25,6 +25,8 @@ interface Held {
   state: State;
   /** Set in state `ready`. */
   manifest: SnapshotManifest | undefined;
+  /** The id of the cluster that wrote the file, and those of its predecessors. */
+  clusterIds?: readonly string[];
   problem: QuorateError | undefined;
   /**
    * Whether this controller fetches the file itself, from another member or the backup folder. If not, an operator
@@ -121,6 +123,11 @@ export class RestoreFiles {
   discard(sha256: string): void {
     if (this.#held?.meta.sha256 === sha256) this.#held = undefined;
     if (this.#context.storage.stagedRestore()?.sha256 === sha256) this.#context.storage.discardRestore();
+  }
+
+  /** The cluster that wrote the file that is ready here, and the clusters that it had replaced. */
+  clusterIdsOf(sha256: string): readonly string[] {
+    return this.#held?.meta.sha256 === sha256 ? (this.#held.clusterIds ?? []) : [];
   }
 
   /** The manifest of the file that is ready here. */
@@ -240,7 +247,7 @@ export class RestoreFiles {
     if (held.staging.receivedBytes < held.meta.sizeBytes) return;
     held.state = 'verifying';
     held.staging.finish().then(
-      ({ manifest }) => {
+      ({ manifest, predecessors = [] }) => {
         const unknown = Object.keys(manifest.countByKind).filter((kind) => findKind(kind) === undefined);
         if (unknown.length > 0) {
           const message = `the file contains entities of kinds that this version does not know: ${unknown.join(', ')}`;
@@ -248,6 +255,7 @@ export class RestoreFiles {
           return;
         }
         held.manifest = manifest;
+        held.clusterIds = [manifest.meta.clusterId, ...predecessors];
         held.state = 'ready';
       },
       (error: unknown) => this.#fail(held, error),

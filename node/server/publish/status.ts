@@ -20,6 +20,7 @@ import type { Replica } from '../../member/replica.js';
 import { proofEveryMs, silenceMsMaxOf, syncAllowanceMsOf } from '../../member/timing.js';
 import type { RaftStatus } from '../../raft/index.js';
 import type { Storage } from '../../storage/index.js';
+import { readLineage } from '../../storage/lineage.js';
 import type { ControllerConfig } from '../config.js';
 import type { AlarmCode } from './alarms.js';
 
@@ -93,6 +94,7 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
     raft: raft === null ? null : raftView(raft, replica?.appliedIndex ?? 0, sources.tickMs),
     // Do not read a damaged model again.
     members: isDamaged ? [] : storage.model.records('member').map(({ value }) => value),
+    ...(!isDamaged && readLineage(storage)),
     gates: isDamaged ? [] : storage.model.records('gate').map(({ key }) => key),
     publishedIndex: sources.publishedIndex,
     routers: sources.routers,

@@ -7,6 +7,8 @@ export interface Holding {
   readonly id: string;
   /** Null if the router has no list of controllers, or if its version does not report the cluster id. */
   readonly clusterId: string | null;
+  /** The clusters that the router's cluster had replaced, if its hello has reported them. */
+  readonly succeeds?: readonly string[];
   readonly position: Position | null;
   /** Position of the router's list of controllers. The list survives a restart of the router. */
   readonly endpoints: Position | null;
@@ -14,7 +16,7 @@ export interface Holding {
   readonly entities: number | null;
 }
 
-export interface Objection extends Pick<Holding, 'id' | 'clusterId' | 'entities'> {
+export interface Objection extends Pick<Holding, 'id' | 'clusterId' | 'succeeds' | 'entities'> {
   /**
    * - `other-cluster`: the router follows another cluster id.
    * - `other-timeline`: the router follows another timeline, which is not older than this cluster's.
@@ -31,6 +33,11 @@ export type Lineage = Pick<EndpointList, 'clusterId' | 'succeeds'>;
  * following its claim would exhaust the epoch numbers.
  */
 export const epochStepMax = 1_000_000;
+
+/** The cluster of a router, and the clusters that it had replaced. */
+export function clustersOf({ clusterId, succeeds = [] }: Pick<Holding, 'clusterId' | 'succeeds'>): readonly string[] {
+  return clusterId === null ? [] : [clusterId, ...succeeds];
+}
 
 export function isOtherCluster(clusterId: string | null | undefined, own: Lineage | null): boolean {
   if (clusterId === null || clusterId === undefined || own === null) return false;
@@ -57,14 +64,15 @@ function isAbsurd(claimed: Timeline, held: Timeline): boolean {
  * @param held the position of the cluster's newest change
  */
 export function objectionOf(holding: Holding, own: Lineage | null, held: Position): Objection | null {
-  const { id, clusterId, entities, endpoints } = holding;
+  const { id, clusterId, succeeds, entities, endpoints } = holding;
+  const router = { id, clusterId, entities, ...(succeeds && { succeeds }) };
   const isListNewer = (endpoints?.timeline.epoch ?? 0) > (holding.position?.timeline.epoch ?? 0);
   const position = isListNewer ? endpoints : holding.position;
   if (position === null || isAbsurd(position.timeline, held.timeline)) return null;
-  if (isOtherCluster(clusterId, own)) return { id, clusterId, entities, position, reason: 'other-cluster' };
+  if (isOtherCluster(clusterId, own)) return { ...router, position, reason: 'other-cluster' };
   const isSameTimeline = position.timeline.id === held.timeline.id;
   // The index of a list of controllers is the index of a membership change. It can be higher than the index of the
   // newest entity change, so it does not prove that the router is ahead.
   if (!isBeyond(position, held) || (isSameTimeline && isListNewer)) return null;
-  return { id, clusterId, entities, position, reason: isSameTimeline ? 'ahead' : 'other-timeline' };
+  return { ...router, position, reason: isSameTimeline ? 'ahead' : 'other-timeline' };
 }

@@ -62,6 +62,7 @@ interface Seen {
   first?: Position | null;
   endpoints: Position | null;
   clusterId: string | null;
+  succeeds?: readonly string[];
   entities: number | null;
   refused: WireError | null;
   left: boolean;
@@ -205,6 +206,7 @@ export class Presence {
       position: hello.position,
       endpoints: hello.endpoints === undefined ? seen.endpoints : hello.endpoints,
       clusterId: hello.clusterId ?? null,
+      succeeds: hello.succeeds,
       entities: hello.entities ?? null,
       indexTypes: hello.indexTypes,
       ...(hello.directed === true && { scope: 'own' }),

@@ -62,7 +62,7 @@ export function stateFromFile(
     hardState: { term: 1, vote: '', commit: index },
     members: [member],
     restoreFrom: file,
-    predecessors: [file.manifest.meta.clusterId],
+    predecessors: [file.manifest.meta.clusterId, ...(file.predecessors ?? [])],
     operation: recordOf(file, clusterName, member.id, by),
   };
 }

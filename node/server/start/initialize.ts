@@ -2,6 +2,7 @@
  * Initialises a blank controller as a new cluster, as a cluster from a snapshot file, or as a standalone controller. In
  * each case, it first listens for an existing cluster with this name, because there must never be two.
  */
+
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
@@ -10,10 +11,11 @@ import type { Member as MemberRecord, NodeStatus } from '../../../messaging/sche
 import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
 import { createTimeline } from '../../member/start/timeline.js';
 import { initialConfiguration } from '../../raft/index.js';
+import { noteSuccessor, readLineage, supersedes } from '../../storage/lineage.js';
 import type { ControllerConfig } from '../config.js';
 import type { Context } from '../context/index.js';
 import { idTakenOver } from '../watch/data-loss.js';
-import { isServed } from '../watch/rival-clusters.js';
+import { idOfSuccessor, isServed } from '../watch/rival-clusters.js';
 import type { Bootstrapper } from './bootstrap-expect.js';
 import { type ClusterPlan, isUnused } from './cluster-plan.js';
 import { inspectForRestore, stateFromFile } from './initialize-from-snapshot.js';
@@ -100,6 +102,8 @@ export async function beginStandalone(context: Context, bootstrapper: Founders):
  *
  * A member of a cluster that has entries and other voters always starts, so that a stray controller cannot keep a
  * cluster down. A single voter without entries gives way even to a cluster that has no quorum.
+ *
+ * A successor and its predecessor both start. The predecessor stands aside, and its model can still be saved.
  * @throws QuorateError `cluster-exists`
  */
 export async function listenIfAlone(context: Context): Promise<void> {
@@ -110,14 +114,18 @@ export async function listenIfAlone(context: Context): Promise<void> {
   const isShared = meta.configuration.voters.length > 1;
   if (isShared && !isJustBegun) return;
   const remedy = `Join this controller to it: make the directory blank (\`quorate reset --data-dir ${shellWord(config.dataDirectory)}\`), start it, then \`quorate members join ${shellOperands(config.nodeId)}\`. If the existing cluster is the wrong one, stop it first.`;
-  await listenForOthers(
-    context,
-    remedy,
+  const heard = await context.client.collectStatus(listenMs);
+  const own = readLineage(storage);
+  if (own.supersededBy !== undefined || heard.some((other) => noteSuccessor(storage.raft, other, own))) return;
+  const rivals = heard.filter(
     (other) =>
       other.node !== config.nodeId &&
       other.clusterId !== meta.clusterId &&
+      other.supersededBy === undefined &&
+      !supersedes(own, other) &&
       ((isJustBegun && !isShared) || isServed(other)),
   );
+  refuseOthers(config, rivals, remedy);
 }
 
 /**
@@ -149,6 +157,10 @@ export async function refuseToBeTwin(context: Context): Promise<void> {
   // The other process runs on the old directory of this id, and exits when it receives this controller's status.
   if (isOfEarlierDirectory(twin, own)) return;
   if (isOfEarlierDirectory(own, twin)) throw idTakenOver(config);
+  const lineage = readLineage(storage);
+  // A controller of a replaced cluster exits in the same way.
+  if (supersedes(lineage, twin)) return;
+  if (supersedes(twin, lineage) && noteSuccessor(storage.raft, twin, lineage)) throw idOfSuccessor(config);
   throw new QuorateError(
     'id-in-use',
     `another controller named ${cluster}/${nodeId} has been running since ${new Date(twin.startedAt).toISOString()}`,
@@ -178,14 +190,34 @@ export async function listenForOthers(
   remedy: string,
   counts: (heard: NodeStatus) => boolean = ({ node }) => node !== config.nodeId,
 ): Promise<void> {
-  const there = (await client.collectStatus(listenMs)).filter((other) => other.clusterId !== null && counts(other));
+  refuseOthers(config, (await client.collectStatus(listenMs)).filter(counts), remedy);
+}
+
+function refuseOthers(
+  config: Pick<ControllerConfig, 'cluster' | 'nodeId'>,
+  heard: readonly NodeStatus[],
+  remedy: string,
+): void {
+  const there = heard.filter(({ clusterId }) => clusterId !== null);
   const first = there[0];
   if (first === undefined) return;
   throw new QuorateError(
     'cluster-exists',
     `the cluster ${config.cluster} already exists: ${there.map((status) => status.node).join(', ')} (cluster id ${first.clusterId})`,
-    { remedy, details: { isMember: there.some(({ members }) => members.some(({ id }) => id === config.nodeId)) } },
+    {
+      remedy: remedyFor(there, remedy),
+      details: { isMember: there.some(({ members }) => members.some(({ id }) => id === config.nodeId)) },
+    },
   );
+}
+
+/** Adapts the advice to join a cluster to the state of that cluster. */
+function remedyFor(there: readonly NodeStatus[], joining: string): string {
+  if (there.every(({ supersededBy }) => supersededBy !== undefined))
+    return 'That cluster was replaced, and answers no requests. Stop its controllers, and try again.';
+  return there.some(({ state }) => state === 'standalone')
+    ? `The running controller is standalone, so first make it a cluster: \`quorate migrate\`. ${joining}`
+    : joining;
 }
 
 /** Listens for an existing cluster, and for others that want to begin one now. @throws QuorateError `cluster-exists` */
@@ -200,7 +232,10 @@ async function agreeToBegin(context: Context, bootstrapper: Founders, setting: s
     });
   } catch (error) {
     const { code, message, details } = toQuorateError(error);
-    throw code === 'cluster-exists' ? new QuorateError('cluster-exists', message, { remedy, details }) : error;
+    // The refusal of `listenForOthers` already has the remedy that fits the other cluster.
+    throw code === 'cluster-exists' && details?.['isMember'] === undefined
+      ? new QuorateError('cluster-exists', message, { remedy, details })
+      : error;
   }
 }
 

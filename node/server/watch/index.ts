@@ -2,9 +2,11 @@
  * Everything that a controller watches besides its log: the statuses of the other controllers, its disk, its connections,
  * and other clusters of the same name. Findings become alarms in its status.
  */
+
 import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../messaging/health/expiry-watch.js';
 import { isOfEarlierDirectory } from '../../../messaging/health/members.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { readLineage, supersedes } from '../../storage/lineage.js';
 import type { Context } from '../context/index.js';
 import { CredentialTrial } from './credentials.js';
 import { DataDirectoryWatch } from './data-directory.js';
@@ -13,7 +15,7 @@ import { DiskNews } from './disk.js';
 import { LogExtents } from './log-extent.js';
 import { ModelKeeper } from './model-keeper.js';
 import { PayloadWatch } from './payload.js';
-import { RivalClusters } from './rival-clusters.js';
+import { idOfSuccessor, RivalClusters } from './rival-clusters.js';
 import { SenderWatch } from './senders.js';
 import { StatusBoard } from './status-board.js';
 import { SubscriptionWatch } from './subscriptions.js';
@@ -42,9 +44,9 @@ export class Watches {
     this.subscriptions = new SubscriptionWatch(context);
     this.disk = new DiskNews(context);
     this.directory = new DataDirectoryWatch(context);
-    this.dataLoss = new DataLossWatch(context);
     this.rivals = new RivalClusters(context);
     this.board = new StatusBoard(context, { senders: this.senders });
+    this.dataLoss = new DataLossWatch(context, { board: this.board });
     this.logExtents = new LogExtents(context, { board: this.board });
     for (const watch of [new TimelineWatch(context), new VersionWatch(context), this.rivals, new ModelKeeper(context)])
       this.board.onStatus((status) => watch.heard(status));
@@ -70,12 +72,13 @@ export class Watches {
 
   /** Handles a status that another process has published under this controller's id. */
   #heardTwin(status: NodeStatus): void {
-    const { state, config, onFatal } = this.#context;
+    const { state, config, onFatal, storage } = this.#context;
     const own = { clusterId: state.clusterId(), generation: state.generation(), state: state.now };
     if (isOfEarlierDirectory(status, own)) return;
     if (own.state === 'removed' && isOfEarlierDirectory(own, status)) return onFatal(idTakenOver(config));
-    this.senders.twin(status);
     this.rivals.heard(status, false);
+    if (state.hasModel && supersedes(status, readLineage(storage))) return onFatal(idOfSuccessor(config));
+    this.senders.twin(status);
   }
 }
 

@@ -7,9 +7,14 @@
  *
  * A cluster becomes a rival only once it reports a quorum, so that the remains of a dead cluster cannot stop a live
  * one. It remains a rival as long as any of its members publishes a status, so that an election in it changes nothing.
+ *
+ * A cluster that an operator has replaced is not ranked. It is *superseded*: it stands aside for good, even while its
+ * successor is down, because the routers no longer follow it.
  */
+import { QuorateError } from '../../../messaging/errors.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { shellWord } from '../../../messaging/util/shell-word.js';
+import { shellOption, shellWord } from '../../../messaging/util/shell-word.js';
+import { type ClusterLineage, noteSuccessor, readLineage, type Successor, supersedes } from '../../storage/lineage.js';
 import type { Context } from '../context/index.js';
 
 /** The properties that decide which of several clusters with the same name has priority. */
@@ -29,7 +34,10 @@ export class RivalClusters {
   readonly #context: Context;
   readonly #rivals = new Map<string, Standing & { readonly heardAtMs: number }>();
   #own: Standing | null = null;
+  /** Null until this controller has started. */
+  #lineage: ClusterLineage | null = null;
   #standsAside = false;
+  #isSuperseded = false;
 
   constructor(context: Context) {
     this.#context = context;
@@ -37,6 +45,24 @@ export class RivalClusters {
 
   get standsAside(): boolean {
     return this.#standsAside;
+  }
+
+  get isSuperseded(): boolean {
+    return this.#isSuperseded;
+  }
+
+  /** Guards the reads and writes that are addressed to this controller by its id. @throws QuorateError `cluster-exists` */
+  refuseIfSuperseded(): void {
+    if (this.#isSuperseded)
+      throw new QuorateError('cluster-exists', `the cluster of ${this.#context.nodeId} was replaced by another one`, {
+        remedy: 'Send the request to a controller of its successor; `quorate status` lists them.',
+      });
+  }
+
+  /** Reads from the disk whether this cluster is superseded. Call this before the controller begins to answer. */
+  recall(): void {
+    this.#lineage = readLineage(this.#context.storage);
+    this.#decide();
   }
 
   /** Whether another cluster with this name is present, regardless of which has priority. */
@@ -49,12 +75,11 @@ export class RivalClusters {
    * `isOwn` can be overridden because a status with this controller's id may come from another process.
    */
   heard(status: NodeStatus, isOwn = status.node === this.#context.nodeId): void {
-    const { clock, signals } = this.#context;
-    const standing = standingOf(status);
-    const heardAtMs = clock.monotonicMs();
-    if (isOwn) this.#own = standing;
-    else if (standing !== null && (this.#rivals.has(standing.clusterId) || isServed(status)))
-      this.#rivals.set(standing.clusterId, { ...standing, heardAtMs });
+    const heardAtMs = this.#context.clock.monotonicMs();
+    if (isOwn) {
+      this.#own = standingOf(status);
+      this.#lineage = status;
+    } else this.#heardOther(status, heardAtMs);
     for (const [clusterId, rival] of this.#rivals)
       if (
         clusterId === this.#own?.clusterId ||
@@ -62,16 +87,50 @@ export class RivalClusters {
         this.#rivals.size > rivalsMax
       )
         this.#rivals.delete(clusterId);
-    const own = this.#own;
-    const first = own === null ? undefined : [...this.#rivals.values()].find((rival) => outranks(rival, own));
-    this.#tell(status.cluster, first);
-    if (this.#standsAside === (first !== undefined)) return;
-    this.#standsAside = first !== undefined;
-    signals.emit('rivalsChanged');
+    this.#decide();
   }
 
-  #tell(cluster: string, first: Standing | undefined): void {
-    const { alarms, dataDirectory } = this.#context;
+  #heardOther(status: NodeStatus, heardAtMs: number): void {
+    const { storage, signals, state } = this.#context;
+    const own = this.#lineage;
+    const isOpen = own !== null && own.supersededBy === undefined && state.hasModel;
+    if (isOpen && noteSuccessor(storage.raft, status, own)) this.#lineage = readLineage(storage);
+    const standing = standingOf(status);
+    if (standing === null) return;
+    const isPredecessor = own !== null && supersedes(own, status);
+    // Answer at once, so that a returning predecessor hears of this cluster before it has elected a leader.
+    if (isPredecessor && status.supersededBy === undefined) signals.emit('statusChanged');
+    if (isPredecessor || status.supersededBy !== undefined) this.#rivals.delete(standing.clusterId);
+    else if (this.#rivals.has(standing.clusterId) || isServed(status))
+      this.#rivals.set(standing.clusterId, { ...standing, heardAtMs });
+  }
+
+  #decide(): void {
+    const own = this.#own;
+    const successor = this.#lineage?.supersededBy;
+    const first = own === null ? undefined : [...this.#rivals.values()].find((rival) => outranks(rival, own));
+    if (successor === undefined) this.#reportRival(first);
+    else this.#reportSuccessor(successor);
+    const isSuperseded = successor !== undefined;
+    const standsAside = isSuperseded || first !== undefined;
+    if (this.#standsAside === standsAside && this.#isSuperseded === isSuperseded) return;
+    this.#standsAside = standsAside;
+    this.#isSuperseded = isSuperseded;
+    this.#context.signals.emit('rivalsChanged');
+  }
+
+  #reportSuccessor({ clusterId }: Successor): void {
+    const { alarms, cluster, dataDirectory, nodeId } = this.#context;
+    alarms.raise(alarm, {
+      code: alarm,
+      severity: 'error',
+      message: `the cluster of ${nodeId} was replaced by another one named ${cluster} (cluster id ${clusterId}): it answers no requests and serves no routers, even while that one is down`,
+      remedy: `Save its model, which may have changes that its successor lacks: \`quorate snapshot save FILE ${shellOption('node', nodeId)}\`. Then stop ${nodeId}, and make it blank: \`quorate reset --data-dir ${shellWord(dataDirectory)}\`. If the successor is lost, stop all controllers, and begin from the newest file: \`quorate restore --from FILE --id ID --data-dir DIR\`.`,
+    });
+  }
+
+  #reportRival(first: Standing | undefined): void {
+    const { alarms, cluster, dataDirectory } = this.#context;
     if (first === undefined) return alarms.clear(alarm);
     alarms.raise(alarm, {
       code: alarm,
@@ -98,4 +157,15 @@ export function outranks(one: Standing, other: Standing): boolean {
 /** Whether the controller's cluster accepts writes, as far as the controller knows. */
 export function isServed({ state, raft }: NodeStatus): boolean {
   return state === 'standalone' || (state === 'member' && raft?.hasQuorum === true);
+}
+
+/** The error that stops a controller of a superseded cluster whose id a controller of the successor uses. */
+export function idOfSuccessor({ nodeId, dataDirectory }: { nodeId: string; dataDirectory: string }): QuorateError {
+  return new QuorateError(
+    'id-in-use',
+    `the cluster of this data directory was replaced, and a controller of its successor is running as ${nodeId}`,
+    {
+      remedy: `Leave the other controller running. To use this machine again, make it blank with \`quorate reset --data-dir ${shellWord(dataDirectory)}\` (a backup is kept), and start it with another --id.`,
+    },
+  );
 }

@@ -13,6 +13,8 @@ const notesSchema = z.object({
   promisedPlan: z.string().optional(),
   /** The evidence that a blank controller has seen of an earlier cluster with the same name. */
   earlierCluster: z.string().optional(),
+  /** The cluster that has replaced this controller's cluster. */
+  supersededBy: z.object({ clusterId: z.string(), epoch: z.int() }).optional(),
   /** The id of the timeline in which the directory was last found to be a copy. */
   copiedIn: z.string().optional(),
   /** Set if the member voted or acknowledged entries before it learned that it had lost data. */

@@ -94,6 +94,10 @@ export function metaOf(database: Connection): ModelMeta | undefined {
   return body === undefined ? undefined : modelMetaSchema.parse(JSON.parse(body));
 }
 
+function predecessorsOf(database: Connection): readonly string[] {
+  return database.prepare<[], string>("SELECT key FROM records WHERE bucket = 'predecessor'").pluck().all();
+}
+
 export function countByKindOf(database: Connection): Readonly<Record<string, number>> {
   return Object.fromEntries(
     database.prepare<[], [string, number]>('SELECT kind, count(*) FROM entities GROUP BY kind').raw().all(),
@@ -113,7 +117,9 @@ export function inspectSnapshot(path: string, name = path): SnapshotFile {
     const sha256 = sha256OfFile(path);
     const database = openReadOnly(path);
     try {
-      return { path, sizeBytes: sizeOf(path), sha256, manifest: verify(database, name) };
+      const manifest = verify(database, name);
+      const predecessors = predecessorsOf(database);
+      return { path, sizeBytes: sizeOf(path), sha256, manifest, ...(predecessors.length > 0 && { predecessors }) };
     } finally {
       database.close();
     }

@@ -125,6 +125,7 @@ class FileStaging implements Staging {
         path: this.#path,
         sizeBytes: file.sizeBytes,
         manifest: file.manifest,
+        ...(file.predecessors && { predecessors: file.predecessors }),
         snapshot: { index: position.index, term, configuration },
       };
     } catch (error) {

@@ -117,7 +117,7 @@ export const routersArrived: Verification = {
     const givenUp = (why: string): QuorateError =>
       failed(
         `not all routers are on the new timeline${why}`,
-        'They retry automatically; check them with `quorate routers`. Restart a router that has a different model.',
+        'They retry automatically; check them with `quorate routers`. If a router has a different model, stop it, move model.json out of its data directory, and start it again.',
       );
     await waitUntil(work, {
       forMs: () => arrivedMaxMs(seen?.connected ?? 0),

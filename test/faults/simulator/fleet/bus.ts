@@ -89,6 +89,8 @@ export class BusConnection {
   };
   /** Alters the text of incoming messages, to simulate a bug in the receiving program. */
   garble: ((text: string) => string) | undefined;
+  /** Set while the connection works, but its server is a leaf node that has lost its link. */
+  isBehindLostLink = false;
   readonly #bus: Bus;
   readonly #options: BusConnectionOptions;
   readonly #interests = new Set<Interest>();
@@ -112,7 +114,11 @@ export class BusConnection {
   // ---- the network
 
   hears(sender: BusConnection): boolean {
-    return this.#isUp && !(sender === this && this.#options.noEcho === true);
+    return (
+      this.#isUp &&
+      this.isBehindLostLink === sender.isBehindLostLink &&
+      !(sender === this && this.#options.noEcho === true)
+    );
   }
 
   setUp(isUp: boolean): void {

@@ -1,10 +1,18 @@
 /**
  * The scenarios that a fleet goes through. Each episode begins on a settled fleet, which must settle again afterwards.
  */
+
 import { randomUUID } from 'node:crypto';
 import { readdirSync } from 'node:fs';
 import { subjectsOf } from '../../../../messaging/subjects.js';
 import { draftOf } from './clients.js';
+import {
+  chainOfRestores,
+  damagedEndpoints,
+  leafWithoutLink,
+  movedDuringJoin,
+  oldSiteReturns,
+} from './disaster-episodes.js';
 import type { Episode, Fleet } from './fleet.js';
 import {
   diskRolledBack,
@@ -255,4 +263,9 @@ export const episodes: Readonly<Record<string, Episode>> = {
   'rollout under faults': rolloutUnderFaults,
   'rollout and restore': rolloutDuring(restore, 'restored'),
   'rollout and migration': rolloutDuring(migration),
+  'old site returns': oldSiteReturns,
+  'chain of restores': chainOfRestores,
+  'damaged list of controllers': damagedEndpoints,
+  'leaf without its link': leafWithoutLink,
+  'moved during a join': movedDuringJoin,
 };

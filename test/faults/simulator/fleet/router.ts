@@ -62,6 +62,15 @@ export class SimulatedRouter {
     this.#connection?.setUp(isConnected);
   }
 
+  setLinked(isLinked: boolean): void {
+    if (this.#connection !== undefined) this.#connection.isBehindLostLink = !isLinked;
+  }
+
+  /** The age of the model, if the router considers it stale. */
+  get staleMs(): number | undefined {
+    return this.#client?.stale?.ageMs;
+  }
+
   /** While the router is faulty, it stores attributes that differ from those it was sent. */
   setFaulty(isFaulty: boolean): void {
     if (this.#connection === undefined) return;

@@ -1,0 +1,31 @@
+/** The leader's alarm about a controller of another cluster with the same name. */
+import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { shellOption } from '../../../messaging/util/shell-word.js';
+import { type ClusterLineage, supersedes } from '../../storage/lineage.js';
+import type { Alarms } from '../publish/alarms.js';
+
+export function foreignAlarm(status: NodeStatus, own: ClusterLineage): Parameters<Alarms['raise']>[1] {
+  const { node, clusterId } = status;
+  const code = 'foreign-cluster';
+  if (!supersedes(own, status))
+    return {
+      code,
+      severity: 'error',
+      message: `${node} belongs to another cluster of the same name (cluster id ${clusterId}); its messages are ignored`,
+      remedy: `Find out which cluster is the right one. Then stop ${node}, or rename its cluster.`,
+    };
+  const replaced = `${node} belongs to a cluster that this one has replaced (cluster id ${clusterId})`;
+  if (status.supersededBy === undefined)
+    return {
+      code,
+      severity: 'error',
+      message: `${replaced}, and may still acknowledge writes that reach no router`,
+      remedy: `Stop ${node} now: controllers older than 0.4.0 do not stand aside for a successor.`,
+    };
+  return {
+    code,
+    severity: 'warning',
+    message: `${replaced}, and stands aside`,
+    remedy: `Save its model if you need it: \`quorate snapshot save FILE ${shellOption('node', node)}\`. Then stop ${node}.`,
+  };
+}
