@@ -7,8 +7,8 @@
 import type { ConfigurationView, NodeStatus } from '../schemas/status.js';
 import { joinPhrases, type Phrase, volatile } from '../util/phrase.js';
 import { formatClock, formatCount, formatDuration, inOrder, listed, plural } from '../util/words.js';
-import { certificateReasons } from './certificates.js';
 import { callBackAdvice } from './call-back.js';
+import { certificateReasons } from './certificates.js';
 import { type RemedyCommands, shellCommands } from './commands.js';
 import { insecureReasons } from './insecurity.js';
 import type { Level } from './level.js';

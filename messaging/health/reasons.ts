@@ -123,6 +123,8 @@ function retirementOf(
 function outsiderReasons(row: MemberRow, leader: Leader | null, commands: RemedyCommands): readonly Reason[] {
   const status = row.record?.status;
   if (status === undefined || row.silent) return [];
+  // The alarm of a replaced cluster already explains why its controllers are not members.
+  if (status.supersededBy !== undefined) return [];
   switch (status.state) {
     case 'blank':
       if (leader?.raft.configuration.removed?.includes(row.id) === true)

@@ -305,3 +305,12 @@ test('a recovering member also waits for a removed member if too few others have
   t.is(cluster.leader, undefined);
   t.deepEqual(cluster.raft('b').waitsFor(), ['a']);
 });
+
+test('a blank controller is awaited, unless it is a learner that has never acknowledged anything', (t) => {
+  const lone = new Lone({ log: [1], hasIncarnations: true, requiredLogEnd: unknownLogEnd });
+  const learner = (id: string, term: number) => ({ id, life: 1, before: 0, term, index: term });
+  const pasts = [...remembers(1), learner('joining', 0), learner('wiped', 1), learner('down', 0)];
+  lone.hear({ type: 'preVote', from: 'b', incarnation: 1, term: 2, lastTerm: 1, lastIndex: 1, ...hint, pasts });
+  lone.raft.reportBlank(['c', 'joining', 'wiped']);
+  t.deepEqual(lone.raft.waitsFor(), ['c', 'wiped', 'down']);
+});
