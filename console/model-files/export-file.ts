@@ -44,6 +44,8 @@ const headSchema = z.object({
   scope: z.string().optional(),
   /** The last change in a router's saved model. */
   history: historyMarkSchema.optional(),
+  /** Set if a router has kept this model before it loaded another: the reason for keeping it. */
+  kept: z.string().optional(),
 });
 export type ExportHead = z.infer<typeof headSchema> & {
   /** Keys of the file that this version does not read; absent if there are none. */

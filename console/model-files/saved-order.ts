@@ -13,16 +13,19 @@ export interface SavedModel extends ExportFile {
   readonly where: string;
 }
 
-/** The files in which a router keeps a model that its cluster has left. */
-const keptFileName = /^model\.(?:lost|epoch)-.*\.json$/;
+/** Routers of 0.3.0 mark a model that they have kept only by the name of its file. */
+const keptFileName = /^model\.epoch-\d+\.json$/;
 const remedy =
   'Import only the files of the history that you want to keep. Afterwards, `quorate import FILE --dry-run` shows what another file would add.';
 
 /** @throws QuorateError `import-invalid` if the headers show that the files cannot be ordered */
 export function newestFirst(files: readonly SavedModel[]): readonly SavedModel[] {
-  const kept = files.find(({ where }) => keptFileName.test(basename(where)));
+  const kept = files.find(({ head, where }) => head.kept !== undefined || keptFileName.test(basename(where)));
   if (kept !== undefined)
-    throw invalidImport(`${kept.where} is from a history that its cluster has left; nothing was changed`, remedy);
+    throw invalidImport(
+      `${kept.where} is a model that its router has replaced, and may be from another history; nothing was changed`,
+      remedy,
+    );
   const sorted = files.toSorted((a, b) => comparePositions(b, a));
   for (const [at, newer] of sorted.entries())
     for (const older of sorted.slice(at + 1)) refuseIf(conflictOfHeads(newer, older), newer, older);

@@ -6,9 +6,9 @@
  */
 
 import { QuorateError } from '../../../messaging/errors.js';
-import { replaceCommand } from '../../../messaging/health/remedies.js';
 import { callBackAdvice } from '../../../messaging/health/call-back.js';
 import { silentAfterMs } from '../../../messaging/health/limits.js';
+import { replaceCommand } from '../../../messaging/health/remedies.js';
 import type { Timeline } from '../../../messaging/position.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';

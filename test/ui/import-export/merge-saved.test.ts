@@ -61,7 +61,8 @@ test('saved models of different histories are not ranked by index', (t) => {
     file('a', 20, shared(2), { history: { id: 'lost', index: 20 } }),
     file('a', 30, shared(2), { position: at(30, 1, 'other') }),
     file('a', 30, shared(2), { clusterId: 'other' }),
-    { ...file('a', 30, shared(3)), where: 'a/model.lost-1.json' },
+    { ...file('a', 30, shared(3)), where: 'a/model.epoch-1.json' },
+    file('a', 30, shared(3), { kept: 'lost' }),
   ];
   for (const each of diverged)
     t.throws(() => mergeSaved([current, each]), { code: 'import-invalid', message: /histor/ });
