@@ -92,8 +92,9 @@ export function asRestored(entry: KeyEntry): KeyEntry {
 }
 
 /** Reads the whole register, or the entries of one identity. */
-export async function listKeys(client: Pick<ApiClient, 'request'>, holder?: KeyHolder): Promise<readonly KeyEntry[]> {
+export async function listKeys(client: Pick<ApiClient, 'request'>, of?: KeyHolder): Promise<readonly KeyEntry[]> {
   const all: KeyEntry[] = [];
+  const holder = of && { role: of.role, name: of.name };
   for (;;) {
     const last = all.at(-1);
     const { entries, more } = await client.request('key.list', { holder, after: last && entryIdOf(last) });

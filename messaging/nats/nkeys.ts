@@ -38,7 +38,16 @@ export function signText(seed: string, text: string): string {
 }
 
 export function isSignedBy(publicKey: string, text: string, signature: string): boolean {
-  if (!isPublicUserKey(publicKey)) return false;
+  return isPublicUserKey(publicKey) && verifies(publicKey, text, signature);
+}
+
+/** `issuer` must be a well-formed public key. */
+export function isJwtSignedBy(issuer: string, jwt: string): boolean {
+  const [, text = '', signature = ''] = /^([\w-]+\.[\w-]+)\.([\w-]+)$/.exec(jwt) ?? [];
+  return verifies(issuer, text, signature);
+}
+
+function verifies(publicKey: string, text: string, signature: string): boolean {
   const x = fromBase32(publicKey).subarray(1, 33).toString('base64url');
   const key = createPublicKey({ format: 'jwk', key: { kty: 'OKP', crv: 'Ed25519', x } });
   return verify(null, Buffer.from(text), key, Buffer.from(signature, 'base64url'));

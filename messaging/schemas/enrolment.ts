@@ -24,6 +24,8 @@ export const enrolmentRequestSchema = z.object({
       possession: z.string().max(128),
     })
     .optional(),
+  /** The JWT that the router has so far. A cluster that was restored from a backup may not know its key. */
+  jwt: z.string().max(2_048).optional(),
 });
 export type EnrolmentRequest = z.infer<typeof enrolmentRequestSchema>;
 

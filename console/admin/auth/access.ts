@@ -4,8 +4,9 @@ import { type QuorateError, toQuorateError } from '../../../messaging/errors.js'
 import { type ConnectionOptions, type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
 import { addressOf } from '../../../messaging/nats/server-order.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
-import { type Deployment, type Identity, isOperatorMode, registrarName, serversOf } from './deployment.js';
+import { type Deployment, type Identity, registrarName, serversOf } from './deployment.js';
 import { type FolderFlags, folderFlags } from './folder-flags.js';
+import { modeOf } from './mode.js';
 import type { AuthStore } from './store.js';
 
 export interface Access {
@@ -19,6 +20,9 @@ export interface Access {
   readonly acceptsUntested?: boolean;
   /** Called while the folder is locked, just before a revocation is saved. If it throws, nothing is revoked. */
   readonly beforeRevoking?: () => Promise<void>;
+  /** Why the register could not be reached when the command began. */
+  readonly registerError?: QuorateError;
+  readonly warn?: (sentence: string) => void;
 }
 
 export type KeyFile = Pick<ConnectionOptions, 'nkeySeedFile' | 'credsFile'>;
@@ -58,12 +62,11 @@ export function keyPathOf(
   { store, deployment }: Omit<Access, 'servers'>,
   who: Pick<Identity, 'role' | 'name'>,
 ): string {
-  return isOperatorMode(deployment) ? store.credsFile(who) : store.seedFile(who);
+  return store[modeOf({ deployment }).keyFile](who);
 }
 
 export function keyFileOf(access: Omit<Access, 'servers'>, who: Pick<Identity, 'role' | 'name'>): KeyFile {
-  const path = keyPathOf(access, who);
-  return isOperatorMode(access.deployment) ? { credsFile: path } : { nkeySeedFile: path };
+  return { [modeOf(access).keyOption]: keyPathOf(access, who) };
 }
 
 /** The options of every connection, apart from its servers and its key. */

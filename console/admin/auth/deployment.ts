@@ -7,14 +7,13 @@ import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../../messaging/identifiers.js';
 import { operatorAccesses, type Principal } from '../../../messaging/nats/permissions.js';
+import { keyEntrySchema, publicKeySchema as keySchema } from '../../../messaging/schemas/keys.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { FolderError, notInFolder, routerHasKey } from './folder-flags.js';
 import { hostAndPort, plainHost } from './host.js';
 
 export const managedRoles = ['controller', 'router', 'operator'] as const;
 export type ManagedRole = (typeof managedRoles)[number];
-
-const keySchema = z.string().regex(/^U[A-Z2-7]{55}$/);
 
 const identitySchema = z.object({
   role: z.enum([...managedRoles, 'registrar']),
@@ -102,6 +101,8 @@ export const deploymentSchema = z.object({
   /** Only in operator mode. */
   trust: trustSchema.optional(),
   leaves: z.array(leafSchema).optional(),
+  /** A copy of the controllers' register, and the entries that have not reached it yet. Read it with `entriesOf`. */
+  register: z.array(keyEntrySchema).optional(),
 });
 export type Deployment = z.infer<typeof deploymentSchema>;
 export type OperatorDeployment = Deployment & { readonly trust: Trust };
@@ -116,20 +117,25 @@ export function isOperatorMode(deployment: Deployment): deployment is OperatorDe
  */
 export function inOperatorMode(deployment: Deployment, what: string): OperatorDeployment {
   if (isOperatorMode(deployment)) return deployment;
-  throw new QuorateError('invalid-config', `${what} needs NATS's operator mode, and this deployment has static keys`, {
+  throw needsOperatorMode(what);
+}
+
+export const trustOf = (deployment: Deployment): Trust => inOperatorMode(deployment, 'this command').trust;
+
+export function needsOperatorMode(what: string): QuorateError {
+  return new QuorateError('invalid-config', `${what} needs NATS's operator mode, and this deployment has static keys`, {
     remedy: 'Move the deployment to operator mode: docs/guides/static-keys.md, "From static keys to operator mode".',
   });
 }
 
-/**
- * The record keeps only the newest revocations, for information. In operator mode, the account's JWT contains all of
- * them.
- */
+/** With static keys, the record keeps only the newest revocations, for information. */
 const revocationsMax = 10_000;
 const enrolmentsMax = 1_000;
 
 /** Name of the one identity that accepts enrolments. */
 export const registrarName = 'registrar';
+/** The user of the system account with which `quorate auth` pushes revocations. */
+export const systemUser = { role: 'system', name: registrarName } as const;
 
 export function serversOf({ hosts, port }: Pick<Deployment, 'hosts' | 'port'>): readonly string[] {
   return hosts.map((host) => `tls://${hostAndPort(plainHost(host), port)}`);
@@ -167,7 +173,7 @@ export function withoutIdentity(deployment: Deployment, role: ManagedRole, name:
   return withRevocation({ ...deployment, identities }, revocation);
 }
 
-export function withRevocation(deployment: Deployment, revocation: Revocation): Deployment {
+function withRevocation(deployment: Deployment, revocation: Revocation): Deployment {
   if (deployment.revoked.some(({ publicKey }) => publicKey === revocation.publicKey)) return deployment;
   return { ...deployment, revoked: [...deployment.revoked, revocation].slice(-revocationsMax) };
 }

@@ -34,7 +34,18 @@ export interface Applied {
    */
   readonly status: 'confirmed' | 'outdated' | 'unknown';
   readonly servers: readonly ServerEffect[];
+  /** For a revocation: the sign that the identity may have a further key. The status is then not `confirmed`. */
+  readonly doubt?: string;
+  /** For a revocation: what could not be checked. */
+  readonly unchecked?: readonly string[];
 }
+
+/** The result of adding a key in operator mode, where the servers accept a signed key without any change to them. */
+export const nothingToApply: Applied = {
+  reload: { done: true, sentence: 'nothing changes on the NATS servers' },
+  status: 'unknown',
+  servers: [],
+};
 
 export function isConfirmed(applied: Applied): boolean {
   return applied.status === 'confirmed';

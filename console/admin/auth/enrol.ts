@@ -29,8 +29,7 @@ const acceptedMaxMs = 30_000;
 const acceptedPollMs = 100;
 
 /**
- * Enrols the router that the token names. It is safe to repeat with the same token and folder: an existing key is
- * reused unless it was revoked, and nothing is sent if NATS already accepts the key.
+ * Enrols the router that the token names. It is safe to repeat with the same token and folder.
  * @throws QuorateError `enrolment-refused`, `no-responders`, `timeout`, `nats-unreachable`
  */
 export async function enrol(token: EnrolmentToken, directory: string, now: number): Promise<EnrolledRouter> {
@@ -100,12 +99,16 @@ async function enrolSeed(token: EnrolmentToken, own: Credentials & { nkeySeedFil
 
 async function enrolCreds(token: EnrolmentToken, own: Credentials & { credsFile: string }, now: number) {
   const { credsFile } = own;
-  if (existsSync(credsFile) && (await isAccepted(own))) return userClaimsOf(readTextFile(credsFile))?.sub ?? '';
-  const connection = await connectWithToken(token, own, `${credsFile}.token`, now);
   try {
-    return await obtainCreds({ cluster: token.cluster, router: token.router, connection, seed: token.seed, own });
-  } finally {
-    await connection.close();
+    const connection = await connectWithToken(token, own, `${credsFile}.token`, now);
+    const exchange = { cluster: token.cluster, router: token.router, connection, seed: token.seed, own };
+    return await obtainCreds(exchange).finally(() => connection.close());
+  } catch (error) {
+    // An earlier run has spent the token. It is tried first, because a token must not stay unused beside a working key.
+    const isDone =
+      toQuorateError(error).code === 'enrolment-refused' && existsSync(credsFile) && (await isAccepted(own));
+    if (!isDone) throw error;
+    return userClaimsOf(readTextFile(credsFile))?.sub ?? '';
   }
 }
 
@@ -195,7 +198,9 @@ async function connectWithToken(
   } catch (error) {
     if (toQuorateError(error).code !== 'nats-refused') throw error;
     if (jwt !== undefined)
-      throw new QuorateError('enrolment-refused', 'NATS refuses the token: it has expired', { cause: error });
+      throw new QuorateError('enrolment-refused', 'NATS refuses the token: it has expired, or was revoked', {
+        cause: error,
+      });
     throw new QuorateError(
       'enrolment-refused',
       'NATS refuses the token: it was used, has expired, was replaced, or has not reached the servers',

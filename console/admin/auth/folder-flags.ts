@@ -56,3 +56,9 @@ export function routerHasKey(router: string): FolderError {
       `Give a new router another name. To replace that key, revoke it first, which disconnects the router that uses it: \`quorate auth revoke router ${shellOperands(router, dirAndNats)}\`.`,
   );
 }
+
+export function keyIsTaken({ role, name }: { readonly role: string; readonly name: string }): QuorateError {
+  return new QuorateError('already-exists', `this is the key of ${role} ${name}`, {
+    remedy: 'Give each identity its own key.',
+  });
+}

@@ -136,7 +136,7 @@ async function finish<Result extends Applied>(
     result = await work.revoke({ ...access, beforeRevoking: () => refuseIfEnded(client, work.parameters, ready.id) });
     report = reportOf(
       isConfirmed(result) ? 'refused' : 'unconfirmed',
-      testedSentence(result) || result.reload.sentence,
+      result.doubt ?? (testedSentence(result) || result.reload.sentence),
     );
   } catch (error) {
     report = error === work.signal.reason ? interrupted : reportOf('failed', toQuorateError(error).message);

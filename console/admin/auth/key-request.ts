@@ -9,12 +9,13 @@ import {
   openConnection,
 } from '../../../messaging/nats/connection.js';
 import { readSeed } from '../../../messaging/nats/credential-files.js';
-import { formatCreds, writeSecretFile } from '../../../messaging/nats/creds.js';
+import { formatCreds, parseCreds, writeSecretFile } from '../../../messaging/nats/creds.js';
 import { createKeyPair, publicKeyOf, signText } from '../../../messaging/nats/nkeys.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import { type EnrolmentRequest, enrolmentReplySchema, provenText } from '../../../messaging/schemas/enrolment.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { retryWhile } from '../../../messaging/util/poll.js';
+import { readTextFile } from '../../../messaging/util/text-file.js';
 
 export interface KeyExchange {
   readonly cluster: string;
@@ -48,6 +49,7 @@ export async function obtainCreds({ cluster, router, connection, seed, own }: Ke
     v: protocolVersion,
     publicKey,
     proof,
+    jwt: existsSync(own.credsFile) ? parseCreds(readTextFile(own.credsFile))?.jwt : undefined,
   }).catch((error: unknown) => {
     // The key was not recorded, or has since been revoked. Delete the seed, so that the next attempt creates a new key.
     if (error instanceof QuorateError && error.code === 'enrolment-refused') rmSync(seedFile);
@@ -82,6 +84,9 @@ async function requestJwt(connection: NatsConnection, subject: string, request: 
     return await retryWhile(attempt, isTransient, { timeoutMs: answerMaxMs, everyMs: retryAfterMs });
   } catch (error) {
     const failure = asRequestError(error, 'the new key');
+    // Controllers of release 0.3.0 accept only small requests, and have no use for the JWT.
+    if (failure.code === 'too-large' && request.jwt !== undefined)
+      return requestJwt(connection, subject, { ...request, jwt: undefined });
     throw ['timeout', 'no-responders'].includes(failure.code) ? unanswered() : failure;
   }
 }

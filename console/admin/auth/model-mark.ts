@@ -7,11 +7,7 @@ import { toQuorateError } from '../../../messaging/errors.js';
 import { revokedTag, tokenTag } from '../../../messaging/revocation.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 
-export interface Marked {
-  readonly outcome: 'disabled' | 'was-disabled';
-  /** The router's entity after the change. From then on, the controllers sign no further keys for the router. */
-  readonly entity: Entity;
-}
+export type Marked = 'disabled' | 'was-disabled';
 
 /** Disables the router in the model, and invalidates its token. */
 export async function markRevoked(client: ApiClient, router: string, now: number): Promise<Marked> {
@@ -19,15 +15,16 @@ export async function markRevoked(client: ApiClient, router: string, now: number
   const [kind, id, spec] = ['router', router, { disabled: true }] as const;
   const before = await routerEntity(client, router);
   if (before === null) {
-    const { entity } = await client.request('model.create', { kind, id, name: router, spec, tags });
-    return { outcome: 'disabled', entity };
+    const isNameTaken = (await routerEntity(client, router, 'name')) !== null;
+    await client.request('model.create', { kind, id, name: isNameTaken ? `${router} (revoked)` : router, spec, tags });
+    return 'disabled';
   }
   const wasDisabled = before.spec['disabled'] === true;
-  if (wasDisabled && !(tokenTag in before.tags)) return { outcome: 'was-disabled', entity: before };
+  if (wasDisabled && !(tokenTag in before.tags)) return 'was-disabled';
   // A router that an operator had disabled does not get the tag, so that it stays disabled if it enrols again.
   const patch = wasDisabled ? { tags: { [tokenTag]: null } } : { spec, tags: { ...tags, [tokenTag]: null } };
-  const { entity } = await client.request('model.update', { kind, id, patch });
-  return { outcome: wasDisabled ? 'was-disabled' : 'disabled', entity };
+  await client.request('model.update', { kind, id, patch });
+  return wasDisabled ? 'was-disabled' : 'disabled';
 }
 
 /** Enables a router that gets a new key, if it was disabled only by the revocation. */
@@ -41,9 +38,13 @@ export async function markEnrolled(client: ApiClient, router: string): Promise<v
   });
 }
 
-export async function routerEntity(client: ApiClient, router: string): Promise<Entity | null> {
+export async function routerEntity(
+  client: ApiClient,
+  router: string,
+  by: 'id' | 'name' = 'id',
+): Promise<Entity | null> {
   try {
-    return (await client.request('model.get', { kind: 'router', id: router })).entity;
+    return (await client.request('model.get', { kind: 'router', [by]: router })).entity;
   } catch (error) {
     if (toQuorateError(error).code === 'not-found') return null;
     throw error;

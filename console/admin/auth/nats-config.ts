@@ -10,6 +10,7 @@ export const fileNames = {
   certificate: 'server.pem',
   privateKey: 'server.key',
   authority: 'ca.pem',
+  systemLink: 'revocations.creds',
   pid: 'nats-server.pid',
 } as const;
 

@@ -15,6 +15,7 @@ import { commandLineOf } from '../../local/command-line.js';
 import { type Access, commonOptions } from './access.js';
 import { type Deployment, withoutExpired } from './deployment.js';
 import { type Applied, awayAttemptsMin, type Reload, type ServerEffect } from './effect.js';
+import { modeOf } from './mode.js';
 import { accountsConfiguration, fileNames } from './nats-config.js';
 import type { AuthStore } from './store.js';
 
@@ -30,6 +31,11 @@ const awayAfterMs = 2_000;
 /** Whether a reload reaches every server without manual steps. */
 export function reloadsAll(store: AuthStore, { reloadCommand, hosts }: Deployment): boolean {
   return reloadCommand !== null || (hosts.length === 1 && pidOf(join(store.natsFolder, fileNames.pid)) !== null);
+}
+
+/** Whether a change takes effect only when the operator copies the accounts to the servers. */
+export function isCopiedByHand(access: Access): boolean {
+  return modeOf(access).reloadsServers && !reloadsAll(access.store, access.deployment);
 }
 
 export const reloadCommandRemedy =

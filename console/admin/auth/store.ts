@@ -66,6 +66,11 @@ export class AuthStore {
     return join(this.directory, 'creds', `${role}-${name}.jwt`);
   }
 
+  /** The creds with which a leaf node receives revocations. */
+  systemLinkFile(leaf: string): string {
+    return join(this.directory, 'leaves', leaf, fileNames.systemLink);
+  }
+
   exists(): boolean {
     return existsSync(this.#recordFile);
   }

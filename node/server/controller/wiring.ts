@@ -77,7 +77,7 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
   log.describe(() => ({ term: replica.member?.core.term }));
   informMember(context, parts);
   const handlers = createHandlers(context, parts);
-  answerEnrolments(context, handlers);
+  answerEnrolments(context, handlers, keyRegister);
   return { ...parts, handlers };
 }
 

@@ -1,15 +1,9 @@
-/** Decides whether a router gets a JWT for the key that it sent, and how the key is recorded in the model. Pure. */
+/** Decides whether a router gets a JWT for the key that it sent, and how the key is recorded. Pure. */
 
 import { QuorateError } from '../../../messaging/errors.js';
-import {
-  keysOfRouter,
-  keyTag,
-  pendingTokenOf,
-  replacedKeysOf,
-  replacedKeysTag,
-  revokedTag,
-  tokenTag,
-} from '../../../messaging/revocation.js';
+import { isCurrent, isValidKey, nextOrder } from '../../../messaging/key-register.js';
+import { keyTag, replacedKeysTag, revokedTag, tokenTag } from '../../../messaging/revocation.js';
+import type { KeyEntry } from '../../../messaging/schemas/keys.js';
 import type { Entity, EntityPatch } from '../../../messaging/schemas/model.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 
@@ -20,42 +14,49 @@ export interface KeyRequest {
   readonly by: string;
 }
 
-/** Maximum number of replaced keys per router. It is limited because each must be remembered until it is revoked. */
+export interface KeyDecision {
+  readonly key: KeyEntry;
+  /** The token or key that the request uses up. It is null for a retry, whose key is already recorded. */
+  readonly used: KeyEntry | null;
+  /** The change that shows the key in the router's tags, unless they show it already. */
+  readonly patch: EntityPatch | null;
+}
+
+/** Maximum number of replaced keys per router. It is limited because each works until it is revoked. */
 export const replacedKeysMax = 8;
 
 /**
- * Returns the change that must be committed before the JWT is sent, or null if the request is a retry. A token is valid
- * only while the router's entity refers to it, so there is no need for a list of used, replaced or withdrawn tokens.
+ * @param held the router's entries in the register
  * @throws QuorateError `enrolment-refused`
  */
 export function decideKey(
-  { router, publicKey, by }: KeyRequest,
+  request: KeyRequest,
+  held: readonly KeyEntry[],
   entity: Pick<Entity, 'tags' | 'spec'> | null,
   now: number,
-): EntityPatch | null {
-  const unknown = `router ${router} has no such token or key: it was used, replaced or revoked`;
-  if (entity === null) throw new QuorateError('enrolment-refused', unknown);
-  const isRevoked = entity.tags[revokedTag] !== undefined;
-  const token = pendingTokenOf(entity);
-  const isToken = token?.publicKey === by;
-  const current = isRevoked ? undefined : entity.tags[keyTag];
-  if (!isToken && publicKey === current) return null;
-  if (!isToken && by !== current) throw new QuorateError('enrolment-refused', unknown);
-  const earlier = keysOfRouter(entity);
-  if (publicKey === by || earlier.includes(publicKey))
-    throw new QuorateError('enrolment-refused', 'the key is not new', { remedy: 'Create a new key, and try again.' });
-  const tags = { [keyTag]: publicKey, [replacedKeysTag]: earlier.length === 0 ? null : earlier.join(' ') };
-  if (isToken) {
-    if (token.expiresAt <= now)
-      throw new QuorateError('enrolment-refused', `the token expired at ${new Date(token.expiresAt).toISOString()}`);
-    const spent = { ...tags, [tokenTag]: null, [revokedTag]: null };
-    return isRevoked ? { tags: spent, spec: { disabled: false } } : { tags: spent };
+): KeyDecision {
+  const { router, publicKey } = request;
+  const by = held.find((each) => each.publicKey === request.by);
+  const recorded = held.find((each) => each.publicKey === publicKey);
+  const earlier = held.filter((each) => isValidKey(each) && each !== recorded);
+  const patch = entity === null || entity.tags[keyTag] === publicKey ? null : patchOf(entity, publicKey, earlier, by);
+  if (recorded?.enrolled === true && isCurrent(recorded)) return { key: recorded, used: null, patch };
+  if (by === undefined || !isCurrent(by) || (by.kind === 'key' && by.enrolled !== true)) {
+    const why =
+      by?.restored === true && by.kind === 'token'
+        ? 'it was issued before a restore or a recovery'
+        : 'it was used, replaced or revoked';
+    throw new QuorateError('enrolment-refused', `router ${router} has no such token or key: ${why}`);
   }
-  if (entity.spec['disabled'] === true)
+  if (recorded !== undefined)
+    throw new QuorateError('enrolment-refused', 'the key is not new', { remedy: 'Create a new key, and try again.' });
+  if (by.expiresAt !== undefined && by.expiresAt <= now)
+    throw new QuorateError('enrolment-refused', `the token expired at ${new Date(by.expiresAt).toISOString()}`);
+  if (by.kind === 'key' && entity?.spec['disabled'] === true)
     throw new QuorateError('enrolment-refused', `router ${router} is disabled in the model`, {
       remedy: `Enable it: quorate model update router ${shellOperands(router, ' --set disabled=false')}`,
     });
-  if (replacedKeysOf(entity).length >= replacedKeysMax)
+  if (by.kind === 'key' && earlier.length > replacedKeysMax)
     throw new QuorateError(
       'enrolment-refused',
       `router ${router} has ${replacedKeysMax} earlier keys that are still valid`,
@@ -63,5 +64,25 @@ export function decideKey(
         remedy: "Revoke them with `quorate auth push` on the operator's machine, then try again.",
       },
     );
-  return { tags };
+  const { role, name, alias, account, scope, generation } = by;
+  const inherited = { role, name, alias, account, scope, generation };
+  return {
+    key: { ...inherited, kind: 'key', enrolled: true, publicKey, serial: nextOrder(held).serial, issuedAt: now },
+    used: by.kind === 'token' ? { ...by, spentAt: now } : { ...by, replacedAt: now },
+    patch,
+  };
+}
+
+/** A token also enables a router that only its revocation had disabled. */
+function patchOf(
+  entity: Pick<Entity, 'tags'>,
+  publicKey: string,
+  earlier: readonly KeyEntry[],
+  by: KeyEntry | undefined,
+): EntityPatch {
+  const replaced = earlier.toSorted((a, b) => b.serial - a.serial).map((each) => each.publicKey);
+  const tags = { [keyTag]: publicKey, [replacedKeysTag]: replaced.join(' ') || null };
+  if (by?.kind !== 'token') return { tags };
+  const spent = { ...tags, [tokenTag]: null, [revokedTag]: null };
+  return revokedTag in entity.tags ? { tags: spent, spec: { disabled: false } } : { tags: spent };
 }

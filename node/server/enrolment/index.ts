@@ -1,17 +1,18 @@
 /**
  * In NATS's operator mode, the leader signs the keys of routers. A router's first key is authorised by a token, and
- * each later key by the previous one. A key is recorded in the model before its JWT is sent, so that a token works only
+ * each later key by the previous one. A key is recorded in the register before its JWT is sent, so that a token works only
  * once and a revocation finds every key. The signing key can create only routers, and cannot revoke keys.
  */
 
 import { parseJson } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
 import { isIdentifier, newRequestId } from '../../../messaging/identifiers.js';
+import { entryIdOf, mergeEntries } from '../../../messaging/key-register.js';
 import type { Msg } from '../../../messaging/nats/connection.js';
-import { readCreds, readSigningSeed } from '../../../messaging/nats/credential-files.js';
-import { userClaimsOf } from '../../../messaging/nats/creds.js';
-import { isPublicUserKey, isSignedBy } from '../../../messaging/nats/nkeys.js';
+import { readSigningSeed } from '../../../messaging/nats/credential-files.js';
+import { isPublicUserKey, isSignedBy, publicKeyOf } from '../../../messaging/nats/nkeys.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
+import { entriesInTags } from '../../../messaging/revocation.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import { type EnrolmentReply, enrolmentRequestSchema, provenText } from '../../../messaging/schemas/enrolment.js';
 import { isOwnInbox, subjectPatternsOf, subjectToken } from '../../../messaging/subjects.js';
@@ -20,6 +21,7 @@ import type { RequestContext } from '../../member/callers/requests.js';
 import type { Context } from '../context/index.js';
 import { SenderLimits } from '../limits/senders.js';
 import { decideKey } from './decide.js';
+import type { KeyRegister } from './register.js';
 
 /** The API handlers that enrolment uses. `model.get` waits until all committed entries are applied. */
 interface ModelAccess {
@@ -29,7 +31,7 @@ interface ModelAccess {
 
 /** Maximum number of queued requests. Further requests are refused as `overloaded`, and the routers retry. */
 const waitingMax = 100;
-const requestBytesMax = 1_024;
+const requestBytesMax = 4_096;
 /**
  * The rate limit is low because each request reads two files and performs three signature operations, on the thread
  * that also sends heartbeats.
@@ -37,7 +39,7 @@ const requestBytesMax = 1_024;
 const routerLimits = { perSecondMax: 2, sendersMax: 10_000 };
 
 /** Answers enrolment requests until the connection is closed. Does nothing without a signing key. */
-export function answerEnrolments(context: Context, model: ModelAccess): void {
+export function answerEnrolments(context: Context, model: ModelAccess, register: KeyRegister): void {
   const { config, connection, subjects, state, clock } = context;
   if (config.routerSigningKeyFile === undefined) return;
   const signingKeyFile = config.routerSigningKeyFile;
@@ -48,7 +50,7 @@ export function answerEnrolments(context: Context, model: ModelAccess): void {
     // Yield to the event loop between requests.
     await new Promise<void>((resolve) => clock.after(0, resolve));
     try {
-      const jwt = await issue(context, model, signingKeyFile, router, message);
+      const jwt = await issue(context, { model, register }, signingKeyFile, router, message);
       answer(message, { v: protocolVersion, ok: true, jwt });
     } catch (error) {
       refuse(message, error);
@@ -69,33 +71,46 @@ export function answerEnrolments(context: Context, model: ModelAccess): void {
 }
 
 async function issue(
-  { cluster, config, storage, clock, log }: Context,
-  model: ModelAccess,
+  { cluster, storage, clock, log }: Context,
+  { model, register }: { readonly model: ModelAccess; readonly register: KeyRegister },
   signingKeyFile: string,
   router: string,
   message: Msg,
 ): Promise<string> {
-  const { publicKey, proof } = validate(enrolmentRequestSchema, parseJson(message), 'invalid-request', 'the enrolment');
+  const {
+    publicKey,
+    proof,
+    jwt: earlierJwt = '',
+  } = validate(enrolmentRequestSchema, parseJson(message), 'invalid-request', 'the enrolment');
   if (proof === undefined || !isPublicUserKey(publicKey))
     throw new QuorateError('invalid-request', 'the enrolment needs a public user NKey and a proof');
+  const { entryOfJwt, signScopedUser } = await import('../../../messaging/nats/user-jwt.js');
+  const signer = { account: register.account(), seed: readSigningSeed(signingKeyFile) };
   const asked: RequestContext = { requestId: newRequestId(), from: 'registrar', origin: null };
   // Call the handler only for its read barrier. The function that it returns, which would do the read, is not used.
   await model['model.get']({ kind: 'router', id: router, stale: false }, asked);
   const entity = storage.model.get('router', router) ?? null;
-  const patch = decideKey({ router, publicKey, by: proof.by }, entity, clock.now());
+  const { isEnabled } = register;
+  const stored = register.heldBy({ role: 'router', name: router });
+  // A cluster that was started from a backup has entries before it has raised its gates.
+  if (!isEnabled && stored.length > 0) throw new QuorateError('behind', 'the register of keys is not enabled yet');
+  const shown = entryOfJwt(earlierJwt, [{ key: publicKeyOf(signer.seed) ?? '', role: 'router' }]);
+  const isLost = isEnabled && shown?.name === router && !stored.some((each) => each.publicKey === shown.publicKey);
+  const lost = isLost ? [shown] : [];
+  const held = mergeEntries(stored, isEnabled || entity === null ? lost : entriesInTags([entity], stored));
+  const { key, used, patch } = decideKey({ router, publicKey, by: proof.by }, held, entity, clock.now());
   // Require a signature by the new key too. Public keys are readable in the model, so a router could otherwise claim
   // the key of another identity, which would then be revoked along with the router.
   const text = provenText(cluster, router, publicKey);
   if (!isSignedBy(proof.by, text, proof.signature) || !isSignedBy(publicKey, text, proof.possession))
     throw new QuorateError('enrolment-refused', 'the signatures of the enrolment are not valid');
-  // Sign first, so that an unreadable signing key does not use up the token.
-  const { signScopedUser } = await import('../../../messaging/nats/user-jwt.js');
-  const account = userClaimsOf(readCreds(config.nats.credsFile ?? ''))?.nats.issuer_account ?? '';
-  const signer = { account, seed: readSigningSeed(signingKeyFile) };
-  const jwt = await signScopedUser({ name: router, publicKey, speaker: 'router' }, signer);
-  if (patch === null) return jwt;
-  await model['model.update']({ kind: 'router', id: router, version: entity?.version, patch }, asked);
-  log.info('signed the key of a router', { router, publicKey });
+  const jwt = await signScopedUser({ name: router, publicKey, speaker: 'router', order: key }, signer);
+  if (isEnabled && used !== null) await register.record([...lost, used, key], entryIdOf(used));
+  if (patch !== null)
+    await model['model.update']({ kind: 'router', id: router, version: entity?.version, patch }, asked);
+  // If the gate was raised meanwhile, the tags were migrated without this key.
+  if (!isEnabled && register.isEnabled && used !== null) await register.record([used, key]);
+  if (used !== null) log.info('signed the key of a router', { router, publicKey });
   return jwt;
 }
 

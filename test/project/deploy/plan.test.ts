@@ -9,6 +9,7 @@ import { controllerConfig, unitWord } from '../../../console/deploy/services.js'
 import { installThroughSsh } from '../../../console/deploy/ssh.js';
 import { controllerFinding } from '../../../console/deploy/started.js';
 import { callQuorate } from '../../support/cli.js';
+import { reservePort } from '../../support/ports.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 /** An operator's machine. Its commands contact no host. */
@@ -173,17 +174,21 @@ test.serial('an installation updates only its own controller, and only its own s
 });
 
 test.serial('suggested commands include --dir, and a leaf node keeps its configured folders', async (t) => {
-  const { run, folder } = operator();
-  await run(three);
-  const rotated = await run('auth rotate operator admin --keep-old --nats TLS://tunnel:1');
-  t.true(rotated.stdout.includes(`admin --drop-old --dir ${folder} --nats tls://tunnel:1\n`), rotated.stdout);
-  t.true((await run('auth add operator admin')).stderr.includes(`rotate operator admin --dir ${folder}\``));
+  const { run: runLine, folder } = operator();
+  await runLine(three);
+  // These commands look for the register, so give them an address at which nothing listens.
+  const tunnel = `127.0.0.1:${await reservePort()}`;
+  const run = (line: string) => runLine(`${line} --nats TLS://${tunnel}`);
+  const flags = `--dir ${folder} --nats tls://${tunnel}`;
+  const rotated = await run('auth rotate operator admin --keep-old');
+  t.true(rotated.stdout.includes(`admin --drop-old ${flags}\n`), rotated.stdout);
+  t.true((await run('auth add operator admin')).stderr.includes(`rotate operator admin ${flags}\``));
   t.regex((await run('auth add operator bob')).stdout, /--as bob /);
   t.regex((await run('auth add controller spare')).stdout, /--router-signing-key-file \S+router\.seed/);
   t.regex((await run('auth revoke leaf nowhere --dry-run')).stderr, /no leaf node nowhere/);
 
   await run('auth leaf site --host 10.0.1.1 --routers a --nats-folder /opt/leaf --state-folder /opt/state');
-  t.true((await run('auth leaf site --routers a,b')).stdout.includes(`--drop-old --dir ${folder}\n`));
+  t.true((await run('auth leaf site --routers a,b')).stdout.includes(`--drop-old ${flags}\n`));
   t.regex(readFileSync(path.join(folder, 'leaves/site/nats-server.conf'), 'utf8'), /\/opt\/state.*\/opt\/leaf/s);
 });
 

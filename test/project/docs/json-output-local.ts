@@ -7,6 +7,7 @@ import { contextSchema } from '../../../console/cli/config/contexts.js';
 import { positionSchema, timelineSchema } from '../../../messaging/position.js';
 import { snapshotViewSchema } from '../../../messaging/schemas/api.js';
 import { eventSchema } from '../../../messaging/schemas/events.js';
+import { keyEntrySchema } from '../../../messaging/schemas/keys.js';
 import { entitySchema } from '../../../messaging/schemas/model.js';
 import { findingSchema } from '../../../messaging/schemas/operations.js';
 import { rolloutSchema } from '../../../messaging/schemas/rollout.js';
@@ -283,6 +284,10 @@ const appliedFields = {
   seen: z.boolean().nullable(),
   /** The result of the test on each server. */
   servers: z.array(z.object({ server: z.string(), state: z.enum(['applied', 'outdated', 'untested', 'away']) })),
+  /** For a revocation, the sign that the identity may have a further key. */
+  doubt: z.string().optional(),
+  /** For a revocation, what could not be checked. */
+  unchecked: z.array(z.string()).optional(),
 };
 const accessSchema = z.enum(['admin', 'read-only']);
 
@@ -336,7 +341,7 @@ export const authAddSchema = z.object({
 });
 const revocableSchema = z.enum([...roleSchema.options, 'leaf']);
 export const authRevokeSchema = z.object({
-  role: revocableSchema,
+  role: z.enum([...revocableSchema.options, 'key']),
   name: z.string(),
   ...appliedFields,
   /** For a router, the result of disabling it in the model. */
@@ -359,6 +364,8 @@ export const authRotateSchema = z.object({
 export const authListSchema = z.object({
   cluster: z.string(),
   mode: z.enum(['static', 'operator']),
+  /** In operator mode, every key and token that was issued. */
+  register: z.array(keyEntrySchema).optional(),
   leaves: z.array(z.looseObject(leafFields)),
   hosts: z.array(z.string()),
   identities: z.array(

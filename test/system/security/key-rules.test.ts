@@ -5,46 +5,108 @@ import { nkeys } from 'nats';
 import { parse } from 'yaml';
 import { makeAuthority, makeServerCertificate } from '../../../console/admin/auth/certificate.js';
 import { hostSchema } from '../../../console/admin/auth/host.js';
-import { mergeRevocations } from '../../../console/admin/auth/operator/account.js';
+import {
+  limitWarning,
+  mergeRevocations,
+  refuseOverLimit,
+  revocationsMax,
+  revocationsReserve,
+  untilExpiry,
+} from '../../../console/admin/auth/operator/revocations.js';
 import { routerConfig } from '../../../console/admin/auth/router-config.js';
 import { createKeyPair, isSignedBy, publicKeyOf, signText } from '../../../messaging/nats/nkeys.js';
 import { permissionsOf, templateOf } from '../../../messaging/nats/permissions.js';
 import { signScopedUser } from '../../../messaging/nats/user-jwt.js';
-import { formatTokenTag, keyTag, replacedKeysTag, revokedTag, tokenTag } from '../../../messaging/revocation.js';
+import {
+  entriesInTags,
+  formatTokenTag,
+  keyTag,
+  replacedKeysTag,
+  revokedTag,
+  tokenTag,
+} from '../../../messaging/revocation.js';
 import { decideKey, replacedKeysMax } from '../../../node/server/enrolment/decide.js';
 
-const decide = (by: string, publicKey: string, tags: Record<string, string>, disabled = false) =>
-  decideKey({ router: 'edge-1', by, publicKey }, { tags, spec: { disabled } }, 1_000);
-const token = (expiresAt = 2_000) => ({ [tokenTag]: formatTokenTag({ publicKey: 'TOKEN', expiresAt }) });
+const keyOf = (letter: string): string => `U${letter.repeat(55)}`;
+const [tokenKey, k1, k2, k3] = [keyOf('T'), keyOf('X'), keyOf('Y'), keyOf('Z')];
+
+function decide(by: string, publicKey: string, tags: Record<string, string>, disabled = false) {
+  const entity = {
+    kind: 'router',
+    id: 'edge-1',
+    name: 'edge-1',
+    version: 1,
+    createdAt: 0,
+    updatedAt: 0,
+    tags,
+    spec: { disabled },
+  };
+  return decideKey({ router: 'edge-1', by, publicKey }, entriesInTags([entity], []), entity, 1_000).patch;
+}
+const token = (expiresAt = 2_000) => ({ [tokenTag]: formatTokenTag({ publicKey: tokenKey, expiresAt }) });
 const refusal = (message: RegExp) => ({ code: 'enrolment-refused', message });
 
 test('a token is spent by the key that it enrols, and enables only a router that a revocation disabled', (t) => {
-  const tags = { [keyTag]: 'K1', [replacedKeysTag]: null, [tokenTag]: null, [revokedTag]: null };
-  t.deepEqual(decide('TOKEN', 'K1', token(), true), { tags });
-  t.deepEqual(decide('TOKEN', 'K1', { ...token(), [revokedTag]: 'x' }, true), { tags, spec: { disabled: false } });
-  t.is(decide('TOKEN', 'K1', { [keyTag]: 'K1' }), null, 'a repetition');
-  t.throws(() => decide('TOKEN', 'K2', { [keyTag]: 'K1' }), refusal(/no such token/));
-  t.throws(() => decide('TOKEN', 'K1', token(1_000)), refusal(/expired/));
-  t.throws(() => decide('TOKEN', 'TOKEN', token()), refusal(/not new/));
-  t.throws(() => decideKey({ router: 'edge-1', by: 'TOKEN', publicKey: 'K1' }, null, 0), refusal(/no such token/));
+  const tags = { [keyTag]: k1, [replacedKeysTag]: null, [tokenTag]: null, [revokedTag]: null };
+  t.deepEqual(decide(tokenKey, k1, token(), true), { tags });
+  t.deepEqual(decide(tokenKey, k1, { ...token(), [revokedTag]: 'x' }, true), { tags, spec: { disabled: false } });
+  t.is(decide(tokenKey, k1, { [keyTag]: k1 }), null, 'a repetition');
+  t.throws(() => decide(tokenKey, k2, { [keyTag]: k1 }), refusal(/no such token/));
+  t.throws(() => decide(tokenKey, k1, token(1_000)), refusal(/expired/));
+  t.throws(() => decide(tokenKey, tokenKey, token()), refusal(/not new/));
+  t.throws(() => decideKey({ router: 'edge-1', by: tokenKey, publicKey: k1 }, [], null, 0), refusal(/no such token/));
 });
 
 test('only the current key of an enabled router can request a new key, and replaced keys are remembered', (t) => {
-  const held = { [keyTag]: 'K2', [replacedKeysTag]: 'K1' };
-  t.deepEqual(decide('K2', 'K3', held), { tags: { [keyTag]: 'K3', [replacedKeysTag]: 'K2 K1' } });
-  t.throws(() => decide('K1', 'K3', held), refusal(/no such token or key/));
-  t.throws(() => decide('K2', 'K1', held), refusal(/not new/));
-  t.throws(() => decide('K2', 'K3', held, true), refusal(/disabled/));
-  for (const key of ['K2', 'K3']) t.throws(() => decide('K2', key, { ...held, [revokedTag]: 'x' }), refusal(/revoked/));
-  const many = Array.from({ length: replacedKeysMax }, (_, index) => `OLD${index}`).join(' ');
-  t.throws(() => decide('K2', 'K3', { ...held, [replacedKeysTag]: many }), refusal(/earlier keys/));
+  const held = { [keyTag]: k2, [replacedKeysTag]: k1 };
+  t.deepEqual(decide(k2, k3, held), { tags: { [keyTag]: k3, [replacedKeysTag]: `${k2} ${k1}` } });
+  t.throws(() => decide(k1, k3, held), refusal(/no such token or key/));
+  t.throws(() => decide(k2, k1, held), refusal(/not new/));
+  t.throws(() => decide(k2, k3, held, true), refusal(/disabled/));
+  for (const key of [k2, k3]) t.throws(() => decide(k2, key, { ...held, [revokedTag]: 'x' }), refusal(/revoked/));
+  const many = Array.from({ length: replacedKeysMax }, (_, index) => keyOf('ABCDEFGH'.charAt(index))).join(' ');
+  t.throws(() => decide(k2, k3, { ...held, [replacedKeysTag]: many }), refusal(/earlier keys/));
 });
 
-test('a push keeps every revocation of every copy, also one made with nsc, and drops only the last probe', (t) => {
-  const first = mergeRevocations([], ['A'], 'PROBE1');
-  const merged = mergeRevocations([{ revocations: first }, { revocations: { A: 5, NSC: 7 } }], ['B'], 'PROBE2');
-  t.deepEqual(Object.keys(merged), ['A', 'NSC', 'B', 'PROBE2']);
-  t.deepEqual([merged['A'], merged['NSC']], [merged['B'], 7]);
+test('the scope of a token passes to its key, and from there through a rotation', (t) => {
+  const held = [
+    {
+      role: 'router',
+      name: 'edge-1',
+      kind: 'token',
+      publicKey: tokenKey,
+      generation: 2,
+      serial: 5,
+      issuedAt: 0,
+      scope: 'own',
+    },
+  ] as const;
+  const { key } = decideKey({ router: 'edge-1', by: tokenKey, publicKey: k1 }, held, null, 0);
+  t.like(decideKey({ router: 'edge-1', by: k1, publicKey: k2 }, [...held, key], null, 0).key, {
+    scope: 'own',
+    generation: 2,
+    serial: 7,
+  });
+});
+
+test('a push keeps every revocation of every copy, also one made with nsc, and drops only keys that have expired', (t) => {
+  const hourMs = 3_600_000;
+  const lists = [
+    { A: 9, EXPIRED: untilExpiry(hourMs), TOKEN: untilExpiry(3 * hourMs) },
+    { A: 5, NSC: 7 },
+  ] as const;
+  t.deepEqual(mergeRevocations(lists, 2 * hourMs), { A: 9, TOKEN: untilExpiry(3 * hourMs), NSC: 7 });
+});
+
+test('the limit of revocations is announced early, and rotations cannot use the reserve', (t) => {
+  const listOf = (length: number) => Object.fromEntries(Array.from({ length }, (_, index) => [index, 1]));
+  t.is(limitWarning(listOf(4_999)), null);
+  t.regex(limitWarning(listOf(5_000)) ?? '', /limit of 10,000/);
+  const full = listOf(revocationsMax + revocationsReserve);
+  t.throws(() => refuseOverLimit({}, listOf(revocationsMax + 1), false), { code: 'too-large' });
+  t.notThrows(() => refuseOverLimit({}, full, true));
+  t.notThrows(() => refuseOverLimit(full, full, false), 'a push that adds nothing');
+  t.throws(() => refuseOverLimit(full, { ...full, more: 1 }, true), { code: 'too-large' });
 });
 
 test("the router's permission template matches its publish permissions, whatever the cluster is called", (t) => {

@@ -157,7 +157,7 @@ test('a router rotates its key while it runs, is revoked with all its keys, and 
   await router.stop();
 });
 
-test("revoking a router also revokes a connected key that the model has lost, but not another's key in its tag", async (t) => {
+test("revoking a router revokes its own key, and not another's key in its tag", async (t) => {
   t.timeout(120_000);
   const { auth, client, connect, store } = await world();
   const { creds } = await enrol(await tokenFor('edge-3'));
@@ -191,7 +191,7 @@ test('the alarm about a router ends when it is retired', async (t) => {
   const isAlarmed = async () =>
     (await client.collectStatus(300)).some(({ alarms }) => alarms.some(({ message }) => message.includes('edge-6')));
   await eventually(isAlarmed, { what: 'the alarm', show: router.logs, timeoutMs: 60_000 });
-  t.regex((await alice('routers', 'retire', 'edge-6', '--yes', '--keep-key')).stderr, /could never be revoked/);
+  t.regex((await alice('routers', 'retire', 'edge-6', '--yes', '--keep-key')).stderr, /would stay valid/);
   t.is((await alice('routers', 'retire', 'edge-6', '--yes', '--dir', store.directory)).code, 0);
   await eventually(async () => !(await isAlarmed()), { what: 'the alarm to end' });
   t.is(await viewOf('edge-6'), undefined);

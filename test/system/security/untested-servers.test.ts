@@ -81,7 +81,8 @@ test('behind a load balancer, a revocation counts as tested only on the server t
   let order: string[] = [];
   const balancer = await startBalancer(() => order.shift() ?? second);
   const revoke = (...through: readonly string[]) => {
-    order = [...through];
+    // The first connection looks for the register.
+    order = [second, ...through];
     return auth('revoke', 'operator', 'bob', '--nats', balancer);
   };
   await eventually(async () => (await revoke()).stdout.includes('confirmed by'), {

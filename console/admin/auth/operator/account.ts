@@ -1,15 +1,18 @@
 /** The JWT of the account in which a cluster runs: its signing keys with their permissions, and the revoked keys. */
-import { type Account, decode, encodeAccount, type SigningKey } from '@nats-io/jwt';
-import { signerOf } from '../../../../messaging/nats/nkeys.js';
+
+import { createHash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import type { Account, ClaimsData, SigningKey } from '@nats-io/jwt';
+import { publicKeyOf, signText } from '../../../../messaging/nats/nkeys.js';
 import { type Speaker, templateOf } from '../../../../messaging/nats/permissions.js';
+import { mergeRevocations, type Revocations } from './revocations.js';
 import { speakers } from './signing-keys.js';
 
 export interface AccountState {
   /** Seconds since 1970. Given two JWTs of an account, the servers keep the one that was issued later. */
   readonly issuedAt: number;
   readonly signingKeys: readonly (SigningKey | string)[];
-  /** For each revoked key, the time up to which its JWTs are invalid, in seconds since 1970. */
-  readonly revocations: Readonly<Record<string, number>>;
+  readonly revocations: Revocations;
 }
 
 /** These limits must be set explicitly, because an account without limits rejects every connection. */
@@ -38,22 +41,31 @@ export function scopeOf(cluster: string, speaker: Speaker, key: string): Signing
   return { kind: 'user_scope', key, role: speaker, template };
 }
 
+/** The issue time of a JWT in the files for a server. It never replaces a JWT that was pushed. */
+export const beforeAnyPush = 1;
+
+/** Encodes the JWT without the library, which always takes the issue time from this machine's clock. */
 export function signAccount(
   account: { readonly name: string; readonly publicKey: string },
-  { signingKeys, revocations }: Omit<AccountState, 'issuedAt'>,
+  { signingKeys, revocations, issuedAt }: AccountState,
   operatorSeed: string,
-): Promise<string> {
-  const claims = {
-    limits: { ...unlimited, wildcards: true, disallow_bearer: true },
-    signing_keys: [...signingKeys],
-    revocations: { ...revocations },
-  };
-  return encodeAccount(account.name, account.publicKey, claims, { signer: signerOf(operatorSeed) });
+): string {
+  const limits = { ...unlimited, wildcards: true, disallow_bearer: true };
+  const nats = { limits, signing_keys: signingKeys, revocations, type: 'account', version: 2 };
+  const claims = { name: account.name, sub: account.publicKey, iss: publicKeyOf(operatorSeed), iat: issuedAt, nats };
+  const jti = createHash('sha256').update(JSON.stringify(claims)).digest('hex');
+  const parts = [
+    { typ: 'JWT', alg: 'ed25519-nkey' },
+    { ...claims, jti },
+  ];
+  const text = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
+  return `${text}.${signText(operatorSeed, text)}`;
 }
 
-/** @throws Error if the JWT is damaged, or its signature is wrong. */
+/** Does not verify the signature. @throws Error if the JWT is damaged */
 export function readAccount(jwt: string): AccountState & { readonly issuer: string; readonly account: string } {
-  const { iat, iss, sub, nats } = decode<Account>(jwt);
+  const payload = Buffer.from(jwt.split('.')[1] ?? '', 'base64url').toString('utf8');
+  const { iat, iss, sub, nats }: ClaimsData<Account> = JSON.parse(payload);
   return {
     issuedAt: iat,
     issuer: iss,
@@ -63,35 +75,22 @@ export function readAccount(jwt: string): AccountState & { readonly issuer: stri
   };
 }
 
-/**
- * A revocation invalidates only the JWTs that were issued before its time. This time is in the year 9999, so it revokes
- * the key permanently.
- */
-const forever = 253_402_300_799;
-/**
- * The revocation time that marks a probe key, with which a push is tested. The probe's seed is discarded after the
- * test, so the next push drops this revocation.
- */
-const probeMark = forever - 1;
+/** The union of several versions of an account. A signing key has the permissions that the newest version gives it. */
+export function mergeAccounts(accounts: readonly AccountState[]): AccountState {
+  const oldestFirst = accounts.toSorted((a, b) => a.issuedAt - b.issuedAt);
+  const keys = oldestFirst.flatMap(({ signingKeys }) => signingKeys);
+  return {
+    issuedAt: oldestFirst.at(-1)?.issuedAt ?? beforeAnyPush,
+    signingKeys: [...new Map(keys.map((each) => [typeof each === 'string' ? each : each.key, each])).values()],
+    revocations: mergeRevocations(accounts.map(({ revocations }) => revocations)),
+  };
+}
 
-/** With more revocations than this, the account's JWT no longer fits into a message of 1 MB. */
-export const revocationsMax = 10_000;
-
-/**
- * Merges the revocations of all these JWTs and adds `keys`, so that a push never undoes a revocation by another push.
- */
-export function mergeRevocations(
-  accounts: readonly Pick<AccountState, 'revocations'>[],
-  keys: readonly string[],
-  probe?: string,
-): AccountState['revocations'] {
-  const merged = new Map<string, number>();
-  for (const { revocations } of accounts)
-    for (const [key, until] of Object.entries(revocations))
-      if (until !== probeMark) merged.set(key, Math.max(until, merged.get(key) ?? 0));
-  for (const key of keys) merged.set(key, forever);
-  if (probe !== undefined) merged.set(probe, probeMark);
-  return Object.fromEntries(merged);
+export function includesAll(held: AccountState, { signingKeys, revocations }: AccountState): boolean {
+  return (
+    signingKeys.every((key) => held.signingKeys.some((each) => isDeepStrictEqual(each, key))) &&
+    Object.entries(revocations).every(([key, until]) => (held.revocations[key] ?? -1) >= until)
+  );
 }
 
 /** Returns the same signing keys, with the permissions that this software version defines for their roles. */

@@ -10,13 +10,13 @@ import {
   inOperatorMode,
   type OperatorDeployment,
   registrarName,
+  systemUser,
   type Trust,
-  withIdentity,
 } from '../deployment.js';
 import { plainHost } from '../host.js';
 import type { AuthStore } from '../store.js';
-import { accountName, clientConnections, scopeOf, signAccount } from './account.js';
-import { issueCreds } from './identities.js';
+import { accountName, beforeAnyPush, clientConnections, scopeOf, signAccount } from './account.js';
+import { addIdentity } from './identities.js';
 import { createSigningKey, signingSeed, speakers } from './signing-keys.js';
 
 export interface NewOperatorDeployment {
@@ -30,9 +30,6 @@ export interface NewOperatorDeployment {
   readonly natsFolder?: string | null;
   readonly now: number;
 }
-
-/** The user of the system account with which `quorate auth` pushes revocations. */
-export const systemUser = { role: 'system', name: registrarName } as const;
 
 /** @throws QuorateError `already-exists`, `invalid-config` */
 export async function createOperatorDeployment(
@@ -60,11 +57,9 @@ export async function createOperatorDeployment(
     leaves: [],
   };
   await createSystemUser(store, trust);
-  const registrar = { role: 'registrar', name: registrarName } as const;
-  const publicKey = await issueCreds(store, empty, registrar);
-  const deployment = { ...withIdentity(empty, { ...registrar, publicKey, createdAt: now }), trust };
-  store.save(deployment);
-  return deployment;
+  store.save(empty);
+  await addIdentity(store, { role: 'registrar', name: registrarName }, now);
+  return { ...store.read(), trust };
 }
 
 async function createTrust(store: AuthStore, cluster: string): Promise<Omit<Trust, 'clusterPort' | 'leafPort'>> {
@@ -83,15 +78,15 @@ async function createTrust(store: AuthStore, cluster: string): Promise<Omit<Trus
   return {
     operatorJwt: await encodeOperator(accountName(cluster), operator.seed, claims),
     systemAccount: system,
-    systemAccountJwt: await signAccount(
+    systemAccountJwt: signAccount(
       { name: 'SYS', publicKey: system },
-      { signingKeys: [createSigningKey(store, 'system')], revocations: {} },
+      { signingKeys: [createSigningKey(store, 'system')], revocations: {}, issuedAt: beforeAnyPush },
       operatorSeed,
     ),
     account,
-    accountJwt: await signAccount(
+    accountJwt: signAccount(
       { name: accountName(cluster), publicKey: account },
-      { signingKeys: [...scopes, createSigningKey(store, 'leaf')], revocations: {} },
+      { signingKeys: [...scopes, createSigningKey(store, 'leaf')], revocations: {}, issuedAt: beforeAnyPush },
       operatorSeed,
     ),
   };

@@ -1,68 +1,98 @@
 /** Issues the creds of controllers, operators and routers. This requires no change on the NATS servers. */
 
 import { existsSync } from 'node:fs';
-import { validate } from '../../../../messaging/errors.js';
+import { QuorateError, validate } from '../../../../messaging/errors.js';
+import { heldBy, isRevoked, isValidKey, nextOrder } from '../../../../messaging/key-register.js';
 import { readCreds } from '../../../../messaging/nats/credential-files.js';
 import { formatCreds } from '../../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
 import { speakerOf } from '../../../../messaging/nats/permissions.js';
 import { signScopedUser } from '../../../../messaging/nats/user-jwt.js';
+import type { KeyEntry } from '../../../../messaging/schemas/keys.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { readTextFile } from '../../../../messaging/util/text-file.js';
 import {
+  type Deployment,
   type Identity,
-  inOperatorMode,
   known,
-  type ManagedRole,
   nameSchemaOf,
-  type OperatorDeployment,
   principalOf,
+  trustOf,
   withIdentity,
 } from '../deployment.js';
-import { FolderError } from '../folder-flags.js';
+import { FolderError, keyIsTaken, routerHasKey } from '../folder-flags.js';
+import { entriesOf, withEntries } from '../key-entries.js';
 import { fileNames } from '../nats-config.js';
 import type { AuthStore } from '../store.js';
+import { readAccount } from './account.js';
+import type { RecordedKey } from './register.js';
 import type { FileText } from './server-files.js';
 import { signingSeed } from './signing-keys.js';
 
 type Who = Pick<Identity, 'role' | 'name' | 'access'>;
 
-export function signIdentity(
-  store: AuthStore,
-  { trust }: OperatorDeployment,
-  who: Who,
-  publicKey: string,
-): Promise<string> {
+/** Signs the JWT of a key that is recorded. */
+export function signIdentity(store: AuthStore, who: Who, publicKey: string): Promise<string> {
+  const held = store.read();
+  const order = heldBy(entriesOf(held), who).find((each) => each.publicKey === publicKey);
   const speaker = speakerOf(principalOf(who));
-  const signer = { account: trust.account, seed: signingSeed(store, speaker) };
-  return signScopedUser({ name: who.name, publicKey, speaker }, signer);
+  const signer = { account: trustOf(held).account, seed: signingSeed(store, speaker) };
+  return signScopedUser({ name: who.name, publicKey, speaker, order }, signer);
 }
 
-/** Creates a key, replaces the identity's creds file, and returns the public key. */
-export async function issueCreds(store: AuthStore, deployment: OperatorDeployment, who: Who): Promise<string> {
-  const { publicKey, seed } = createKeyPair();
-  const jwt = await signIdentity(store, deployment, who, publicKey);
-  store.write(store.credsFile(who), formatCreds({ jwt, seed }));
-  return publicKey;
+/** Hands out a recorded key: writes its creds file or, for a key that was created elsewhere, its JWT. */
+export async function writeKeyFile(
+  store: AuthStore,
+  who: Who,
+  { publicKey, seed }: { readonly publicKey: string; readonly seed?: string },
+): Promise<void> {
+  const jwt = await signIdentity(store, who, publicKey);
+  if (seed === undefined) store.write(store.jwtFile(who), `${jwt}\n`);
+  else store.write(store.credsFile(who), formatCreds({ jwt, seed }));
+}
+
+/** Records the next key of an identity in the folder, unless `check` throws. */
+export async function recordKey(
+  store: AuthStore,
+  { role, name, access }: Pick<KeyEntry, 'role' | 'name' | 'access'>,
+  publicKey: string,
+  now: number,
+  check?: (held: Deployment) => void,
+): Promise<RecordedKey> {
+  const key = { role, name, access, publicKey, kind: 'key', issuedAt: now } as const;
+  await store.change(now, (held) => {
+    check?.(held);
+    return withEntries(held, [{ ...key, ...nextOrder(heldBy(entriesOf(held), key)) }]);
+  });
+  return key;
+}
+
+/** @throws QuorateError `already-exists`, `invalid-request` */
+export function recordIdentity(store: AuthStore, who: Who, publicKey: string, now: number): Promise<RecordedKey> {
+  if (who.role !== 'registrar')
+    validate(nameSchemaOf(who.role), who.name, 'invalid-request', `the name of the ${who.role}`);
+  // Fail now if the key could not be signed, so that the name stays free.
+  signingSeed(store, speakerOf(principalOf(who)));
+  return recordKey(store, who, publicKey, now, (held) => {
+    const entries = entriesOf(held);
+    const other = entries.find((each) => each.publicKey === publicKey);
+    if (publicKey in readAccount(trustOf(held).accountJwt).revocations || (other !== undefined && isRevoked(other)))
+      throw new QuorateError('invalid-request', 'this key was revoked', { remedy: 'Create a new key.' });
+    if (other !== undefined) throw keyIsTaken(other);
+    // This call throws if the name is taken.
+    withIdentity(held, { ...who, publicKey, createdAt: now });
+    if (heldBy(entries, who).some(isValidKey)) throw routerHasKey(who.name);
+  });
 }
 
 /**
- * Adds an identity with a new key, and returns the path of its creds file.
+ * Adds an identity with a new key, without contacting the cluster, and returns the path of its creds file.
  * @throws QuorateError `already-exists`, `invalid-request`
  */
-export async function addIdentity(
-  store: AuthStore,
-  who: Who & { readonly role: ManagedRole },
-  now: number,
-): Promise<string> {
-  validate(nameSchemaOf(who.role), who.name, 'invalid-request', `the name of the ${who.role}`);
-  await store.change(now, async (held) => {
-    const identity = { role: who.role, name: who.name, access: who.access, publicKey: '', createdAt: now };
-    // This call throws if the name is taken, before the creds file of the existing identity is overwritten.
-    withIdentity(held, identity);
-    const publicKey = await issueCreds(store, inOperatorMode(held, 'a creds file'), who);
-    return withIdentity(held, { ...identity, publicKey });
-  });
+export async function addIdentity(store: AuthStore, who: Who, now: number): Promise<string> {
+  const pair = createKeyPair();
+  await recordIdentity(store, who, pair.publicKey, now);
+  await writeKeyFile(store, who, pair);
   return store.credsFile(who);
 }
 

@@ -4,12 +4,9 @@
  * can therefore be added without contacting a server. Only a revocation involves the servers: it is a new JWT of the
  * account, which is pushed to them over NATS (`push.ts`).
  */
-export { isOperatorMode } from '../deployment.js';
-export { readAccount } from './account.js';
 export { createOperatorDeployment, type NewOperatorDeployment, setHosts } from './create.js';
 export { hostFolder, renewCertificates } from './host-folders.js';
-export { addIdentity, controllerFiles, issueCreds, signIdentity } from './identities.js';
-export { createLeaf, knownLeaf, leafFolder, leafOf, withLeaf } from './leaf.js';
-export { push } from './push.js';
-export { issueToken, revokeRouter, synchronise } from './routers.js';
+export { addIdentity, controllerFiles, signIdentity } from './identities.js';
+export { createLeaf, knownLeaf, leafFolder, leafOf } from './leaf.js';
+export { operatorKeys, revokeAllBut } from './manager.js';
 export { type FileText, type NatsHost, natsHostFiles } from './server-files.js';

@@ -9,12 +9,24 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { formatCreds } from '../../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
 import { linkPermissionsOf, type Permissions } from '../../../../messaging/nats/permissions.js';
+import type { Access } from '../access.js';
 import { type Deployment, inOperatorMode, type Leaf, type OperatorDeployment } from '../deployment.js';
 import { notInFolder } from '../folder-flags.js';
 import { hostAndPort } from '../host.js';
+import { withEntries } from '../key-entries.js';
 import { fileNames, limitLines, tlsLines } from '../nats-config.js';
 import type { AuthStore } from '../store.js';
-import { certificateFiles, controlLineBytesMax, indented, listenLine, trustLines, writeFiles } from './server-files.js';
+import { recordKey } from './identities.js';
+import { deliver, deliverNewKey } from './register.js';
+import {
+  certificateFiles,
+  controlLineBytesMax,
+  forNewServer,
+  indented,
+  listenLine,
+  trustLines,
+  writeFiles,
+} from './server-files.js';
 import { signingSeed } from './signing-keys.js';
 import { leafServerName, pushInbox, updateSubject } from './system.js';
 
@@ -45,13 +57,9 @@ export function knownLeaf(deployment: Deployment, name: string): Leaf {
   throw notInFolder(`leaf node ${name}`);
 }
 
-export function withLeaf(deployment: Deployment, name: string, leaf: Leaf | null): Deployment {
-  const others = (deployment.leaves ?? []).filter((each) => each.name !== name);
-  return { ...deployment, leaves: leaf === null ? others : [...others, leaf] };
-}
-
 /** Writes the folder of a leaf, with a new link. An earlier link stays valid until it is revoked. */
-export async function createLeaf(store: AuthStore, given: NewLeaf, now: number): Promise<Leaf> {
+export async function createLeaf(access: Access, given: NewLeaf, now: number): Promise<Leaf> {
+  const { store } = access;
   const { name, host, routers } = given;
   if (routers.length > leafRoutersMax)
     throw new QuorateError(
@@ -61,27 +69,28 @@ export async function createLeaf(store: AuthStore, given: NewLeaf, now: number):
         remedy: 'Divide them among several leaf nodes.',
       },
     );
-  const changed = await store.change(now, async (held) => {
-    const deployment = inOperatorMode(held, 'a leaf node');
-    const { cluster, trust } = deployment;
-    const link = await linkCreds(name, trust.account, signingSeed(store, 'leaf'), linkPermissionsOf(cluster, routers));
-    const hearing = { publish: [`${pushInbox(cluster)}.>`], subscribe: [updateSubject] };
-    const system = await linkCreds(name, trust.systemAccount, signingSeed(store, 'system'), hearing);
-    writeFiles(store, leafFolder(store, name), [
-      { name: fileNames.server, text: leafConfiguration(deployment, given), secret: false },
-      { name: linkFile, text: link.text, secret: true },
-      { name: systemLinkFile, text: system.text, secret: true },
-      ...certificateFiles(store, cluster, { names: [host], server: 'leaf', now }),
-    ]);
-    const before = leafOf(held, name);
-    const previousKeys = before === undefined ? [] : [...before.previousKeys, before.linkKey];
-    return withLeaf(held, name, { ...given, linkKey: link.publicKey, previousKeys, createdAt: now });
+  const deployment = inOperatorMode(store.read(), 'a leaf node');
+  const { cluster, trust } = deployment;
+  const link = await linkCreds(name, trust.account, signingSeed(store, 'leaf'), linkPermissionsOf(cluster, routers));
+  const hearing = { publish: [`${pushInbox(cluster)}.>`], subscribe: [updateSubject] };
+  const system = await linkCreds(name, trust.systemAccount, signingSeed(store, 'system'), hearing);
+  await deliver(access, now, await recordKey(store, { role: 'system', name }, system.publicKey, now));
+  await deliverNewKey(access, await recordKey(store, { role: 'leaf', name }, link.publicKey, now), now);
+  writeFiles(store, leafFolder(store, name), [
+    { name: fileNames.server, text: leafConfiguration(forNewServer(store, deployment), given), secret: false },
+    { name: linkFile, text: link.text, secret: true },
+    { name: fileNames.systemLink, text: system.text, secret: true },
+    ...certificateFiles(store, cluster, { names: [host], server: 'leaf', now }),
+  ]);
+  const changed = await store.change(now, (held) => {
+    const others = (held.leaves ?? []).filter((each) => each.name !== name);
+    const leaf = { ...given, linkKey: link.publicKey, previousKeys: [], createdAt: now };
+    return withEntries({ ...held, leaves: [...others, leaf] }, []);
   });
   return knownLeaf(changed, name);
 }
 
 const linkFile = 'link.creds';
-const systemLinkFile = 'revocations.creds';
 
 async function linkCreds(name: string, account: string, signer: string, { publish, subscribe }: Permissions) {
   const { publicKey, seed } = createKeyPair();
@@ -122,7 +131,7 @@ function leafConfiguration({ cluster, hosts, trust }: OperatorDeployment, leaf: 
     '',
     'leafnodes {',
     '  remotes: [',
-    ...indented(indented([...remote(trust.account, linkFile), ...remote(trust.systemAccount, systemLinkFile)])),
+    ...indented(indented([...remote(trust.account, linkFile), ...remote(trust.systemAccount, fileNames.systemLink)])),
     '  ]',
     '}',
     '',

@@ -1,148 +1,164 @@
 /**
- * Revokes keys: fetches the account's JWT from the servers, adds the keys to its revocations, pushes it, and tests each
- * server. The test is needed because a server acknowledges and stores a pushed JWT even if it will never use it.
+ * Sends the revocations to the NATS servers, and tests each server. A server stores whichever JWT it receives last, so a
+ * push is the union of the register, the folder and what the servers have, and is repeated until they all hold it.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { QuorateError } from '../../../../messaging/errors.js';
+import type { QuorateError } from '../../../../messaging/errors.js';
+import { isValidKey } from '../../../../messaging/key-register.js';
 import { formatCreds } from '../../../../messaging/nats/creds.js';
 import { createKeyPair, type KeyPair } from '../../../../messaging/nats/nkeys.js';
 import { signScopedUser } from '../../../../messaging/nats/user-jwt.js';
-import { formatCount } from '../../../../messaging/util/words.js';
+import type { KeyEntry, KeyHolder } from '../../../../messaging/schemas/keys.js';
 import type { Access } from '../access.js';
-import { type Deployment, inOperatorMode, type OperatorDeployment } from '../deployment.js';
+import { type Deployment, inOperatorMode, trustOf } from '../deployment.js';
 import type { Applied, ServerEffect } from '../effect.js';
+import { entriesOf, withEntries } from '../key-entries.js';
+import { accountName, includesAll, mergeAccounts, readAccount, signAccount, withPresentScopes } from './account.js';
+import { deliver } from './register.js';
+import { type Lookup, type Resolvers, withResolvers } from './resolvers.js';
 import {
-  accountName,
+  limitWarning,
   mergeRevocations,
-  readAccount,
-  revocationsMax,
-  signAccount,
-  withPresentScopes,
-} from './account.js';
-import { testLeaf, testOthers, testServer } from './server-tests.js';
+  refusedIn,
+  refuseOverLimit,
+  revocationsOf,
+  untilExpiry,
+} from './revocations.js';
+import { testServers } from './server-tests.js';
 import { signingSeed } from './signing-keys.js';
-import { connectSystem, leafServerName, lookUp, send } from './system.js';
 
 export interface Push {
-  /** Returns the changed record and the keys to revoke. If it throws, nothing is changed. */
-  readonly change: (held: OperatorDeployment) => { readonly deployment: Deployment; readonly keys: readonly string[] };
-  /**
-   * Whether the keys belong to links of leaf nodes. Only the cluster's servers accept such keys, so the leaf nodes are
-   * not tested. Any other key is also accepted by every leaf node.
-   */
-  readonly revokesLinks?: boolean;
-  /**
-   * Whether to also update the permissions of the roles. The servers then disconnect all clients of a changed role
-   * once.
-   */
+  /** Returns the entries that record the revocation. If it throws, nothing is changed. */
+  readonly revokes?: (entries: readonly KeyEntry[]) => readonly KeyEntry[];
+  /** The identity of these entries, if they all have the same. */
+  readonly holder?: KeyHolder;
+  /** Whether the revocation may use the reserve for stolen keys. */
+  readonly usesReserve?: boolean;
+  /** Whether to update the permissions of the roles. The servers then disconnect the clients of a changed role once. */
   readonly renewsScopes?: boolean;
 }
 
-/** Maximum time that a push waits for the local clock to pass the issue time of the previous JWT. */
-const clockBehindMaxMs = 5_000;
+/** Maximum number of JWTs that a push sends while other pushes replace them. */
+const roundsMax = 8;
+const roundsApartMaxMs = 200;
+/** How long the keys that test a push are valid. It allows for servers whose clocks differ. */
+const trialValidMs = 10 * 60_000;
 
-/**
- * Signs a new JWT of the account, pushes it, and tests the servers. The revocations are saved in the folder even if no
- * server is reached, and every later push contains them.
- */
-export async function push(access: Access, wanted: Push, now: number): Promise<Applied> {
-  const { store, servers } = access;
-  const { trust } = inOperatorMode(access.deployment, 'a push');
-  // Connect to each server separately, so that a hanging server does not delay the others, and so that a server without
-  // routes also receives the push.
-  const connecting = servers.map((server) => connectSystem(access, [server]));
-  const connections = Promise.all(connecting.map((each) => each.catch(() => null)));
-  try {
-    const first = await Promise.any(connecting).catch(() => null);
-    const probe = createKeyPair();
-    const found = first === null ? [] : await lookUp(first, trust);
-    const changed = inOperatorMode(
-      await store.change(now, (held) => sign(access, held, wanted, found, probe.publicKey)),
-      'a push',
-    );
-    const leaves = wanted.revokesLinks === true ? [] : (changed.leaves ?? []);
-    const leafNames = leaves.map(({ name }) => leafServerName(name));
-    const confirmed = first === null ? Promise.resolve([]) : send(first, changed.trust.accountJwt, leafNames);
-    const keys = { revoked: await trialCreds(access, probe), valid: await trialCreds(access, createKeyPair()) };
-    const pushed = { access, deployment: changed, keys };
-    const ofLeaves = Promise.all(leaves.map((leaf) => testLeaf(pushed, leaf, confirmed)));
-    const tested = await Promise.all(
-      servers.map(async (server, at) => testServer(pushed, server, (await connecting[at]?.catch(() => null)) ?? null)),
-    );
-    // Several addresses may lead to the same server. Count it only once, so that it does not hide an untested server.
-    const names = tested.map(({ name }) => name);
-    const distinct = tested.filter(({ name }, at) => names.indexOf(name) === at).map(({ effect }) => effect);
-    const addresses = distinct.map(({ server }) => server);
-    const others = first === null ? [] : await testOthers(pushed, first, { addresses, names });
-    return appliedOf(access, first !== null, [...distinct, ...others, ...(await ofLeaves)]);
-  } finally {
-    await Promise.all((await connections).map((each) => each?.close()));
-  }
-}
-
-/**
- * Creates the creds with which a push is tested. Leaf nodes and controllers can see these keys, so the keys only have
- * the role of an enrolment token, and are not recorded in any router's entity.
- */
-async function trialCreds({ store, deployment }: Access, { publicKey, seed }: KeyPair): Promise<string> {
-  const signer = { account: inOperatorMode(deployment, 'a push').trust.account, seed: signingSeed(store, 'enrolment') };
-  return formatCreds({ jwt: await signScopedUser({ name: 'trial', publicKey }, signer), seed });
-}
-
-function appliedOf({ acceptsUntested = false }: Access, done: boolean, servers: readonly ServerEffect[]): Applied {
-  const sentence = done ? 'the account was pushed to NATS' : 'no NATS server could be reached';
-  const has = (state: ServerEffect['state']): boolean => servers.some((each) => each.state === state);
-  const isOpen = has('away') || (has('untested') && !acceptsUntested);
-  const status = has('outdated') ? 'outdated' : isOpen ? 'unknown' : 'confirmed';
-  return { reload: { done, sentence }, status, servers };
-}
-
-async function sign(
-  { store, beforeRevoking }: Access,
-  held: Deployment,
-  { change, renewsScopes = false }: Push,
-  found: readonly string[],
-  probe: string,
-): Promise<Deployment> {
-  const before = inOperatorMode(held, 'a push');
-  const { cluster, trust } = before;
-  const { deployment, keys } = change(before);
-  const own = readAccount(trust.accountJwt);
-  const accounts = [own, ...found.flatMap((jwt) => (jwt === trust.accountJwt ? [] : readIfOurs(jwt, own)))];
-  const newest = accounts.reduce((one, other) => (other.issuedAt > one.issuedAt ? other : one));
-  const revocations = mergeRevocations(accounts, keys, probe);
-  if (Object.keys(revocations).length > revocationsMax + 1)
-    throw new QuorateError('too-large', `a deployment cannot revoke more than ${formatCount(revocationsMax)} keys`, {
-      remedy: 'Give the cluster a new deployment: docs/guides/security.md, "Replacing all keys".',
+/** The revocation is saved in the folder even if no server is reached, and every later push contains it. */
+export function push(
+  access: Access,
+  wanted: Push,
+  now: number,
+): Promise<{ readonly applied: Applied; readonly undelivered: QuorateError | undefined }> {
+  const seed = signingSeed(access.store, 'operator');
+  return withResolvers(access, async (resolvers) => {
+    const first = await resolvers.lookUp();
+    await access.store.change(now, async (held) => {
+      const changed = withRevocation(held, wanted, first, now);
+      await access.beforeRevoking?.();
+      return changed;
     });
-  await untilLaterThan(newest.issuedAt);
-  await beforeRevoking?.();
-  const signingKeys = renewsScopes ? withPresentScopes(cluster, newest.signingKeys) : newest.signingKeys;
-  const account = { name: accountName(cluster), publicKey: trust.account };
-  const accountJwt = await signAccount(account, { signingKeys, revocations }, signingSeed(store, 'operator'));
-  return { ...deployment, trust: { ...trust, accountJwt } };
+    const undelivered = await deliver(access, now, wanted.holder);
+    if (first === null) return { applied: notPushed(access, resolvers), undelivered };
+    const probe = createKeyPair();
+    const expiresAt = first.time + trialValidMs;
+    // Only the cluster's servers accept the key of a link. Any other key also works at every leaf node.
+    const links =
+      wanted.holder?.role === 'leaf' ? [] : entriesOf(access.store.read()).filter(({ role }) => role === 'leaf');
+    const leaves = [...new Set(links.filter(isValidKey).map(({ name }) => name))];
+    const round = { access, resolvers, seed, wanted, now, probe: { [probe.publicKey]: untilExpiry(expiresAt) } };
+    const stored = await settle(round);
+    const keys = {
+      revoked: await trialCreds(access, probe, expiresAt),
+      valid: await trialCreds(access, createKeyPair(), expiresAt),
+    };
+    const servers = await testServers({ access, keys, resolvers, leaves, stored: stored?.servers ?? [] });
+    // Another push may have arrived during the tests.
+    const isStable = stored !== null && (await settle(round)) !== null;
+    const warning = limitWarning(readAccount(trustOf(access.store.read()).accountJwt).revocations);
+    if (warning !== null) access.warn?.(warning);
+    return { applied: appliedOf(access, isStable, servers), undelivered };
+  });
 }
 
-function readIfOurs(jwt: string, own: ReturnType<typeof readAccount>): readonly ReturnType<typeof readAccount>[] {
-  try {
-    const found = readAccount(jwt);
-    return found.issuer === own.issuer && found.account === own.account ? [found] : [];
-  } catch {
-    return [];
+function withRevocation(
+  held: Deployment,
+  { revokes, usesReserve = false }: Push,
+  found: Lookup | null,
+  now: number,
+): Deployment {
+  const { revocations } = mergeAccounts([readAccount(trustOf(held).accountJwt), ...(found?.accounts ?? [])]);
+  const before = withEntries(held, refusedIn(revocations, entriesOf(held), now));
+  const after = withEntries(before, revokes?.(entriesOf(before)) ?? []);
+  const allOf = (deployment: Deployment) => mergeRevocations([revocations, revocationsOf(entriesOf(deployment))]);
+  refuseOverLimit(allOf(before), allOf(after), usesReserve);
+  return after;
+}
+
+interface Round {
+  readonly access: Access;
+  readonly resolvers: Resolvers;
+  readonly seed: string;
+  readonly wanted: Push;
+  readonly probe: Readonly<Record<string, number>>;
+  readonly now: number;
+}
+
+/** Reads, merges and sends until every server that answers has all revocations. Returns null if that was not observed. */
+async function settle({ access: { store }, resolvers, seed, wanted, probe, now }: Round): Promise<Lookup | null> {
+  for (let round = 0; round < roundsMax; round += 1) {
+    if (round > 1) await sleep(Math.random() * roundsApartMaxMs);
+    const found = await resolvers.lookUp();
+    if (found === null) return null;
+    const held = inOperatorMode(store.read(), 'a push');
+    const known = mergeAccounts([readAccount(held.trust.accountJwt), ...resolvers.seen()]);
+    const state = {
+      signingKeys:
+        wanted.renewsScopes === true ? withPresentScopes(held.cluster, known.signingKeys) : known.signingKeys,
+      revocations: mergeRevocations([known.revocations, revocationsOf(entriesOf(held)), probe], found.time),
+      // A server that was not read may hold later revocations. Its JWT must then stay the newer one.
+      issuedAt: Math.max(
+        known.issuedAt + 1,
+        found.servers.length < held.hosts.length ? 0 : Math.floor(found.time / 1_000),
+      ),
+    };
+    if (found.accounts.length >= found.servers.length && found.accounts.every((each) => includesAll(each, state)))
+      return found.isComplete ? found : null;
+    const accountJwt = signAccount({ name: accountName(held.cluster), publicKey: held.trust.account }, state, seed);
+    await resolvers.send(accountJwt);
+    await store.change(now, (latest) => ({ ...latest, trust: { ...trustOf(latest), accountJwt } }));
   }
+  return null;
 }
 
-/**
- * Waits until a new JWT would be issued in a later second than `issuedAt`. Servers compare JWTs by their issue time in
- * seconds. If the new JWT were not later, a server that missed the push would undo it on its return.
- */
-async function untilLaterThan(issuedAt: number): Promise<void> {
-  const waitMs = (): number => (issuedAt + 1) * 1_000 - Date.now();
-  if (waitMs() > clockBehindMaxMs)
-    throw new QuorateError(
-      'operation-failed',
-      `the account was last signed at ${new Date(issuedAt * 1_000).toISOString()}, which this machine's clock has not reached`,
-      { remedy: 'Set the clock of this machine, or wait until that time. Nothing was changed.' },
-    );
-  while (waitMs() > 0) await sleep(waitMs());
+/** Leaf nodes and controllers can see the keys that test a push, so these have the role of a token that enrols nothing. */
+async function trialCreds(
+  { store, deployment }: Access,
+  { publicKey, seed }: KeyPair,
+  expiresAt: number,
+): Promise<string> {
+  const signer = { account: trustOf(deployment).account, seed: signingSeed(store, 'enrolment') };
+  return formatCreds({ jwt: await signScopedUser({ name: 'trial', publicKey, expiresAt }, signer), seed });
+}
+
+function notPushed({ servers }: Access, { connections }: Resolvers): Applied {
+  const sentence =
+    connections.size === 0
+      ? 'no NATS server could be reached'
+      : 'the revocations on the NATS servers could not be read, so nothing was pushed';
+  return {
+    reload: { done: false, sentence },
+    status: 'unknown',
+    servers: servers.map((server) => ({ server, state: 'away' })),
+  };
+}
+
+function appliedOf({ acceptsUntested = false }: Access, isStable: boolean, servers: readonly ServerEffect[]): Applied {
+  const sentence = isStable
+    ? 'the account was pushed to NATS'
+    : 'the account could not be read back from every NATS server';
+  const has = (state: ServerEffect['state']): boolean => servers.some((each) => each.state === state);
+  const isOpen = !isStable || has('away') || (has('untested') && !acceptsUntested);
+  const status = has('outdated') ? 'outdated' : isOpen ? 'unknown' : 'confirmed';
+  return { reload: { done: isStable, sentence }, status, servers };
 }

@@ -1,141 +1,114 @@
-/**
- * The keys of routers in operator mode. The controllers sign these keys, so they are recorded in the model and not in
- * the folder.
- */
+/** The tokens of routers, and the keys that routers have replaced. The controllers sign and record the keys themselves. */
+import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
+import { isIdentifier } from '../../../../messaging/identifiers.js';
+import { heldBy, isRevoked, isValidKey, nextOrder } from '../../../../messaging/key-register.js';
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
 import { signScopedUser } from '../../../../messaging/nats/user-jwt.js';
-import {
-  formatTokenTag,
-  keysOfRouter,
-  keyTag,
-  replacedKeysOf,
-  replacedKeysTag,
-  tokenTag,
-} from '../../../../messaging/revocation.js';
+import { formatTokenTag, keyTag, replacedKeysOf, replacedKeysTag, tokenTag } from '../../../../messaging/revocation.js';
+import type { KeyEntry } from '../../../../messaging/schemas/keys.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import { type Access, withControllers } from '../access.js';
-import { type Deployment, identityOf, inOperatorMode, keysOf, withoutIdentity, withRevocation } from '../deployment.js';
-import type { Applied } from '../effect.js';
-import { notInFolder, routerHasKey } from '../folder-flags.js';
-import { allOfKind, type Marked, markRevoked, routerEntity } from '../model-mark.js';
+import { trustOf } from '../deployment.js';
+import { nothingToApply } from '../effect.js';
+import { routerHasKey } from '../folder-flags.js';
+import { entriesOf } from '../key-entries.js';
+import type { IssuedToken, NewToken } from '../key-manager.js';
+import { allOfKind, routerEntity } from '../model-mark.js';
 import { readAccount } from './account.js';
-import { push } from './push.js';
+import { knownEntries, save, whyUnreached } from './register.js';
 import { signingSeed } from './signing-keys.js';
-import { connectedKeys } from './system.js';
 
-/**
- * Creates a token, and records it in the router's entity, where it replaces any earlier token.
- * @throws QuorateError `already-exists` if the router has a valid key, or the error of the request to the leader
- */
+/** The id of the router that has this id in the register, or had this name when it was enrolled. */
+export function routerIdIn(entries: readonly KeyEntry[], given: string): string {
+  const matches = [
+    ...heldBy(entries, { role: 'router', name: given }),
+    ...entries.filter(({ alias }) => alias === given),
+  ];
+  return (matches.find((each) => !isRevoked(each)) ?? matches[0])?.name ?? given;
+}
+
+/** Finds a router by its id or its name, even if its entity was deleted. */
+export async function findRouter(
+  client: ApiClient,
+  entries: readonly KeyEntry[],
+  given: string,
+): Promise<{ readonly id: string; readonly entity: Entity | null }> {
+  const id = routerIdIn(entries, given);
+  const hasKey = (name: string): boolean => heldBy(entries, { role: 'router', name }).some(isValidKey);
+  const entity = await routerEntity(client, id);
+  const named =
+    entity?.id === given ? null : ((await routerEntity(client, given)) ?? (await routerEntity(client, given, 'name')));
+  // A deleted router that can still connect takes precedence over a new entity with its name.
+  const isOrphan = entity === null && hasKey(id);
+  return named === null || isOrphan || !isIdentifier(named.id) ? { id, entity } : { id: named.id, entity: named };
+}
+
+/** Creates a token, which replaces any earlier token of the router. Only a leader can record it, or accept it later. */
 export async function issueToken(
   access: Access,
-  router: string,
-  expiresAt: number,
-): Promise<{ readonly seed: string; readonly jwt: string }> {
-  const { trust } = inOperatorMode(access.deployment, 'this token');
-  const hasKey = routerHasKey(router);
-  if (identityOf(access.deployment, 'router', router) !== undefined) throw hasKey;
+  { router, expiresAt, scope }: NewToken,
+  now: number,
+): Promise<IssuedToken> {
+  const { store, registerError } = access;
+  const entries = await knownEntries(access);
+  if (entries instanceof QuorateError) throw entries;
+  if (scope !== undefined && registerError !== undefined)
+    throw new QuorateError(
+      'gate-closed',
+      `a key with a scope needs the register: ${whyUnreached(access, registerError)}`,
+    );
+  const { account, revocations } = readAccount(trustOf(access.deployment).accountJwt);
   const { publicKey, seed } = createKeyPair();
-  const signer = { account: trust.account, seed: signingSeed(access.store, 'enrolment') };
-  const jwt = await signScopedUser({ name: router, publicKey, expiresAt }, signer);
-  const { revocations } = readAccount(trust.accountJwt);
-  const failure = await withControllers(access, async (client) => {
-    const [kind, id] = ['router', router] as const;
+  const issued = await withControllers(access, async (client) => {
+    const found = await findRouter(client, entries, router);
+    const hasKey = heldBy(entries, { role: 'router', name: found.id }).some(
+      (key) => isValidKey(key) && !(key.publicKey in revocations),
+    );
+    if (hasKey) throw routerHasKey(router);
+    const { entity } = found;
+    const [kind, id] = ['router', entity?.id ?? router] as const;
+    const jwt = await signScopedUser(
+      { name: id, publicKey, expiresAt },
+      { account, seed: signingSeed(store, 'enrolment') },
+    );
+    if (registerError === undefined) {
+      const holder = { role: kind, name: id, alias: entity?.name === id ? undefined : entity?.name, account, scope };
+      const token: KeyEntry = {
+        ...holder,
+        ...nextOrder(heldBy(entries, holder)),
+        kind: 'token',
+        publicKey,
+        issuedAt: now,
+        expiresAt,
+      };
+      await client.request('key.record', { entries: [token] });
+      await save(store, [token], now);
+    }
     const tags = { [tokenTag]: formatTokenTag({ publicKey, expiresAt }) };
-    const entity = await routerEntity(client, router);
-    if (entity === null) return void (await client.request('model.create', { kind, id, name: router, tags }));
-    if (keysOfRouter(entity).some((key) => !(key in revocations))) throw hasKey;
     const patch = { tags: { ...tags, [keyTag]: null, [replacedKeysTag]: null } };
-    await client.request('model.update', { kind, id, version: entity.version, patch });
+    if (entity === null) await client.request('model.create', { kind, id, name: id, tags });
+    else await client.request('model.update', { kind, id, version: entity.version, patch });
+    return { router: id, seed, jwt, told: nothingToApply.reload };
   });
-  if (failure instanceof QuorateError) throw failure;
-  return { seed, jwt };
+  if (issued instanceof QuorateError) throw issued;
+  return issued;
 }
 
-export interface RevokedRouter extends Applied {
-  /** The result of disabling the router in the model. */
-  readonly marked: Marked['outcome'] | QuorateError;
-}
+const updatesAtOnce = 64;
 
-/** Disables the router and revokes all its keys. It is safe to repeat. @throws QuorateError `not-found` */
-export async function revokeRouter(access: Access, router: string, now: number): Promise<RevokedRouter> {
-  const { deployment, store } = access;
-  const isInFolder = [...deployment.identities, ...deployment.revoked].some(
-    ({ role, name }) => role === 'router' && name === router,
+/** Removes the tag with a router's replaced keys once they are all revoked. */
+export async function clearReplacedTags(access: Access): Promise<void> {
+  const revoked = new Set(
+    entriesOf(access.store.read())
+      .filter(isRevoked)
+      .map(({ publicKey }) => publicKey),
   );
-  // Disable the router first, so that it cannot obtain another key after its keys are read and before they are revoked.
-  const marked = await withControllers(access, async (client) => {
-    const isKnown = isInFolder || (await routerEntity(client, router)) !== null;
-    return isKnown || (await strayKeys(access, router)).length > 0 ? markRevoked(client, router, now) : null;
-  });
-  if (marked === null) throw notInFolder(`router ${router}`);
-  const revoke = (signed: readonly string[]): Promise<Applied> =>
-    push(access, { change: (held) => withoutRouter(held, router, signed, now) }, now);
-  const applied = await revoke(marked instanceof QuorateError ? [] : keysOfRouter(marked.entity));
-  store.removeKey({ role: 'router', name: router });
-  // The model may be missing a key that is in use, after an older snapshot was restored or the key's tag was deleted.
-  const stray = await strayKeys(access, router);
-  const last = stray.length === 0 ? applied : await revoke(stray);
-  return { ...last, marked: marked instanceof QuorateError ? marked : marked.outcome };
-}
-
-/** Keys that are connected under the router's name, and are not revoked. */
-async function strayKeys(access: Access, router: string): Promise<readonly string[]> {
-  const held = inOperatorMode(access.store.read(), 'a revocation');
-  const { revocations } = readAccount(held.trust.accountJwt);
-  return ofRouters(held, await connectedKeys(access, router)).filter((key) => !(key in revocations));
-}
-
-function withoutRouter(held: Deployment, name: string, signed: readonly string[], now: number) {
-  const identity = identityOf(held, 'router', name);
-  const enrolled = ofRouters(held, signed);
-  const [publicKey] = enrolled;
-  const rest = identity === undefined ? held : withoutIdentity(held, 'router', name, now);
-  return {
-    deployment:
-      publicKey === undefined ? rest : withRevocation(rest, { role: 'router', name, publicKey, revokedAt: now }),
-    keys: [...enrolled, ...(identity === undefined ? [] : keysOf(identity))],
-  };
-}
-
-/**
- * Keeps only well-formed keys that do not belong to an identity or a leaf node in the folder. Any client with write
- * access to the model can put any key into a router's tag, and a controller may have the same name as a router. Neither
- * case must cause another identity's key to be revoked.
- */
-function ofRouters({ identities, leaves = [] }: Deployment, keys: readonly string[]): readonly string[] {
-  const others = new Set([...identities.flatMap(keysOf), ...leaves.map(({ linkKey }) => linkKey)]);
-  return keys.filter((key) => /^U[A-Z2-7]{55}$/.test(key) && !others.has(key));
-}
-
-export interface Synchronised extends Applied {
-  /**
-   * The number of keys that routers had replaced and that are now revoked, or the error if the model could not be read.
-   */
-  readonly replaced: number | QuorateError;
-}
-
-/**
- * Pushes the folder's version of the account with up-to-date permissions, and revokes the keys that routers have
- * replaced.
- */
-export async function synchronise(access: Access, now: number): Promise<Synchronised> {
-  const found = await withControllers(access, (client) => allOfKind(client, 'router'));
-  const routers = found instanceof QuorateError ? [] : found.filter((each) => replacedKeysOf(each).length > 0);
-  const keys = ofRouters(access.deployment, routers.flatMap(replacedKeysOf));
-  const applied = await push(access, { renewsScopes: true, change: (deployment) => ({ deployment, keys }) }, now);
-  if (routers.length > 0) await forgetReplaced(access, routers);
-  return { ...applied, replaced: found instanceof QuorateError ? found : keys.length };
-}
-
-/**
- * Clears the routers' lists of replaced keys. If a router's entity has changed since it was read, its list is kept for
- * the next push.
- */
-async function forgetReplaced(access: Access, routers: readonly Entity[]): Promise<void> {
   const patch = { tags: { [replacedKeysTag]: null } };
   await withControllers(access, async (client) => {
+    const routers = (await allOfKind(client, 'router')).filter(
+      (each) => replacedKeysTag in each.tags && replacedKeysOf(each).every((key) => revoked.has(key)),
+    );
     for (let from = 0; from < routers.length; from += updatesAtOnce)
       await Promise.allSettled(
         routers
@@ -144,4 +117,3 @@ async function forgetReplaced(access: Access, routers: readonly Entity[]): Promi
       );
   });
 }
-const updatesAtOnce = 64;

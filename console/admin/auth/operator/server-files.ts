@@ -6,9 +6,12 @@ import { isLoopback } from '../../../../messaging/nats/security.js';
 import { makeServerCertificate } from '../certificate.js';
 import { inOperatorMode, type OperatorDeployment, type Trust } from '../deployment.js';
 import { hostAndPort, plainHost } from '../host.js';
+import { entriesOf } from '../key-entries.js';
 import { fileNames, limitLines, tlsLines } from '../nats-config.js';
 import type { AuthStore } from '../store.js';
-import { accountName } from './account.js';
+import { accountName, beforeAnyPush, readAccount, signAccount } from './account.js';
+import { mergeRevocations, revocationsOf } from './revocations.js';
+import { signingSeed } from './signing-keys.js';
 
 export interface FileText {
   readonly name: string;
@@ -70,7 +73,7 @@ export function natsHostFiles(
   given: NatsHost,
   now: number,
 ): { readonly files: readonly FileText[]; readonly state: readonly FileText[] } {
-  const deployment = inOperatorMode(store.read(), 'a configuration for one host');
+  const deployment = forNewServer(store, inOperatorMode(store.read(), 'a configuration for one host'));
   const { account, accountJwt } = deployment.trust;
   const server = { ...given, host: plainHost(given.host) };
   const names = [...new Set([server.host, ...(server.alsoNamed ?? []), ...tunnelNames])];
@@ -81,6 +84,24 @@ export function natsHostFiles(
     ],
     state: [{ name: join(resolverFolderName, `${account}.jwt`), text: accountJwt, secret: false }],
   };
+}
+
+/** The deployment with a JWT that has the keys revoked in this folder, but never replaces the JWT of a running server. */
+export function forNewServer(store: AuthStore, deployment: OperatorDeployment): OperatorDeployment {
+  const { cluster, trust } = deployment;
+  const known = readAccount(trust.accountJwt);
+  const keys = entriesOf(deployment).filter(({ kind }) => kind === 'key');
+  const state = {
+    ...known,
+    revocations: mergeRevocations([known.revocations, revocationsOf(keys)]),
+    issuedAt: beforeAnyPush,
+  };
+  const accountJwt = signAccount(
+    { name: accountName(cluster), publicKey: trust.account },
+    state,
+    signingSeed(store, 'operator'),
+  );
+  return { ...deployment, trust: { ...trust, accountJwt } };
 }
 
 export function certificateFiles(

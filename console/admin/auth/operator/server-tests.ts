@@ -2,21 +2,25 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError } from '../../../../messaging/errors.js';
-import type { NatsConnection } from '../../../../messaging/nats/connection.js';
 import { type TrialKeys, tryRevocation } from '../../../../messaging/nats/revocation-trial.js';
 import { addressOf } from '../../../../messaging/nats/server-order.js';
-import { pollLast, pollUntil } from '../../../../messaging/util/poll.js';
+import { pollLast } from '../../../../messaging/util/poll.js';
 import { type Access, commonOptions, withControllers } from '../access.js';
-import { type Leaf, type OperatorDeployment, serversOf } from '../deployment.js';
+import { serversOf } from '../deployment.js';
 import { awayAttemptsMin, leafLabel, type ServerEffect } from '../effect.js';
 import { plainHost } from '../host.js';
-import { jwtsInUse, leafServerName, send } from './system.js';
+import { leafOf } from './leaf.js';
+import type { Resolvers } from './resolvers.js';
+import { leafServerName } from './system.js';
 
-export interface Pushed {
+interface Pushed {
   readonly access: Access;
-  /** The deployment's record, including the JWT that was pushed. */
-  readonly deployment: OperatorDeployment;
   readonly keys: TrialKeys;
+  readonly resolvers: Resolvers;
+  /** Names of the servers from which the push was read back. */
+  readonly stored: readonly string[];
+  /** Names of the leaf nodes to test. */
+  readonly leaves: readonly string[];
 }
 
 const effectMaxMs = 3_000;
@@ -26,17 +30,23 @@ const effectPoll = { timeoutMs: effectMaxMs, everyMs: effectPollMs };
 const controllerTrialMaxMs = 6_000;
 const controllerTrialApartMs = 250;
 
-/**
- * Tests the server at one address. `connection` is a connection to that address in the system account, or null if
- * connecting failed. Behind a load balancer, the test may reach a different server than `connection` did, so the result
- * includes the name of the server that was tested.
- */
-export async function testServer(
-  { access, deployment, keys }: Pushed,
+export async function testServers(pushed: Pushed): Promise<readonly ServerEffect[]> {
+  const ofLeaves = Promise.all(pushed.leaves.map((leaf) => testLeaf(pushed, leaf)));
+  const tested = await Promise.all(pushed.access.servers.map((server) => testServer(pushed, server)));
+  // Several addresses may lead to the same server. Count it only once, so that it does not hide an untested server.
+  const names = tested.map(({ name }) => name);
+  const distinct = tested.filter(({ name }, at) => names.indexOf(name) === at).map(({ effect }) => effect);
+  const addresses = distinct.map(({ server }) => server);
+  return [...distinct, ...(await testOthers(pushed, { addresses, names })), ...(await ofLeaves)];
+}
+
+/** Tests the server at one address, and returns its name. Behind a load balancer, each test may reach another server. */
+async function testServer(
+  { access, keys, resolvers }: Pushed,
   server: string,
-  connection: NatsConnection | null,
 ): Promise<{ readonly effect: ServerEffect; readonly name: string }> {
-  if (connection === null) return { effect: { server, state: 'away' }, name: server };
+  const connection = resolvers.connections.get(server);
+  if (connection === undefined) return { effect: { server, state: 'away' }, name: server };
   const deadline = performance.now() + effectMaxMs;
   for (let attempt = 1; ; attempt += 1) {
     const { state, name } = await tryRevocation(server, keys, commonOptions(access));
@@ -44,25 +54,20 @@ export async function testServer(
     const hasTriedEnough = state !== 'away' || attempt >= awayAttemptsMin;
     if (state === 'applied' || (performance.now() > deadline && hasTriedEnough))
       return { effect: { server, state }, name: name ?? connection.info?.server_name ?? server };
-    if (attempt === 2) await send(connection, deployment.trust.accountJwt, []);
     await sleep(effectPollMs);
   }
 }
 
-/**
- * Tests a leaf node. Its port is often unreachable from this machine, so the result also depends on `confirming`, which
- * lists the servers that have confirmed the push.
- */
-export async function testLeaf(
-  { access, keys }: Pushed,
-  leaf: Leaf,
-  confirming: Promise<readonly string[]>,
-): Promise<ServerEffect> {
-  const server = leafLabel(leaf.name);
+/** Tests a leaf node. Its port is often unreachable from this machine, so its own confirmation counts too. */
+async function testLeaf({ access, keys, resolvers }: Pushed, leafName: string): Promise<ServerEffect> {
+  const server = leafLabel(leafName);
+  const isConfirmed = await resolvers.untilConfirmedBy([leafServerName(leafName)]);
+  const leaf = leafOf(access.deployment, leafName);
+  // Only the copy of the folder that created a leaf node has its address.
+  if (leaf === undefined) return { server, state: isConfirmed ? 'untested' : 'away' };
   const [address = ''] = serversOf({ hosts: [leaf.host], port: leaf.port });
   // A generated leaf node always sends its greeting before the TLS handshake, regardless of the cluster's servers.
   const options = commonOptions({ ...access, tlsFirst: false });
-  const isConfirmed = (await confirming).includes(leafServerName(leaf.name));
   const test = async (): Promise<ServerEffect['state']> => {
     const { state, name } = await tryRevocation(address, keys, options);
     // From this machine, the address may lead to a different server, for example if two sites use the same private
@@ -76,15 +81,14 @@ export async function testLeaf(
 }
 
 /**
- * Tests the servers that this machine did not reach directly, as happens through a tunnel or a load balancer. These
- * servers are asked which JWT they use, and a controller then tests them.
+ * Tests the servers that this machine did not reach directly, as happens through a tunnel or a load balancer. A
+ * controller tests those from which the push was read back.
  */
-export async function testOthers(
+async function testOthers(
   pushed: Pushed,
-  connection: NatsConnection,
   tested: { readonly addresses: readonly string[]; readonly names: readonly string[] },
 ): Promise<readonly ServerEffect[]> {
-  const { hosts, port } = pushed.deployment;
+  const { hosts, port } = pushed.access.deployment;
   const addresses = tested.addresses.map(addressOf);
   const isAddressed = (host: string): boolean =>
     addresses.includes(addressOf(serversOf({ hosts: [host], port }).join()));
@@ -93,14 +97,13 @@ export async function testOthers(
     tested.names,
   );
   if (missing.length === 0) return [];
-  const asked = await askOthers(connection, pushed.deployment, tested.names, missing);
-  const untested = [...asked].filter(([, state]) => state === 'untested').map(([name]) => name);
-  const refuses = untested.length === 0 ? new Map<string, boolean>() : await haveTested(pushed, untested);
-  const answered = [...asked].map(([server, state]): ServerEffect => {
-    if (!refuses.has(server)) return { server, state };
+  const untested = pushed.stored.filter((name) => !tested.names.includes(name));
+  const refuses = await haveTested(pushed, untested);
+  const answered = untested.map((server): ServerEffect => {
+    if (!refuses.has(server)) return { server, state: 'untested' };
     return { server, state: refuses.get(server) === true ? 'applied' : 'outdated' };
   });
-  const silent = withoutServers(missing, [...asked.keys()]);
+  const silent = withoutServers(missing, untested);
   return [...answered, ...silent.map((server): ServerEffect => ({ server, state: 'away' }))];
 }
 
@@ -111,26 +114,6 @@ export async function testOthers(
  */
 function withoutServers(hosts: readonly string[], names: readonly string[]): readonly string[] {
   return hosts.filter((host) => !names.some((name) => name === plainHost(host) || host.startsWith(`${name}.`)));
-}
-
-async function askOthers(
-  connection: NatsConnection,
-  { trust }: OperatorDeployment,
-  testedNames: readonly string[],
-  hosts: readonly string[],
-): Promise<ReadonlyMap<string, 'untested' | 'outdated'>> {
-  const states = new Map<string, 'untested' | 'outdated'>();
-  const isComplete = async (): Promise<boolean> => {
-    const inUse = [...(await jwtsInUse(connection, trust))].filter(([name]) => !testedNames.includes(name));
-    // A server without clients will use the JWT that it has stored.
-    const idle = inUse.filter(([, jwt]) => jwt === null).map(([name]) => name);
-    const stored = idle.length === 0 ? [] : await send(connection, trust.accountJwt, idle);
-    for (const [name, jwt] of inUse)
-      states.set(name, jwt === trust.accountJwt || stored.includes(name) ? 'untested' : 'outdated');
-    return withoutServers(hosts, [...states.keys()]).length === 0 && ![...states.values()].includes('outdated');
-  };
-  await pollUntil(isComplete, effectPoll);
-  return states;
 }
 
 /**

@@ -1,19 +1,17 @@
-/** Requests to the NATS servers themselves, in the system account. */
-import * as z from 'zod';
-import { parseJson } from '../../../../messaging/api-client.js';
+import { randomUUID } from 'node:crypto';
 import type { Msg, NatsConnection } from '../../../../messaging/nats/connection.js';
-import { userClaimsOf } from '../../../../messaging/nats/creds.js';
 import { subjectsOf } from '../../../../messaging/subjects.js';
+import { pollUntil } from '../../../../messaging/util/poll.js';
 import { type Access, connectWith, registrar } from '../access.js';
-import { inOperatorMode, type Trust } from '../deployment.js';
-import { systemUser } from './create.js';
+import { systemUser } from '../deployment.js';
 
 export const updateSubject = '$SYS.REQ.CLAIMS.UPDATE';
 
-const answersMaxMs = 1_000;
-/** The servers of one cluster are expected to answer within this time of each other. */
-const answersApartMs = 50;
-const confirmationsMaxMs = 3_000;
+const answersMaxMs = 5_000;
+/** A server that has not answered within this time of another server is taken to be away. */
+const answersApartMs = 400;
+/** How long to wait for servers that the folder does not list, such as that of a former host. */
+const extraAnswerMs = 25;
 
 export function leafServerName(leaf: string): string {
   return `leaf-${leaf}`;
@@ -29,87 +27,40 @@ export function connectSystem(access: Access, servers: readonly string[]): Promi
   return connectWith(access, { servers, credsFile, inbox: pushInbox(access.deployment.cluster) });
 }
 
-async function gather(connection: NatsConnection, subject: string, body: string): Promise<readonly Msg[]> {
-  const all: Msg[] = [];
+interface Broadcast {
+  readonly cluster: string;
+  readonly subject: string;
+  readonly body?: string;
+  readonly expected: number;
+  /** Whether the expected servers are known to be running, so that a slow one is worth waiting for. */
+  readonly isRequired?: boolean;
+}
+
+/** Asks all servers, and returns the answers that `read` accepts. After a failure, there are fewer than expected. */
+export async function gather<T>(
+  connection: NatsConnection,
+  { cluster, subject, body = '', expected, isRequired = false }: Broadcast,
+  read: (answer: Msg) => T | undefined,
+): Promise<readonly T[]> {
+  const all: T[] = [];
+  const reply = `${pushInbox(cluster)}.${randomUUID()}`;
+  let lastAtMs = Number.POSITIVE_INFINITY;
   try {
-    const options = { strategy: 'stall', stall: answersApartMs, maxWait: answersMaxMs } as const;
-    for await (const message of await connection.requestMany(subject, body, options)) all.push(message);
+    const inbox = connection.subscribe(reply, {
+      callback: (error, answer) => {
+        const value = error === null ? read(answer) : undefined;
+        if (value === undefined) return;
+        all.push(value);
+        lastAtMs = performance.now();
+      },
+    });
+    connection.publish(subject, body, { reply });
+    const patienceMs = (): number =>
+      all.length >= expected ? extraAnswerMs : isRequired ? answersMaxMs : answersApartMs;
+    await pollUntil(() => performance.now() - lastAtMs > patienceMs(), { timeoutMs: answersMaxMs, everyMs: 5 });
+    inbox.unsubscribe();
   } catch {
-    // Ignore the error, because the servers are tested afterwards.
+    // The caller counts the answers.
   }
   return all;
-}
-
-/** The JWTs of the account that the servers have stored. */
-export async function lookUp(connection: NatsConnection, { account }: Trust): Promise<readonly string[]> {
-  const answers = await gather(connection, `$SYS.REQ.ACCOUNT.${account}.CLAIMS.LOOKUP`, '');
-  return [...new Set(answers.map((message) => message.string()))];
-}
-
-const loadedSchema = z.object({
-  server: z.object({ name: z.string() }),
-  data: z.object({ jwt: z.string() }).nullish(),
-});
-
-/**
- * The JWT of the account that each server is using, by server name. It is null for a server that has not had a client
- * of the account yet.
- */
-export async function jwtsInUse(
-  connection: NatsConnection,
-  { account }: Trust,
-): Promise<ReadonlyMap<string, string | null>> {
-  const answers = await gather(connection, `$SYS.REQ.ACCOUNT.${account}.INFO`, '');
-  const loaded = answers.flatMap((answer) => loadedSchema.safeParse(parseJson(answer)).data ?? []);
-  return new Map(loaded.map(({ server, data }) => [server.name, data?.jwt ?? null]));
-}
-
-const updatedSchema = z.object({ server: z.object({ name: z.string() }), data: z.object({ code: z.literal(200) }) });
-
-/** Sends the JWT to all servers and leaf nodes. Returns those of the named servers that have confirmed it. */
-export async function send(
-  connection: NatsConnection,
-  jwt: string,
-  names: readonly string[],
-): Promise<readonly string[]> {
-  const missing = new Set(names);
-  try {
-    for await (const answer of await connection.requestMany(updateSubject, jwt, { maxWait: confirmationsMaxMs })) {
-      missing.delete(updatedSchema.safeParse(parseJson(answer)).data?.server.name ?? '');
-      if (missing.size === 0) break;
-    }
-  } catch {
-    // Ignore the error, because a server that lacks the JWT is sent it again during its test.
-  }
-  return names.filter((name) => !missing.has(name));
-}
-
-const connectionsPageMax = 256;
-const connectionsSchema = z.object({
-  data: z.object({
-    total: z.number(),
-    connections: z.array(z.object({ jwt: z.string().default('') })).nullable(),
-  }),
-});
-
-/** The public keys of the clients that are connected under this name, on the servers that answer. */
-export async function connectedKeys(access: Access, name: string): Promise<readonly string[]> {
-  const { account } = inOperatorMode(access.deployment, 'a list of connections').trust;
-  const connection = await connectSystem(access, access.servers).catch(() => null);
-  if (connection === null) return [];
-  const keys = new Set<string>();
-  try {
-    for (let offset = 0, total = 1; offset < total; offset += connectionsPageMax) {
-      const body = JSON.stringify({ auth: true, offset, limit: connectionsPageMax });
-      const answers = await gather(connection, `$SYS.REQ.ACCOUNT.${account}.CONNZ`, body);
-      const pages = answers.flatMap((answer) => connectionsSchema.safeParse(parseJson(answer)).data?.data ?? []);
-      total = Math.max(0, ...pages.map((page) => page.total));
-      // Read the name from the JWT instead of `name_tag`, which newer servers set to the name of the account.
-      for (const user of pages.flatMap((page) => page.connections ?? []).map(({ jwt }) => userClaimsOf(jwt)))
-        if (user?.name === name) keys.add(user.sub);
-    }
-  } finally {
-    await connection.close();
-  }
-  return [...keys];
 }

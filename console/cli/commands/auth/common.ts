@@ -5,7 +5,6 @@ import { shellOperands, shellOption } from '../../../../messaging/util/shell-wor
 import { type Access, accessTo, flagsOf, keyPathOf } from '../../../admin/auth/access.js';
 import {
   type Identity,
-  isOperatorMode,
   type ManagedRole,
   managedRoles,
   nameSchemaOf,
@@ -13,6 +12,9 @@ import {
 } from '../../../admin/auth/deployment.js';
 import { type Applied, isConfirmed, leafLabel, serversIn, testedSentence } from '../../../admin/auth/effect.js';
 import { defaultFolder, type Folder, FolderError } from '../../../admin/auth/folder-flags.js';
+import type { Purpose } from '../../../admin/auth/key-manager.js';
+import { type OpenKeys, openKeys } from '../../../admin/auth/keys.js';
+import { modeOf } from '../../../admin/auth/mode.js';
 import { signingKeyFile } from '../../../admin/auth/operator/signing-keys.js';
 import { AuthStore } from '../../../admin/auth/store.js';
 import { connectionSettings, setting } from '../../config/common.js';
@@ -81,6 +83,11 @@ export function accessOf(given: Folder & { readonly acceptsUntested?: boolean })
   return { ...accessTo(openStore(directory), servers), tlsFirst, acceptsUntested };
 }
 
+/** Opens the folder that the settings name, and brings it up to date. */
+export function openFolder(out: Output, given: Parameters<typeof accessOf>[0], purpose: Purpose): Promise<OpenKeys> {
+  return openKeys({ ...accessOf(given), warn: (sentence) => out.warn(sentence) }, purpose, Date.now());
+}
+
 /** Warning shown in operator mode, where revoking the key of a controller does not end all access of its host. */
 export const remainingAccess =
   'Its host still holds the key that signs routers and the certificate of a NATS server, which cannot be revoked. Wipe its disk. If the host was compromised, see "Replacing all keys" in docs/guides/security.md.';
@@ -99,7 +106,7 @@ export function appliedLines(out: Output, access: Access, applied: Applied, outc
   const tested = testedSentence(applied);
   const how = `  ${applied.reload.sentence}${tested === '' ? '' : `; ${tested}`}`;
   if (isConfirmed(applied)) return [done(out, outcome.done), how];
-  const advice = isOperatorMode(access.deployment) ? adviceLines(access, applied, outcome.again) : [];
+  const advice = modeOf(access).reloadsServers ? [] : adviceLines(access, applied, outcome.again);
   return [pending(out, outcome.pending), how, ...advice.map((line) => `  ${line}`)];
 }
 
@@ -112,6 +119,7 @@ export function adviceLines(access: Access, applied: Applied, command?: Repetiti
   const again = command ?? ((options = '') => `quorate auth push${dirAndNats}${options}`);
   if (!applied.reload.done)
     return ['The change is saved in the folder. To try other addresses, give --nats.', `Then: ${again()}`];
+  if (applied.doubt !== undefined) return [`The revocation may be incomplete: ${applied.doubt}`, `Then: ${again()}`];
   if (applied.servers.every(({ state }) => state === 'applied' || state === 'untested'))
     return [
       'Repeat this on a machine that can reach those servers, or trust their confirmation:',
@@ -137,16 +145,16 @@ export function adviceLines(access: Access, applied: Applied, command?: Repetiti
  * Returns the exit code for a change. With static keys, it is normal that the change still has to be copied to the
  * servers, so that does not count as a failure.
  */
-export function exitCodeOf({ deployment }: Access, applied: Applied): ExitCode {
-  return isConfirmed(applied) || !isOperatorMode(deployment) ? 0 : 1;
+export function exitCodeOf(access: Access, applied: Applied): ExitCode {
+  return isConfirmed(applied) || modeOf(access).reloadsServers ? 0 : 1;
 }
 
 /**
  * With static keys, fails if a reload had no effect.
  * @throws QuorateError `operation-failed` if the servers were reloaded but still behave as before.
  */
-export function refuseWithoutEffect({ deployment }: Access, applied: Applied, what: string): void {
-  if (applied.status !== 'outdated' || isOperatorMode(deployment)) return;
+export function refuseWithoutEffect(access: Access, applied: Applied, what: string): void {
+  if (applied.status !== 'outdated' || !modeOf(access).reloadsServers) return;
   throw new FolderError(
     'operation-failed',
     `${applied.reload.sentence}, but ${what} (${testedSentence(applied)})`,
@@ -158,17 +166,17 @@ export function refuseWithoutEffect({ deployment }: Access, applied: Applied, wh
 /** The flags with which an identity of this folder connects. */
 export function connectionFlags(access: Omit<Access, 'servers'>, who: Pick<Identity, 'role' | 'name'>): string {
   const { store, deployment } = access;
-  const isOperator = isOperatorMode(deployment);
+  const { keyFlag, signsKeys } = modeOf(access);
   return [
     ...(who.role === 'operator' ? [shellOption('as', who.name)] : []),
     shellOption('nats', serversOf(deployment).join(',')),
     shellOption('cluster', deployment.cluster),
-    shellOption(isOperator ? 'creds-file' : 'nkey-seed-file', keyPathOf(access, who)),
+    shellOption(keyFlag, keyPathOf(access, who)),
     shellOption('tls-ca', store.authorityFile),
     ...(access.tlsFirst === true ? ['--tls-first'] : []),
     // Every controller needs the signing key, because the leader enrols routers and any controller may become the
     // leader.
-    ...(isOperator && who.role === 'controller'
+    ...(signsKeys && who.role === 'controller'
       ? [shellOption('router-signing-key-file', signingKeyFile(store, 'router'))]
       : []),
   ].join(' ');

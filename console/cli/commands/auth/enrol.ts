@@ -1,21 +1,18 @@
 /** `quorate auth enrol` and `quorate auth serve`: let routers enrol with a key that they generate themselves. */
 
 import { readFileSync } from 'node:fs';
-import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
 import { escapedLine } from '../../../../messaging/util/escapes.js';
-import type { Access } from '../../../admin/auth/access.js';
-import { isOperatorMode, serversOf, withEnrolment } from '../../../admin/auth/deployment.js';
-import type { Reload } from '../../../admin/auth/effect.js';
+import { serversOf } from '../../../admin/auth/deployment.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
-import { nothingToApply, operatorMode } from '../../../admin/auth/keys.js';
+import { modeOf } from '../../../admin/auth/mode.js';
 import { runRegistrar } from '../../../admin/auth/registrar.js';
-import { reload, reloadCommandRemedy, reloadsAll } from '../../../admin/auth/reload.js';
-import { type EnrolmentToken, encodeToken } from '../../../admin/auth/token.js';
+import { isCopiedByHand, reloadCommandRemedy } from '../../../admin/auth/reload.js';
+import { encodeToken } from '../../../admin/auth/token.js';
 import { parentSetting, setting, yesSetting } from '../../config/common.js';
 import { choice, durationMs, formatDuration } from '../../config/setting.js';
 import { argument, usageError } from '../command.js';
 import { stopSignal } from '../signals.js';
-import { accessOf, folderSetting, nameArgument, openStore, reachSetting, reachSettings } from './common.js';
+import { accessOf, folderSetting, nameArgument, openFolder, openStore, reachSetting, reachSettings } from './common.js';
 import { defineFolderCommand } from './folder-command.js';
 
 const validMinMs = 1_000;
@@ -63,16 +60,17 @@ export const authEnrolCommand = defineFolderCommand({
     { comment: 'A token that is valid for ten minutes', line: 'quorate auth enrol router edge-7 --valid 10m' },
   ],
   async run({ out }, given) {
-    const access = accessOf(given);
+    const { keys, access } = await openFolder(out, given, 'use');
     const { store, deployment } = access;
     const expiresAt = Date.now() + given.valid;
-    const { key, told } = await out.during('Recording the token', createToken(access, given.name, expiresAt));
-    const leaves = (deployment.leaves ?? []).filter(({ routers }) => routers.includes(given.name));
+    const issuing = keys.issueToken(access, { router: given.name, expiresAt }, Date.now());
+    const { router, told, ...key } = await out.during('Recording the token', issuing);
+    const leaves = (deployment.leaves ?? []).filter(({ routers }) => routers.includes(router));
     const ofLeaves = leaves.flatMap(({ host, port }) => serversOf({ hosts: [host], port }));
     const servers = [...(given.routerServers ?? (ofLeaves.length > 0 ? ofLeaves : access.servers))];
     const token = encodeToken({
       cluster: deployment.cluster,
-      router: given.name,
+      router,
       servers,
       // A leaf node with a generated configuration sends its greeting before the TLS handshake, so `tlsFirst` does not
       // apply to it.
@@ -82,31 +80,19 @@ export const authEnrolCommand = defineFolderCommand({
       expiresAt,
     });
     if (out.json) {
-      out.printJson({ router: given.name, token, expiresAt, reload: told });
+      out.printJson({ router, token, expiresAt, reload: told });
       return;
     }
     out.print(token);
     out.note(`It works once, until ${new Date(expiresAt).toISOString()}; ${told.sentence}.`);
+    if (router !== given.name) out.note(`The router ${given.name} has the id ${router}, under which it will connect.`);
     out.note(`The router will connect to ${servers.join(', ')}. To use other addresses, give --router-nats.`);
-    if (!isOperatorMode(deployment) && !reloadsAll(store, deployment))
+    if (isCopiedByHand(access))
       out.warn(`the accounts must be copied now, and again when the router has sent its key. ${reloadCommandRemedy}`);
     out.note('On the router: quorate router enrol --token TOKEN --data-dir DIR');
     out.note('Or, to run it there as a service: quorate deploy router --token TOKEN');
   },
 });
-
-async function createToken(
-  access: Access,
-  router: string,
-  expiresAt: number,
-): Promise<{ readonly key: Pick<EnrolmentToken, 'seed' | 'jwt'>; readonly told: Reload }> {
-  if (isOperatorMode(access.deployment))
-    return { key: await (await operatorMode()).issueToken(access, router, expiresAt), told: nothingToApply.reload };
-  const { publicKey, seed } = createKeyPair();
-  const now = Date.now();
-  const changed = await access.store.change(now, (held) => withEnrolment(held, { router, publicKey, expiresAt }, now));
-  return { key: { seed }, told: await reload(access.store, changed) };
-}
 
 export const authServeCommand = defineFolderCommand({
   path: ['auth', 'serve'],
@@ -117,7 +103,7 @@ export const authServeCommand = defineFolderCommand({
   settings: { directory: folderSetting, ...reachSettings, exitWithParent: parentSetting },
   examples: [{ comment: 'While routers are being set up', line: 'quorate auth serve --dir /etc/quorate/auth' }],
   async run(context, given) {
-    if (isOperatorMode(accessOf(given).deployment))
+    if (modeOf(accessOf(given)).signsKeys)
       throw usageError(
         'in operator mode, the controllers enrol routers',
         `Just create a token: \`quorate auth enrol router NAME${folderFlags(given).dirAndNats}\`.`,

@@ -1,14 +1,13 @@
 /** `quorate auth add` and `quorate auth list`: the identities that may connect. */
 
-import { QuorateError } from '../../../../messaging/errors.js';
 import { isPublicUserKey } from '../../../../messaging/nats/nkeys.js';
 import { type OperatorAccess, operatorAccesses } from '../../../../messaging/nats/permissions.js';
-import { keyTag, pendingTokenOf, replacedKeysOf } from '../../../../messaging/revocation.js';
-import { type Access, keyPathOf, withControllers } from '../../../admin/auth/access.js';
-import { type Deployment, type Identity, isOperatorMode, known } from '../../../admin/auth/deployment.js';
+import { keyPathOf, withControllers } from '../../../admin/auth/access.js';
+import { type Identity, known } from '../../../admin/auth/deployment.js';
 import { appliedJson } from '../../../admin/auth/effect.js';
-import { addKey } from '../../../admin/auth/keys.js';
-import { allOfKind, markEnrolled } from '../../../admin/auth/model-mark.js';
+import type { OpenKeys } from '../../../admin/auth/keys.js';
+import { modeOf } from '../../../admin/auth/mode.js';
+import { markEnrolled } from '../../../admin/auth/model-mark.js';
 import { setting, watchSetting, yesSetting } from '../../config/common.js';
 import { anyText, choice } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
@@ -16,13 +15,13 @@ import { type Column, tableLines } from '../../output/table.js';
 import { printList, type Shown } from '../../output/watch.js';
 import { usageError } from '../command.js';
 import {
-  accessOf,
   appliedLines,
   checkName,
   connectionFlags,
   done,
   folderSetting,
   nameArgument,
+  openFolder,
   reachSettings,
   refuseWithoutEffect,
   roleArgument,
@@ -33,7 +32,7 @@ export const authAddCommand = defineFolderCommand({
   path: ['auth', 'add'],
   summary: 'Allow another controller, router or operator to connect',
   description:
-    'Creates a key in the folder, and shows how to use it. Routers should create their own: `quorate auth enrol`. With --public-key, it adds a public key that was created elsewhere; in operator mode, its owner then needs the JWT that is written for it. In operator mode, no NATS server has to be reached or changed.',
+    'Creates a key in the folder, and shows how to use it. Routers should create their own: `quorate auth enrol`. With --public-key, it adds a public key that was created elsewhere; in operator mode, its owner then needs the JWT that is written for it. In operator mode, no NATS server is changed. If the cluster cannot be reached, the next command delivers the record of the key to its register.',
   args: { role: roleArgument, name: nameArgument },
   settings: {
     directory: folderSetting,
@@ -70,15 +69,15 @@ export const authAddCommand = defineFolderCommand({
         `Leave out --access: the role of a ${role} decides what it may do.`,
       );
     const access: OperatorAccess | undefined = role === 'operator' ? (given.access ?? 'read-only') : undefined;
-    const folder = accessOf(given);
-    const applied = await addKey(folder, { role, name, access }, given.publicKey, Date.now());
+    const { keys, access: folder } = await openFolder(out, given, 'use');
+    const applied = await keys.add(folder, { role, name, access }, given.publicKey, Date.now());
     refuseWithoutEffect(folder, applied, `${role} ${name} cannot connect yet`);
     // If the router was revoked earlier, mark it as enrolled again. Otherwise the controllers would keep refusing it.
     if (role === 'router' && folder.deployment.revoked.some((each) => each.role === role && each.name === name))
       await withControllers(folder, (client) => markEnrolled(client, name));
     const seedFile = given.publicKey === undefined ? keyPathOf(folder, given) : null;
-    const isOperator = isOperatorMode(folder.deployment);
-    const jwtFile = isOperator && seedFile === null ? folder.store.jwtFile(given) : undefined;
+    const { signsKeys } = modeOf(folder);
+    const jwtFile = signsKeys && seedFile === null ? folder.store.jwtFile(given) : undefined;
     const { publicKey } = known(folder.store.read(), role, name);
     if (out.json)
       return out.printJson({
@@ -94,7 +93,7 @@ export const authAddCommand = defineFolderCommand({
     const outcome = { done: `${who} may connect`, pending: `${who} may connect to the servers that have the change` };
     out.print(
       [
-        ...(isOperator
+        ...(signsKeys
           ? [done(out, `${who} has a key; ${applied.reload.sentence}`)]
           : appliedLines(out, folder, applied, outcome)),
         ...(seedFile === null ? [] : [`  ${connectionFlags(folder, given)}`]),
@@ -116,7 +115,8 @@ interface Row {
 export const authListCommand = defineFolderCommand({
   path: ['auth', 'list'],
   summary: 'List the valid and revoked identities, and the unused tokens',
-  description: 'In operator mode, the enrolled routers and their tokens are read from the model.',
+  description:
+    'In operator mode, the folder is first merged with the register of the controllers, and revocations that it has not pushed yet are pushed. With --json, `register` lists every key and token.',
   settings: { directory: folderSetting, ...reachSettings, watch: watchSetting },
   examples: [
     {
@@ -125,36 +125,12 @@ export const authListCommand = defineFolderCommand({
     },
   ],
   async run(context, given) {
-    await printList(context, given, () => identitiesIn(context.out, accessOf(given)));
+    await printList(context, given, async () => identitiesIn(context.out, await openFolder(context.out, given, 'use')));
   },
 });
 
-/** Returns the deployment record, extended with the routers that the controllers have enrolled. */
-async function withEnrolled(out: Output, access: Access): Promise<Deployment> {
-  const { deployment } = access;
-  if (!isOperatorMode(deployment)) return deployment;
-  const routers = await withControllers(access, (client) => allOfKind(client, 'router'));
-  if (routers instanceof QuorateError) {
-    out.warn(`enrolled routers are missing from this list: ${routers.message}`);
-    return deployment;
-  }
-  const revoked = new Set(deployment.revoked.map(({ publicKey }) => publicKey));
-  const enrolled = routers.flatMap((entity): Identity[] => {
-    const publicKey = entity.tags[keyTag];
-    if (publicKey === undefined || revoked.has(publicKey)) return [];
-    const previousKey = replacedKeysOf(entity).at(-1) ?? null;
-    return [{ role: 'router', name: entity.id, publicKey, previousKey, createdAt: entity.createdAt }];
-  });
-  const enrolments = routers.flatMap((entity) => {
-    const token = pendingTokenOf(entity);
-    return token === null ? [] : [{ router: entity.id, ...token }];
-  });
-  return { ...deployment, identities: [...deployment.identities, ...enrolled], enrolments };
-}
-
-async function identitiesIn(out: Output, access: Access): Promise<Shown> {
-  const deployment = await withEnrolled(out, access);
-  const { cluster, hosts, identities, revoked, enrolments, leaves = [] } = deployment;
+async function identitiesIn(out: Output, { keys, access }: OpenKeys): Promise<Shown> {
+  const { cluster, hosts, identities, revoked, enrolments, leaves = [], register } = await keys.list(access);
   const waiting = enrolments.map(({ router, expiresAt }) => ({ router, expiresAt }));
   const rows: readonly Row[] = [
     ...identities.map((each) => ({
@@ -181,8 +157,8 @@ async function identitiesIn(out: Output, access: Access): Promise<Shown> {
     })),
     ...revoked.map((each) => ({ ...each, access: '', state: 'revoked', since: each.revokedAt })),
   ];
-  const mode = isOperatorMode(deployment) ? 'operator' : 'static';
-  const json = { cluster, mode, hosts, identities, revoked, enrolments: waiting, leaves };
+  const mode = modeOf(access).name;
+  const json = { cluster, mode, hosts, identities, revoked, enrolments: waiting, leaves, register };
   return { json, lines: tableLines(out, rows, columns) };
 }
 

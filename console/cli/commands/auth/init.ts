@@ -4,15 +4,15 @@
 
 import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
-import { type KeyMode, keyModes } from '../../../../messaging/nats/permissions.js';
+import { keyModes } from '../../../../messaging/nats/permissions.js';
 import { shellOption, shellWord } from '../../../../messaging/util/shell-word.js';
 import { keyPathOf } from '../../../admin/auth/access.js';
-import { isOperatorMode, type ManagedRole, registrarName } from '../../../admin/auth/deployment.js';
+import { type ManagedRole, registrarName } from '../../../admin/auth/deployment.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { hostSchema } from '../../../admin/auth/host.js';
-import { operatorMode, type Who, withNewSeed } from '../../../admin/auth/keys.js';
+import { keysFor } from '../../../admin/auth/keys.js';
+import { modeOf } from '../../../admin/auth/mode.js';
 import { fileNames } from '../../../admin/auth/nats-config.js';
-import type { AuthStore, NewDeployment } from '../../../admin/auth/store.js';
 import { connectionSettings, setting, yesSetting } from '../../config/common.js';
 import { anyText, choice, integer, list, onOff, path, text } from '../../config/setting.js';
 import { defineGroup, usageError } from '../command.js';
@@ -33,7 +33,7 @@ export const authGroup = defineGroup({
   examples: [
     {
       comment: 'Begin',
-      line: 'quorate auth init --cluster prod --nats-host nats1.example.com --controller-ids ctrl1,ctrl2,ctrl3',
+      line: 'quorate auth init --mode operator --cluster prod --nats-host nats1.example.com --controller-ids ctrl1,ctrl2,ctrl3',
     },
     { comment: 'Who may connect?', line: 'quorate auth list' },
   ],
@@ -53,7 +53,7 @@ export const authInitCommand = defineFolderCommand({
       group: 'Options',
       choices: [...keyModes],
       describe:
-        "static: the keys are listed in the configuration of nats-server. operator: they are JWTs of NATS's operator mode",
+        "static: the keys are listed in the configuration of nats-server. operator (recommended): they are JWTs of NATS's operator mode",
       defaultText: 'static',
       schema: choice(keyModes).default('static'),
     }),
@@ -136,7 +136,8 @@ export const authInitCommand = defineFolderCommand({
       reloadCommand: given.reloadCommand ?? null,
       natsFolder: given.natsFolder ?? null,
     };
-    const [folder] = await create(store, given.mode, wanted, [
+    const keys = await keysFor(given.mode);
+    const [folder] = await keys.create(store, wanted, [
       ...given.controllers.map((name) => ({ role: 'controller' as const, name })),
       ...given.operators.map((name) => ({ role: 'operator' as const, name, access: 'admin' as const })),
     ]);
@@ -164,7 +165,7 @@ export const authInitCommand = defineFolderCommand({
     const flagsOf = (role: ManagedRole, name: string): string => connectionFlags(access, { role, name });
     const { natsFolder } = given;
     const toStart = natsFolder === undefined ? configuration : `${natsFolder}/${fileNames.server}`;
-    const hasHostFolders = isOperatorMode(deployment) && deployment.hosts.length > 1;
+    const hasHostFolders = folder !== store.natsFolder && deployment.hosts.length > 1;
     out.print(
       [
         done(out, `${store.directory} holds ${identities.length} identities of the cluster ${deployment.cluster}`),
@@ -179,6 +180,10 @@ export const authInitCommand = defineFolderCommand({
         out.style('dim', `  Keep ${store.directory} private: it gives full access.`),
       ].join('\n'),
     );
+    if (given.mode === 'static')
+      out.note(
+        'These are static keys. For a new deployment, --mode operator is recommended: it needs no reloads, and all operators share one register of keys.',
+      );
   },
 });
 
@@ -192,25 +197,6 @@ function refuseSharedName(names: readonly string[]): void {
   throw new QuorateError('already-exists', `the name ${twice} would be used twice`, {
     remedy: `Give each controller and operator its own name; ${registrarName} is reserved.`,
   });
-}
-
-/** Creates the deployment and its identities. Returns the folders that are to be copied to the NATS hosts. */
-async function create(
-  store: AuthStore,
-  mode: KeyMode,
-  wanted: NewDeployment,
-  identities: readonly Who[],
-): Promise<readonly string[]> {
-  const { now } = wanted;
-  if (mode === 'static') {
-    store.create(wanted);
-    await store.change(now, (empty) => identities.reduce((held, who) => withNewSeed(store, held, who, now), empty));
-    return [store.natsFolder];
-  }
-  const { addIdentity, createOperatorDeployment, renewCertificates } = await operatorMode();
-  await createOperatorDeployment(store, wanted);
-  for (const who of identities) await addIdentity(store, who, now);
-  return renewCertificates(store, now);
 }
 
 const noReloadInOperatorMode = () =>
@@ -248,7 +234,7 @@ export const authSetCommand = defineFolderCommand({
     if (given.signal === (given.reloadCommand !== undefined))
       throw usageError('exactly one of --reload-command and --reload-by-signal is needed', 'Give one of them.');
     const { reloadCommand } = await openStore(given.directory).change(Date.now(), (held) => {
-      if (isOperatorMode(held)) throw noReloadInOperatorMode();
+      if (!modeOf({ deployment: held }).reloadsServers) throw noReloadInOperatorMode();
       return { ...held, reloadCommand: given.reloadCommand ?? null };
     });
     const now = reloadCommand === null ? 'the nats-server of this machine gets a signal' : 'the command runs';

@@ -10,10 +10,11 @@ import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { type Access, flagsOf } from '../../../admin/auth/access.js';
 import { keyLossFindings, mergeFindings, uncheckedByLeader } from '../../../admin/auth/controller-checks.js';
 import { askControllers, type ControllerFacts } from '../../../admin/auth/controllers.js';
-import { isOperatorMode, wasRevoked } from '../../../admin/auth/deployment.js';
+import { wasRevoked } from '../../../admin/auth/deployment.js';
 import type { Applied } from '../../../admin/auth/effect.js';
 import { planKeyOperation, runKeyOperation } from '../../../admin/auth/key-operation.js';
-import { reloadsAll } from '../../../admin/auth/reload.js';
+import { modeOf } from '../../../admin/auth/mode.js';
+import { isCopiedByHand } from '../../../admin/auth/reload.js';
 import { dryRunSetting, understoodSetting, yesSetting } from '../../config/common.js';
 import type { SettingTable, SettingValues } from '../../config/setting.js';
 import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
@@ -64,8 +65,9 @@ export async function planKeyLoss(
   if (typeof plan === 'string') return { parameters, findings: own, operation: plan };
   if (plan instanceof QuorateError)
     return { parameters, findings: [...own, uncheckedByLeader(plan)], operation: 'no leader has answered' };
-  const isByHand = !isOperatorMode(access.deployment) && !reloadsAll(access.store, access.deployment);
-  const operation = isByHand ? 'the change takes effect only when you copy the accounts to the servers' : plan;
+  const operation = isCopiedByHand(access)
+    ? 'the change takes effect only when you copy the accounts to the servers'
+    : plan;
   return { parameters, findings: mergeFindings(own, plan.findings), operation };
 }
 
@@ -144,7 +146,7 @@ async function passChecks(
   refuseUnnamed({ yes: false, understood: given.understood }, 'cut off a controller', node);
   if (findings.every(({ outcome }) => outcome === 'ok')) return;
   // With static keys, scripts do not need --yes unless a check has failed, so that existing scripts keep working.
-  const yes = given.yes || (failureIn(findings) === undefined && !out.canAsk && !isOperatorMode(access.deployment));
+  const yes = given.yes || (failureIn(findings) === undefined && !out.canAsk && modeOf(access).reloadsServers);
   await confirm(out, { action: 'revoke', word: node, purpose: `cut ${node} off`, yes, signal });
 }
 

@@ -5,7 +5,7 @@ import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { shellOperands, shellWord } from '../../../../messaging/util/shell-word.js';
 import { listed } from '../../../../messaging/util/words.js';
 import type { Access } from '../../../admin/auth/access.js';
-import { type Deployment, inOperatorMode } from '../../../admin/auth/deployment.js';
+import { inOperatorMode } from '../../../admin/auth/deployment.js';
 import { appliedJson } from '../../../admin/auth/effect.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { hostSchema } from '../../../admin/auth/host.js';
@@ -17,11 +17,11 @@ import type { Output } from '../../output/output.js';
 import { argument, type ExitCode, usageError } from '../command.js';
 import {
   acceptUntestedSetting,
-  accessOf,
   appliedLines,
   done,
   exitCodeOf,
   folderSetting,
+  openFolder,
   reachSettings,
 } from './common.js';
 import { defineFolderCommand } from './folder-command.js';
@@ -100,7 +100,7 @@ export const authLeafCommand = defineFolderCommand({
   ],
   async run({ out }, given) {
     const { name } = given;
-    const access = accessOf(given);
+    const { access } = await openFolder(out, given, given.dropOld ? 'revoke' : 'use');
     inOperatorMode(access.deployment, 'a leaf node');
     if (given.dropOld) return dropOldLinks(out, access, name);
     const { createLeaf, leafFolder, leafOf } = await operatorMode();
@@ -117,7 +117,7 @@ export const authLeafCommand = defineFolderCommand({
       folder: given.folder ?? before?.folder ?? defaultFolder,
       stateFolder: given.stateFolder ?? before?.stateFolder ?? defaultStateFolder,
     };
-    const leaf = await createLeaf(access.store, wanted, Date.now());
+    const leaf = await createLeaf(access, wanted, Date.now());
     const folder = leafFolder(access.store, name);
     if (out.json) out.printJson({ name, host, port, routers: leaf.routers, folder });
     else
@@ -137,12 +137,9 @@ export const authLeafCommand = defineFolderCommand({
 });
 
 async function dropOldLinks(out: Output, access: Access, name: string): Promise<ExitCode> {
-  const { knownLeaf, push, withLeaf } = await operatorMode();
-  const change = (held: Deployment) => {
-    const leaf = knownLeaf(held, name);
-    return { deployment: withLeaf(held, name, { ...leaf, previousKeys: [] }), keys: leaf.previousKeys };
-  };
-  const applied = await out.during('Revoking', push(access, { change, revokesLinks: true }, Date.now()));
+  const { knownLeaf, revokeAllBut } = await operatorMode();
+  const { linkKey } = knownLeaf(access.deployment, name);
+  const applied = await out.during('Revoking', revokeAllBut(access, { role: 'leaf', name }, [linkKey], Date.now()));
   const outcome = {
     done: `the earlier links of leaf node ${name} are revoked`,
     pending: `earlier links of leaf node ${name} may still work on servers that lack the change`,

@@ -14,9 +14,11 @@ import { readTextFile } from '../../../../messaging/util/text-file.js';
 import { type Access, flagsOf, keyPathOf } from '../../../admin/auth/access.js';
 import { keyLossFindings, reloadFindings } from '../../../admin/auth/controller-checks.js';
 import { askControllers, type ControllerFacts, createKeyOn, switchKeyOn } from '../../../admin/auth/controllers.js';
-import { inOperatorMode, isOperatorMode, known } from '../../../admin/auth/deployment.js';
+import { known } from '../../../admin/auth/deployment.js';
 import type { Applied } from '../../../admin/auth/effect.js';
-import { addNextKey, dropOldKey, operatorMode, type Who } from '../../../admin/auth/keys.js';
+import type { Who } from '../../../admin/auth/key-manager.js';
+import { type OpenKeys, operatorMode } from '../../../admin/auth/keys.js';
+import { modeOf } from '../../../admin/auth/mode.js';
 import type { CommandContext } from '../command.js';
 import { refuseWithoutEffect } from './common.js';
 import {
@@ -32,12 +34,12 @@ export type RotateSettings = KeyWorkflowSettings & Who & { readonly keepOld: boo
 
 const keyInFile = ({ key }: ControllerFacts): string | null => (key === null || key === 'older' ? null : key.publicKey);
 
-const storesItsKey = ({ deployment }: Access, { key }: ControllerFacts): boolean =>
-  isOperatorMode(deployment) && key !== null && key !== 'older' && key.mayReplace;
+const storesItsKey = (access: Access, { key }: ControllerFacts): boolean =>
+  modeOf(access).signsKeys && key !== null && key !== 'older' && key.mayReplace;
 
 /** With static keys, a controller that reads its seed from this folder has the new key as soon as it is written. */
 function readsFolder(access: Access, who: Who, { key }: ControllerFacts): boolean {
-  if (isOperatorMode(access.deployment) || key === null || key === 'older') return false;
+  if (modeOf(access).signsKeys || key === null || key === 'older') return false;
   return key.fileId !== undefined && key.fileId === fileIdOf(keyPathOf(access, who));
 }
 
@@ -55,7 +57,7 @@ function lossFindings(access: Access, id: string, facts: ControllerFacts): reado
     known(deployment, 'controller', id).previousKey === null
       ? `Use ${rotate('--keep-old')}, copy the new file to its host, and then use --drop-old.`
       : `Copy the new file to its host, and then run ${rotate('--drop-old')}.`;
-  const isCutOffForGood = !isOperatorMode(deployment) && facts.key !== null;
+  const isCutOffForGood = modeOf(access).reloadsServers && facts.key !== null;
   const findings = [
     ...keyLossFindings({ ...facts, id, remedy }),
     ...(isCutOffForGood ? reloadFindings(id, facts.serverVersion, deployment.hosts.length, remedy) : []),
@@ -108,7 +110,7 @@ export async function planRotation(
  */
 async function endOldKey(
   context: CommandContext,
-  access: Access,
+  { keys, access }: OpenKeys,
   given: RotateSettings,
   facts: ControllerFacts,
 ): Promise<Recorded<Applied>> {
@@ -117,48 +119,58 @@ async function endOldKey(
   const hasNewKey = keyInFile(facts) === publicKey;
   return takeKey(context, access, given, await planFor(context, access, name, facts, !hasNewKey), async (guarded) => {
     if (hasNewKey) await switchKeyOn(access, name, { publicKey });
-    return dropOldKey(guarded, given, Date.now());
+    return keys.dropOld(guarded, given, Date.now());
   });
 }
 
 export async function rotateController(
   context: CommandContext,
-  access: Access,
+  { keys, access }: OpenKeys,
   given: RotateSettings,
 ): Promise<Recorded<Applied>> {
   const { name, dropOld } = given;
   const { publicKey, previousKey } = known(access.deployment, 'controller', name);
-  if (dropOld && previousKey === null) return { ...(await dropOldKey(access, given, Date.now())), operation: null };
+  if (dropOld && previousKey === null) return { ...(await keys.dropOld(access, given, Date.now())), operation: null };
   const facts = await context.out.during('Asking the controllers', askControllers(access, name));
-  if (dropOld) return endOldKey(context, access, given, facts);
+  if (dropOld) return endOldKey(context, { keys, access }, given, facts);
   // After an unfinished rotation there are two valid keys. Only the key in use can stay valid alongside the next key.
   if (previousKey === null || keyInFile(facts) === previousKey)
-    return giveNextKey(context, access, given, { facts, kept: previousKey ?? publicKey });
-  refuseWithoutEffect(access, await endOldKey(context, access, given, facts), `the old key of ${name} still works`);
-  return giveNextKey(context, readAgain(access), given, { facts, kept: publicKey });
+    return giveNextKey(context, { keys, access }, given, { facts, kept: previousKey ?? publicKey });
+  refuseWithoutEffect(
+    access,
+    await endOldKey(context, { keys, access }, given, facts),
+    `the old key of ${name} still works`,
+  );
+  return giveNextKey(context, { keys, access: readAgain(access) }, given, { facts, kept: publicKey });
 }
 
 async function giveNextKey(
   context: CommandContext,
-  access: Access,
+  { keys, access }: OpenKeys,
   given: RotateSettings,
   { facts, kept }: { readonly facts: ControllerFacts; readonly kept: string },
 ): Promise<Recorded<Applied>> {
   const { name } = given;
-  if (given.keepOld) return { ...(await addNextKey(access, given, { kept }, Date.now())), operation: null };
-  if (isOperatorMode(access.deployment)) {
+  if (given.keepOld) return { ...(await keys.addNext(access, given, { kept }, Date.now())), operation: null };
+  if (modeOf(access).signsKeys) {
     const isOnHost = storesItsKey(access, facts);
     const revoke = (guarded: Access) =>
-      isOnHost ? rotateOnHost(guarded, given, kept) : addNextKey(guarded, given, { kept: null }, Date.now());
+      isOnHost
+        ? rotateOnHost({ keys, access: guarded }, given, kept)
+        : keys.addNext(guarded, given, { kept: null }, Date.now());
     return takeKey(context, access, given, await planFor(context, access, name, facts, !isOnHost), revoke);
   }
   // The old key is revoked only once the controller is confirmed to have the new key. The other checks do not depend on
   // that, so run them first.
   refuseFailed(given, await planFor(context, access, name, facts, false));
-  refuseWithoutEffect(access, await addNextKey(access, given, { kept }, Date.now()), 'the new key is not accepted yet');
+  refuseWithoutEffect(
+    access,
+    await keys.addNext(access, given, { kept }, Date.now()),
+    'the new key is not accepted yet',
+  );
   const withBoth = readAgain(access);
   try {
-    return await endOldKey(context, withBoth, given, await askControllers(withBoth, name));
+    return await endOldKey(context, { keys, access: withBoth }, given, await askControllers(withBoth, name));
   } catch (error) {
     if (error instanceof QuorateError) error.message += `; its new key is in ${keyPathOf(access, given)}`;
     throw error;
@@ -169,13 +181,13 @@ async function giveNextKey(
  * Rotates a key that the controller generates and stores on its own host. The new key is added to the deployment record
  * before its JWT is signed, so that a later revocation finds the key even if this command is interrupted.
  */
-async function rotateOnHost(access: Access, who: Who, kept: string): Promise<Applied> {
-  const { store, deployment } = access;
+async function rotateOnHost({ keys, access }: OpenKeys, who: Who, kept: string): Promise<Applied> {
+  const { store } = access;
   const publicKey = await createKeyOn(access, who.name);
-  await addNextKey(access, who, { kept, publicKey }, Date.now());
-  const jwt = await (await operatorMode()).signIdentity(store, inOperatorMode(deployment, 'a JWT'), who, publicKey);
+  await keys.addNext(access, who, { kept, publicKey }, Date.now());
+  const jwt = await (await operatorMode()).signIdentity(store, who, publicKey);
   await switchKeyOn(access, who.name, { publicKey, jwt });
   const file = store.credsFile(who);
   if (existsSync(file) && userClaimsOf(readTextFile(file))?.sub !== publicKey) store.removeKey(who);
-  return dropOldKey(access, who, Date.now());
+  return keys.dropOld(access, who, Date.now());
 }

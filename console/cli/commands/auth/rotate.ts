@@ -4,22 +4,22 @@ import { existsSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { type Access, flagsOf, keyPathOf } from '../../../admin/auth/access.js';
-import { identityOf, isOperatorMode, known } from '../../../admin/auth/deployment.js';
+import { identityOf, known } from '../../../admin/auth/deployment.js';
 import type { Applied } from '../../../admin/auth/effect.js';
 import { appliedJson } from '../../../admin/auth/effect.js';
-import { addNextKey, dropOldKey } from '../../../admin/auth/keys.js';
+import { modeOf } from '../../../admin/auth/mode.js';
 import { setting } from '../../config/common.js';
 import { onOff } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { type ExitCode, usageError } from '../command.js';
 import {
   acceptUntestedSetting,
-  accessOf,
   appliedLines,
   done,
   exitCodeOf,
   folderSetting,
   nameArgument,
+  openFolder,
   reachSettings,
   refuseWithoutEffect,
   roleArgument,
@@ -62,29 +62,32 @@ export const authRotateCommand = defineFolderCommand({
   async run(context, given) {
     const { role, name, keepOld, dropOld } = given;
     if (keepOld && dropOld) throw usageError('--keep-old and --drop-old contradict each other', 'Give one of them.');
-    const access = accessOf(given);
-    refuseForeignKey(access, given);
     const { out } = context;
+    const { keys, access } = await openFolder(out, given, given.dryRun ? 'read' : 'use');
+    refuseForeignKey(access, given);
     if (given.dryRun) {
       const plan = role === 'controller' ? await planRotation(context, access, given) : null;
       return showDryRun(out, access, given, plan ?? `Replace the key of ${role} ${name}`);
     }
-    if (role === 'controller') return report(out, access, given, await rotateController(context, access, given));
+    if (role === 'controller')
+      return report(out, access, given, await rotateController(context, { keys, access }, given));
     const kept = keepOld ? known(access.deployment, role, name).publicKey : null;
-    const rotating = dropOld ? dropOldKey(access, given, Date.now()) : addNextKey(access, given, { kept }, Date.now());
+    const rotating = dropOld
+      ? keys.dropOld(access, given, Date.now())
+      : keys.addNext(access, given, { kept }, Date.now());
     return report(out, access, given, { ...(await out.during('Rotating', rotating)), operation: null });
   },
 });
 
 /** @throws QuorateError `not-found` if the identity is unknown, or its key was not generated in this folder. */
 function refuseForeignKey(access: Access, { role, name, dropOld }: RotateSettings): void {
-  const isOperator = isOperatorMode(access.deployment);
-  if (isOperator && role === 'router' && identityOf(access.deployment, role, name) === undefined)
+  const { signsKeys } = modeOf(access);
+  if (signsKeys && role === 'router' && identityOf(access.deployment, role, name) === undefined)
     throw new QuorateError('not-found', `the key of router ${name} was not created here`, {
       remedy: 'An enrolled router replaces its own key: run `quorate router rotate --config FILE` on it.',
     });
   const identity = known(access.deployment, role, name);
-  if (dropOld || (isOperator && role === 'controller') || existsSync(keyPathOf(access, identity))) return;
+  if (dropOld || (signsKeys && role === 'controller') || existsSync(keyPathOf(access, identity))) return;
   const { dirAndNats } = flagsOf(access);
   const level = identity.access === undefined ? '' : ` --access ${identity.access}`;
   const again =
@@ -108,10 +111,10 @@ function report(out: Output, access: Access, given: RotateSettings, applied: Rec
     applied,
     dropOld ? `the old key of ${who} still works` : `the key of ${who} is not accepted yet`,
   );
-  const isOperator = isOperatorMode(access.deployment);
+  const { signsKeys } = modeOf(access);
   const file = keyPathOf(access, given);
-  const seedFile = isOperator && !existsSync(file) ? '' : file;
-  const isPushed = !isOperator || applied.servers.length > 0;
+  const seedFile = signsKeys && !existsSync(file) ? '' : file;
+  const isPushed = !signsKeys || applied.servers.length > 0;
   const code = isPushed ? exitCodeOf(access, applied) : 0;
   if (out.json) {
     const { publicKey } = known(access.store.read(), role, name);

@@ -7,6 +7,7 @@ import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { fail, ok, warn } from '../../../../messaging/finding.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
+import { isValidKey, listKeys } from '../../../../messaging/key-register.js';
 import { referencesOf } from '../../../../messaging/model/rules.js';
 import { keysOfRouter, retiredTag } from '../../../../messaging/revocation.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
@@ -130,13 +131,16 @@ async function presenceOf(client: ApiClient, id: string) {
 /** @throws QuorateError `not-found` */
 async function findingsOf(client: ApiClient, access: Access | null, id: string): Promise<readonly Finding[]> {
   const [entity, presence] = await Promise.all([routerEntity(client, id), presenceOf(client, id)]);
-  if (entity === null && presence === undefined && (access === null || !hasKeyIn(access, id)))
+  // A cluster without the register records keys only in the router's tags.
+  const held = await listKeys(client, { role: 'router', name: id }).catch(() => null);
+  const hasKey = held?.some(isValidKey) ?? (entity !== null && keysOfRouter(entity).length > 0);
+  if (entity === null && presence === undefined && !hasKey && (access === null || !hasKeyIn(access, id)))
     throw new QuorateError('not-found', `there is no router ${id}`, { remedy: 'See `quorate routers`.' });
   const referring = (entity === null ? [] : await allOfKind(client, 'policy'))
     .filter(({ kind, spec }) => referencesOf(kind, spec).some((each) => each.kind === 'router' && each.id === id))
     .map(({ name }) => name);
   const more = referring.length > 3 ? [`${referring.length - 3} more`] : [];
-  const losesKeys = access === null && entity !== null && keysOfRouter(entity).length > 0;
+  const losesKeys = access === null && hasKey;
   return [
     referring.length === 0
       ? ok('not-referenced', 'No policy refers to it.')
@@ -153,13 +157,7 @@ async function findingsOf(client: ApiClient, access: Access | null, id: string):
         )
       : ok('not-online', 'It is not online.'),
     ...(losesKeys
-      ? [
-          fail(
-            'key-revoked',
-            'Its key is recorded only in its entity, so the key could never be revoked afterwards.',
-            'Leave out --keep-key.',
-          ),
-        ]
+      ? [fail('key-revoked', '`quorate auth` manages its key, which would stay valid.', 'Leave out --keep-key.')]
       : []),
   ];
 }
@@ -199,5 +197,6 @@ async function retire(
   if (out.json) out.printJson({ router: id, retired: isRetired, revocation: applied && appliedJson(applied) });
   else if (access === null || applied === null) out.print(done(out, `${outcome.done}; its key was not revoked`));
   else out.print(appliedLines(out, access, applied, outcome).join('\n'));
+  for (const sentence of applied?.unchecked ?? []) out.warn(sentence);
   return isRetired ? 0 : 1;
 }

@@ -1,0 +1,171 @@
+/** Keys in operator mode. Each key is recorded in the folder and in the register before it is handed out. */
+import { isRetryable, QuorateError } from '../../../../messaging/errors.js';
+import { heldBy, isCurrent, isRevoked, isValidKey } from '../../../../messaging/key-register.js';
+import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
+import type { KeyEntry, KeyHolder } from '../../../../messaging/schemas/keys.js';
+import { pollLast } from '../../../../messaging/util/poll.js';
+import { type Access, flagsOf, withControllers } from '../access.js';
+import { type Deployment, known, trustOf } from '../deployment.js';
+import { type Applied, isConfirmed, nothingToApply, testedSentence } from '../effect.js';
+import { entriesOf, withEntries } from '../key-entries.js';
+import type { KeyManager, NextKey, Purpose, Pushed, Who } from '../key-manager.js';
+import { mergeAccounts, readAccount } from './account.js';
+import { unknownKeys } from './connected-keys.js';
+import { createOperatorDeployment } from './create.js';
+import { renewCertificates } from './host-folders.js';
+import { addIdentity, recordIdentity, recordKey, writeKeyFile } from './identities.js';
+import { push } from './push.js';
+import { deliver, deliverNewKey, exchange, knownEntries, readRegister, save, whyUnreached } from './register.js';
+import { withResolvers } from './resolvers.js';
+import { limitWarning, refusedIn, refuseOverLimit, revocationsOf } from './revocations.js';
+import { find, revoke } from './revoke.js';
+import { clearReplacedTags, issueToken } from './routers.js';
+
+export const operatorKeys: KeyManager = {
+  async create(store, wanted, identities) {
+    await createOperatorDeployment(store, wanted);
+    for (const who of identities) await addIdentity(store, who, wanted.now);
+    return renewCertificates(store, wanted.now);
+  },
+  open,
+  list,
+  async add(access, who, publicKey, now) {
+    const pair = publicKey === undefined ? createKeyPair() : { publicKey };
+    await deliverNewKey(access, await recordIdentity(access.store, who, pair.publicKey, now), now);
+    await writeKeyFile(access.store, who, pair);
+    return nothingToApply;
+  },
+  addNext,
+  dropOld: (access, who, now) =>
+    revokeAllBut(access, who, [known(access.store.read(), who.role, who.name).publicKey], now),
+  issueToken,
+  find,
+  revoke,
+  push: synchronise,
+};
+
+const revocationsIn = (deployment: Deployment) => readAccount(trustOf(deployment).accountJwt).revocations;
+
+async function open(folder: Access, purpose: Purpose, now: number): Promise<Access> {
+  const { store, deployment } = folder;
+  if (purpose === 'read') {
+    const remote = await withControllers(folder, (client) => readRegister(client));
+    return remote instanceof QuorateError
+      ? { ...folder, registerError: remote }
+      : { ...folder, deployment: withEntries(deployment, remote) };
+  }
+  const access = { ...folder, registerError: await exchange(folder, now) };
+  if (purpose === 'use') await catchUp(access, now);
+  return { ...access, deployment: store.read() };
+}
+
+/** A key that the folder has just delivered may belong to an identity that was revoked meanwhile. */
+async function catchUp(access: Access, now: number): Promise<void> {
+  const { store, registerError, warn } = access;
+  const mayLackKeys = entriesOf(store.read()).some((each) => each.restored === true && each.role === 'router');
+  if (registerError === undefined && mayLackKeys) await recordConnected(access, now);
+  const pushed = revocationsIn(store.read());
+  const isPending = (entry: KeyEntry): boolean =>
+    entry.kind === 'key' && isRevoked(entry) && !(entry.publicKey in pushed);
+  if (registerError === undefined && entriesOf(store.read()).some(isPending)) {
+    const { applied } = await push(access, {}, now);
+    if (!isConfirmed(applied))
+      warn?.(
+        `earlier revocations are not confirmed (${testedSentence(applied)}). Run \`quorate auth push${flagsOf(access).dirAndNats}\`.`,
+      );
+    return;
+  }
+  const warning = limitWarning(pushed);
+  if (warning !== null) warn?.(warning);
+}
+
+async function recordConnected(access: Access, now: number): Promise<void> {
+  const { entries } = await unknownKeys(access);
+  if (entries.length === 0) return;
+  // Read the register again first: it has the complete entry of a router that has enrolled meanwhile.
+  await deliver(access, now);
+  await save(access.store, entries, now);
+  await deliver(access, now);
+}
+
+async function list(access: Access): Promise<Deployment> {
+  const entries = await knownEntries(access);
+  if (access.registerError !== undefined)
+    access.warn?.(
+      `this list may be incomplete, because the register could not be read: ${whyUnreached(access, access.registerError)}`,
+    );
+  const all = withEntries(access.deployment, entries instanceof QuorateError ? [] : entries, true);
+  const enrolments = entriesOf(all)
+    .filter((entry) => entry.kind === 'token' && isCurrent(entry))
+    .map(({ name, publicKey, expiresAt = 0 }) => ({ router: name, publicKey, expiresAt }));
+  return { ...all, enrolments };
+}
+
+async function addNext(access: Access, who: Who, { kept, publicKey }: NextKey, now: number): Promise<Applied> {
+  const { store } = access;
+  const identity = known(store.read(), who.role, who.name);
+  const old = heldBy(entriesOf(store.read()), who).filter(isValidKey);
+  const ended = old.filter((key) => key.publicKey !== kept).map((key) => ({ ...key, revokedAt: now }));
+  // The servers may know of a revocation that has not reached the register or this folder.
+  const found = await withResolvers(access, (resolvers) => resolvers.lookUp());
+  const { revocations } = mergeAccounts([readAccount(trustOf(store.read()).accountJwt), ...(found?.accounts ?? [])]);
+  if (refusedIn(revocations, old, now).length === old.length)
+    throw new QuorateError(
+      'key-revoked',
+      `another copy of the folder has revoked or replaced the key of ${who.role} ${who.name}`,
+      {
+        remedy: 'Use that copy, or run `quorate auth push` with it while the cluster has a quorum.',
+      },
+    );
+  refuseOverLimit(revocations, { ...revocations, ...revocationsOf(ended) }, false);
+  const pair = publicKey === undefined ? createKeyPair() : { publicKey };
+  const key = await recordKey(store, identity, pair.publicKey, now, (held) => known(held, who.role, who.name));
+  await deliverNewKey(access, key, now);
+  if (publicKey === undefined) await writeKeyFile(store, identity, pair);
+  const replaced = old.filter((each) => each.publicKey !== key.publicKey).map((each) => ({ ...each, replacedAt: now }));
+  await save(store, replaced, now);
+  if (ended.length > 0) return revokeAllBut(access, who, [key.publicKey, kept], now);
+  await deliver(access, now, who);
+  return nothingToApply;
+}
+
+export async function revokeAllBut(
+  access: Access,
+  holder: KeyHolder,
+  kept: readonly (string | null)[],
+  now: number,
+): Promise<Applied> {
+  const revokes = (entries: readonly KeyEntry[]): readonly KeyEntry[] =>
+    heldBy(entries, holder)
+      .filter((key) => isValidKey(key) && !kept.includes(key.publicKey))
+      .map((key) => ({ ...key, revokedAt: now }));
+  return (await push(access, { revokes, holder }, now)).applied;
+}
+
+/** Time for the controllers to reconnect and elect a leader, after the servers have regained the account. */
+const returnPoll = { timeoutMs: 15_000, everyMs: 500 };
+
+/** Pushes all revocations with up-to-date permissions, and revokes the keys that routers have replaced. */
+async function synchronise(opened: Access, now: number): Promise<Pushed> {
+  let access = opened;
+  // The permissions are those of an earlier release, or the servers have lost the account.
+  if (access.registerError?.code === 'nats-refused') {
+    await push(access, { renewsScopes: true }, now);
+    const isFinal = (error: QuorateError | undefined): boolean => error === undefined || !isRetryable(error);
+    access = { ...opened, registerError: await pollLast(() => exchange(opened, now), isFinal, returnPoll) };
+  }
+  if (access.registerError === undefined) await recordConnected(access, now);
+  const entries = await knownEntries(access);
+  const isReplaced = (key: KeyEntry): boolean => key.enrolled === true && isValidKey(key) && !isCurrent(key);
+  const replaced =
+    entries instanceof QuorateError ? [] : entries.filter(isReplaced).map((key) => ({ ...key, revokedAt: now }));
+  const { applied } = await push(access, { renewsScopes: true, revokes: () => replaced }, now).catch(
+    async (error: unknown) => {
+      // At the limit, the servers must still receive the earlier revocations.
+      if (error instanceof QuorateError && error.code === 'too-large') await push(access, { renewsScopes: true }, now);
+      throw error;
+    },
+  );
+  if (replaced.length > 0) await clearReplacedTags(access);
+  return { ...applied, replaced: entries instanceof QuorateError ? entries : replaced.length };
+}
