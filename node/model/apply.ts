@@ -36,7 +36,7 @@ import { raiseGate } from './gates.js';
 import { recordChange } from './history.js';
 import { invariant } from './invariant.js';
 import { expiredRows, journalIndexesMax, journalSlice } from './journal.js';
-import { migrateKeyTags, recordKeys, recordRegistrarWrite } from './keys.js';
+import { markKeysRestored, migrateKeyTags, recordKeys, recordRegistrarWrite } from './keys.js';
 import { putOperation } from './operations.js';
 import { judgeRestore, pausesWrites } from './restore.js';
 import { putRollout, rolloutConflict, unfinishedRollout } from './rollout.js';
@@ -308,6 +308,7 @@ class Batch {
       this.store.pruneJournal(this.index);
     } else {
       const { lostHistory } = command;
+      markKeysRestored(this.store);
       this.base = { ...continueTimeline(before, beginning), ...(lostHistory === null ? {} : { lostHistory }) };
       this.store.pruneJournal(expiredRows(this.base));
     }

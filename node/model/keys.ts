@@ -44,7 +44,7 @@ export function migrateKeyTags(store: ModelStore): void {
   merge(store, entriesInTags(everyEntity(store, 'router'), keyEntries(store)));
 }
 
-/** The survivor of a lost quorum may have missed the last enrolments. */
+/** After a recovery or a lost history, the register may lack the last enrolments. */
 export function markKeysRestored(store: ModelStore): void {
   merge(store, keyEntries(store).map(asRestored));
 }

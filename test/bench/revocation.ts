@@ -32,8 +32,7 @@ async function revoke(name: string, run: typeof callQuorate): Promise<{ cutMs: n
   const tls = { caFile: store.authorityFile };
   const connections = await Promise.all(urls.map((url) => openConnection({ servers: [url], name, credsFile, tls })));
   version = connections[0]?.info?.version ?? '';
-  // Keep two waits out of the measurement: a push waits until the second after the previous push, and the first push
-  // needs the routes between the servers.
+  // The first push needs the routes between the servers.
   await sleep(1_500);
   const beganAt = performance.now();
   const cut = connections.map(async (connection) => {

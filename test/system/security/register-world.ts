@@ -19,7 +19,8 @@ export function copyFolder(from: AuthStore, to = new AuthStore(temporaryDirector
 export const auth = (folder: AuthStore, line: string) =>
   callQuorate(['auth', ...line.split(' '), '--dir', folder.directory], { timeoutMs: 120_000 });
 
-export const credsIn = (folder: AuthStore, name: string): string => readFileSync(folder.credsFile({ role: 'operator', name }), 'utf8');
+export const credsIn = (folder: AuthStore, name: string): string =>
+  readFileSync(folder.credsFile({ role: 'operator', name }), 'utf8');
 
 export async function startRegisterWorld(count: number) {
   const servers = await startOperatorServers('demo', count, process.env['QUORATE_TEST_NATS_SERVER']);
@@ -27,13 +28,20 @@ export async function startRegisterWorld(count: number) {
   const adminFile = await addIdentity(store, { role: 'operator', name: 'admin', access: 'admin' }, Date.now());
   const ownFile = await addIdentity(store, { role: 'controller', name: 'ctrl1' }, Date.now());
   const reach = ['--cluster', 'demo', '--nats', urls.join(), '--tls-ca', store.authorityFile];
-  const as = (credsFile: string, line: string) => callQuorate([...line.split(' '), ...reach, '--creds-file', credsFile], { timeoutMs: 120_000 });
+  const as = (credsFile: string, line: string) =>
+    callQuorate([...line.split(' '), ...reach, '--creds-file', credsFile], { timeoutMs: 120_000 });
   const admin = (line: string) => as(adminFile, line);
   let data = temporaryDirectory('ctrl1');
   async function launch(flags: readonly string[]) {
-    const keys = ['--creds-file', ownFile, '--router-signing-key-file', path.join(store.directory, 'signing', 'router.seed')];
+    const keys = [
+      '--creds-file',
+      ownFile,
+      '--router-signing-key-file',
+      path.join(store.directory, 'signing', 'router.seed'),
+    ];
     const started = await startQuorate(['node', '--id', 'ctrl1', '--data-dir', data, ...reach, ...keys, ...flags]);
-    const isReady = async () => (await admin('model list')).code === 0 && (await admin('status --json')).stdout.includes('"key-register"');
+    const isReady = async () =>
+      (await admin('model list')).code === 0 && (await admin('status --json')).stdout.includes('"key-register"');
     await eventually(isReady, { what: 'the register', timeoutMs: 120_000, show: started.logs });
     return started;
   }
@@ -52,7 +60,9 @@ export async function startRegisterWorld(count: number) {
     },
     /** Whether any server accepts these creds. */
     async works(creds: string): Promise<boolean> {
-      const logins = await Promise.all(urls.map((url) => tryLogin(url, { name: 'test', creds, tls: { caFile: store.authorityFile } })));
+      const logins = await Promise.all(
+        urls.map((url) => tryLogin(url, { name: 'test', creds, tls: { caFile: store.authorityFile } })),
+      );
       return logins.some(({ outcome }) => outcome === 'accepted');
     },
   };

@@ -34,7 +34,10 @@ test('a copy revokes the key that another copy has rotated, and the name can be 
   t.is((await as(a.credsFile({ role: 'operator', name: 'bob' }), 'members')).code, 0);
   t.is((await auth(b, `revoke key ${userClaimsOf(credsIn(a, 'bob'))?.sub} --json`)).code, 0);
   t.false(await works(credsIn(a, 'bob')));
-  t.regex((await auth(b, `revoke key ${userClaimsOf(read(a.credsFile(systemUser)))?.sub}`)).stderr, /cannot be revoked/);
+  t.regex(
+    (await auth(b, `revoke key ${userClaimsOf(read(a.credsFile(systemUser)))?.sub}`)).stderr,
+    /cannot be revoked/,
+  );
 });
 
 test('a rotation without a quorum does not outlive a revocation from another copy', async (t) => {

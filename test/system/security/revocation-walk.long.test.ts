@@ -37,7 +37,9 @@ class Operators {
   async act(folder: AuthStore, name: string, random: Random): Promise<void> {
     const file = folder.credsFile({ role: 'operator', name });
     const isListed = folder.read().identities.some((each) => each.name === name);
-    const verb = isListed ? random.pick(existsSync(file) ? ['rotate', 'rotate --keep-old', 'revoke'] : ['revoke']) : 'add';
+    const verb = isListed
+      ? random.pick(existsSync(file) ? ['rotate', 'rotate --keep-old', 'revoke'] : ['revoke'])
+      : 'add';
     const clock = encodeURIComponent(`const now = Date.now; Date.now = () => now() + ${random.pick(offsetsMs)};`);
     const command = await startQuorate(['auth', ...verb.split(' '), 'operator', name, '--dir', folder.directory], {
       env: { NODE_OPTIONS: `--import=data:text/javascript,${clock}` },
@@ -54,7 +56,8 @@ class Operators {
 
   confirm(folder: AuthStore, name: string, hasReadRegister: boolean): void {
     for (const key of this.issued)
-      if (key.name === name && (key.folder === folder || (key.isRegistered && hasReadRegister))) this.confirmed.add(key);
+      if (key.name === name && (key.folder === folder || (key.isRegistered && hasReadRegister)))
+        this.confirmed.add(key);
   }
 }
 
@@ -69,11 +72,15 @@ test('a key whose revocation was confirmed never connects again', async (t) => {
   operators.issued.push({ name: 'bob', creds: credsIn(a, 'bob'), folder: a, isRegistered: true });
   await admin(`snapshot save ${snapshot}`);
   const backup = copyFolder(a);
-  await eventually(async () => (await auth(b, 'revoke operator bob')).code === 0, { what: 'the first revocation', timeoutMs: 120_000 });
+  await eventually(async () => (await auth(b, 'revoke operator bob')).code === 0, {
+    what: 'the first revocation',
+    timeoutMs: 120_000,
+  });
   operators.confirm(b, 'bob', true);
 
   const check = async (): Promise<void> => {
-    for (const { name, creds } of operators.confirmed) t.false(await works(creds), `${name} after:\n${operators.log.join('\n')}`);
+    for (const { name, creds } of operators.confirmed)
+      t.false(await works(creds), `${name} after:\n${operators.log.join('\n')}`);
   };
   const work = async (): Promise<void> => {
     const [one = '', other = ''] = random.shuffle(names);
@@ -82,7 +89,10 @@ test('a key whose revocation was confirmed never connects again', async (t) => {
   };
   const faults = {
     none: work,
-    'no quorum': () => killController().then(work).then(() => startController()),
+    'no quorum': () =>
+      killController()
+        .then(work)
+        .then(() => startController()),
     'a server is killed': async () => {
       const host = random.pick(store.read().hosts);
       await running.get(host)?.kill();

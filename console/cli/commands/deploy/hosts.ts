@@ -12,7 +12,7 @@ import { serversOf } from '../../../admin/auth/deployment.js';
 import { isConfirmed, testedSentence } from '../../../admin/auth/effect.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { hostSchema } from '../../../admin/auth/host.js';
-import { revokeKeys } from '../../../admin/auth/keys.js';
+import { openKeys, revokeKeys } from '../../../admin/auth/keys.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
 import { type PlannedHost, plannedHost, readHostsPlan, withHost, withoutHost } from '../../../deploy/plan.js';
 import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
@@ -105,6 +105,9 @@ export const deployAddCommand = defineFolderCommand({
     if (waits) await refuseBeforeWaiting(context, given, store, host);
     const { adoptPlan, bundleFileOf, writeBundle } = await bundles();
     const bundle = bundleFileOf(store, host.id);
+    // Merge with the register twice: the bundle needs all revocations, and its keys are recorded before it is installed.
+    const folder = { ...accessTo(store, detourOf(given, store)), tlsFirst: given.tlsFirst };
+    if (waits) await openKeys(folder, 'use', Date.now());
     if (!given.dryRun) {
       await adoptPlan(store, plan, Date.now());
       if ((await writeBundle(store, plan, host, Date.now())) === null)
@@ -112,6 +115,7 @@ export const deployAddCommand = defineFolderCommand({
           remedy: `Run \`quorate deploy remove ${shellOperands(host.id, folderFlags(store).dir)}\`, and add the host again.`,
         });
     }
+    if (waits) await openKeys(folder, 'use', Date.now());
     const what = `the bundle of ${host.id}${host.replaces === undefined ? '' : `, which replaces ${host.replaces}`}`;
     const head = given.dryRun ? `Nothing was written (--dry-run). It would write ${what}` : done(out, `Wrote ${what}`);
     const byHand = [`${head}. Install it as root:`, ...installLines(host.address, bundle)];
