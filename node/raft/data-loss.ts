@@ -119,11 +119,15 @@ function compareWithOwn(s: MemberState, past: KnownPast): void {
  * Records the log end that another member reports in a pre-vote. The ends are collected in two rounds. After the first
  * round, no other member still leads a term in which a forgotten acknowledgement could count. But a member may have
  * stored an entry since it replied, so all are asked again in a new term. The most up-to-date end of the second round
- * becomes the required log end. The sender's record of this member shows which round a reply belongs to.
+ * becomes the required log end.
+ *
+ * A reply belongs to the second round only if its sender has entered the new term, and so refuses the entries of
+ * earlier leaders. The sender's record of this member is not proof enough, because it may stem from a forgotten campaign
+ * for that term.
  */
 function noteEnd(s: MemberState, { from, term, lastTerm, lastIndex, pasts = [] }: PreVote): void {
   const known = pasts.find(({ id, life }) => id === s.id && life === s.incarnation);
-  if (known === undefined || known.term < s.askedAgainIn) return;
+  if (known === undefined || known.term < s.askedAgainIn || term <= s.askedAgainIn) return;
   // A wiped member does not know the other members, so only a leader can determine its required log end.
   if (!s.isRecovering || s.leader !== undefined || !isVoter(s.configuration, s.id)) return;
   s.ends.set(from, { term: term - 1, last: { term: lastTerm, index: lastIndex } });

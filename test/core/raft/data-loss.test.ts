@@ -86,8 +86,19 @@ test("a recovering member trusts its peers' log ends only if they were reported 
   for (const from of ['b', 'c']) lone.hear({ ...end, from, term: 2, lastIndex: 4, pasts: remembers(1, 1) });
   t.true(lone.raft.isRecovering, 'these were under way when it asked again');
   for (const from of ['b', 'c'])
-    lone.hear({ ...end, from, term: 2, lastIndex: 4, pasts: remembers(1, lone.raft.term) });
+    lone.hear({ ...end, from, term: 3, lastIndex: 4, pasts: remembers(1, lone.raft.term) });
   t.deepEqual(lone.raft.requiredLogEnd, { term: 1, index: 4 });
+});
+
+test('a record of a forgotten campaign does not make a report of the first round count in the second', (t) => {
+  const lone = new Lone({ log: [1], hasIncarnations: true, requiredLogEnd: unknownLogEnd });
+  // The peers recorded a vote request for term 2, but the leader's lease kept them in term 1.
+  const report = { type: 'preVote', incarnation: 1, lastTerm: 1, ...hint, pasts: remembers(1, 2) } as const;
+  for (const from of ['b', 'c', 'b', 'c']) lone.hear({ ...report, from, term: 2, lastIndex: 1 });
+  t.is(lone.raft.term, 2);
+  t.true(lone.raft.isRecovering);
+  for (const from of ['b', 'c']) lone.hear({ ...report, from, term: 3, lastIndex: 2 });
+  t.deepEqual(lone.raft.requiredLogEnd, { term: 1, index: 2 });
 });
 
 test('an entry survives if it commits with a forgotten acknowledgement after a peer has reported its log end', (t) => {
@@ -183,7 +194,7 @@ test('a recovering member adopts the highest term of its peers, and does not vot
   lone.hear({ ...end, from: 'c', term: 4 });
   const { term } = lone.raft;
   t.is(term, 5);
-  for (const from of ['b', 'c']) lone.hear({ ...end, from, term, pasts: remembers(1, term) });
+  for (const from of ['b', 'c']) lone.hear({ ...end, from, term: term + 1, pasts: remembers(1, term) });
   t.is(lone.raft.requiredLogEnd, undefined);
   const vote = { type: 'vote', lastTerm: 1, lastIndex: 2, transfer: false, ...hint } as const;
   t.like(lone.hear({ ...vote, from: 'c', term: term - 1 }).at(-1), { type: 'voteReply', granted: false });
