@@ -145,6 +145,31 @@ export const tools = [
     without: 'the tests of scripts that use jq are skipped',
     remedies: ['Debian, Ubuntu: apt-get install jq', 'macOS: brew install jq'],
   },
+  ...['age', 'age-keygen'].map((name) => ({
+    name,
+    variable: `${name.toUpperCase().replace('-', '_')}_COMMAND`,
+    versionArguments: ['--version'],
+    versionPattern: /(\d+)\.(\d+)/,
+    versionMin: [1, 0],
+    package: { name: 'age' },
+    file: `usr/bin/${name}`,
+    sharedFolder: 'age',
+    onRequest: true,
+    without: 'the recipe for encrypted values is not tested',
+    remedies: ['Debian, Ubuntu: apt-get install age', 'macOS: brew install age'],
+  })),
+  {
+    name: 'spin',
+    variable: 'SPIN',
+    versionArguments: ['-V'],
+    versionPattern: /Spin Version (\d+)\.(\d+)/,
+    versionMin: [6, 4],
+    package: { name: 'spin' },
+    file: 'usr/bin/spin',
+    onRequest: true,
+    without: 'the model of the recovery protocol is not checked',
+    remedies: ['Debian, Ubuntu: apt-get install spin', 'macOS: brew install spin'],
+  },
 ];
 
 /** Tools from the same package share one unpacked folder. */

@@ -12,6 +12,9 @@ export type ToolName =
   | 'kube-apiserver'
   | 'kubectl'
   | 'nginx'
+  | 'age'
+  | 'age-keygen'
+  | 'spin'
   | 'jq';
 
 /** Root of the checkout. This file runs as `dist/test/support/checkout.js`. */
