@@ -196,6 +196,7 @@ class Strike {
       if (this.#latest !== undefined) return;
       if (attempt === attemptsMax) throw new Error(`it was not begun: ${this.terminal.said()}`);
       await this.world.cluster.settles(patienceMs).catch(() => undefined);
+      await this.prepared.beforeRetry?.();
       await this.terminal.start();
     }
   }

@@ -18,6 +18,8 @@ export interface Prepared {
   /** The arguments of `quorate`, including the confirmation flags. The caller appends `--json`. */
   readonly args: readonly string[];
   readonly target: string;
+  /** Restores the conditions for the command after an election has made a check refuse it. */
+  readonly beforeRetry?: () => Promise<void>;
   /** The operator's work on the machines during the operation. */
   readonly assist?: (operation: OperationView) => Promise<void>;
   /** Checks the state after the operation, and returns one sentence for each inconsistency. */
@@ -132,7 +134,11 @@ const demote: Scenario['prepare'] = async (world) => {
 const transfer: Scenario['prepare'] = async (world) => {
   await world.voters(3);
   const [target = ''] = await world.cluster.followers();
-  return { args: ['members', 'transfer', target, '--yes'], target, problems: async () => [] };
+  const beforeRetry = async (): Promise<void> => {
+    const followers = await world.cluster.followers();
+    if (!followers.includes(target)) await world.cluster.transfer(followers[0] ?? '');
+  };
+  return { args: ['members', 'transfer', target, '--yes'], target, beforeRetry, problems: async () => [] };
 };
 
 const restore: Scenario['prepare'] = async (world) => {
