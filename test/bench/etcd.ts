@@ -213,8 +213,11 @@ function call(
   });
 }
 
-/** Watches all keys with `etcdserverpb.Watch`. `heard` is called with each response; the first confirms the watch. */
-export function watchAll(url: string, heard: (answer: Buffer) => void): void {
+/**
+ * Watches the given keys, or all keys, on a new connection with `etcdserverpb.Watch`. `heard` is called with each
+ * response; the first ones confirm the watches.
+ */
+export function watch(url: string, keys: readonly string[] | 'all', heard: (answer: Buffer) => void): void {
   const session = connect(url);
   const stream = session.request({
     ':method': 'POST',
@@ -224,13 +227,22 @@ export function watchAll(url: string, heard: (answer: Buffer) => void): void {
   });
   // Errors are ignored here. The benchmark then never receives the responses that it waits for.
   for (const each of [session, stream]) each.on('error', () => undefined);
-  stream.on('data', heard);
+  let unread: Buffer = Buffer.alloc(0);
+  stream.on('data', (chunk: Buffer) => {
+    unread = unread.length === 0 ? chunk : Buffer.concat([unread, chunk]);
+    while (unread.length >= 5 && unread.length >= 5 + unread.readUInt32BE(1)) {
+      const end = 5 + unread.readUInt32BE(1);
+      heard(unread.subarray(0, end));
+      unread = unread.subarray(end);
+    }
+  });
   // WatchRequest { WatchCreateRequest create_request = 1 { bytes key = 1; bytes range_end = 2; } }
   const everything = frame([
     [1, Buffer.from([0])],
     [2, Buffer.from([0])],
-  ]).subarray(5);
-  stream.write(frame([[1, everything]]));
+  ]);
+  const ranges = keys === 'all' ? [everything] : keys.map((key) => frame([[1, Buffer.from(key)]]));
+  for (const range of ranges) stream.write(frame([[1, range.subarray(5)]]));
 }
 
 function frame(fields: readonly (readonly [number: number, bytes: Uint8Array])[]): Buffer {

@@ -24,7 +24,7 @@ interface Watched {
 const routers: Watched[] = [];
 /** Number of changes that arrived out of order within a timeline. */
 let disorder = 0;
-/** When each router received an entity, by the entity's id, in milliseconds of the machine's clock. */
+/** When each router received an entity, by its tag `timed` or its id, in milliseconds of the machine's clock. */
 const arrivals = new Map<string, number[]>();
 
 /** Interval of a timer whose delay shows how long the process was blocked. */
@@ -58,9 +58,10 @@ function onChange(watched: Watched, { type, entity, position, source }: RouterCh
   if (number !== undefined) {
     const { count, sum, after } = watched.counted;
     watched.counted = { count: count + 1, sum: sum + Number(number), after };
-  } else if (entity.id.startsWith('timed-')) {
-    const at = arrivals.get(entity.id) ?? [];
-    arrivals.set(entity.id, at);
+  } else if (entity.id.startsWith('timed-') || entity.tags['timed'] !== undefined) {
+    const name = String(entity.tags['timed'] ?? entity.id);
+    const at = arrivals.get(name) ?? [];
+    arrivals.set(name, at);
     at.push(machineMs());
   }
 }

@@ -1,0 +1,45 @@
+/**
+ * `npm run bench sites`: measures a fleet in which each router has a config of its own and one that all share, compared
+ * with etcd with one watcher per router. Each router and watcher has its own connection.
+ */
+import { findTool } from '../../support/checkout.js';
+import { readOptions } from '../../support/options.js';
+import type { Figures } from '../fleet/common.js';
+import { measureEtcd } from './etcd-side.js';
+import { measureQuorate } from './quorate-side.js';
+
+const given = readOptions(
+  {
+    command: 'npm run bench sites',
+    purpose: 'The time until every router holds its own changed config, or a shared one, beside etcd.',
+    examples: [['--routers 1000,10000 --delivery-only', 'how the time grows with the fleet']],
+  },
+  {
+    routers: { type: 'string', default: '250,500,1000', describe: 'sizes of the fleet' },
+    processes: { type: 'string', number: 'whole', default: '2', describe: 'in which the routers run' },
+    rounds: { type: 'string', number: 'whole', default: '5', describe: 'of each measurement; the median counts' },
+    'delivery-only': { type: 'boolean', default: false, describe: 'measure neither `quorate apply` nor the traffic' },
+    'no-etcd': { type: 'boolean', default: false, describe: 'Quorate alone' },
+  },
+);
+
+const titles = {
+  own: 'all own configs changed, until every router holds its own, ms',
+  shared: 'one shared config changed, until 99 % of the routers hold it, ms',
+  apply: '`quorate apply --wait` of all own configs, ms',
+  foreignBytes: 'bytes to a router in 10 s with 1,000 changes of another site',
+  idleBytes: 'bytes to a router in 10 s without changes',
+  elections: 'elections',
+};
+
+const etcd = given['no-etcd'] ? undefined : findTool('etcd');
+const table = ['| routers | work | Quorate | etcd |', '| ---: | --- | ---: | ---: |'];
+for (const routers of given.routers.split(',').map(Number)) {
+  const sizes = { routers, processes: Number(given.processes), rounds: Number(given.rounds) };
+  const ours = await measureQuorate(sizes, given['delivery-only']);
+  const theirs: Figures = etcd === undefined ? {} : await measureEtcd(etcd, sizes);
+  for (const [figure, title] of Object.entries(titles))
+    if (figure in ours)
+      table.push(`| ${routers} | ${title} | ${ours[figure]?.toFixed()} | ${theirs[figure]?.toFixed() ?? ''} |`);
+}
+console.log(table.join('\n'));
