@@ -12,6 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
 import type { RouterLog } from '../../messaging/router/index.js';
+import type { RouterLogCodeName } from '../../messaging/router/log-codes.js';
 import { isNotFound, parseOrUndefined, replaceFile } from '../../messaging/util/atomic-file.js';
 import { makeDirectory } from '../../messaging/util/make-directory.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
@@ -96,12 +97,18 @@ export class ManagedFile {
     const hash = createHash('sha256').update(JSON.stringify(data)).digest('hex');
     if (record?.previous?.hash === hash) return this.#goBack(record, record.previous);
 
-    const base64 = (await this.#render(data, signal)).toString('base64');
     const present = await readVersion(this.rule.file);
+    const isLoaded = record?.hash === hash && !record.isReloadDue;
+    const base64 = await this.#prepare(data, present, signal).catch((error: unknown) => {
+      // The program already runs this data, so the failure is no reason to go back to an earlier file.
+      if (!isLoaded || present === null || signal.aborted) throw error;
+      const code = 'router.file.kept' satisfies RouterLogCodeName;
+      this.#at.log('warn', `kept ${this.rule.file}: ${reasonOf(error)}`, { code, type: this.#at.type });
+      return present.base64;
+    });
+    signal.throwIfAborted();
     const wanted = this.#versionOf(base64, present);
     const isChanged = base64 !== present?.base64;
-    if (isChanged) await this.#check(base64, signal);
-    signal.throwIfAborted();
     const before: Step = { hash: record?.hash ?? null, file: present };
     const wasReloadDue = record?.isReloadDue ?? false;
     const next: FileRecord = {
@@ -152,6 +159,13 @@ export class ManagedFile {
       uid: this.#owner.uid ?? present?.uid ?? -1,
       gid: this.#owner.gid ?? present?.gid ?? -1,
     };
+  }
+
+  /** Returns the new contents as base64, after checking them unless the file already has them. */
+  async #prepare(data: unknown, present: FileVersion | null, signal: AbortSignal): Promise<string> {
+    const base64 = (await this.#render(data, signal)).toString('base64');
+    if (base64 !== present?.base64) await this.#check(base64, signal);
+    return base64;
   }
 
   async #render(data: unknown, signal: AbortSignal): Promise<Buffer> {

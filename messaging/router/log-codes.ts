@@ -67,6 +67,10 @@ export const routerLogCodes = {
       'The controllers do not accept this router: it is disabled or revoked, or its protocol version is not supported.',
     remedy: 'The log line states the reason. The router retries automatically.',
   },
+  'router.file.kept': {
+    meaning: 'The agent could not render or check the config that the program already runs, and has kept the file.',
+    remedy: 'Correct the cause that the log line states, and restart the agent. The next change would be rejected.',
+  },
   'router.endpoints.refused': {
     meaning:
       'A list of controllers was refused because it was empty, invalid or from an older timeline. The last valid list is kept.',

@@ -83,6 +83,16 @@ test('going back needs neither render nor check, even after a restart, and a new
   t.deepEqual(loads(), ['good', 'bad', 'good', 'mended']);
 });
 
+test('a restart keeps the loaded file if render or check fails, but new data is still rejected', async (t) => {
+  const { start, site, loads } = machine();
+  for (const word of ['one', 'two']) await start().apply(word);
+  for (const broken of [{ render: 'false' }, { render: 'echo other', check: 'false' }]) {
+    await start(broken).apply('two');
+    await t.throwsAsync(start(broken).apply('three'), { message: /failed \(exit code 1\)/ });
+  }
+  t.deepEqual([site(), loads()], ['two\n', ['one', 'two']]);
+});
+
 test('a reload that has not succeeded is repeated, although the file is unchanged', async (t) => {
   const { start, loads, site } = machine();
   await start().apply('good');
