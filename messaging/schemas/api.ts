@@ -573,6 +573,25 @@ export const apiVerbs = {
     params: historyParamsSchema,
     result: historyPageSchema,
   },
+  'log.tail': {
+    summary:
+      'Returns the newest lines of the log of a controller, which keeps 128 KiB of them in memory. Secrets are removed, and a line is cut after 2 KiB.',
+    to: 'node',
+    changes: false,
+    since: 9,
+    params: z.object({
+      /** Return only the lines after this one. It is ignored if the controller has restarted since. */
+      after: z.object({ run: z.number(), sequence: z.int().min(0) }).optional(),
+    }),
+    result: z.object({
+      /** Identifies this run of the controller's process. */
+      run: z.number(),
+      /** The present log level. */
+      level: z.string(),
+      /** Oldest first. `sequence` counts the lines of this run from 1, so a gap shows that lines were dropped. */
+      lines: z.array(z.object({ sequence: z.int(), at: z.number(), level: z.string(), text: z.string() })),
+    }),
+  },
   'log.level': {
     summary: 'Sets the log level of a controller. Without `level`, returns the current level.',
     to: 'node',

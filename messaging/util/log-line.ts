@@ -24,12 +24,21 @@ export function logLine({ at, level, message, by, fields }: LogEntry, format: Lo
     return `${escapedDocument(JSON.stringify({ time, level, message, ...by, ...fields }, hideSecrets))}\n`;
   const paint = (colour: number, text: string): string =>
     format === 'coloured' ? `\u001b[${colour}m${text}\u001b[0m` : text;
-  const rest = Object.entries(fields)
+  const rest = fieldsText(fields);
+  const start = `${paint(grey, time.slice(11, 23))} ${paint(colours[level], level.padEnd(5))} ${escapedLine(withoutSecrets(message))}`;
+  return rest === '' ? `${start}\n` : `${start} ${paint(grey, rest)}\n`;
+}
+
+/** The message and the fields of an entry as one line of text, without its time and level. */
+export function logText({ message, fields }: LogEntry): string {
+  return `${escapedLine(withoutSecrets(message))} ${fieldsText(fields)}`.trimEnd();
+}
+
+function fieldsText(fields: LogFields): string {
+  return Object.entries(fields)
     .filter(([, value]) => value !== undefined)
     .map(([key, value]) => escapedLine(`${key}=${fieldText(hideSecrets(key, value))}`))
     .join(' ');
-  const start = `${paint(grey, time.slice(11, 23))} ${paint(colours[level], level.padEnd(5))} ${escapedLine(withoutSecrets(message))}`;
-  return rest === '' ? `${start}\n` : `${start} ${paint(grey, rest)}\n`;
 }
 
 /** Whether a line of {@link logLine}, in JSON or as text, has a field with this value, which must be one word. */

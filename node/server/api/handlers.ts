@@ -371,6 +371,7 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
 
     'history.list': (params) => parts.history.page(params),
 
+    'log.tail': (params) => ({ ...context.log.tail.read(params), level: context.log.level }),
     'log.level': ({ level, forMs }, { requestId, from }) => {
       return level === undefined ? logLevels.view : logLevels.set(level, `asked for by ${from} (${requestId})`, forMs);
     },

@@ -6,6 +6,7 @@ import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import { type LogFields, type LogFormat, type LogLevel, logLevels, logLine } from '../../../messaging/util/log-line.js';
 import type { Clock } from '../../member/clock.js';
 import { type FailureCode, logCode, type WarningCode } from './codes.js';
+import { LogTail } from './tail.js';
 
 export type { LogLevel } from '../../../messaging/util/log-line.js';
 
@@ -21,6 +22,7 @@ export interface Log {
   /** Whether lines of this level are written. Check this before computing expensive fields. */
   writes(level: LogLevel): boolean;
   readonly level: LogLevel;
+  readonly tail: LogTail;
   setLevel(level: LogLevel): void;
   /** Sets a function that is called for every later line, and whose fields are added to that line. */
   describe(moment: () => LogFields): void;
@@ -44,6 +46,7 @@ export function createLog(options: LogOptions): Log {
 }
 
 class LineLog implements Log {
+  readonly tail: LogTail;
   readonly #options: LogOptions;
   readonly #limits = new BoundedMap<string, { since: number; leftOut: number }>(limitedMax);
   #level: LogLevel;
@@ -51,6 +54,7 @@ class LineLog implements Log {
 
   constructor(options: LogOptions) {
     this.#options = options;
+    this.tail = new LogTail(options.clock.now());
     this.#level = options.level ?? 'info';
   }
 
@@ -113,6 +117,8 @@ class LineLog implements Log {
   #write(level: LogLevel, message: string, fields: LogFields = {}): void {
     if (!this.writes(level)) return;
     const { clock, fields: by = {}, format = 'json', write } = this.#options;
-    write(logLine({ at: clock.now(), level, message, by, fields: { ...this.#moment(), ...fields } }, format));
+    const entry = { at: clock.now(), level, message, by, fields: { ...this.#moment(), ...fields } };
+    write(logLine(entry, format));
+    this.tail.add(entry);
   }
 }

@@ -1,0 +1,41 @@
+/** The newest lines of the log, kept in memory so that the console can show them without access to the machine. */
+import { StringDecoder } from 'node:string_decoder';
+import type { ApiParams, ApiResult } from '../../../messaging/schemas/api.js';
+import { type LogEntry, logText } from '../../../messaging/util/log-line.js';
+
+/** Size of all kept lines as JSON, which is therefore also the size of the largest answer. */
+export const tailBytesMax = 128 * 1024;
+export const tailLineBytesMax = 2 * 1024;
+
+type Line = ApiResult<'log.tail'>['lines'][number];
+
+export class LogTail {
+  readonly #run: number;
+  readonly #kept: { readonly line: Line; readonly bytes: number }[] = [];
+  #bytes = 0;
+  #sequence = 0;
+
+  constructor(run: number) {
+    this.#run = run;
+  }
+
+  add(entry: LogEntry): void {
+    this.#sequence += 1;
+    const line = { sequence: this.#sequence, at: entry.at, level: entry.level, text: truncated(logText(entry)) };
+    const bytes = Buffer.byteLength(`${JSON.stringify(line)},`);
+    this.#kept.push({ line, bytes });
+    this.#bytes += bytes;
+    while (this.#bytes > tailBytesMax) this.#bytes -= this.#kept.shift()?.bytes ?? 0;
+  }
+
+  read({ after }: ApiParams<'log.tail'>): Omit<ApiResult<'log.tail'>, 'level'> {
+    const known = after?.run === this.#run ? after.sequence : 0;
+    return { run: this.#run, lines: this.#kept.flatMap(({ line }) => (line.sequence > known ? line : [])) };
+  }
+}
+
+/** Cuts between two characters. The result is a copy, because a slice would keep the whole text in memory. */
+function truncated(text: string): string {
+  if (Buffer.byteLength(text) <= tailLineBytesMax) return text;
+  return `${new StringDecoder().write(Buffer.from(text).subarray(0, tailLineBytesMax - Buffer.byteLength('…')))}…`;
+}
