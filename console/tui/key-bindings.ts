@@ -89,6 +89,9 @@ export type Action =
   | 'window'
   | 'again'
   | 'history'
+  | 'hosts'
+  | 'register'
+  | 'log'
   | 'home'
   | 'end'
   | 'erase'
@@ -177,6 +180,7 @@ export const bindings: readonly Binding[] = [
   bind('everywhere', 'last-screen', '-', 'Go to the previous screen'),
   bind('everywhere', 'copy', 'y', 'Copy the row, or what is shown, to the clipboard'),
   later(bind('everywhere', 'rollout', 'f', 'Follow the newest change through the fleet')),
+  later(bind('everywhere', 'log', 'L', 'Follow the log of the selected controller', 'log')),
   bind('everywhere', 'screen-1', '1', 'Overview'),
   bind('everywhere', 'screen-2', '2', 'Controllers'),
   bind('everywhere', 'screen-3', '3', 'Routers'),
@@ -187,6 +191,8 @@ export const bindings: readonly Binding[] = [
   bind('everywhere', 'screen-8', '8', 'Metrics'),
   bind('everywhere', 'screen-9', '9', 'Backups'),
   later(bind('everywhere', 'history', '0', 'History')),
+  later(bind('everywhere', 'hosts', 'H', 'Hosts')),
+  later(bind('everywhere', 'register', 'K', 'Register of keys')),
   bind('everywhere', 'quit', 'q', 'Quit', 'quit'),
   bind('line', 'enter', 'enter', 'Done', 'done'),
   bind('line', 'back', 'esc', 'Cancel', 'cancel'),
@@ -231,7 +237,7 @@ export const bindings: readonly Binding[] = [
   bind('progress', 'again', 'r ctrl-r', 'Try again', 'again'),
   bind('progress', 'actions', 'a', 'Actions for this operation: cancel or resume it'),
   later(bind('progress', 'overwrite', 'o', 'Undo a change although somebody changed the entity again since')),
-  bind('progress', 'edit', 'e', 'Edit again, if the change was refused'),
+  bind('progress', 'edit', 'e', 'Edit again, if the change was refused', 'edit'),
   bind('progress', 'back', 'esc q enter', 'Close; a running operation continues', 'close'),
   bind('help', 'down', 'j down', 'One line down'),
   bind('help', 'up', 'k up', 'One line up'),

@@ -6,16 +6,18 @@ import { wallTime } from '../../../messaging/util/steady-time.js';
 import { formatAge } from '../../presentation/format.js';
 import { glyphs } from '../../presentation/tones.js';
 import type { QuickFix } from '../state/actions/quick-fixes.js';
+import type { Facts } from '../state/state.js';
+import { unheardText } from '../state/unknown.js';
 import { headingSpans } from './components/heading.js';
 import { justify, type Spans } from './components/line.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { remedyLines, sentenceLines, TextScreen } from './text.js';
 
-export function Attention({ quickFixes }: { readonly quickFixes: readonly QuickFix[] }) {
+export function Attention({ facts, quickFixes }: { readonly facts: Facts; readonly quickFixes: readonly QuickFix[] }) {
   const viewport = useViewport();
   const count =
     quickFixes.length === 0
-      ? 'no problems'
+      ? (unheardText(facts) ?? 'no problems')
       : `${quickFixes.length}, worst first; ${viewport.keyOf('mend')} shows fixes`;
   const title = headingSpans({ title: 'Attention', info: [{ text: count, tone: 'dim' }], width: viewport.width });
   return <TextScreen lines={[title, ...quickFixes.flatMap((quickFix) => quickFixLines(viewport, quickFix))]} />;

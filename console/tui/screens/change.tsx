@@ -1,6 +1,8 @@
+import { namesText } from '../../../messaging/rollout.js';
+import type { Reach } from '../../model-files/check-write.js';
 import { entityYaml } from '../../model-files/entity-document.js';
 import { type FieldChange, fieldChanges, inDetail } from '../../presentation/field-changes.js';
-import { plural } from '../../presentation/format.js';
+import { formatCount, plural } from '../../presentation/format.js';
 import { glyphs } from '../../presentation/tones.js';
 import { textLines } from '../../presentation/yaml.js';
 import { confirmationOf, nameOf } from '../state/actions/change.js';
@@ -46,6 +48,8 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
         ...errorLines(phase.error, width),
         keyLine(viewport.keyOf('edit'), 'open the editor again; your text is kept'),
       ];
+    case 'checking':
+      return [title([waitingSpan('validating it', viewport.now - phase.since)]), ...fieldLinesOf(dialog, width)];
     case 'reading':
       return [title([{ text: 'reading the current version', tone: 'info' }]), ...fieldLinesOf(dialog, width)];
     case 'shown':
@@ -56,9 +60,11 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
             tone: 'dim',
           },
         ]),
+        ...sentenceLines(glyphs.ok, reachText(phase.reach), width, 'plain', 'ok'),
         ...(offersStages(dialog)
-          ? [keyLine(viewport.keyOf('stages'), 'roll it out in stages, instead of to all routers at once'), []]
+          ? [keyLine(viewport.keyOf('stages'), 'roll it out in stages, instead of to all routers at once')]
           : []),
+        [],
         ...fieldLinesOf(dialog, width),
       ];
     case 'writing':
@@ -75,16 +81,22 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
           },
         ]),
         ...errorLines(phase.error, width),
-        keyLine(
-          viewport.keyOf('again'),
-          phase.requestId !== null
-            ? 'send the same request again: it is saved only once'
-            : base === null
-              ? 'open the editor again; your text is kept'
-              : 'apply your change to the current version',
-        ),
+        ...retryLines(viewport, dialog, phase.requestId !== null),
       ];
   }
+}
+
+function retryLines({ keyOf }: Viewport, { aim }: ChangeOverlay, mayBeSaved: boolean): readonly Spans[] {
+  if (mayBeSaved) return [keyLine(keyOf('again'), 'send the same request again: it is saved only once')];
+  return [
+    ...(aim === 'delete' ? [] : [keyLine(keyOf('edit'), 'open the editor again; your text is kept')]),
+    keyLine(keyOf('again'), aim === 'update' ? 'apply your change to the current version' : 'try again'),
+  ];
+}
+
+function reachText({ concerned, routers }: Reach): string {
+  if (concerned.length === 0) return 'The change is valid, and concerns no router.';
+  return `The change is valid, and concerns ${formatCount(concerned.length)} of ${plural(routers, 'router')}: ${namesText(concerned, concerned.length)}.`;
 }
 
 export function fieldLinesOf({ aim, base, document }: ChangeOverlay, width: number): readonly Spans[] {

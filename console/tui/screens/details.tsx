@@ -23,6 +23,7 @@ import { glyphs, levelWords } from '../../presentation/tones.js';
 import { textLines, yamlLines } from '../../presentation/yaml.js';
 import { type SnapshotRow, snapshotRows } from '../state/data/snapshots.js';
 import type { EntityData, Facts, RouterData, SnapshotData } from '../state/state.js';
+import { unheardText } from '../state/unknown.js';
 import { headingSpans } from './components/heading.js';
 import type { Spans } from './components/line.js';
 import { useViewport, type Viewport } from './components/viewport.js';
@@ -182,10 +183,12 @@ export function entityLines(viewport: Viewport, entity: Entity): readonly Spans[
 }
 
 export function EntityScreen({
+  facts,
   data,
   kind,
   id,
 }: {
+  readonly facts: Facts;
   readonly data: EntityData;
   readonly kind: string;
   readonly id: string;
@@ -195,7 +198,11 @@ export function EntityScreen({
   const { found: entity, error: entityError, readAt } = data;
   const problem = errorLines(entityError, width);
   if (entity === null || entity.entity.id !== id || entity.entity.kind !== kind) {
-    return <TextScreen lines={problem.length > 0 ? problem : [[{ text: ' Reading ...', tone: 'dim' }]]} />;
+    return (
+      <TextScreen
+        lines={problem.length > 0 ? problem : [[{ text: ` ${unheardText(facts) ?? 'Reading ...'}`, tone: 'dim' }]]}
+      />
+    );
   }
   const info: Spans = [
     { ...joinPhrases(['at ', positionPhrase(entity.position)]), tone: 'dim' },
@@ -225,7 +232,7 @@ export function eventLines(viewport: Viewport, row: EventRow): readonly Spans[] 
 export function SnapshotScreen({ snapshots, id }: { readonly snapshots: SnapshotData; readonly id: string }) {
   const viewport = useViewport();
   const row = snapshotRows({ snapshots }).find((each) => each.id === id);
-  const gone = `${id} no longer exists.`;
+  const gone = `${id} is no longer listed: it was deleted, or its controller does not answer.`;
   const lines =
     row === undefined ? sentenceLines(glyphs.warn, gone, viewport.width, 'warn') : snapshotLines(viewport, row);
   return <TextScreen lines={lines} />;

@@ -7,9 +7,11 @@ import { quickFixCommands } from '../state/actions/quick-fixes.js';
 import { contextsOf, pressKey } from '../state/input/keys.js';
 import { listOf, screenTitles } from '../state/input/navigation.js';
 import { paletteCommands } from '../state/input/overlay-input.js';
-import { flashLines } from '../state/layout.js';
+import { controllerHere } from '../state/input/selected-row.js';
+import { flashLines, headerRows } from '../state/layout.js';
 import { cursorOf, shownRows } from '../state/lists/rows.js';
 import { type Place, placeOf, type State, withView } from '../state/state.js';
+import { tabsOf } from '../state/tabs.js';
 import type { FooterProps } from './components/footer.js';
 import type { HeaderProps } from './components/header.js';
 
@@ -21,6 +23,8 @@ export function headerOf(state: State): HeaderProps {
     operator: state.operator,
     restriction: state.readOnly ? 'read-only' : state.locked ? 'locked' : null,
     health: judgeHealth(state),
+    tabs: tabsOf(state),
+    height: headerRows(state),
     insecurity: insecurityOf(state),
   };
 }
@@ -76,6 +80,7 @@ function footerBindings(state: State): readonly Binding[] {
 function worksNow(state: State, { action, keys }: Binding): boolean {
   // In a dialog, some keys work only in certain phases, so try them on the present state.
   if (state.view.overlay !== null) return !['again', 'edit'].includes(action) || doesSomething(state, keys[0] ?? '');
+  if (action === 'log') return controllerHere(state) !== undefined;
   if (action === 'mend') return quickFixCommands(state).length > 0;
   const list = listOf(state);
   if (list !== null && ['enter', 'mark', 'actions', 'edit'].includes(action))

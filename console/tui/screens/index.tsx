@@ -28,7 +28,10 @@ import { ViewportContext, viewportOf } from './components/viewport.js';
 import { EntityScreen, EventScreen, Router, SnapshotScreen } from './details.js';
 import { footerOf, headerOf } from './frame-selectors.js';
 import { Moment } from './history.js';
+import { Hosts } from './hosts.js';
+import { Register, RegisterEntry } from './key-register.js';
 import { Backups, Changes, Contexts, Events, History, Members, Model, Operations, Routers } from './lists.js';
+import { Log, LogLine } from './log.js';
 import { Member } from './member.js';
 import { Metrics } from './metrics.js';
 import { NewController } from './new-controller.js';
@@ -115,6 +118,16 @@ function Screen({ state }: { readonly state: State }) {
       return <Members pane={paneOf(state, 'members')} facts={factsOf(state)} />;
     case 'member':
       return <Member facts={factsOf(state)} node={place.node} />;
+    case 'hosts':
+      return <Hosts pane={paneOf(state, 'hosts')} facts={factsOf(state)} />;
+    case 'register':
+      return <Register pane={paneOf(state, 'register')} register={state.register} />;
+    case 'register-entry':
+      return <RegisterEntry row={place.row} />;
+    case 'log':
+      return <Log pane={paneOf(state, 'log')} facts={factsOf(state)} log={state.log} />;
+    case 'log-line':
+      return <LogLine row={place.row} />;
     case 'routers':
       return <Routers pane={paneOf(state, 'routers')} facts={factsOf(state)} routers={state.routers} />;
     case 'router':
@@ -122,7 +135,7 @@ function Screen({ state }: { readonly state: State }) {
     case 'model':
       return <Model pane={paneOf(state, 'model')} model={state.model} kinds={kindsOf(state)} />;
     case 'entity':
-      return <EntityScreen data={state.entity} kind={place.kind} id={place.id} />;
+      return <EntityScreen facts={factsOf(state)} data={state.entity} kind={place.kind} id={place.id} />;
     case 'changes':
       return <Changes pane={paneOf(state, 'changes')} changes={state.changes} />;
     case 'past-change':
@@ -147,7 +160,7 @@ function Screen({ state }: { readonly state: State }) {
     case 'operation':
       return <OperationScreen records={recordsOf(state)} id={place.id} />;
     case 'attention':
-      return <Attention quickFixes={quickFixesOf(state)} />;
+      return <Attention facts={factsOf(state)} quickFixes={quickFixesOf(state)} />;
     case 'new-controller':
       return <NewController facts={factsOf(state)} replaces={place.replaces} />;
     case 'metrics':

@@ -1,6 +1,6 @@
 /** Screens that consist of one list: controllers, routers, the model by kind, events, operations. */
 import { Box } from 'ink';
-import { configurationOf } from '../../../messaging/health/members.js';
+import { configurationOf, membersOf } from '../../../messaging/health/members.js';
 import { joinPhrases, volatile } from '../../../messaging/util/phrase.js';
 import {
   formatAge,
@@ -15,6 +15,7 @@ import { glyphs } from '../../presentation/tones.js';
 import type { Origin } from '../state/clusters.js';
 import { knownIncidents } from '../state/data/history.js';
 import type { KindCount } from '../state/data/model-data.js';
+import { unlistedControllers } from '../state/data/snapshots.js';
 import { entitiesMax } from '../state/limits.js';
 import type {
   ChangeList,
@@ -26,6 +27,7 @@ import type {
   RouterData,
   SnapshotData,
 } from '../state/state.js';
+import { unheardText } from '../state/unknown.js';
 import { Heading, roomTaken } from './components/heading.js';
 import { Line, type Span, type Spans } from './components/line.js';
 import { ListScreen, type Pane } from './components/list-screen.js';
@@ -79,7 +81,10 @@ function pausedSpans({ paused, rows }: EventData): Spans {
 export function History({ pane, title, history }: Props<{ title: string; history: HistoryData }>) {
   const { keptSince, error } = history;
   const info: Spans = [
-    { text: plural(knownIncidents({ history }).length, 'incident'), tone: 'dim' },
+    {
+      text: history.readAt === null ? 'not read yet' : plural(knownIncidents({ history }).length, 'incident'),
+      tone: 'dim',
+    },
     ...(keptSince === null ? [] : [{ text: `, kept since ${formatTime(keptSince)}`, tone: 'dim' as const }]),
     ...(error === null ? [] : [{ text: `  ${glyphs.warn} ${error.message}`, tone: 'warn' as const }]),
   ];
@@ -91,7 +96,11 @@ export function Operations({ pane, operations, connected }: Props<{ operations: 
   const { readAt, error, byId } = operations;
   const running = [...byId.values()].filter((each) => each.operation.finishedAt === null).length;
   const info: Span[] = [
-    { text: `${formatCount(byId.size)} known, ${formatCount(running)} running`, tone: running > 0 ? 'info' : 'dim' },
+    {
+      text:
+        readAt === null && byId.size === 0 ? '' : `${formatCount(byId.size)} known, ${formatCount(running)} running`,
+      tone: running > 0 ? 'info' : 'dim',
+    },
   ];
   // Show the age only after an error or a disconnect. Otherwise the console receives every step of an operation, so the
   // list is always current.
@@ -108,7 +117,7 @@ export function Backups({
   facts,
   snapshots,
 }: Props<{ schedules: Pane; facts: Facts; snapshots: SnapshotData }>) {
-  const { width, now, keyOf } = useViewport();
+  const { width, keyOf } = useViewport();
   const info = schedulesInfo(facts);
   const height = useRowsInSight(schedules.list, schedules.height);
   const more = moreSpans(schedules.list, height, keyOf('screen-2'), width - roomTaken('Schedules', info));
@@ -117,13 +126,15 @@ export function Backups({
       <Heading title="Schedules" info={[...info, ...more]} width={width} />
       <TableView list={schedules.list} width={width} height={height} active={false} />
       <Line spans={[]} width={width} />
-      <ListScreen pane={pane} title="Snapshots" info={snapshotsInfo(snapshots, now)} />
+      <ListScreen pane={pane} title="Snapshots" info={snapshotsInfo(facts, snapshots)} />
     </Box>
   );
 }
 
-function schedulesInfo({ nodes }: Facts): Spans {
-  const planned = [...nodes.values()].filter(({ status }) => status.backup !== null);
+function schedulesInfo(facts: Facts): Spans {
+  const planned = [...facts.nodes.values()].filter(({ status }) => status.backup !== null);
+  const isKnown = unheardText(facts) === null && membersOf(facts).every(({ record }) => record !== null);
+  if (planned.length === 0 && !isKnown) return [{ text: 'no schedule is known', tone: 'dim' }];
   if (planned.length === 0) return [{ text: 'no backups are scheduled: quorate node --backup-every 1h', tone: 'warn' }];
   const failed = planned.filter(({ status }) => status.backup?.failure != null).length;
   return [
@@ -132,10 +143,12 @@ function schedulesInfo({ nodes }: Facts): Spans {
   ];
 }
 
-function snapshotsInfo({ byNode, readAt }: SnapshotData, now: number): Spans {
-  const silent = [...byNode].filter(([, { error }]) => error !== null).map(([node]) => node);
+function snapshotsInfo(facts: Facts, snapshots: SnapshotData): Spans {
+  const { byNode, readAt } = snapshots;
+  if (readAt === null) return [];
+  const silent = facts.connection.up ? unlistedControllers(facts, snapshots) : [];
   // This list is read only every few seconds, so its age is always shown instead of appearing and disappearing.
-  const age = readAt === null ? '' : `, read ${formatAge(now - readAt)} ago`;
+  const age = `, read ${formatAge(facts.now - readAt)} ago`;
   return [
     { text: `on ${plural(byNode.size, 'controller')}`, tone: 'dim' },
     { ...volatile(age), tone: 'dim' },

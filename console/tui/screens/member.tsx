@@ -1,7 +1,8 @@
 /** The details of one controller: its own status, and the leader's view of it. */
 
+import { hostsOf, placeOf } from '../../../messaging/health/hosts.js';
 import { lagOf, leaderOf, type MemberRow, membersOf, type RaftView } from '../../../messaging/health/members.js';
-import { phraseOf } from '../../../messaging/health/reason.js';
+import { replaceCommand, serviceCommand } from '../../../messaging/health/remedies.js';
 import { gateText } from '../../../messaging/health/version-reasons.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { NodeStatus, ProgressView } from '../../../messaging/schemas/status.js';
@@ -28,10 +29,11 @@ import { healthOf } from '../state/health.js';
 import type { Facts } from '../state/state.js';
 import { headingSpans } from './components/heading.js';
 import type { Spans } from './components/line.js';
-import { sparkline } from './components/spark.js';
+import { sparklineSpans } from './components/spark.js';
 import { useViewport, type Viewport } from './components/viewport.js';
+import { hostCodes, hostFields } from './hosts.js';
 import { ageSpans } from './overview.js';
-import { counterLines, type Field, fieldLines, remedyLines, sentenceLines, TextScreen } from './text.js';
+import { counterLines, type Field, fieldLines, reasonLines, sentenceLines, TextScreen } from './text.js';
 
 export function Member({ facts, node }: { readonly facts: Facts; readonly node: string }) {
   const viewport = useViewport();
@@ -53,23 +55,22 @@ export function memberLines(viewport: Viewport, facts: Facts, row: MemberRow): r
     ...(record === null ? [] : ageSpans(viewport, record.heardAt, null)),
   ];
   const title = headingSpans({ title: row.id, info, width });
-  const reasons = healthOf(facts, viewport.keyOf('palette')).reasons.filter((reason) => reason.node === row.id);
-  const attention = reasons.flatMap((reason) => [
-    ...sentenceLines(
-      glyphs[reason.level],
-      phraseOf(reason),
-      width,
-      reason.level === 'info' ? 'plain' : reason.level,
-      reason.level,
-    ),
-    ...remedyLines(reason.remedy, width),
-  ]);
+  const { reasons } = healthOf(facts, viewport.keyOf('palette'));
+  const attention = reasonLines(
+    reasons.filter(({ node }) => node === row.id),
+    width,
+  );
+  const ofHosts = reasonLines(
+    reasons.filter(({ code, node }) => node !== row.id && hostCodes.includes(code)),
+    width,
+  );
   const bringBack =
     row.membership !== 'none' && row.silent && facts.connection.up
-      ? [[], ...section('To start it again', width, fieldLines(bringBackFields(row.id), width))]
+      ? [[], ...section('To start it again', width, fieldLines(bringBackFields(facts, row.id), width))]
       : [];
   if (record === null) return [title, ...attention, ...bringBack, ...fieldLines(hearsayFields(facts, row), width)];
   const { status } = record;
+  const host = status.host && hostsOf(facts).find(({ controller }) => controller === row.id);
   return [
     title,
     ...attention,
@@ -82,6 +83,7 @@ export function memberLines(viewport: Viewport, facts: Facts, row: MemberRow): r
       ...commitLines(facts, row, width),
       ...fieldLines(latencyFields(status), width),
     ]),
+    ...section('Host', width, host === undefined ? [] : [...fieldLines(hostFields(facts, host), width), ...ofHosts]),
     ...section('Storage', width, fieldLines(storageFields(status), width)),
     ...section('Backups', width, fieldLines(backupFields(status, wallTime(viewport)), width)),
     ...section('Counters since its start', width, counterLines(status.counters, 'controller', width)),
@@ -89,11 +91,20 @@ export function memberLines(viewport: Viewport, facts: Facts, row: MemberRow): r
 }
 
 /** The console cannot start a process on another machine, so it shows the command. */
-function bringBackFields(id: string): readonly Field[] {
+function bringBackFields(facts: Facts, id: string): readonly Field[] {
+  const place = placeOf(facts, id);
+  const [start, replace] = [serviceCommand(place, 'restart'), replaceCommand(place, id)];
   return [
-    { name: 'On its machine', value: 'systemctl restart quorate-controller' },
-    { name: 'Or by hand', value: `quorate node ${shellOption('id', id)} --data-dir DIR, as before` },
-    { name: 'Why it stopped', value: 'journalctl -u quorate-controller, or its stderr' },
+    ...(place === null ? [] : [{ name: 'Its machine', value: place.name }]),
+    { name: 'Start it', value: start ?? 'systemctl restart quorate-controller' },
+    ...(start === null
+      ? [{ name: 'Or by hand', value: `quorate node ${shellOption('id', id)} --data-dir DIR, as before` }]
+      : []),
+    {
+      name: 'Why it stopped',
+      value: serviceCommand(place, 'log') ?? 'journalctl -u quorate-controller, or its stderr',
+    },
+    ...(replace === null ? [] : [{ name: 'If the host is lost', value: replace }]),
   ];
 }
 
@@ -202,12 +213,12 @@ function commitLines(facts: Facts, row: MemberRow, width: number): readonly Span
   const second = Math.floor(facts.now / 1_000) - 1;
   const series = facts.nodes.get(row.id)?.measured.series.commits ?? [];
   const now = newest(series, second);
-  const points = Math.max(10, Math.min(120, width - 36));
+  const points = Math.max(10, Math.min(120, width - 54));
   return [
     [
       { text: `  ${fitted('Commits/s', 20)} `, tone: 'dim' },
       { text: fitted(now === null ? '-' : formatRate(now), 8) },
-      { text: sparkline(slots(series, second, points)), tone: 'chart' },
+      ...sparklineSpans(slots(series, second, points)),
     ],
   ];
 }

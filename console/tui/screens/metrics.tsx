@@ -10,7 +10,7 @@ import { newest, type Series } from '../state/data/series.js';
 import type { Facts, NodeRecord } from '../state/state.js';
 import { headingSpans } from './components/heading.js';
 import { justify, type Spans, widthOf } from './components/line.js';
-import { chart } from './components/spark.js';
+import { chartLines, scaleWidth, timeAxis } from './components/spark.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { ageSpans } from './overview.js';
 import { sentenceLines, TextScreen } from './text.js';
@@ -36,7 +36,7 @@ export function Metrics({ facts, wanted, window }: MetricsProps) {
   if (record === undefined) {
     const sentence =
       wanted === null
-        ? `No leader. Press ${viewport.keyOf('next')} to see the metrics of each controller.`
+        ? `No leader is known. Press ${viewport.keyOf('next')} to see the metrics of each controller.`
         : `No status has been received from ${wanted}.`;
     return <TextScreen lines={sentenceLines(glyphs.warn, sentence, columns, 'warn')} />;
   }
@@ -44,7 +44,7 @@ export function Metrics({ facts, wanted, window }: MetricsProps) {
   const width = Math.floor((columns - (across - 1) * gapColumns) / across);
   const seconds = minutes * 60;
   // Each column covers at least two seconds, because statuses are about a second apart and one second may have none.
-  const points = Math.min(width, seconds / secondsPerColumnMin);
+  const points = Math.min(width - scaleWidth, seconds / secondsPerColumnMin);
   const each = Math.ceil(seconds / points);
   const who = `${record.status.node}${record.status.node === leader?.status.node ? ', the leader' : ''}`;
   const title = headingSpans({
@@ -56,16 +56,20 @@ export function Metrics({ facts, wanted, window }: MetricsProps) {
     ],
     width: columns,
   });
-  const height = chartHeight(viewport.height - 1, across);
-  const cells = metricKeys.map((key) => cellLines(viewport, record, key, { width, points, seconds, height }));
+  const room = Math.floor((viewport.height - 1) / Math.ceil(metricKeys.length / across));
+  const height = chartHeight(room);
+  const cells = metricKeys.map((key, at) => [
+    ...cellLines(viewport, record, key, { width, points, seconds, height }),
+    // In a short terminal, the charts of a column share the axis below the last of them.
+    ...(room >= height + 2 || at >= metricKeys.length - across ? [timeAxis(seconds, width)] : []),
+    ...(room >= height + 3 ? [[]] : []),
+  ]);
   return <TextScreen lines={[title, ...beside(cells, across, width)]} />;
 }
 
 /** Makes the charts as high as possible while all fit on the screen, but never too low to read. */
-function chartHeight(body: number, across: number): number {
-  const rows = Math.ceil(metricKeys.length / across);
-  const room = Math.floor(body / rows);
-  return Math.max(2, Math.min(chartHeightMax, room >= 5 ? room - 2 : room - 1));
+function chartHeight(room: number): number {
+  return Math.max(2, Math.min(chartHeightMax, room >= 6 ? room - 3 : room - 2));
 }
 
 interface CellSize {
@@ -92,12 +96,7 @@ function cellLines(viewport: Viewport, record: NodeRecord, key: MetricKey, size:
         ];
   const left: Spans = [{ text: title }, { text: `  ${explains}`, tone: 'dim' }];
   const heading = widthOf(left) + widthOf(right) + 3 > size.width ? left.slice(0, 1) : left;
-  const broad = Array.from(
-    { length: size.width },
-    (_, at) => values[Math.floor((at * size.points) / size.width)] ?? null,
-  );
-  const rows = chart(broad, size.height).map((row): Spans => [{ text: row, tone: 'chart' }]);
-  return [justify(heading, right, size.width), ...rows, ...(size.height > 2 ? [[]] : [])];
+  return [justify(heading, right, size.width), ...chartLines(values, size, (value) => valueText(key, value))];
 }
 
 function valueText(key: MetricKey, value: number): string {

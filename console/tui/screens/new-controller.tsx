@@ -6,6 +6,7 @@ import { startCommand } from '../../presentation/start-command.js';
 import { glyphs } from '../../presentation/tones.js';
 import { commandHint } from '../key-bindings.js';
 import type { Facts } from '../state/state.js';
+import { unheardText } from '../state/unknown.js';
 import { headingSpans } from './components/heading.js';
 import type { Spans } from './components/line.js';
 import { useViewport, type Viewport } from './components/viewport.js';
@@ -61,7 +62,7 @@ function stepLines(facts: Facts, replaces: string | null, { width, keyOf }: View
     ...command(commandHint(keyOf('palette'), replaces === null ? `join ${id}` : `replace ${replaces} ${id}`)),
     [],
     ...(blank.length === 0
-      ? sentenceLines(glyphs.info, 'No new controller yet.', width, 'dim')
+      ? sentenceLines(glyphs.info, unheardText(facts) ?? 'No new controller yet.', width, 'dim')
       : blank.flatMap((row) => sentenceLines(glyphs.ok, `${row.id} is ready to join.`, width, 'ok'))),
   ];
 }

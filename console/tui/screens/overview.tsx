@@ -1,12 +1,13 @@
 /** The overview of the cluster: reasons for attention, controllers, rates, routers and recent events. */
 import { Box, useIsScreenReaderEnabled } from 'ink';
 import { configurationOf, lastLeaderOf, leaderOf, membersOf } from '../../../messaging/health/members.js';
+import { phraseOf } from '../../../messaging/health/reason.js';
 import { joinPhrases, volatile } from '../../../messaging/util/phrase.js';
-import { isRejecting } from '../../presentation/columns/routers.js';
 import { formatCount, formatDuration, formatLatency, formatRate, plural } from '../../presentation/format.js';
 import { glyphs } from '../../presentation/tones.js';
 import type { QuickFix } from '../state/actions/quick-fixes.js';
 import type { LastIncident } from '../state/data/history.js';
+import { countRouters } from '../state/data/routers.js';
 import { newest, slots } from '../state/data/series.js';
 import { type OverviewLayout, reasonTexts } from '../state/layout.js';
 import { staleAfterMs } from '../state/limits.js';
@@ -14,19 +15,23 @@ import type { ShownList } from '../state/lists/shown-list.js';
 import type { EventData, Facts, RouterData, View } from '../state/state.js';
 import { quickFixSpans } from './attention.js';
 import { Heading, roomTaken } from './components/heading.js';
-import { justify, Line, type Span, type Spans } from './components/line.js';
+import { cutSpans, justify, Line, type Span, type Spans, widthOf } from './components/line.js';
 import { Lines } from './components/lines.js';
-import { chart, sparkline } from './components/spark.js';
-import { moreSpans, TableView, useRowsInSight } from './components/table.js';
+import { chartLines, scaleWidth, sparklineSpans, timeAxis } from './components/spark.js';
+import { filterSpans, moreSpans, TableView, useRowsInSight } from './components/table.js';
 import { useViewport, type Viewport } from './components/viewport.js';
+import { hostsInfo } from './hosts.js';
 
 const gapColumns = 3;
 
-type PanelName = View['panel'];
+/** The cursor never enters the panel of hosts, which only a large terminal shows. */
+type PanelName = View['panel'] | 'hosts';
 
 export interface OverviewData {
   readonly layout: OverviewLayout;
   readonly quickFixes: readonly QuickFix[];
+  /** The reasons that are collapsed into one line. */
+  readonly notes: readonly QuickFix[];
   readonly lists: Readonly<Record<PanelName, ShownList>>;
   /** The panel with the cursor. */
   readonly panel: PanelName;
@@ -44,7 +49,12 @@ export function Overview({ facts, data }: { readonly facts: Facts; readonly data
   const ratesWidth = layout.ratesPanel ? Math.floor(columns / 3) : 0;
   const membersWidth = layout.ratesPanel ? columns - ratesWidth - gapColumns : columns;
   const rates = ratesOf(facts, events);
-  const infos = { members: membersInfo(facts), routers: routersInfo(facts, data.routers), events: eventsInfo(events) };
+  const infos = {
+    members: membersInfo(facts),
+    routers: routersInfo(facts, data.routers),
+    events: eventsInfo(events),
+    hosts: hostsInfo(facts),
+  };
   const panel = (name: PanelName, width: number, height: number, titles = true) => (
     <Panel
       name={name}
@@ -58,9 +68,12 @@ export function Overview({ facts, data }: { readonly facts: Facts; readonly data
   );
   return (
     <Box flexDirection="column">
-      <Reasons quickFixes={data.quickFixes} layout={layout} />
+      <Reasons quickFixes={data.quickFixes} notes={data.notes} layout={layout} />
       <Box gap={gapColumns}>
-        {panel('members', membersWidth, layout.membersHeight)}
+        <Box flexDirection="column" gap={1} height={layout.membersHeight + 2}>
+          {panel('members', membersWidth, layout.members)}
+          {layout.hosts > 0 && !spoken ? panel('hosts', membersWidth, layout.hosts) : null}
+        </Box>
         {layout.ratesPanel && !spoken ? (
           <RatesPanel
             rates={rates}
@@ -72,7 +85,11 @@ export function Overview({ facts, data }: { readonly facts: Facts; readonly data
       </Box>
       <Line spans={incidentSpans(viewport, data.lastIncident)} width={columns} />
       {layout.ratesPanel || spoken ? null : (
-        <Lines lines={[ratesSpans(rates, latencySpans(facts), columns), []]} width={columns} height={2} />
+        <Lines
+          lines={[ratesSpans(rates, latencySpans(facts), columns), []]}
+          width={columns}
+          height={1 + layout.spacing}
+        />
       )}
       {layout.beside ? (
         <Box gap={gapColumns} flexDirection={spoken ? 'column' : 'row'}>
@@ -82,7 +99,7 @@ export function Overview({ facts, data }: { readonly facts: Facts; readonly data
       ) : (
         <>
           {panel('routers', columns, layout.routers)}
-          <Line spans={[]} width={columns} />
+          <Box height={layout.spacing} />
           {panel('events', columns, layout.events, false)}
         </>
       )}
@@ -101,9 +118,9 @@ interface PanelProps {
   readonly titles: boolean;
 }
 
-const panelTitles = { members: 'Controllers', routers: 'Routers', events: 'Events' } as const;
+const panelTitles = { members: 'Controllers', routers: 'Routers', events: 'Events', hosts: 'Hosts' } as const;
 /** The action that opens the screen with the whole list. */
-const panelScreens = { members: 'screen-2', routers: 'screen-3', events: 'screen-5' } as const;
+const panelScreens = { members: 'screen-2', routers: 'screen-3', events: 'screen-5', hosts: 'hosts' } as const;
 
 function Panel({ name, list, info, active, width, height, titles }: PanelProps) {
   const { keyOf } = useViewport();
@@ -111,7 +128,12 @@ function Panel({ name, list, info, active, width, height, titles }: PanelProps) 
   const more = moreSpans(list, rows, keyOf(panelScreens[name]), width - roomTaken(panelTitles[name], info));
   return (
     <Box flexDirection="column" width={width}>
-      <Heading title={panelTitles[name]} info={[...info, ...more]} width={width} active={active} />
+      <Heading
+        title={panelTitles[name]}
+        info={[...info, ...filterSpans(list), ...more]}
+        width={width}
+        active={active}
+      />
       {height > 0 ? <TableView list={list} width={width} height={rows} titles={titles} active={active} /> : null}
     </Box>
   );
@@ -120,31 +142,29 @@ function Panel({ name, list, info, active, width, height, titles }: PanelProps) 
 /** Wide enough that nothing is cut for screen readers. */
 const spokenWidth = 1_000;
 
-function Reasons({
-  quickFixes,
-  layout,
-}: {
-  readonly quickFixes: readonly QuickFix[];
-  readonly layout: OverviewLayout;
-}) {
+function Reasons({ quickFixes, notes, layout }: Pick<OverviewData, 'quickFixes' | 'notes' | 'layout'>) {
   const viewport = useViewport();
   const spoken = useIsScreenReaderEnabled();
   const width = spoken ? spokenWidth : viewport.width;
-  if (layout.reasons === 0) return null;
+  if (layout.attentionRows === 0) return null;
   const hidden = quickFixes.length - layout.reasons;
   const texts = quickFixes.slice(0, layout.reasons).flatMap((quickFix) => reasonLines(viewport, quickFix, width));
-  const more: Spans[] =
-    hidden === 0
-      ? []
-      : [
-          [
-            { text: `   … ${formatCount(hidden)} more (key `, tone: 'dim' },
-            { text: viewport.keyOf('screen-7'), tone: 'key' },
-            { text: ')', tone: 'dim' },
-          ],
-        ];
-  const lines = [...(spoken ? texts : texts.slice(0, layout.reasonRows)), ...more, []];
-  return <Lines lines={lines} width={width} height={lines.length} />;
+  const lines = [...(spoken ? texts : texts.slice(0, layout.reasonRows)), othersSpans(viewport, hidden, notes)];
+  return <Lines lines={lines} width={width} height={spoken ? lines.length : layout.attentionRows} />;
+}
+
+/** One line for the problems that did not fit and for the notes, with the key that shows them all. */
+function othersSpans({ width, keyOf }: Viewport, hidden: number, notes: readonly QuickFix[]): Spans {
+  const hint: Spans = [
+    { text: ' (key ', tone: 'dim' },
+    { text: keyOf('screen-7'), tone: 'key' },
+    { text: ')', tone: 'dim' },
+  ];
+  if (hidden > 0) return [{ text: `   … ${formatCount(hidden + notes.length)} more`, tone: 'dim' }, ...hint];
+  if (notes.length === 0) return [];
+  const title = ` ${glyphs.info} ${plural(notes.length, 'note')}:`;
+  const summary = joinPhrases([title, ...notes.map(({ reason }) => phraseOf(reason))], ' ');
+  return [...cutSpans([{ ...summary, tone: 'dim' }], width - widthOf(hint) - 1), ...hint];
 }
 
 function reasonLines(viewport: Viewport, { reason, number }: QuickFix, width: number): readonly Spans[] {
@@ -222,29 +242,6 @@ export function routersInfo(facts: Facts, { views, readAt, error }: RouterData):
   return [...counts, ...ageSpans(facts, readAt, error?.message ?? null)];
 }
 
-interface RouterCounts {
-  readonly online: number;
-  readonly inSync: number;
-  readonly refused: number;
-  readonly rejecting: number;
-}
-
-/** Caches the counts for each list of routers, so that they are not recomputed for every frame. */
-const routerCounts = new WeakMap<RouterData['views'], RouterCounts>();
-
-function countRouters(views: RouterData['views']): RouterCounts {
-  const known = routerCounts.get(views);
-  if (known !== undefined) return known;
-  const counts = {
-    online: views.filter((view) => view.online).length,
-    inSync: views.filter((view) => view.inSync).length,
-    refused: views.filter((view) => view.refused !== null).length,
-    rejecting: views.filter(isRejecting).length,
-  };
-  routerCounts.set(views, counts);
-  return counts;
-}
-
 /** Shows the age of data once it exceeds two seconds, and the `problem` that prevented a refresh. */
 export function ageSpans({ now }: { readonly now: number }, readAt: number, problem: string | null): Spans {
   const age = now - readAt;
@@ -283,20 +280,28 @@ function latencySpans(facts: Facts): Spans {
   ];
 }
 
-/** Width of the texts between the bars in the row of rates. */
-const ratesTextWidth = 70;
+/** Width of the latencies, and of the texts around the bars of each rate. */
+const latencyWidth = 33;
+const rateTextWidth = 37;
 
-/** All rates in one row, each as a small chart with its newest value. */
+/** The rates in one row, each with its newest value and a small chart. A narrow terminal shows only the first. */
 function ratesSpans(rates: readonly Rate[], latency: Spans, width: number): Spans {
-  const points = Math.min(60, Math.max(5, Math.floor((width - ratesTextWidth) / 2)));
-  const left = rates
-    .slice(0, width < 80 ? 1 : undefined)
-    .flatMap((rate): Span[] => [
-      { text: ` ${rate.title} `, tone: 'dim' },
-      { text: sparkline(rate.values(points)), tone: 'chart' },
-      { text: ` ${rate.now === null ? '-' : formatRate(rate.now)}`.padEnd(8) },
-    ]);
-  return justify(left, latency, width);
+  const shown = rates.slice(0, width < 140 ? 1 : undefined);
+  const right = width < 80 ? [] : latency;
+  const each = Math.floor((width - (right.length === 0 ? 0 : latencyWidth)) / shown.length);
+  const seconds = Math.min(60, each - rateTextWidth);
+  const left = shown.flatMap((rate) =>
+    justify(
+      [
+        { text: ` ${rate.title} `, tone: 'dim' },
+        { text: `${rate.now === null ? '-' : formatRate(rate.now)} `.padEnd(4) },
+        ...sparklineSpans(rate.values(seconds)),
+      ],
+      [],
+      each,
+    ),
+  );
+  return justify(left, right, width);
 }
 
 interface RatesProps {
@@ -308,18 +313,19 @@ interface RatesProps {
 
 function RatesPanel({ rates, latency, width, height }: RatesProps) {
   const rows = Math.max(1, Math.floor((height - 3) / 2) - 1);
+  const seconds = 10 * Math.floor((width - scaleWidth) / 10);
   const lines = rates.flatMap((rate): readonly Spans[] => [
     justify(
       [{ text: rate.title, tone: 'dim' }],
       [{ text: rate.now === null ? '-' : formatRate(rate.now), tone: 'strong' }],
       width,
     ),
-    ...chart(rate.values(width), rows).map((row): Spans => [{ text: row, tone: 'chart' }]),
+    ...chartLines(rate.values(seconds), { width, height: rows }, formatRate),
   ]);
   return (
     <Box flexDirection="column" width={width}>
-      <Heading title="Rates" info={[{ text: `the last ${width} seconds`, tone: 'dim' }]} width={width} />
-      <Lines lines={[...lines, [], latency]} width={width} height={height - 1} />
+      <Heading title="Rates" info={[{ text: `the last ${seconds} seconds`, tone: 'dim' }]} width={width} />
+      <Lines lines={[...lines, timeAxis(seconds, width), latency]} width={width} height={height - 1} />
     </Box>
   );
 }

@@ -4,7 +4,14 @@ import { changeText } from '../../presentation/past-changes.js';
 import { quickFixesOf } from '../state/actions/quick-fixes.js';
 import { findCommand } from '../state/commands/index.js';
 import { lastIncidentOf, rowOfIncident } from '../state/data/history.js';
-import { type DetailedList, detailsRows, isDetailed, listRows, overviewLayoutOf } from '../state/layout.js';
+import {
+  type DetailedList,
+  detailsRows,
+  isCollapsed,
+  isDetailed,
+  listRows,
+  overviewLayoutOf,
+} from '../state/layout.js';
 import { selectedRow } from '../state/lists/rows.js';
 import { shownList } from '../state/lists/shown-list.js';
 import type { MenuItem } from '../state/overlays.js';
@@ -15,6 +22,8 @@ import type { Pane } from './components/list-screen.js';
 import type { Viewport } from './components/viewport.js';
 import { entityLines, eventLines, routerLines, snapshotLines } from './details.js';
 import { historyLines } from './history.js';
+import { hostLines } from './hosts.js';
+import { registerEntryLines } from './key-register.js';
 import { memberLines } from './member.js';
 import type { MenuEntry } from './overlays.js';
 import type { OverviewData } from './overview.js';
@@ -31,13 +40,16 @@ export function paneOf(state: State, name: ListName): Pane {
 }
 
 export function overviewOf(state: State): OverviewData {
+  const quickFixes = quickFixesOf(state);
   return {
     layout: overviewLayoutOf(state),
-    quickFixes: quickFixesOf(state),
+    quickFixes: quickFixes.filter(({ reason }) => !isCollapsed(reason, state.size)),
+    notes: quickFixes.filter(({ reason }) => isCollapsed(reason, state.size)),
     lists: {
       members: shownList(state, 'overview.members'),
       routers: shownList(state, 'overview.routers'),
       events: shownList(state, 'overview.events'),
+      hosts: shownList(state, 'hosts'),
     },
     panel: state.view.panel,
     routers: state.routers,
@@ -74,6 +86,14 @@ function detailLines(viewport: Viewport, state: State, name: DetailedList): read
     case 'members': {
       const row = selectedRow(state, name);
       return row === null ? [] : memberLines(viewport, state, row);
+    }
+    case 'hosts': {
+      const row = selectedRow(state, name);
+      return row === null ? [] : hostLines(viewport, state, row);
+    }
+    case 'register': {
+      const row = selectedRow(state, name);
+      return row === null ? [] : registerEntryLines(viewport, row);
     }
     case 'routers': {
       const row = selectedRow(state, name);

@@ -10,6 +10,7 @@ import { type NatsConnection, NatsEvents } from '../../../messaging/nats/connect
 import type { QuorateEvent } from '../../../messaging/schemas/events.js';
 import { currentMoment } from '../../../messaging/util/steady-time.js';
 import { isReadOnly } from '../../admin/read-only.js';
+import { checkWrite } from '../../model-files/check-write.js';
 import { driveRollout, stageTimeoutDefaultMs } from '../../rollout/drive.js';
 import { startRollout } from '../../rollout/start.js';
 import type { Clusters } from '../state/clusters.js';
@@ -214,6 +215,11 @@ function perform(effect: Effect, options: ShellOptions, stepper: Stepper): void 
     case 'start-rollout':
     case 'drive-rollout':
       void performStaged(effect, options.client, stepper.signal).then((message) => stepper.hear(message));
+      return;
+    case 'check-write':
+      void outcomeOf(() => checkWrite(options.client, effect.write, stepper.signal)).then((outcome) =>
+        stepper.act({ type: 'write-checked', number: effect.number, outcome }),
+      );
       return;
     case 'collect':
       void collect(options, stepper);

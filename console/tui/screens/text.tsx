@@ -1,10 +1,11 @@
 /** Screens that consist of text. Functions produce the lines, which scroll together. */
 import { Box } from 'ink';
 import { createContext, useContext, useLayoutEffect } from 'react';
+import { phraseOf, type Reason } from '../../../messaging/health/reason.js';
 import type { Phrase } from '../../../messaging/util/phrase.js';
 import { formatCount } from '../../presentation/format.js';
 import { fitted, wrapPhrase } from '../../presentation/text.js';
-import type { Tone } from '../../presentation/tones.js';
+import { glyphs, type Tone } from '../../presentation/tones.js';
 import { countersInWords } from '../state/data/counters.js';
 import { Line, type Spans } from './components/line.js';
 import { Lines } from './components/lines.js';
@@ -87,6 +88,14 @@ export function sentenceLines(
 /** The remedy, shown below the problem. */
 export function remedyLines(remedy: string, width: number): readonly Spans[] {
   return remedy === '' ? [] : sentenceLines(' ', `→ ${remedy}`, width, 'dim');
+}
+
+/** Problems, each with its remedy. */
+export function reasonLines(reasons: readonly Reason[], width: number): readonly Spans[] {
+  return reasons.flatMap(({ level, remedy, ...statement }) => [
+    ...sentenceLines(glyphs[level], phraseOf(statement), width, level === 'info' ? 'plain' : level, level),
+    ...remedyLines(remedy, width),
+  ]);
 }
 
 /** A key, and what it does here. */

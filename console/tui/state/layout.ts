@@ -1,5 +1,6 @@
 /** Divides the rows of the screen. The reducer needs the sizes for paging and scrolling, the screens for drawing. */
 
+import { insecurityOf } from '../../../messaging/health/insecurity.js';
 import { keepersOf, membersOf } from '../../../messaging/health/members.js';
 import { phraseOf } from '../../../messaging/health/reason.js';
 import type { Reason } from '../../../messaging/health/reasons.js';
@@ -19,8 +20,24 @@ export function isTooSmall(size: Size): boolean {
   return size.columns < columnsMin || size.rows < rowsMin;
 }
 
-/** Rows on every screen: header, health, a blank line and footer. */
-const chromeRows = 4;
+/** A terminal with fewer rows has no room for the blank line below the tabs, or for the remedies of notes. */
+const roomyRowsMin = 30;
+
+/** The first row of the tab bar, below the path and the health. */
+export const tabsTop = 2;
+
+/** Below 120 columns, the tabs take two rows, because their titles would be unreadable in one. */
+export function tabRows({ columns, rows }: Size): 1 | 2 {
+  return columns >= 60 && columns < 120 && rows >= 22 ? 2 : 1;
+}
+
+/** The last row is the warning about an insecure connection, or a blank line if there is room for it. */
+export function headerRows(state: State): number {
+  const hasLastRow = state.size.rows >= roomyRowsMin || insecurityOf(state) !== null;
+  return tabsTop + tabRows(state.size) + (hasLastRow ? 1 : 0);
+}
+
+const footerRows = 1;
 
 export interface FlashLines {
   readonly sentence: readonly string[];
@@ -44,11 +61,13 @@ export function flashRows(state: State): number {
 }
 
 export function bodyRows(state: State): number {
-  return Math.max(1, state.size.rows - chromeRows - flashRows(state));
+  return Math.max(1, state.size.rows - headerRows(state) - footerRows - flashRows(state));
 }
 
 /** Lists that show the details of the selected row below, if there is room. */
 const detailedLists = [
+  'register',
+  'hosts',
   'members',
   'routers',
   'model',
@@ -114,6 +133,9 @@ function roomOf(state: State, name: ListName): number {
     case 'contexts':
     case 'history':
     case 'incidents':
+    case 'log':
+    case 'register':
+    case 'hosts':
     case 'model':
     case 'rollout':
       return Math.max(1, body - headed - (rowsAbove[name] ?? 0));
@@ -122,7 +144,7 @@ function roomOf(state: State, name: ListName): number {
 
 /** Rows for the backup schedules above the files; at most half of the screen. */
 function schedulesRows(state: State): number {
-  const half = Math.floor(bodyRows(state) / 2) - headed - gap;
+  const half = Math.ceil(bodyRows(state) / 2) - headed - gap;
   return Math.max(1, Math.min(half, keepersOf(state).length));
 }
 
@@ -144,6 +166,9 @@ const quickFixKeyWidth = 5;
 export interface OverviewCounts {
   /** The number of rows that each reason needs, worst reason first. */
   readonly reasons: readonly number[];
+  readonly notes: number;
+  /** Whether the events need the rows of the routers, because the operator has expanded an election. */
+  readonly isExpanded: boolean;
   readonly members: number;
   readonly routers: number;
 }
@@ -153,10 +178,16 @@ export interface OverviewLayout {
   readonly reasons: number;
   /** Rows for the text of these reasons. */
   readonly reasonRows: number;
+  /** Rows above the controllers: the reasons, the line for the others, and a gap. */
+  readonly attentionRows: number;
+  /** Blank rows above the routers and above the events. */
+  readonly spacing: number;
   /** Rows of each list, without heading and column titles. */
   readonly members: number;
   /** Height of the members' panel; larger than the list if the rates beside it need more rows. */
   readonly membersHeight: number;
+  /** Rows for the hosts, in the room that the members leave beside the rates. */
+  readonly hosts: number;
   readonly routers: number;
   readonly events: number;
   /** Whether routers and events are side by side. */
@@ -165,13 +196,28 @@ export interface OverviewLayout {
   readonly ratesPanel: boolean;
 }
 
+/** Warnings that describe how the cluster was set up, and that the header shows anyway. */
+const permanentCodes: readonly string[] = ['insecure', 'single-voter'];
+const progressCodes: readonly string[] = ['operation-running', 'rollout-running'];
+
+/** Whether a reason needs no action now, and shares one line with the other such notes in a terminal of this size. */
+export function isCollapsed({ level, code }: Reason, size: Size): boolean {
+  if (size.rows >= roomyRowsMin || progressCodes.includes(code)) return false;
+  return level === 'info' || permanentCodes.includes(code);
+}
+
 export function overviewLayoutOf(state: State): OverviewLayout {
-  const reasons = reasonsOf(state).map((reason) => {
-    const { sentence, remedy } = reasonTexts(reason, state.size.columns);
-    return sentence.length + remedy.length;
-  });
+  const all = reasonsOf(state);
+  const reasons = all
+    .filter((reason) => !isCollapsed(reason, state.size))
+    .map((reason) => {
+      const { sentence, remedy } = reasonTexts(reason, state.size.columns);
+      return sentence.length + remedy.length;
+    });
   return overviewLayout(state.size, bodyRows(state), {
     reasons,
+    notes: all.length - reasons.length,
+    isExpanded: state.view.panel === 'events' && state.view.expanded !== null,
     members: membersOf(state).length,
     routers: state.routers.views.length,
   });
@@ -182,21 +228,38 @@ const gap = 1;
 
 /** Gives room first to the reasons and members, then to routers, then to events. */
 export function overviewLayout(size: Size, body: number, counts: OverviewCounts): OverviewLayout {
-  const beside = size.columns >= 110;
   const ratesPanel = size.columns >= 160 && body >= 30;
   // With few reasons, the members may use more of the screen.
   const share = counts.reasons.length <= 1 ? 2 : 3;
   const members = Math.max(1, Math.min(counts.members, Math.max(3, Math.floor(body / share))));
-  const membersHeight = ratesPanel ? Math.max(members, ratesRowsMin) : members;
-  let left = body - headed - membersHeight - gap - (ratesPanel ? 0 : 1 + gap);
-  const { reasons, reasonRows } = reasonsWithin(left - 5, counts.reasons);
-  if (reasons > 0) left -= reasonRows + (counts.reasons.length > reasons ? 1 : 0) + gap;
-  const common = { reasons, reasonRows, members, membersHeight, beside, ratesPanel };
-  if (beside) return { ...common, routers: Math.max(0, left - headed), events: Math.max(0, left - headed) };
-  const room = Math.floor(left / 2) - headed;
-  const routers = room < 2 ? 0 : Math.min(counts.routers, room);
-  const taken = (routers > 0 ? headed + routers : 1) + gap;
-  return { ...common, routers, events: Math.max(0, left - taken - 1) };
+  const membersHeight = ratesPanel ? Math.max(members, ratesRowsMin, Math.floor(body / 4)) : members;
+  const belowMembers = body - headed - membersHeight - gap - (ratesPanel ? 0 : 1);
+  const { reasons, reasonRows } = reasonsWithin(belowMembers - 5, counts.reasons);
+  const hasOthers = counts.reasons.length > reasons || counts.notes > 0;
+  const attentionRows = reasonRows + (hasOthers ? 1 : 0) + (reasons > 0 ? gap : 0);
+  const spacing = belowMembers - attentionRows >= spacedRowsMin ? gap : 0;
+  const left = belowMembers - attentionRows - (ratesPanel ? 0 : spacing);
+  const hosts = Math.max(0, membersHeight - members - gap - headed);
+  const common = { hosts, reasons, reasonRows, attentionRows, spacing, members, membersHeight, ratesPanel };
+  return { ...common, ...sharedRows(size, left, spacing, counts) };
+}
+
+/** Routers and events each get the whole width, unless there are enough routers to fill a column of their own. */
+function sharedRows(
+  size: Size,
+  rows: number,
+  spacing: number,
+  { routers: routerCount, isExpanded }: OverviewCounts,
+): Pick<OverviewLayout, 'beside' | 'routers' | 'events'> {
+  const withoutHeadings = Math.max(0, rows - headed - spacing - 1);
+  const routersMax = Math.round((withoutHeadings * 2) / 3);
+  if (size.columns >= 110 && routerCount > routersMax) {
+    const height = Math.max(0, rows - headed);
+    return { beside: true, routers: height, events: height };
+  }
+  if (isExpanded && size.rows < roomyRowsMin) return { beside: false, routers: 0, events: withoutHeadings + 1 };
+  const routers = Math.min(Math.max(1, routerCount), routersMax);
+  return { beside: false, routers, events: withoutHeadings - routers };
 }
 
 /**
@@ -215,4 +278,6 @@ function reasonsWithin(room: number, heights: readonly number[]): Pick<OverviewL
 }
 
 const ratesRowsMin = 9;
+/** With fewer rows for routers and events, the blank lines around them are given up. */
+const spacedRowsMin = 11;
 const reasonsMax = 6;

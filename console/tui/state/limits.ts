@@ -53,6 +53,10 @@ export const operationsPollMs = 5_000;
 export const operationSilentMs = 2_000;
 /** Pause after a failed poll. */
 export const retryMs = 1_000;
+export const refusedRetryMs = 60_000;
+export const logPollMs = 1_000;
+/** Size of the lines that the console keeps of the log that it follows. */
+export const logBytesMax = 1024 * 1024;
 export const pollTimeoutMs = 2_500;
 export const changeTimeoutMs = 10_000;
 /** Timeout of an undo, which may consist of thousands of changes. */
@@ -66,6 +70,10 @@ export const snapshotTimeoutMs = 120_000;
 /** Snapshot files shown for all controllers together. */
 export const snapshotsMax = 1_000;
 export const snapshotsPollMs = 5_000;
+/** Number of entries that are read from the register of keys. The schema limits the size of each. */
+export const registerMax = 50_000;
+export const registerPollMs = 5_000;
+export const registerPollMsPerEntry = 1;
 /** How often to poll the progress of a file that is being prepared for a restore. */
 export const preparingPollMs = 500;
 

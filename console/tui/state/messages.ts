@@ -12,10 +12,10 @@ import type {
 import type { StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { Moment } from '../../../messaging/util/steady-time.js';
 import type { Step as PlannedStep } from '../../model-files/apply-plan.js';
+import type { EntityWrite, Reach } from '../../model-files/check-write.js';
 import type { Edit } from '../../rollout/edit-plan.js';
 import type { StagePlan } from '../../rollout/stage-plan.js';
 import type { StageSize } from '../../rollout/stage-sizes.js';
-
 import type { ClusterLook, ContextView } from './clusters.js';
 
 /** The requests that the console makes. `number` distinguishes the awaited answer from late ones. */
@@ -27,6 +27,8 @@ export type Request =
   | Changing<'rollout.end'>
   | { readonly verb: 'history.list'; readonly params: ApiParams<'history.list'> }
   | { readonly verb: 'metrics.recent'; readonly params: ApiParams<'metrics.recent'>; readonly node: string }
+  | { readonly verb: 'log.tail'; readonly params: ApiParams<'log.tail'>; readonly node: string }
+  | { readonly verb: 'key.list'; readonly params: ApiParams<'key.list'> }
   | { readonly verb: 'operation.list'; readonly params: ApiParams<'operation.list'> }
   | { readonly verb: 'operation.get'; readonly params: ApiParams<'operation.get'> }
   | { readonly verb: 'operation.plan'; readonly params: ApiParams<'operation.plan'>; readonly number: number }
@@ -126,6 +128,7 @@ export interface PreparedEdit {
 }
 
 export type Message =
+  | { readonly type: 'write-checked'; readonly number: number; readonly outcome: Outcome<Reach> }
   | { readonly type: 'stages-planned'; readonly number: number; readonly outcome: Outcome<PreparedEdit> }
   | { readonly type: 'rollout-started'; readonly number: number; readonly outcome: Outcome<StagedRollout> }
   /** The rollout that this console was driving has ended, or can no longer be driven. */
@@ -153,6 +156,8 @@ export type Message =
   | { readonly type: 'paste'; readonly text: string };
 
 export type Effect =
+  /** Validates a write against the whole model; answered by `write-checked`. */
+  | { readonly type: 'check-write'; readonly number: number; readonly write: EntityWrite }
   /** Reads the model and the routers, and plans the stages of an edit; answered by `stages-planned`. */
   | {
       readonly type: 'plan-stages';

@@ -10,6 +10,7 @@ import type {
   WorkflowParameters,
 } from '../../../messaging/index.js';
 import type { StagedRollout } from '../../../messaging/schemas/stages.js';
+import type { Reach } from '../../model-files/check-write.js';
 import type { EntityDocument } from '../../model-files/entity-document.js';
 import type { TextInput } from './input/text-input.js';
 import type { PreparedEdit } from './messages.js';
@@ -121,8 +122,9 @@ export type ChangePhase =
   /** The editor controls the terminal. */
   | { readonly step: 'editing' }
   | { readonly step: 'invalid'; readonly error: WireError }
+  | { readonly step: 'checking'; readonly since: number }
   /** The dialog shows the differences and waits for the confirmation. */
-  | { readonly step: 'shown' }
+  | { readonly step: 'shown'; readonly reach: Reach }
   /** The entity is being read again, because it was changed concurrently. */
   | { readonly step: 'reading' }
   | { readonly step: 'writing'; readonly since: number; readonly requestId: string }

@@ -3,7 +3,7 @@
  * it.
  */
 import type { WireError } from '../../../messaging/errors.js';
-import { pollTimeoutMs, retryMs } from './limits.js';
+import { pollTimeoutMs, refusedRetryMs, retryMs } from './limits.js';
 import type { Effect, Request } from './messages.js';
 
 export interface Poll {
@@ -35,4 +35,9 @@ export function answered<Data extends Poll>(data: Data, now: number, pauseMs: nu
 /** Records a failure, and keeps what was read before. */
 export function failed<Data extends Poll>(data: Data, now: number, error: WireError, pauseMs = retryMs): Data {
   return { ...data, pending: Math.max(0, data.pending - 1), notBefore: now + pauseMs, error };
+}
+
+/** A missing permission will not change soon, and the NATS server logs every attempt. */
+export function pauseAfter({ code }: WireError): number {
+  return code === 'nats-refused' ? refusedRetryMs : retryMs;
 }

@@ -4,13 +4,15 @@
  */
 
 import type { Moment } from '../../../messaging/util/steady-time.js';
-import { rebaseChange, takeEdited, takeWritten } from './actions/change.js';
+import { rebaseChange, takeChecked, takeEdited, takeWritten } from './actions/change.js';
 import { takeRolloutEnded, takeRolloutOutcome, takeRolloutStarted, takeStagesPlanned } from './actions/stages.js';
 import { takeUndone, takeUndoPlan } from './actions/undo.js';
 import { pollOperation, takeOperationRecord, takePlan, takeStarted } from './actions/workflow.js';
 import { takeSnapshotAnswer } from './commands/snapshots.js';
 import { pollContexts, takeContexts, takeLook, takeNotSwitched } from './data/contexts.js';
 import { pollHistory, takeHistory } from './data/history.js';
+import { pollRegister, takeRegister } from './data/key-register.js';
+import { pollLog, takeLog } from './data/log.js';
 import { pollModel, takeEntity, takeModelPage } from './data/model-data.js';
 import { pollOperations, takeOperation, takeOperations } from './data/operations.js';
 import { pollPastMetrics, takePastMetrics, withPastEvents } from './data/past.js';
@@ -55,6 +57,8 @@ export function reduce(state: State, message: Message): Step<State> {
       return answer(state, message);
     case 'edited':
       return takeEdited(state, message);
+    case 'write-checked':
+      return takeChecked(state, message);
     case 'stages-planned':
       return [takeStagesPlanned(state, message), []];
     case 'rollout-started':
@@ -108,6 +112,10 @@ function answer(state: State, message: Answer): Step<State> {
       return [withPastEvents(takeHistory(state, message), message), []];
     case 'metrics.recent':
       return [takePastMetrics(state, message), []];
+    case 'log.tail':
+      return [takeLog(state, message), []];
+    case 'key.list':
+      return takeRegister(state, message);
     case 'operation.list':
       return [takeOperations(state, message), []];
     case 'operation.get':
@@ -176,6 +184,8 @@ const polls: readonly ((state: State) => Step<State>)[] = [
   pollSnapshots,
   pollPreparing,
   pollContexts,
+  pollLog,
+  pollRegister,
 ];
 
 /** Requests data that is not published. Each kind has its own interval and one request at a time. */

@@ -11,6 +11,8 @@ import type {
   SnapshotView,
   WireError,
 } from '../../../messaging/index.js';
+import type { KeyState } from '../../../messaging/key-register.js';
+import type { KeyEntry } from '../../../messaging/schemas/keys.js';
 import type { Rejections, Rollout } from '../../../messaging/schemas/rollout.js';
 import type { RolloutView } from '../../../messaging/schemas/stages.js';
 import type { Moment } from '../../../messaging/util/steady-time.js';
@@ -156,6 +158,39 @@ export interface SnapshotData extends Poll {
   readonly byNode: ReadonlyMap<string, { readonly views: readonly SnapshotView[]; readonly error: WireError | null }>;
 }
 
+export interface LogRow {
+  readonly id: string;
+  readonly at: number;
+  /** Empty for the console's own marks of a restart or a gap. */
+  readonly level: string;
+  readonly text: string;
+}
+
+/** The log that was followed last. */
+export interface LogData extends Poll {
+  readonly node: string;
+  readonly level: string;
+  /** The newest line that was received. */
+  readonly after: { readonly run: number; readonly sequence: number } | undefined;
+  /** Newest first. */
+  readonly rows: readonly LogRow[];
+}
+
+export const unreadLog: LogData = { ...unread, node: '', level: '', after: undefined, rows: [] };
+
+export interface RegisterRow extends KeyEntry {
+  readonly id: string;
+  readonly state: KeyState;
+}
+
+export interface RegisterData extends Poll {
+  readonly rows: readonly RegisterRow[];
+  /** The pages received so far in the current poll. */
+  readonly pages: readonly RegisterRow[];
+  /** The register has more entries than the console loads. */
+  readonly more: boolean;
+}
+
 export const listNames = [
   'overview.members',
   'overview.routers',
@@ -172,6 +207,9 @@ export const listNames = [
   'history',
   'incidents',
   'rollout',
+  'log',
+  'hosts',
+  'register',
 ] as const;
 export type ListName = (typeof listNames)[number];
 
@@ -191,6 +229,11 @@ export type Place =
   | { readonly screen: 'overview' }
   | { readonly screen: 'members' }
   | { readonly screen: 'member'; readonly node: string }
+  | { readonly screen: 'log'; readonly node: string }
+  | { readonly screen: 'log-line'; readonly row: LogRow }
+  | { readonly screen: 'hosts' }
+  | { readonly screen: 'register' }
+  | { readonly screen: 'register-entry'; readonly row: RegisterRow }
   | { readonly screen: 'routers' }
   | { readonly screen: 'router'; readonly router: string }
   | { readonly screen: 'model' }
@@ -241,6 +284,8 @@ export interface View {
   readonly tagColumns: ReadonlyMap<string, readonly string[]>;
   /** The panel of the overview with the cursor. */
   readonly panel: 'members' | 'routers' | 'events';
+  /** Key of the election whose events the overview lists. */
+  readonly expanded: string | null;
   /** Commands typed into the palette, newest last. */
   readonly history: readonly string[];
 }
@@ -281,6 +326,8 @@ export interface State extends Moment {
   readonly entity: EntityData;
   readonly changes: ChangeList;
   readonly snapshots: SnapshotData;
+  readonly log: LogData;
+  readonly register: RegisterData;
   readonly contexts: { readonly rows: readonly ContextRow[]; readonly notBefore: number };
   readonly view: View;
 }
@@ -349,6 +396,8 @@ export function initialState({
     },
     entity: unreadEntity,
     changes: unreadChanges,
+    log: unreadLog,
+    register: { ...unread, rows: [], pages: [], more: false },
     snapshots: { ...unread, byNode: new Map() },
     contexts: { rows: [], notBefore: 0 },
     view: {
@@ -364,6 +413,7 @@ export function initialState({
       metricsWindow: 1,
       tagColumns: new Map(),
       panel: 'members',
+      expanded: null,
       history,
     },
   };

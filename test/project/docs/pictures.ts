@@ -162,6 +162,13 @@ const screens: readonly ScreenPicture[] = [
     description: 'When each controller writes backups, and the snapshots that are there',
   },
   {
+    name: 'hosts',
+    keys: ['H'],
+    shown: 'Host of n1',
+    description: 'The hosts: NATS server, free disk, certificates and backups',
+  },
+  { name: 'log', keys: ['2', 'L'], shown: 'following', description: 'The newest lines of the log of a controller' },
+  {
     name: 'palette',
     keys: [':', 't', 'r'],
     shown: 'Transfer leadership',
@@ -176,7 +183,7 @@ async function takeScreens(terminal: Terminal): Promise<void> {
   await terminal.sendKeys('Enter');
   for (const { name, keys, shown, description } of screens) {
     await terminal.sendKeys('Escape', '1');
-    await terminal.waitForText('Overview', patienceMs);
+    await terminal.waitForText('› Overview', patienceMs);
     for (const key of keys) {
       await terminal.sendKeys(key);
       await sleep(300);

@@ -6,7 +6,19 @@ import { reduceAll } from '../../../console/tui/state/reduce.js';
 import type { State } from '../../../console/tui/state/state.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Entity } from '../../../messaging/index.js';
-import { answerOf, at, entityOf, healthyState, keys, services, stateAfter, typing, withModel } from './fixtures.js';
+import {
+  answerOf,
+  at,
+  entityOf,
+  healthyState,
+  keys,
+  services,
+  stateAfter,
+  typing,
+  validated,
+  withModel,
+} from './fixtures.js';
+import { frameOf } from './frame.js';
 
 const billing = services[0] as Entity;
 const yaml = (change: string): string =>
@@ -15,7 +27,7 @@ const yaml = (change: string): string =>
 /** The state after the editor has saved `text`. */
 function afterEditor(text: string, state: State = withModel(healthyState())): State {
   const editing = stateAfter(state, ...keys('e'));
-  return stateAfter(editing, edited(editing, text));
+  return validated(stateAfter(editing, edited(editing, text)));
 }
 
 function edited(state: State, text: string): Message {
@@ -103,9 +115,8 @@ test('after a version conflict, the edit is reapplied to the new version and mus
   );
   const theirs = { ...billing, version: 4, tags: { ...billing.tags, team: 'theirs' } };
   const params = { kind: 'service', id: 'billing' };
-  const again = stateAfter(
-    reading,
-    answerOf('model.get', { verb: 'model.get', params }, { entity: theirs, position: at(18_191) }),
+  const again = validated(
+    stateAfter(reading, answerOf('model.get', { verb: 'model.get', params }, { entity: theirs, position: at(18_191) })),
   );
   t.is(changeOf(again)?.phase.step, 'shown');
   t.is(changeOf(again)?.input.text, '', 'the name has to be typed again');
@@ -147,7 +158,7 @@ test('a locked console, or one that is cut off, edits nothing', (t) => {
 test("an entity is created from the editor's text, and a deletion requires typing `delete NAME`", (t) => {
   const open = stateAfter(withModel(healthyState()), ...keys(':'), ...typing('create service'), ...keys('enter'));
   const written = stateAfter(open, edited(open, 'kind: service\nname: wiki2\ntags: {}\nspec: {}\n'));
-  const [, [create]] = confirmed(written, 'wiki2');
+  const [, [create]] = confirmed(validated(written), 'wiki2');
   t.like(create, { verb: 'model.create', params: { kind: 'service', name: 'wiki2' } });
   const deleting = stateAfter(
     withModel(healthyState()),
@@ -155,8 +166,8 @@ test("an entity is created from the editor's text, and a deletion requires typin
     ...typing('delete service billing'),
     ...keys('enter'),
   );
-  t.deepEqual(confirmed(deleting, 'billing')[1], []);
-  const [, [gone]] = confirmed(deleting, 'delete billing');
+  t.deepEqual(confirmed(validated(deleting), 'billing')[1], []);
+  const [, [gone]] = confirmed(validated(deleting), 'delete billing');
   t.like(gone, { verb: 'model.delete', params: { kind: 'service', id: 'billing', version: 3 } });
 });
 
@@ -177,4 +188,17 @@ test('an answer for a dialog that was closed changes nothing', (t) => {
     outcome: { ok: true, value: { entity: entityOf('service', 'billing'), position: at(1) } },
   });
   t.is(changeOf(late), null);
+});
+
+test('an edit cannot be confirmed before it is validated, and every error offers the editor again', (t) => {
+  const editing = stateAfter(withModel(healthyState()), ...keys('e'));
+  const [checking, [check]] = reduceAll(editing, [edited(editing, yaml('address: mine'))]);
+  t.like(check, { type: 'check-write', write: { params: { patch: { spec: { address: 'mine' } } } } });
+  t.deepEqual(confirmed(checking)[1], []);
+  for (const code of ['invalid-entity', 'version-mismatch', 'timeout'] as const) {
+    const outcome = { ok: false, error: new QuorateError(code).toWire() } as const;
+    const failed = stateAfter(checking, { type: 'write-checked', number: checking.count, outcome });
+    t.regex(frameOf(failed), /Press e to open the editor again/u);
+    t.like(reduceAll(failed, keys('e'))[1][0], { type: 'edit', text: yaml('address: mine') });
+  }
 });

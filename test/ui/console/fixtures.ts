@@ -1,5 +1,6 @@
 /** The messages that a console receives in the important situations. The time is fixed at 2026-11-21 10:32:11 UTC. */
 
+import { changeOf } from '../../../console/tui/state/actions/change.js';
 import type { Answer, Message, RequestVerb } from '../../../console/tui/state/messages.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import { initialState, type State } from '../../../console/tui/state/state.js';
@@ -613,3 +614,13 @@ export const undoPlanThatFails: UndoPlan = {
     },
   ],
 };
+
+/** The answer that the change in the open dialog is valid. */
+export function validAnswer(state: State): Message {
+  const value = { concerned: ['edge-fra-1', 'edge-fra-2'], routers: 5 };
+  return { type: 'write-checked', number: changeOf(state)?.number ?? 0, outcome: { ok: true, value } };
+}
+
+export function validated(state: State): State {
+  return stateAfter(state, validAnswer(state));
+}

@@ -42,6 +42,7 @@ const refusesNew: ApplyHandler = ({ entity }) => {
   await command(terminal, 'model router');
   await terminal.waitForText('▸ a-spare', waitMs);
   await command(terminal, 'delete router a-spare');
+  await terminal.waitForText('concerns 1 of 4 routers: a-spare', waitMs);
   await confirm(terminal, 'delete a-spare');
   await terminal.waitForText('router a-spare deleted', waitMs);
   await command(terminal, 'model config');
@@ -73,4 +74,25 @@ const refusesNew: ApplyHandler = ({ entity }) => {
   await terminal.sendKeys('f');
   await terminal.waitForText(/2 applied .* 1 received/u, waitMs);
   await eventually(async () => !(await quorate('status')).includes('rejects'), { what: 'the rejection to end' });
+
+  const strict = { type: 'object', properties: { zone: { enum: ['old'] } } };
+  await api.request('model.create', { kind: 'configType', name: 'strict.v1', spec: { schema: strict } });
+  await api.request('model.create', {
+    kind: 'config',
+    name: 'a-fixed',
+    spec: { type: 'strict.v1', data: { zone: 'old' } },
+  });
+  await command(terminal, 'configs');
+  await terminal.waitForText('▸ a-fixed', waitMs);
+  await terminal.sendKeys('e');
+  await terminal.waitForText(/this cannot be saved[\s\S]*zone[\s\S]*Press e to open the editor/u, waitMs);
+
+  await terminal.sendKeys('q', 'H');
+  await terminal.waitForText(/● n1 .* ● up +127\.0\.0\.1:\d+ +[\d.]+ [MGT]iB/u, waitMs);
+  await terminal.sendKeys('L');
+  await terminal.waitForText('level info, newest first, following', waitMs);
+  await api.request('log.level', { level: 'warn' }, { node: 'n1', requestId: 'seen-live' });
+  await terminal.waitForText('seen-live', waitMs);
+  await terminal.sendKeys('K');
+  await terminal.waitForText('No key is registered', waitMs);
 });

@@ -19,6 +19,7 @@ const laidOutAnew: ReadonlySet<string> = new Set([
   'members',
   'routers',
   'metrics',
+  'hosts',
   'help',
 ]);
 

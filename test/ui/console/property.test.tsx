@@ -41,7 +41,7 @@ import {
 } from './fixtures.js';
 import { rejected, rollout, stagedRollout, stagedView } from './fleet-fixtures.js';
 import { formFaults, frameOf } from './frame.js';
-import { scenes } from './scenes.js';
+import { keyEntryOf, scenes } from './scenes.js';
 
 type Random = () => number;
 
@@ -207,6 +207,17 @@ function answersOf(random: Random): Record<Request['verb'], () => unknown> {
       agesMs: [3_000, 2_000, 900],
       values: { commits: [1, whole(random, 1e9), null], x: [] },
     }),
+    'log.tail': () => ({
+      run: whole(random, 3),
+      level: 'info',
+      lines: [
+        { sequence: 1 + whole(random, 99), at: startAt, level: pick(random, oddTexts), text: pick(random, oddTexts) },
+      ],
+    }),
+    'key.list': () => ({
+      entries: [keyEntryOf('router', 'edge-1', { alias: pick(random, oddTexts) })],
+      more: random() < 0.2,
+    }),
     'operation.get': operation,
     'operation.plan': () => pick(random, [joinPlan, removePlanThatFails]),
     'operation.start': operation,
@@ -281,6 +292,12 @@ function purposeful(random: Random, state: State, asked: Request[]): readonly Me
   }
   if (overlay?.kind === 'change') {
     if (overlay.phase.step === 'editing') return [randomEdited(random, state)];
+    if (overlay.phase.step === 'checking') {
+      const value = { concerned: [pick(random, oddTexts)], routers: 3 };
+      const outcome =
+        random() < 0.1 ? { ok: false as const, error: randomError(random) } : { ok: true as const, value };
+      return [{ type: 'write-checked', number: overlay.number, outcome }];
+    }
     return overlay.phase.step === 'shown'
       ? confirmed(confirmationOf(overlay).words)
       : keys(overlay.phase.step === 'refused' ? 'r' : 'e');
@@ -304,6 +321,8 @@ function purposeful(random: Random, state: State, asked: Request[]): readonly Me
   // The controllers in the scenes are too old to be sent these requests, so inject the answers.
   if (!reached.has('answer metrics.recent'))
     return [randomAnswer(random, { verb: 'metrics.recent', params: {}, node: 'n1' })];
+  if (!reached.has('answer log.tail')) return [randomAnswer(random, { verb: 'log.tail', params: {}, node: 'n1' })];
+  if (!reached.has('answer key.list')) return [randomAnswer(random, { verb: 'key.list', params: {} })];
   if (!reached.has('answer routers.rejections'))
     return [randomAnswer(random, { verb: 'routers.rejections', params: {} })];
   if (!reached.has('answer rollout.get'))
@@ -442,7 +461,7 @@ step('the seeds reach every message, every answer, every screen and every step o
   ];
   const steps = {
     workflow: ['planning', 'planned', 'asking', 'starting', 'refused', 'watching'],
-    change: ['editing', 'invalid', 'shown', 'reading', 'writing', 'refused'],
+    change: ['editing', 'invalid', 'checking', 'shown', 'reading', 'writing', 'refused'],
   };
   const wanted = [
     ...messages,

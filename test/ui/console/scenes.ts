@@ -6,6 +6,7 @@ import { preparingOf } from '../../../console/tui/state/data/snapshots.js';
 import type { State } from '../../../console/tui/state/state.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Operation, OperationPlan, SnapshotView, UndoPlan } from '../../../messaging/index.js';
+import type { KeyEntry } from '../../../messaging/schemas/keys.js';
 import {
   answerOf,
   at,
@@ -34,6 +35,7 @@ import {
   typing,
   undoPlan,
   undoPlanThatFails,
+  validated,
   withModel,
 } from './fixtures.js';
 import { following, rejectingState, watchingStages } from './fleet-fixtures.js';
@@ -266,7 +268,7 @@ spec: { address: "billing.internal:8443", roleAttributes: [internal, 請求] }
 function edited(size: Size, text = editedText): State {
   const editing = stateAfter(entityShown(size), ...keys('e'));
   const number = changeOf(editing)?.number ?? 0;
-  return stateAfter(editing, { type: 'edited', number, outcome: { ok: true, value: text } });
+  return validated(stateAfter(editing, { type: 'edited', number, outcome: { ok: true, value: text } }));
 }
 
 function refused(size: Size): State {
@@ -299,6 +301,91 @@ function contextsShown(size: Size): State {
     },
     { type: 'looked', name: 'staging', look },
   );
+}
+
+/** n1 has died a moment ago, and n2 was elected. */
+export function afterElection(size: Size): State {
+  const won = { term: 6, leaderId: 'n2', event_src_id: 'n2' };
+  const events = [
+    clusterEvent('state.is_leaderless', 900, { message: 'n3 has had no leader for 3 s' }),
+    clusterEvent('leadership.gained', 800, { ...won, message: 'n2 leads in term 6' }),
+    clusterEvent('state.has_leader', 799, { ...won, message: 'the cluster has a leader: n2' }),
+    clusterEvent('writes.resumed', 790, { ...won, waitedMs: 3_100, message: 'n2 accepts writes' }),
+    clusterEvent('peer.connected', 780, { peers: [{ id: 'n3' }], message: 'n3 follows n2' }),
+    clusterEvent('peer.disconnected', 100, { peers: [{ id: 'n1' }], message: 'n1 does not answer' }),
+  ];
+  return stateAfter(healthyState(size), { type: 'events', events });
+}
+
+/** Three deployed hosts. The NATS server of the second is down, and the certificate of the third expires soon. */
+function deployedState(size: Size): State {
+  const inDays = (days: number): number => startAt + days * 86_400_000;
+  const servers = [412, 412, 12].map((days, index) => ({
+    address: `10.0.0.${index + 1}:4222`,
+    state: index === 1 ? ('down' as const) : ('up' as const),
+    certificateExpiresAt: inDays(days),
+    authorityExpiresAt: inDays(3_300),
+  }));
+  const last = { at: startAt - 1_700_000, path: '/backups/1.snapshot', sizeBytes: 4_311_040, position: at(18_102) };
+  const backup = {
+    directory: '/backups',
+    everyMs: 3_600_000,
+    keep: 24,
+    nextAt: startAt + 1_900_000,
+    last,
+    failure: null,
+  };
+  const statuses = servers.map((own, index) =>
+    statusOf(`n${index + 1}`, {
+      host: { name: `10.0.0.${index + 1}`, platform: 'systemd', freeBytes: (41 - 9 * index) * 2 ** 30 },
+      natsServers: [own, ...servers.filter((other) => other !== own)],
+      backup,
+    }),
+  );
+  return healthyState(size, statuses);
+}
+
+export function keyEntryOf(role: KeyEntry['role'], name: string, change: Partial<KeyEntry> = {}): KeyEntry {
+  return {
+    role,
+    name,
+    publicKey: 'U'.padEnd(56, 'BX7Q2'),
+    kind: 'key',
+    generation: 0,
+    serial: 1,
+    issuedAt: startAt - 86_400_000,
+    ...change,
+  };
+}
+
+/** The register arrives in two pages. */
+function registerShown(size: Size): State {
+  const pages = [
+    [keyEntryOf('controller', 'n1'), keyEntryOf('operator', 'bob', { access: 'read-only' })],
+    [
+      keyEntryOf('router', 'edge-ams-1', { scope: 'own' }),
+      keyEntryOf('router', 'edge-fra-1', { kind: 'token', expiresAt: startAt - 1 }),
+      keyEntryOf('router', 'edge-fra-2', { revokedAt: startAt - 60_000 }),
+    ],
+  ];
+  const answers = pages.map((entries, page) =>
+    answerOf('key.list', { verb: 'key.list', params: {} }, { entries, more: page === 0 }),
+  );
+  return stateAfter(healthyState(size), ...keys(':'), ...typing('keys'), ...keys('enter'), ...answers);
+}
+
+function logShown(size: Size): State {
+  const lines = [
+    { sequence: 41, at: startAt - 9_000, level: 'info', text: 'became the leader term=5' },
+    {
+      sequence: 42,
+      at: startAt - 2_000,
+      level: 'warn',
+      text: 'a backup has failed code=backup-failed remedy=Make room on the disk, or choose another folder.',
+    },
+  ];
+  const answer = answerOf('log.tail', { verb: 'log.tail', node: 'n1', params: {} }, { run: 1, level: 'info', lines });
+  return stateAfter(healthyState(size), ...keys('2', 'L'), answer);
 }
 
 export const scenes: Readonly<Record<string, (size: Size) => State>> = {
@@ -382,7 +469,9 @@ export const scenes: Readonly<Record<string, (size: Size) => State>> = {
   'change-refused': (size) => refused(size),
   'change-invalid': (size) => edited(size, 'name: [billing\n'),
   'delete-shown': (size) =>
-    stateAfter(withModel(healthyState(size)), ...keys(':'), ...typing('delete service billing'), ...keys('enter')),
+    validated(
+      stateAfter(withModel(healthyState(size)), ...keys(':'), ...typing('delete service billing'), ...keys('enter')),
+    ),
   help: (size) => stateAfter(healthyState(size), ...keys('?')),
   palette: (size) => stateAfter(degradedState(size), ...keys(':'), ...typing('tra')),
   'join-plan': (size) => stateAfter(planned(degradedState(size), 'join n4', joinPlan), ...typing('join')),
@@ -390,6 +479,15 @@ export const scenes: Readonly<Record<string, (size: Size) => State>> = {
   'join-running': (size) => started(degradedState(size), runningJoin),
   'join-done': (size) => started(degradedState(size), doneJoin),
   'join-failed': (size) => started(degradedState(size), failedJoin),
+  'overview-election': afterElection,
+  'overview-election-expanded': (size) => stateAfter(afterElection(size), ...keys('shift-tab', 'enter')),
+  hosts: (size) => stateAfter(deployedState(size), ...keys('H')),
+  'hosts-cut-off': (size) =>
+    stateAfter(deployedState(size), ...keys('H'), { type: 'connection', up: false }, tick(startAt + 9_000)),
+  register: registerShown,
+  'register-entry': (size) => stateAfter(registerShown(size), ...keys('G', 'enter')),
+  log: logShown,
+  'log-line': (size) => stateAfter(logShown(size), ...keys('enter')),
 };
 
 export const sizes: readonly Size[] = [

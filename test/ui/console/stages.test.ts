@@ -7,7 +7,7 @@ import type { Message, PreparedEdit } from '../../../console/tui/state/messages.
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import { placeOf, type State } from '../../../console/tui/state/state.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
-import { healthyState, keys, stateAfter, typing } from './fixtures.js';
+import { healthyState, keys, stateAfter, typing, validAnswer, validated } from './fixtures.js';
 import { rejectingState, stagedRollout, stagedView, watchingStages } from './fleet-fixtures.js';
 import { frameOf } from './frame.js';
 
@@ -36,7 +36,7 @@ function editing(given: State): readonly [State, Message] {
 }
 
 test('an edit of a config offers stages, which start only after the name is typed', (t) => {
-  const edited = stateAfter(...editing(healthyState()));
+  const edited = validated(stateAfter(...editing(healthyState())));
   t.regex(frameOf(edited), /ctrl-t to roll it out in stages/u);
   const [planning, [plan]] = reduceAll(edited, keys('ctrl-t'));
   t.like(plan, { type: 'plan-stages', edit: { id: 'web', version: 3, patch: { spec: { data: { port: 81 } } } } });
@@ -56,7 +56,11 @@ test('an edit of a config offers stages, which start only after the name is type
 
 test('with stages in the config file, an edit of a config leads to them without a key', (t) => {
   const [state, message] = editing({ ...healthyState(), stageDefaults: { sizes: parseStages('2'), bakeMs: 5 } });
-  t.like(reduceAll(state, [message])[1][0], { type: 'plan-stages', sizes: [{ amount: 2 }], bakeMs: 5 });
+  t.like(reduceAll(state, [message, validAnswer(state)])[1][1], {
+    type: 'plan-stages',
+    sizes: [{ amount: 2 }],
+    bakeMs: 5,
+  });
 });
 
 const watching = (view = stagedView): State => watchingStages(rejectingState(), view);

@@ -52,7 +52,7 @@ for (const [screen, [state, row]] of Object.entries(screens)) {
   test(`${screen}: a disconnected console says so, and shows the age of its data`, (t) => {
     const frame = frameOf(cutOffAfter(state, 9_000));
     t.regex(frame.split('\n')[1] ?? '', /Console disconnected from NATS for 9 s; the data shown is from 10:32:11/);
-    t.regex(rowOf(frame.split('\n').slice(2).join('\n'), row), /\b9 s\b/, frame);
+    t.regex(rowOf(frame.split('\n').slice(3).join('\n'), row), /\b9 s\b/, frame);
   });
 }
 

@@ -93,7 +93,7 @@ function footerEntry({ keys, footer = '' }: Binding): Spans {
 function needOf({ action }: Binding): number {
   if (['help', 'palette', 'back'].includes(action)) return 3;
   if (['actions', 'changes', 'undo'].includes(action)) return 2;
-  return ['mend', 'enter', 'quit'].includes(action) ? 1 : 0;
+  return ['mend', 'enter', 'log', 'quit'].includes(action) ? 1 : 0;
 }
 
 function footerRank({ action }: Binding): number {

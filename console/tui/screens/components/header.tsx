@@ -1,4 +1,4 @@
-/** The three lines above every screen: the path and the clock, the cluster's health, and a warning about insecure connections. */
+/** The lines above every screen: the path and the clock, the cluster's health, the tabs, and a warning if NATS is insecure. */
 
 import { useIsScreenReaderEnabled } from 'ink';
 import type { Health } from '../../../../messaging/health/judge.js';
@@ -8,8 +8,11 @@ import { formatClock } from '../../../presentation/format.js';
 import { cells } from '../../../presentation/text.js';
 import { glyphs } from '../../../presentation/tones.js';
 import { toneOfMark } from '../../state/data/contexts.js';
+import { screenTitles } from '../../state/input/navigation.js';
+import type { Tab } from '../../state/tabs.js';
 import { badgeTone } from '../../theme.js';
-import { justify, Line, type Span, type Spans } from './line.js';
+import { justify, type Span, type Spans } from './line.js';
+import { Lines } from './lines.js';
 import { useViewport } from './viewport.js';
 
 export interface HeaderProps {
@@ -20,28 +23,58 @@ export interface HeaderProps {
   readonly operator: string;
   readonly restriction: 'read-only' | 'locked' | null;
   readonly health: Health;
+  readonly tabs: readonly (readonly Tab[])[];
+  readonly height: number;
   /** Why the connection is insecure; null if it is not. */
   readonly insecurity: string | null;
 }
 
-export function Header({ cluster, mark, crumbs, operator, restriction, health, insecurity }: HeaderProps) {
+export function Header({
+  cluster,
+  mark,
+  crumbs,
+  operator,
+  restriction,
+  health,
+  tabs,
+  height,
+  insecurity,
+}: HeaderProps) {
   const viewport = useViewport();
   const { width } = viewport;
   // Hide the clock from screen readers, because reading it every second would drown out everything else.
-  const clock = useIsScreenReaderEnabled() ? '' : `  ${formatClock(wallTime(viewport))} `;
+  const spoken = useIsScreenReaderEnabled();
+  const clock = spoken ? '' : `  ${formatClock(wallTime(viewport))} `;
   const left: Spans = [{ text: ' Quorate ', tone: 'heading' }, ...clusterSpans(cluster, mark), ...crumbSpans(crumbs)];
   const right: Spans = [
     { text: operator, tone: 'dim' },
     { text: restriction === null ? '' : `  ${restriction}`, tone: 'warn' },
     { text: clock, tone: 'dim' },
   ];
-  return (
-    <>
-      <Line spans={justify(left, right, width)} width={width} />
-      <Line spans={healthSpans(health, width)} width={width} />
-      <Line spans={insecuritySpans(insecurity, width)} width={width} />
-    </>
+  const lines = [
+    justify(left, right, width),
+    healthSpans(health, width),
+    ...(spoken ? [spokenTabs(tabs.flat())] : tabs.map((row) => row.flatMap(tabSpans))),
+    insecuritySpans(insecurity, width),
+  ];
+  return <Lines lines={lines} width={width} height={height} />;
+}
+
+function tabSpans({ gap, key, title, badge, active }: Tab): Spans {
+  return [
+    { text: ' '.repeat(gap) },
+    { text: key, tone: active ? 'badge-info' : 'key' },
+    { text: key === '' || title === '' ? title : ` ${title}`, tone: active ? 'badge-info' : 'dim' },
+    ...(badge === null ? [] : [{ text: ` ${badge.text}`, tone: badge.level }]),
+  ];
+}
+
+/** Screen readers get only the tabs with a badge, because the whole bar would be read before every screen. */
+function spokenTabs(tabs: readonly Tab[]): Spans {
+  const texts = tabs.flatMap(({ key, screen, badge }) =>
+    badge === null ? [] : `${key} ${screenTitles[screen]} ${badge.text}`,
   );
+  return [{ text: texts.join(', ') }];
 }
 
 /** The cluster's name with its label and colour, so that it is not mistaken for another one. */
@@ -68,10 +101,7 @@ function healthSpans({ level, sentence, stableSentence, brief = sentence }: Heal
   return [{ text: ' ' }, { text, stableText: stableSentence, tone: badgeTone(level) }];
 }
 
-/**
- * The warning about an insecure connection. It replaces an empty line, so the layout does not shift. It cannot be
- * dismissed.
- */
+/** The warning about an insecure connection. It cannot be dismissed. */
 function insecuritySpans(sentence: string | null, width: number): Spans {
   return sentence === null ? [] : [{ text: ` ${glyphs.bad} ${sentence} `.padEnd(width), tone: 'badge-bad' }];
 }

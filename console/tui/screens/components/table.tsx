@@ -16,19 +16,24 @@ type Placed = FittedColumn<ColumnLayout & { readonly index: number }>;
 
 const markWidth = 2;
 const gapWide = 2;
+const wideFrom = 90;
 
 /** Free space goes first to the columns that identify a row, up to the width that the visible rows need. */
 function placeColumns(columns: readonly ColumnLayout[], width: number, rows: readonly ShownRow[]): readonly Placed[] {
   const contents = (index: number): number => Math.max(0, ...rows.map((row) => cells(row.cell(index).text)));
+  const nameWidthMax = Math.floor((width * 0.45) / columns.filter(({ names }) => names === true).length);
   return fitColumns(
     columns.map((column, index) => ({ ...column, index })),
     {
       width: width - markWidth,
-      rangeOf: (column) => ({
-        min: column.width,
-        max: column.widthMax ?? column.width,
-        preferred: column.names === true ? contents(column.index) : undefined,
-      }),
+      rangeOf: (column) => {
+        const range = { min: column.width, max: column.widthMax ?? column.width };
+        if (column.names !== true) return range;
+        const preferred = contents(column.index);
+        // A wide table drops its least important columns before it cuts a name.
+        const min = Math.max(range.min, width < wideFrom ? 0 : Math.min(preferred, nameWidthMax));
+        return { min, max: Math.max(min, range.max), preferred };
+      },
       // A text that follows a number needs the wider gap, so that the two are not read as one.
       gapBetween: (before, column) =>
         width >= 100 || (before.align === 'right' && column.align !== 'right') ? gapWide : 1,

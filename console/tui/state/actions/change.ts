@@ -6,6 +6,7 @@
 
 import { isErrorCode, toQuorateError, type WireError } from '../../../../messaging/errors.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
+import type { EntityWrite } from '../../../model-files/check-write.js';
 import { entityYaml, parseDocuments, patchOf } from '../../../model-files/entity-document.js';
 import {
   type Confirmation,
@@ -21,7 +22,7 @@ import { flash, flashed } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
 import { changeTimeoutMs, pollTimeoutMs } from '../limits.js';
 import type { Answer, Effect, Message, Request, Step } from '../messages.js';
-import type { ChangeOverlay } from '../overlays.js';
+import type { ChangeOverlay, ChangePhase } from '../overlays.js';
 import { placeOf, type State, withView } from '../state.js';
 import { barredBy } from './offers.js';
 import { beginStages, offersStages } from './stages.js';
@@ -83,10 +84,10 @@ function begin(state: State, what: Pick<ChangeOverlay, 'aim' | 'entityKind' | 'b
     document: null,
     input: emptyInput,
     top: 0,
-    phase: { step: what.aim === 'delete' ? 'shown' : 'editing' },
+    phase: { step: 'editing' },
   };
   const opened = withView({ ...state, count: number }, { overlay, prompt: null });
-  return what.aim === 'delete' ? [opened, []] : [opened, [editorFor(overlay)]];
+  return what.aim === 'delete' ? check(opened, overlay) : [opened, [editorFor(overlay)]];
 }
 
 function editorFor({ number, entityKind, base, text }: ChangeOverlay): Effect {
@@ -96,7 +97,7 @@ function editorFor({ number, entityKind, base, text }: ChangeOverlay): Effect {
 /** Opens the editor again with the last text. */
 export function editAgain(state: State, dialog: ChangeOverlay): Step<State> {
   const { step } = dialog.phase;
-  if (dialog.aim === 'delete' || step === 'editing' || step === 'writing' || step === 'reading') return [state, []];
+  if (dialog.aim === 'delete' || !['invalid', 'shown', 'refused'].includes(step)) return [state, []];
   return [withChange(state, dialog, { phase: { step: 'editing' }, input: emptyInput }), [editorFor(dialog)]];
 }
 
@@ -107,7 +108,7 @@ export function takeEdited(state: State, { number, outcome }: Extract<Message, {
   return judge(state, { ...dialog, text: outcome.value, input: emptyInput, top: 0 });
 }
 
-/** Checks the edited text and shows the differences. */
+/** Parses the edited text, and has it validated. */
 function judge(state: State, dialog: ChangeOverlay): Step<State> {
   try {
     const [document] = parseDocuments(dialog.text, 'what you wrote');
@@ -117,13 +118,39 @@ function judge(state: State, dialog: ChangeOverlay): Step<State> {
       return flashed(withView(state, { overlay: null }), 'info', 'Nothing was changed.');
     if ((document.name ?? dialog.base?.name) === undefined)
       return [withChange(state, dialog, { phase: { step: 'invalid', error: nameless(dialog.entityKind) } }), []];
-    const shown = { ...dialog, document, phase: { step: 'shown' } } as const;
-    if (state.stageDefaults?.sizes != null && offersStages(shown)) return beginStages(state, shown);
-    return [withView(state, { overlay: shown }), []];
+    return check(state, { ...dialog, document });
   } catch (error) {
     return [withChange(state, dialog, { phase: { step: 'invalid', error: toQuorateError(error).toWire() } }), []];
   }
 }
+
+function check(state: State, dialog: ChangeOverlay): Step<State> {
+  const wanted = writeOf(dialog);
+  if (wanted === null) return [state, []];
+  const checking = withChange(state, dialog, { input: emptyInput, phase: { step: 'checking', since: state.now } });
+  return [checking, [{ type: 'check-write', number: dialog.number, write: wanted }]];
+}
+
+/** The confirmation is asked for only after the change was found valid. */
+export function takeChecked(
+  state: State,
+  { number, outcome }: Extract<Message, { type: 'write-checked' }>,
+): Step<State> {
+  const dialog = changeOf(state);
+  if (dialog === null || dialog.number !== number || dialog.phase.step !== 'checking') return [state, []];
+  if (!outcome.ok) {
+    const { error } = outcome;
+    const isMistake = dialog.aim !== 'delete' && mistakeCodes.includes(error.code);
+    const phase: ChangePhase = isMistake ? { step: 'invalid', error } : { step: 'refused', error, requestId: null };
+    return [withChange(state, dialog, { phase }), []];
+  }
+  const shown = { ...dialog, phase: { step: 'shown', reach: outcome.value } } as const;
+  if (state.stageDefaults?.sizes != null && offersStages(shown)) return beginStages(state, shown);
+  return [withView(state, { overlay: shown }), []];
+}
+
+/** Errors that another attempt with the same text would only repeat. */
+const mistakeCodes: readonly string[] = ['invalid-entity', 'already-exists', 'name-taken', 'reference-missing'];
 
 function nameless(kind: string): WireError {
   return { code: 'invalid-config', message: `a new ${kind} needs a name`, remedy: 'Write it after `name:`.' };
@@ -142,21 +169,20 @@ export function confirmChange(state: State, dialog: ChangeOverlay): Step<State> 
 }
 
 function write(state: State, dialog: ChangeOverlay, requestId: string): Step<State> {
-  const request = requestFor(dialog, requestId);
-  if (request === null) return [state, []];
+  const wanted = writeOf(dialog);
+  if (wanted === null) return [state, []];
+  const request: Request = { ...wanted, number: dialog.number, requestId };
   const writing = withChange(state, dialog, { phase: { step: 'writing', since: state.now, requestId }, top: 0 });
   return [writing, [{ type: 'request', request, timeoutMs: changeTimeoutMs }]];
 }
 
-function requestFor({ aim, number, entityKind, base, document }: ChangeOverlay, requestId: string): Request | null {
+function writeOf({ aim, entityKind, base, document }: ChangeOverlay): EntityWrite | null {
   switch (aim) {
     case 'delete':
       return base === null
         ? null
         : {
             verb: 'model.delete',
-            number,
-            requestId,
             params: { kind: entityKind, id: base.id, version: base.version },
           };
     case 'update':
@@ -164,8 +190,6 @@ function requestFor({ aim, number, entityKind, base, document }: ChangeOverlay, 
         ? null
         : {
             verb: 'model.update',
-            number,
-            requestId,
             params: { kind: entityKind, id: base.id, version: base.version, patch: patchOf(base, document) },
           };
     case 'create': {
@@ -173,7 +197,7 @@ function requestFor({ aim, number, entityKind, base, document }: ChangeOverlay, 
       const { id, name = '', tags = {}, spec = {} } = document;
       const given = Object.entries(tags).flatMap(([key, value]) => (value === null ? [] : [[key, value] as const]));
       const draft = { kind: document.kind ?? entityKind, name, tags: Object.fromEntries(given), spec };
-      return { verb: 'model.create', number, requestId, params: id === undefined ? draft : { ...draft, id } };
+      return { verb: 'model.create', params: id === undefined ? draft : { ...draft, id } };
     }
   }
 }
@@ -223,7 +247,7 @@ export function changeAgain(state: State, dialog: ChangeOverlay): Step<State> {
   if (phase.step === 'invalid') return editAgain(state, dialog);
   if (phase.step !== 'refused') return [state, []];
   if (phase.requestId !== null) return write(state, dialog, phase.requestId);
-  if (base === null) return editAgain(state, dialog);
+  if (base === null) return check(state, dialog);
   const request: Request = { verb: 'model.get', params: { kind: base.kind, id: base.id } };
   return [
     withChange(state, dialog, { phase: { step: 'reading' } }),
@@ -244,8 +268,7 @@ export function rebaseChange(state: State, answer: Extract<Answer, { verb: 'mode
     return [withChange(state, dialog, { phase }), []];
   }
   const newest = answer.outcome.value.entity;
-  if (dialog.document === null)
-    return [withChange(state, dialog, { base: newest, input: emptyInput, phase: { step: 'shown' } }), []];
+  if (dialog.document === null) return check(state, { ...dialog, base: newest });
   const text = entityYaml(rebased(dialog.base, newest, dialog));
   return judge(state, { ...dialog, base: newest, text, input: emptyInput, top: 0 });
 }

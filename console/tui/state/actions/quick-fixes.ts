@@ -58,7 +58,7 @@ export function quickFixCommands(state: State): readonly string[] {
   return [...new Set(commands)];
 }
 
-function commandFor(state: State, { code, node, operation, resumable, change }: Reason): string | null {
+function commandFor(state: State, { code, node, operation, resumable, change, shellOnly }: Reason): string | null {
   switch (code) {
     case 'change-rejected':
       return change === undefined ? 'routers' : `undo ${change}`;
@@ -84,12 +84,18 @@ function commandFor(state: State, { code, node, operation, resumable, change }: 
       return `migrate ${node}`;
     case 'routers-not-following':
       return 'adopt';
+    case 'nats-server-missing':
+    case 'certificate-expires':
+    case 'authority-expires':
+      return 'hosts';
     case 'joint':
       return 'operations';
     default:
       if (code.startsWith('backup')) return 'backups';
       if (code === 'routers-offline') return 'routers offline';
       if (code.startsWith('router')) return 'routers';
-      return node === null ? 'members' : `actions ${node}`;
+      if (node === null) return 'members';
+      // The workflows of the menu would leave the plan of a deployment, and its keys, as they are.
+      return shellOnly === true ? `member ${node}` : `actions ${node}`;
   }
 }

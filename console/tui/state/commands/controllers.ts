@@ -19,6 +19,7 @@ export function controllerCommands(state: State): readonly Command[] {
       'controller show status',
       (now) => open(now, { screen: 'member', node: id }),
     ),
+    plain(`log ${id}`, `Follow the log of ${id}`, 'logs tail journal', (now) => open(now, { screen: 'log', node: id })),
     plain(`actions ${id}`, `Actions for ${id}`, 'controller menu', (now) => openControllerActions(now, id)),
   ]);
   const offers = offersOf(state).map(({ id, title, words, blocked, parameters }) =>

@@ -18,7 +18,7 @@ export function snapshotCommands(state: State): readonly Command[] {
 
 export function openSnapshotActions(state: State, id: string | undefined): Step<State> {
   const create = paletteHint(state, 'snapshot');
-  if (id === undefined) return flashed(state, 'info', `There is no snapshot here. ${create} creates one.`);
+  if (id === undefined) return flashed(state, 'info', `No snapshot is selected. ${create} creates one.`);
   return openMenu(state, id, [
     { digit: 1, command: `verify ${id}` },
     { digit: 2, command: `restore ${id}` },

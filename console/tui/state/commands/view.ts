@@ -1,11 +1,12 @@
 /** Commands for the console itself: its lock, its theme, and the filter and order of a list. */
 import { type ThemeName, themeNames } from '../../theme.js';
-import { quickFixCommands } from '../actions/quick-fixes.js';
+import { quickFixCommands, reasonsOf } from '../actions/quick-fixes.js';
 import { filterModel } from '../data/model-data.js';
-import { flashed, listOf } from '../input/navigation.js';
+import { flash, flashed, listOf } from '../input/navigation.js';
 import { columnsOf } from '../lists/rows.js';
 import type { Step } from '../messages.js';
 import { type State, withView } from '../state.js';
+import { unheardText } from '../unknown.js';
 import { type Command, plain } from './command.js';
 import { openMenu } from './menu.js';
 
@@ -87,7 +88,14 @@ function setSort(state: State, column: string): State {
 /** Opens the menu of remedies, numbered as on the overview. */
 export function openQuickFixes(state: State): Step<State> {
   const commands = quickFixCommands(state);
-  if (commands.length === 0) return flashed(state, 'info', 'There is nothing to fix.');
+  if (commands.length === 0) return [withoutFixes(state), []];
   const items = commands.map((command, at) => ({ command, digit: at + 1 }));
   return openMenu(state, 'Fixes', items);
+}
+
+/** A problem for which the console has no command is shown with its remedy. */
+function withoutFixes(state: State): State {
+  const [worst] = reasonsOf(state);
+  if (worst !== undefined) return flash(state, 'warn', `No fix can be run from here. ${worst.sentence}`, worst.remedy);
+  return flash(state, 'info', unheardText(state) ?? 'There is nothing to fix.');
 }

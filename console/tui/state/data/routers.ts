@@ -1,9 +1,11 @@
 /** The list of routers, read from the leader in pages. */
+
+import { isRejecting } from '../../../presentation/columns/routers.js';
 import { byText } from '../../../presentation/format.js';
 import { routersMax, routersPageLimit, routersPollMs, routersPollMsPerRouter } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
-import { mayAsk, type State } from '../state.js';
+import { mayAsk, type RouterData, type State } from '../state.js';
 import { oneEach } from './model-data.js';
 
 export function pollRouters(state: State): Step<State> {
@@ -31,4 +33,30 @@ export function takeRouters(
   const views = oneEach(pages).toSorted((a, b) => byText(a.id, b.id));
   const pauseMs = Math.max(routersPollMs, pages.length * routersPollMsPerRouter);
   return [{ ...state, routers: answered({ ...held, views, pages: [] }, now, pauseMs) }, []];
+}
+
+interface RouterCounts {
+  readonly online: number;
+  readonly inSync: number;
+  readonly refused: number;
+  readonly rejecting: number;
+  /** Routers that are refused or reject a change. */
+  readonly failing: number;
+}
+
+/** Caches the counts for each list of routers, so that they are not recomputed for every frame. */
+const routerCounts = new WeakMap<RouterData['views'], RouterCounts>();
+
+export function countRouters(views: RouterData['views']): RouterCounts {
+  const known = routerCounts.get(views);
+  if (known !== undefined) return known;
+  const counts = {
+    online: views.filter((view) => view.online).length,
+    inSync: views.filter((view) => view.inSync).length,
+    refused: views.filter((view) => view.refused !== null).length,
+    rejecting: views.filter(isRejecting).length,
+    failing: views.filter((view) => view.refused !== null || isRejecting(view)).length,
+  };
+  routerCounts.set(views, counts);
+  return counts;
 }

@@ -1,5 +1,5 @@
 import { membersOf } from '../../../../messaging/health/members.js';
-import { formatBytes } from '../../../presentation/format.js';
+import { formatBytes, listed } from '../../../presentation/format.js';
 import { type ListedSnapshot, mergedSnapshots, snapshotId, stagingOf } from '../../../presentation/snapshots.js';
 import { barredBy } from '../actions/offers.js';
 import { beginWorkflow } from '../actions/workflow.js';
@@ -8,7 +8,8 @@ import { pollTimeoutMs, preparingPollMs, snapshotsMax, snapshotsPollMs, snapshot
 import type { Answer, Request, Step } from '../messages.js';
 import type { PreparingOverlay, SnapshotPlace } from '../overlays.js';
 import { answered, isDue, pollRequest } from '../poll.js';
-import { mayAsk, placeOf, type SnapshotData, type State, withView } from '../state.js';
+import { type Facts, mayAsk, paletteHint, placeOf, type SnapshotData, type State, withView } from '../state.js';
+import { unansweredText } from '../unknown.js';
 
 export interface SnapshotRow extends ListedSnapshot {
   readonly id: string;
@@ -26,6 +27,22 @@ export function snapshotRows({ snapshots }: Pick<State, 'snapshots'>): readonly 
     .map((each) => ({ ...each, id: snapshotId(each) }));
   rowsOf.set(snapshots.byNode, rows);
   return rows;
+}
+
+/** The controllers whose snapshots are unknown, because they are silent or their answer has failed. */
+export function unlistedControllers(facts: Facts, { byNode }: SnapshotData): readonly string[] {
+  return membersOf(facts).flatMap(({ id, silent, membership }) =>
+    (silent && membership !== 'none') || byNode.get(id)?.error != null ? id : [],
+  );
+}
+
+export function noSnapshotsText(state: State): string {
+  const unlisted = unlistedControllers(state, state.snapshots);
+  const answer =
+    unlisted.length > 0
+      ? `Unknown: no answer from ${listed(unlisted)}.`
+      : `No controller has a snapshot. ${paletteHint(state, 'snapshot')} creates one.`;
+  return unansweredText(state, state.snapshots) ?? answer;
 }
 
 /** Asks each controller for its files, but only while the screen is open. */

@@ -15,9 +15,9 @@ import type { KeyPress, Step } from '../messages.js';
 import type { Overlay } from '../overlays.js';
 import { type ListName, placeOf, type State, type View, withView } from '../state.js';
 import { edited, scrolled, stride } from './moves.js';
-import { back, backToLast, flash, flashed, goTo, listOf, numbered } from './navigation.js';
+import { back, backToLast, flash, flashed, goTo, listOf, mainScreens } from './navigation.js';
 import { inOverlay, mayConfirm } from './overlay-input.js';
-import { openActions, openSelected } from './selected-row.js';
+import { openActions, openLog, openSelected } from './selected-row.js';
 import { emptyInput, inputOf, insert, type TextInput } from './text-input.js';
 
 /** Contexts in which keys are looked up, the innermost first. */
@@ -30,6 +30,7 @@ export function contextsOf(state: State): readonly KeyContext[] {
     case 'overview':
       return ['overview', ...(state.view.panel === 'members' ? (['members'] as const) : []), 'list', 'everywhere'];
     case 'members':
+    case 'hosts':
       return ['members', 'list', 'everywhere'];
     case 'member':
       return ['members', 'text', 'everywhere'];
@@ -58,12 +59,16 @@ export function contextsOf(state: State): readonly KeyContext[] {
     case 'contexts':
     case 'history':
     case 'incidents':
+    case 'register':
+    case 'log':
     case 'routers':
       return ['list', 'everywhere'];
     case 'router':
     case 'event':
     case 'attention':
     case 'moment':
+    case 'register-entry':
+    case 'log-line':
     case 'new-controller':
       return ['text', 'everywhere'];
   }
@@ -151,6 +156,8 @@ function onScreen(state: State, action: Action | null): Step<State> {
     }
     case 'actions':
       return openActions(state);
+    case 'log':
+      return openLog(state);
     case 'mend':
       return openQuickFixes(state);
     case 'edit':
@@ -171,8 +178,8 @@ function onScreen(state: State, action: Action | null): Step<State> {
     default:
       break;
   }
-  if (action.startsWith('screen-')) return goTo(state, numbered[Number(action.slice(7)) - 1] ?? 'overview');
-  if (action === 'history') return goTo(state, 'history');
+  const main = mainScreens.find((each) => each.action === action);
+  if (main !== undefined) return goTo(state, main.screen);
   const list = listOf(state);
   return list === null ? inText(state, action) : inList(state, list, action);
 }
@@ -239,7 +246,7 @@ function inList(state: State, list: ListName, action: Action): Step<State> {
     case 'half-up':
       return move(at - Math.ceil(height / 2));
     case 'enter':
-      return openSelected(state);
+      return openSelected(state, list);
     case 'mark':
       return toggleMark(state, list, height);
     case 'save':

@@ -2,26 +2,28 @@
 
 import { cells } from '../../../presentation/text.js';
 import type { Action } from '../../key-bindings.js';
-import { reasonsOf } from '../actions/quick-fixes.js';
 import { chooseKind, kindsOf, kindTabText } from '../data/model-data.js';
-import { listRows, overviewLayoutOf, rowsAbove } from '../layout.js';
+import { headerRows, listRows, overviewLayoutOf, rowsAbove, tabsTop } from '../layout.js';
 import { cursorOf, shownRows, topOf, withCursor } from '../lists/rows.js';
 import type { MousePress, Step } from '../messages.js';
 import { type ListName, placeOf, type State, withView } from '../state.js';
+import { tabsOf, tabWidth } from '../tabs.js';
 import { contextsOf, pressKey } from './keys.js';
-import { listOf } from './navigation.js';
+import { goTo, listOf } from './navigation.js';
 
 const rowsOfWheel = 3;
-/** Rows above the body: header, health, and the warning below it. */
-const bodyTop = 3;
+
 /** A heading and the titles of the columns. */
 const headed = 2;
 
 export function pressMouse(state: State, press: MousePress): Step<State> {
   if (press.button !== 'left') return turnWheel(state, press.button === 'wheel-down' ? 'down' : 'up');
   if (state.view.overlay !== null || state.view.prompt !== null) return [state, []];
-  const tab = placeOf(state).screen === 'model' && press.row === bodyTop ? kindAt(state, press.column) : undefined;
-  if (tab !== undefined) return chooseKind(state, tab);
+  const tab = itemAt(tabsOf(state)[press.row - tabsTop] ?? [], tabWidth, press.column);
+  if (tab !== undefined) return goTo(state, tab.screen);
+  const kinds = placeOf(state).screen === 'model' && press.row === headerRows(state) ? kindsOf(state) : [];
+  const chosen = itemAt(kinds, (each) => cells(kindTabText(each)), press.column);
+  if (chosen !== undefined) return chooseKind(state, chosen.kind);
   const hit = listAt(state, press);
   return hit === null ? [state, []] : clickRow(state, hit);
 }
@@ -68,31 +70,30 @@ function listAt(state: State, { row, column }: MousePress): Hit | null {
   if (list === null) return null;
   if (list.startsWith('overview.')) return panelAt(state, row, column);
   const above = list === 'snapshots' ? headed + listRows(state, 'backups') + 1 : (rowsAbove[list] ?? 0);
-  return { list, offset: row - bodyTop - above - headed };
+  return { list, offset: row - headerRows(state) - above - headed };
 }
 
 /** Finds the panel of the overview at a position. The panels follow below the reasons. */
 function panelAt(state: State, row: number, column: number): Hit {
   const layout = overviewLayoutOf(state);
-  const hidden = reasonsOf(state).length > layout.reasons ? 1 : 0;
-  const attention = layout.reasons === 0 ? 0 : layout.reasonRows + hidden + 1;
-  const members = bodyTop + attention + headed;
-  const below = members + layout.membersHeight + 1 + (layout.ratesPanel ? 0 : 2);
+
+  const members = headerRows(state) + layout.attentionRows + headed;
+  const below = members + layout.membersHeight + 1 + (layout.ratesPanel ? 0 : 1 + layout.spacing);
   if (row < below) return { list: 'overview.members', offset: row - members };
   if (layout.beside) {
     const list = column < state.size.columns / 2 ? 'overview.routers' : 'overview.events';
     return { list, offset: row - below - headed };
   }
-  const events = below + (layout.routers > 0 ? headed + layout.routers : 1) + 1;
+  const events = below + (layout.routers > 0 ? headed + layout.routers : 1) + layout.spacing;
   return row < events
     ? { list: 'overview.routers', offset: row - below - headed }
     : { list: 'overview.events', offset: row - events - 1 };
 }
 
-function kindAt(state: State, column: number): string | undefined {
+function itemAt<Item>(items: readonly Item[], widthOf: (item: Item) => number, column: number): Item | undefined {
   let end = 0;
-  return kindsOf(state).find((each) => {
-    end += cells(kindTabText(each));
+  return items.find((item) => {
+    end += widthOf(item);
     return column < end;
-  })?.kind;
+  });
 }

@@ -1,6 +1,8 @@
 /** Moves between screens, and shows flash messages. */
 import { isDeepStrictEqual } from 'node:util';
 import type { Level } from '../../../presentation/tones.js';
+import type { Action } from '../../key-bindings.js';
+import { followLog } from '../data/log.js';
 import { readEntity, readModel } from '../data/model-data.js';
 import { followRollout } from '../data/rollout.js';
 import { flashMs, flashOfTroubleMs, placesMax } from '../limits.js';
@@ -17,24 +19,32 @@ import {
   withView,
 } from '../state.js';
 
-/** Screens that can be opened by a digit; 0 opens the tenth. */
-export const numbered = [
-  'overview',
-  'members',
-  'routers',
-  'model',
-  'events',
-  'operations',
-  'attention',
-  'metrics',
-  'backups',
-  'history',
-] as const satisfies readonly ScreenName[];
+/** The screens of the tab bar, with the actions that open them. */
+export const mainScreens = [
+  { screen: 'overview', action: 'screen-1' },
+  { screen: 'members', action: 'screen-2' },
+  { screen: 'routers', action: 'screen-3' },
+  { screen: 'model', action: 'screen-4' },
+  { screen: 'events', action: 'screen-5' },
+  { screen: 'operations', action: 'screen-6' },
+  { screen: 'attention', action: 'screen-7' },
+  { screen: 'metrics', action: 'screen-8' },
+  { screen: 'backups', action: 'screen-9' },
+  { screen: 'history', action: 'history' },
+  { screen: 'hosts', action: 'hosts' },
+  { screen: 'register', action: 'register' },
+] as const satisfies readonly { screen: ScreenName; action: Action }[];
+export type MainScreen = (typeof mainScreens)[number]['screen'];
 
 export const screenTitles: Readonly<Record<ScreenName, string>> = {
   overview: 'Overview',
   members: 'Controllers',
   member: 'Controller',
+  hosts: 'Hosts',
+  register: 'Keys',
+  'register-entry': 'Key',
+  log: 'Log',
+  'log-line': 'Line',
   routers: 'Routers',
   router: 'Router',
   model: 'Model',
@@ -72,6 +82,9 @@ export function listOf(state: State): ListName | null {
     case 'contexts':
     case 'history':
     case 'incidents':
+    case 'log':
+    case 'hosts':
+    case 'register':
     case 'rollout':
       return screen;
     case 'backups':
@@ -87,12 +100,14 @@ export function listOf(state: State): ListName | null {
     case 'new-controller':
     case 'metrics':
     case 'moment':
+    case 'register-entry':
+    case 'log-line':
       return null;
   }
 }
 
-/** Opens a numbered screen; the path of open screens restarts there. */
-export function goTo(state: State, screen: (typeof numbered)[number]): Step<State> {
+/** Opens a main screen; the path of open screens restarts there. */
+export function goTo(state: State, screen: MainScreen): Step<State> {
   if (state.view.places.length === 1 && placeOf(state).screen === screen) return [closed(state), []];
   return arrive(state, [{ screen }]);
 }
@@ -130,6 +145,8 @@ function onArrival(state: State): Step<State> {
       return readChanges(state, place.of);
     case 'rollout':
       return followRollout(state, place.of);
+    case 'log':
+      return followLog(state, place.node);
     default:
       return [state, []];
   }

@@ -5,67 +5,62 @@ import { openOperationActions } from '../commands/operations.js';
 import { openSnapshotActions } from '../commands/snapshots.js';
 import { switchTo } from '../data/contexts.js';
 import { rowOfIncident } from '../data/history.js';
+import { toggleElection } from '../lists/elections.js';
 import { selectedRow } from '../lists/rows.js';
+import type { RowOf } from '../lists/tables.js';
 import type { Step } from '../messages.js';
-import { placeOf, type State } from '../state.js';
-import { listOf, open } from './navigation.js';
+import { type ListName, paletteHint, placeOf, type State } from '../state.js';
+import { flashed, listOf, open } from './navigation.js';
 
-/** Handles Enter on a row: opens its details. */
-export function openSelected(state: State): Step<State> {
-  const list = listOf(state);
-  switch (list) {
-    case null:
-      return [state, []];
-    case 'overview.members':
-    case 'members':
-    case 'backups': {
-      const row = selectedRow(state, list);
-      return row === null ? [state, []] : open(state, { screen: 'member', node: row.id });
-    }
-    case 'snapshots': {
-      const row = selectedRow(state, list);
-      return row === null ? [state, []] : open(state, { screen: 'snapshot', id: row.id });
-    }
-    case 'contexts': {
-      const row = selectedRow(state, list);
-      return row === null ? [state, []] : switchTo(state, row.name);
-    }
-    case 'overview.routers':
-    case 'routers': {
-      const row = selectedRow(state, list);
-      return row === null ? [state, []] : open(state, { screen: 'router', router: row.id });
-    }
-    case 'overview.events':
-    case 'events': {
-      const row = selectedRow(state, list);
-      return row === null ? [state, []] : open(state, { screen: 'event', key: row.key, row });
-    }
-    case 'history': {
-      const row = selectedRow(state, list);
-      return row === null ? [state, []] : open(state, { screen: 'moment', row });
-    }
-    case 'rollout': {
-      const row = selectedRow(state, list);
-      const isKnown = state.routers.views.some(({ id }) => id === row?.id);
-      return row === null || !isKnown ? [state, []] : open(state, { screen: 'router', router: row.id });
-    }
-    case 'incidents': {
-      const row = selectedRow(state, list);
-      return row === null ? [state, []] : open(state, { screen: 'moment', row: rowOfIncident(row) });
-    }
-    case 'model': {
-      const row = selectedRow(state, list);
-      return row === null ? [state, []] : open(state, { screen: 'entity', kind: row.kind, id: row.id });
-    }
-    case 'changes': {
-      const row = selectedRow(state, list);
-      return row === null ? [state, []] : open(state, { screen: 'past-change', change: row });
-    }
-    case 'operations': {
-      const row = selectedRow(state, list);
-      return row === null ? [state, []] : open(state, { screen: 'operation', id: row.id });
-    }
-  }
+const openMember = (state: State, { id }: { readonly id: string }): Step<State> =>
+  open(state, { screen: 'member', node: id });
+const openRouter = (state: State, { id }: { readonly id: string }): Step<State> =>
+  state.routers.views.some((view) => view.id === id) ? open(state, { screen: 'router', router: id }) : [state, []];
+
+/** What Enter does on a row of each list. */
+const openers: { readonly [Name in ListName]: (state: State, row: RowOf<Name>) => Step<State> } = {
+  'overview.members': openMember,
+  'overview.routers': openRouter,
+  'overview.events': (state, shown) => {
+    if (shown.parts !== undefined) return [toggleElection(state, shown), []];
+    const row = state.events.rows.find(({ key }) => key === shown.key) ?? shown;
+    return open(state, { screen: 'event', key: row.key, row });
+  },
+  members: openMember,
+  backups: openMember,
+  register: (state, row) => open(state, { screen: 'register-entry', row }),
+  hosts: (state, { member }) => openMember(state, member),
+  routers: openRouter,
+  rollout: openRouter,
+  snapshots: (state, { id }) => open(state, { screen: 'snapshot', id }),
+  contexts: (state, { name }) => switchTo(state, name),
+  events: (state, row) => open(state, { screen: 'event', key: row.key, row }),
+  history: (state, row) => open(state, { screen: 'moment', row }),
+  incidents: (state, incident) => open(state, { screen: 'moment', row: rowOfIncident(incident) }),
+  model: (state, { kind, id }) => open(state, { screen: 'entity', kind, id }),
+  changes: (state, change) => open(state, { screen: 'past-change', change }),
+  operations: (state, { id }) => open(state, { screen: 'operation', id }),
+  log: (state, row) => open(state, { screen: 'log-line', row }),
+};
+
+export function openSelected<Name extends ListName>(state: State, list: Name): Step<State> {
+  const row = selectedRow(state, list);
+  return row === null ? [state, []] : openers[list](state, row);
+}
+
+/** The controller under the cursor, or the one whose screen is open. */
+export function controllerHere(state: State): string | undefined {
+  const [place, list] = [placeOf(state), listOf(state)];
+  if (place.screen === 'member') return place.node;
+  if (list === 'hosts') return selectedRow(state, list)?.controller;
+  return list === 'members' || list === 'overview.members' ? selectedRow(state, list)?.id : undefined;
+}
+
+export function openLog(state: State): Step<State> {
+  const node = controllerHere(state);
+  return node === undefined
+    ? flashed(state, 'info', `Select a controller first, or run ${paletteHint(state, 'log ID')}.`)
+    : open(state, { screen: 'log', node });
 }
 
 /** The operation under the cursor, or the one whose screen is open. */
@@ -83,7 +78,6 @@ export function openActions(state: State): Step<State> {
   if (place.screen === 'operations' || place.screen === 'operation') return [state, []];
   if (place.screen === 'snapshot') return openSnapshotActions(state, place.id);
   if (place.screen === 'backups') return openSnapshotActions(state, selectedRow(state, 'snapshots')?.id);
-  if (place.screen === 'member') return openControllerActions(state, place.node);
-  const row = selectedRow(state, place.screen === 'overview' ? 'overview.members' : 'members');
-  return row === null ? [state, []] : openControllerActions(state, row.id);
+  const node = controllerHere(state);
+  return node === undefined ? [state, []] : openControllerActions(state, node);
 }

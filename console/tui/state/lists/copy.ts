@@ -7,7 +7,7 @@ import { reasonsOf } from '../actions/quick-fixes.js';
 import { snapshotRows } from '../data/snapshots.js';
 import { listOf } from '../input/navigation.js';
 import { type HistoryRow, placeOf, type State } from '../state.js';
-import { markedValues } from './marks.js';
+import { markedValues, saidBy } from './marks.js';
 import { selectedRow } from './rows.js';
 
 export interface Copied {
@@ -61,6 +61,12 @@ function ofRow(state: State, list: NonNullable<ReturnType<typeof listOf>>): Copi
       return json('the context', selectedRow(state, list));
     case 'history':
       return ofHistory(selectedRow(state, list));
+    case 'hosts':
+      return json('the host', saidBy(selectedRow(state, list)));
+    case 'register':
+      return json('the entry', selectedRow(state, list));
+    case 'log':
+      return json('the line', selectedRow(state, list));
     case 'incidents':
       return json('the incident', selectedRow(state, list));
     case 'rollout':
@@ -85,6 +91,10 @@ function ofPlace(state: State): Copied | null {
       );
     case 'entity':
       return json(`${place.kind} ${place.id}`, state.entity.found?.entity);
+    case 'log-line':
+      return json('the line', place.row);
+    case 'register-entry':
+      return json('the entry', place.row);
     case 'moment':
       return ofHistory(place.row);
     case 'past-change':
@@ -121,6 +131,9 @@ function ofPlace(state: State): Copied | null {
     case 'history':
     case 'incidents':
     case 'rollout':
+    case 'log':
+    case 'hosts':
+    case 'register':
     case 'new-controller':
       return null;
   }

@@ -38,9 +38,10 @@ export function markedValues(state: State, list: ListName): readonly unknown[] {
 }
 
 /** The controllers' original data, without the fields that the console added to the row. */
-function saidBy(row: unknown): unknown {
+export function saidBy(row: unknown): unknown {
   if (typeof row !== 'object' || row === null) return row;
   if ('event' in row) return row.event;
+  if ('member' in row) return { ...row, member: undefined };
   if ('incident' in row) return row.incident;
   if ('record' in row && typeof row.record === 'object' && row.record !== null && 'status' in row.record)
     return row.record.status;

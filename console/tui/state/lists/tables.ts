@@ -3,6 +3,7 @@
  * screen shows.
  */
 
+import { type HostRow, hostsOf } from '../../../../messaging/health/hosts.js';
 import { keepersOf, type MemberRow, membersOf } from '../../../../messaging/health/members.js';
 import type { Incident } from '../../../../messaging/history/incidents.js';
 import type { Entity, OperationView, PastChange, RouterView } from '../../../../messaging/index.js';
@@ -11,6 +12,7 @@ import { backupColumns } from '../../../presentation/columns/backups.js';
 import { changeColumns } from '../../../presentation/columns/changes.js';
 import { type Column, pickColumns } from '../../../presentation/columns/column.js';
 import { entityColumns, labelColumn } from '../../../presentation/columns/entities.js';
+import { hostColumns } from '../../../presentation/columns/hosts.js';
 import { incidentColumns } from '../../../presentation/columns/incidents.js';
 import { memberColumns, memberRole, memberState } from '../../../presentation/columns/members.js';
 import { operationColumns } from '../../../presentation/columns/operations.js';
@@ -32,9 +34,13 @@ import { keyFor } from '../../key-bindings.js';
 import type { ContextRow } from '../clusters.js';
 import { contextColumns } from '../data/contexts.js';
 import { historyRows, knownIncidents } from '../data/history.js';
+import { accessText, registerColumns } from '../data/key-register.js';
+import { logColumns } from '../data/log.js';
 import { routerRows } from '../data/router-entities.js';
-import { type SnapshotRow, snapshotRows } from '../data/snapshots.js';
-import { type HistoryRow, type ListName, paletteHint, type State } from '../state.js';
+import { noSnapshotsText, type SnapshotRow, snapshotRows } from '../data/snapshots.js';
+import type { HistoryRow, ListName, LogRow, RegisterRow, State } from '../state.js';
+import { unansweredText, unheardText } from '../unknown.js';
+import { type FoldedRow, foldedEvents } from './elections.js';
 import { eventColumns, historyColumns } from './event-columns.js';
 import { type RolloutRow, rolloutColumns, rolloutRows } from './rollout-rows.js';
 import { parsedSelectors, selected } from './search.js';
@@ -74,7 +80,7 @@ const members: Table<MemberRow> = {
     'age',
   ]),
   follows: false,
-  empty: () => 'No controller has answered yet.',
+  empty: (state) => unheardText(state) ?? 'No member has answered yet.',
 };
 
 const columnsOfRouters: readonly Column<RouterView, State>[] = [
@@ -90,8 +96,7 @@ const routers: Table<RouterView> = {
     `${row.id} ${routerState(row).text} ${routerSync(row).text} ${routerApplied(row).text} ${routerHealth(row).text} ${row.version} ${row.connectedTo ?? ''}`,
   columns: columnsOfRouters,
   follows: false,
-  empty: (state) =>
-    state.routers.readAt === null ? 'The list of routers has not been read yet.' : 'No router has connected yet.',
+  empty: (state) => unansweredText(state, state.routers) ?? 'No router has connected yet.',
 };
 
 /** The router's own screen shows the whole reason. */
@@ -124,13 +129,22 @@ const events: Table<EventRow> = {
   search: (row) => row.search,
   columns: eventColumns,
   follows: true,
-  empty: ({ keymap }) => `No recent event. Earlier ones are in History (${keyFor(keymap, 'history')}).`,
+  empty: (state) =>
+    unansweredText(state, state.history) ??
+    `No recent event. Earlier ones are in History (${keyFor(state.keymap, 'history')}).`,
+};
+
+const overviewEvents: Table<FoldedRow> = {
+  ...events,
+  rows: (state) => foldedEvents(state),
+  // The sentences name their source anyway, and need the room.
+  columns: eventColumns.filter(({ key }) => key !== 'source'),
 };
 
 export const tables = {
   'overview.members': members,
   'overview.routers': routers,
-  'overview.events': { ...events, rows: (state: State) => state.events.rows } satisfies Table<EventRow>,
+  'overview.events': overviewEvents,
   members,
   routers: routersWithTags,
   model: {
@@ -140,9 +154,12 @@ export const tables = {
     select: (rows: readonly Entity[], selectors: readonly string[]) => selected(rows, selectors),
     columns: ({ model: { kind }, view }: State) => entityColumns(kind, view.tagColumns.get(kind) ?? []),
     follows: false,
-    empty: ({ model: { readAt, kind }, view }: State) => {
-      const { filter } = view.lists.model;
-      return readAt === null ? 'Reading ...' : `There is no ${kind}${filter === '' ? '' : ` with "${filter}"`}.`;
+    empty: (state: State) => {
+      const { filter } = state.view.lists.model;
+      return (
+        unansweredText(state, state.model) ??
+        `There is no ${state.model.kind}${filter === '' ? '' : ` with "${filter}"`}.`
+      );
     },
   } satisfies Table<Entity>,
   changes: {
@@ -151,7 +168,7 @@ export const tables = {
     search: (row: PastChange) => `${formatPosition(row.position)} ${row.by} ${changeText(row)} ${row.entity.id}`,
     columns: Object.values(changeColumns),
     follows: true,
-    empty: (state: State) => (state.changes.readAt === null ? 'Reading ...' : 'No changes are recorded.'),
+    empty: (state: State) => unansweredText(state, state.changes) ?? 'No changes are recorded.',
   } satisfies Table<PastChange>,
   events,
   history: {
@@ -160,8 +177,7 @@ export const tables = {
     search: (row: HistoryRow) => row.search,
     columns: historyColumns,
     follows: true,
-    empty: ({ history: { readAt, error } }: State) =>
-      error?.message ?? (readAt === null ? 'Reading ...' : 'No events are recorded yet.'),
+    empty: (state: State) => unansweredText(state, state.history) ?? 'No events are recorded yet.',
   } satisfies Table<HistoryRow>,
   rollout: {
     rows: (state: State) => rolloutRows(state),
@@ -170,7 +186,7 @@ export const tables = {
     columns: ({ routers }) =>
       rolloutColumns.filter(({ key }) => key !== 'health' || routers.views.some(hasHealthCheck)),
     follows: true,
-    empty: ({ rollout: { value, error } }: State) => (value === null && error === null ? 'Reading ...' : ''),
+    empty: (state: State) => unansweredText(state, state.rollout) ?? '',
   } satisfies Table<RolloutRow>,
   incidents: {
     rows: (state: State) => knownIncidents(state),
@@ -178,8 +194,7 @@ export const tables = {
     search: (row: Incident) => `${row.title} ${row.cause} ${row.endedAt === null ? 'ongoing' : 'ended'}`,
     columns: incidentColumns,
     follows: true,
-    empty: ({ history: { readAt, error } }: State) =>
-      error?.message ?? (readAt === null ? 'Reading ...' : 'No incidents are recorded.'),
+    empty: (state: State) => unansweredText(state, state.history) ?? 'No incidents are recorded.',
   } satisfies Table<Incident>,
   operations: {
     rows: (state: State) => operationsOf(state),
@@ -187,10 +202,7 @@ export const tables = {
     search: (row: OperationView) => `${operationTitle(row)} ${row.state} ${row.requestedBy} ${row.id}`,
     columns: pickColumns(operationColumns, ['started', 'what', 'state', 'id', 'took', 'by', 'step']),
     follows: false,
-    empty: (state: State) =>
-      state.operations.readAt === null
-        ? 'The list of operations has not been read yet.'
-        : 'No operation was started yet.',
+    empty: (state: State) => unansweredText(state, state.operations) ?? 'No operation was started yet.',
   } satisfies Table<OperationView>,
   backups: {
     ...members,
@@ -203,11 +215,35 @@ export const tables = {
     search: (row: SnapshotRow) => `${row.node} ${row.name} ${row.origin ?? ''} ${row.problem ?? ''}`,
     columns: Object.values(snapshotColumns),
     follows: false,
-    empty: (state: State) =>
-      state.snapshots.readAt === null
-        ? 'Asking the controllers ...'
-        : `No controller has a snapshot. ${paletteHint(state, 'snapshot')} creates one.`,
+    empty: (state: State) => noSnapshotsText(state),
   } satisfies Table<SnapshotRow>,
+  hosts: {
+    rows: (state: State) => hostsOf(state),
+    id: (row: HostRow) => row.controller,
+    search: ({ host, controller, version, natsServer }: HostRow) =>
+      [host, controller, version, natsServer?.address, natsServer?.state].join(' '),
+    columns: Object.values(hostColumns),
+    follows: false,
+    empty: members.empty,
+  } satisfies Table<HostRow>,
+  register: {
+    rows: (state: State) => state.register.rows,
+    id: (row: RegisterRow) => row.id,
+    search: (row: RegisterRow) => `${row.id} ${row.alias ?? ''} ${row.kind} ${row.state} ${accessText(row)}`,
+    columns: registerColumns,
+    follows: false,
+    empty: (state: State) =>
+      unansweredText(state, state.register) ??
+      'No key is registered. `quorate auth push` sends them, except static keys.',
+  } satisfies Table<RegisterRow>,
+  log: {
+    rows: (state: State) => state.log.rows,
+    id: (row: LogRow) => row.id,
+    search: (row: LogRow) => `${row.level} ${row.text}`,
+    columns: logColumns,
+    follows: true,
+    empty: (state: State) => unansweredText(state, state.log) ?? 'Nothing was logged at this level.',
+  } satisfies Table<LogRow>,
   contexts: {
     rows: (state: State) => state.contexts.rows,
     id: (row: ContextRow) => row.name,

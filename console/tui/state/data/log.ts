@@ -1,0 +1,82 @@
+import { type ApiResult, sinceOf } from '../../../../messaging/schemas/api.js';
+import { type Cell, type Column, none, stateCell } from '../../../presentation/columns/column.js';
+import { formatTime, plural } from '../../../presentation/format.js';
+import { logBytesMax, logPollMs } from '../limits.js';
+import type { Answer, Step } from '../messages.js';
+import { answered, failed, isDue, pauseAfter, pollRequest } from '../poll.js';
+import { type LogData, type LogRow, mayAsk, placeOf, type State, unreadLog, withView } from '../state.js';
+
+/** Starts following `node`. Lines that were read from it earlier are kept. */
+export function followLog(state: State, node: string): Step<State> {
+  if (state.log.node === node) return pollLog({ ...state, log: { ...state.log, notBefore: 0 } });
+  const lists = { ...state.view.lists, log: { ...state.view.lists.log, id: null, index: 0, top: 0, marks: [] } };
+  return pollLog(withView({ ...state, log: { ...unreadLog, node } }, { lists }));
+}
+
+export function pollLog(state: State): Step<State> {
+  const { log, now } = state;
+  if (placeOf(state).screen !== 'log' || !mayAsk(state) || !isDue(log, now)) return [state, []];
+  const { node, after } = log;
+  const status = state.nodes.get(node)?.status;
+  if (status !== undefined && status.protocol.max < sinceOf('log.tail')) {
+    const message = `${node} runs version ${status.version}, which does not send its log`;
+    return [{ ...state, log: failed(log, now, { code: 'unknown-verb', message, remedy: 'Upgrade it.' }) }, []];
+  }
+  return [{ ...state, log: { ...log, pending: 1 } }, [pollRequest({ verb: 'log.tail', node, params: { after } })]];
+}
+
+export function takeLog(state: State, { request, outcome }: Extract<Answer, { verb: 'log.tail' }>): State {
+  const { log, now } = state;
+  if (request.node !== log.node) return state;
+  if (!outcome.ok) return { ...state, log: failed(log, now, outcome.error, pauseAfter(outcome.error)) };
+  return { ...state, log: answered(withLines({ ...log, level: outcome.value.level }, outcome.value), now, logPollMs) };
+}
+
+function withLines(log: LogData, { run, lines }: ApiResult<'log.tail'>): LogData {
+  const known = log.after?.run === run ? log.after.sequence : 0;
+  const added = lines.filter(({ sequence }) => sequence > known);
+  const [first, last] = [added[0], added.at(-1)];
+  if (first === undefined || last === undefined) return log;
+  const missed = first.sequence - known - 1;
+  const breaks = [
+    ...(log.after !== undefined && log.after.run !== run ? [`${log.node} has restarted`] : []),
+    ...(missed > 0 ? [`${plural(missed, 'line')} not kept in memory`] : []),
+  ];
+  const rows: readonly LogRow[] = [
+    ...breaks.map((text) => ({ id: `${run}-${known} ${text}`, at: first.at, level: '', text: `(${text})` })),
+    ...added.map(({ sequence, ...line }) => ({ id: `${run}-${sequence}`, ...line })),
+  ];
+  return { ...log, after: { run, sequence: last.sequence }, rows: newestWithin([...rows.toReversed(), ...log.rows]) };
+}
+
+function newestWithin(rows: readonly LogRow[]): readonly LogRow[] {
+  let bytes = 0;
+  return rows.filter(({ id, text }) => {
+    bytes += id.length + Buffer.byteLength(text);
+    return bytes <= logBytesMax;
+  });
+}
+
+export const logColumns: readonly Column<LogRow>[] = [
+  {
+    key: 'at',
+    title: 'Time',
+    width: 14,
+    cell: ({ at }) => ({ text: formatTime(at).slice(5), tone: 'dim' }),
+    by: ({ at }) => at,
+  },
+  { key: 'level', title: 'Level', width: 7, cell: levelCell, by: ({ level }) => level },
+  {
+    key: 'text',
+    title: 'Message',
+    width: 12,
+    widthMax: 400,
+    cell: ({ text, level }) => ({ text, tone: level === '' || level === 'debug' ? 'dim' : 'plain' }),
+  },
+];
+
+export function levelCell({ level }: LogRow): Cell {
+  if (level === '') return none;
+  if (level === 'error') return stateCell('bad', level);
+  return level === 'warn' ? stateCell('warn', level) : stateCell('info', level, 'dim');
+}
