@@ -74,6 +74,10 @@ export const featureGates = {
     since: 9,
     summary: 'The controllers replicate a register of all keys and tokens, and of their revocations.',
   },
+  'member-restart': {
+    since: 9,
+    summary: 'An upgrade operation can restart a member that keeps its version, as `quorate deploy renew` does.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

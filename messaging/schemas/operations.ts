@@ -66,6 +66,8 @@ export const workflowParametersSchema = z.discriminatedUnion('workflow', [
       .object({ incarnation: z.int(), version: z.string().max(64), protocolMax: z.int() })
       .nullable()
       .default(null),
+    /** The member may keep its version. The leader drops this field until the gate `member-restart` is raised. */
+    restartOnly: z.boolean().optional(),
   }),
   /** Without a target, the leader chooses the voter that has caught up furthest. */
   z.object({ workflow: z.literal('transfer'), to: nodeIdSchema.nullable().default(null) }),

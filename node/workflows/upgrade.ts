@@ -4,6 +4,7 @@
  * process. While it is under way, no other operation begins, and no feature gate is raised.
  */
 import type { WorkflowParameters } from '../../messaging/index.js';
+import type { OperationParameters } from '../../messaging/schemas/operations.js';
 import { formatCount } from '../../messaging/util/words.js';
 import { cluster, member } from './checks/index.js';
 import type { ParametersOf, Step, Verification, Work, Workflow } from './definition.js';
@@ -22,6 +23,9 @@ function before({ parameters }: Work): Extract<WorkflowParameters, { workflow: '
   return parameters.from;
 }
 
+const isRestartOnly = (parameters: OperationParameters): boolean =>
+  parameters.workflow === 'upgrade' && parameters.restartOnly === true;
+
 function heard({ actions, target }: Work) {
   const found = actions.status(target);
   return found === undefined || found.ageMs > statusFreshMs ? undefined : found.status;
@@ -29,7 +33,10 @@ function heard({ actions, target }: Work) {
 
 const restart: Step = {
   name: 'restart',
-  title: (target) => `Wait until you have restarted ${target} with the new version`,
+  title: (target, parameters) =>
+    isRestartOnly(parameters)
+      ? `Wait until ${target} has restarted`
+      : `Wait until you have restarted ${target} with the new version`,
   run: async (work) => {
     const { target } = work;
     const from = before(work);
@@ -37,8 +44,10 @@ const restart: Step = {
       forMs: restartMaxMs,
       until: () => {
         const status = heard(work);
+        const hasRestarted = status !== undefined && (from === null || status.incarnation > from.incarnation);
+        if (!hasRestarted && isRestartOnly(work.parameters)) return `${target} has not restarted yet`;
         if (status === undefined) return `${target} is stopped; start it with the new version`;
-        if (from !== null && status.incarnation <= from.incarnation)
+        if (!hasRestarted)
           return `stop ${target}, install the new version, and start it with the same command; it still runs ${status.version}`;
         return status.state === 'member' || `${target} is back and reports the state ${status.state}`;
       },
@@ -71,13 +80,15 @@ const catchUp: Step = {
 
 const runsNewVersion: Verification = {
   name: 'runs-new-version',
-  title: (target) => `${target} runs a different version than before`,
+  title: (target, parameters) =>
+    isRestartOnly(parameters) ? `${target} reports its version` : `${target} runs a different version than before`,
   run: async (work) => {
     const { target } = work;
     const from = before(work);
     const status = heard(work);
     if (status === undefined) throw failed(`${target} is unreachable again`, `Read the log of ${target}.`);
     const said = `version ${status.version}, protocol up to ${status.protocol.max}`;
+    if (isRestartOnly(work.parameters)) return `it runs ${said}`;
     if (from !== null && status.version === from.version && status.protocol.max === from.protocolMax) {
       throw failed(
         `${target} still has the old version: ${said}`,
@@ -123,10 +134,14 @@ export const upgrade: Workflow<ParametersOf<'upgrade'>> = {
   summary:
     'Guides the upgrade of one member. Leadership is transferred away; then you restart the member with the new version; the operation ends when it has caught up and is healthy.',
   example: { workflow: 'upgrade', node: 'ID', from: null },
-  title: ({ node }) => `upgrade ${node}`,
-  outcome: ({ node }) => `${node} runs the new version`,
+  title: ({ node, restartOnly }) => `${restartOnly === true ? 'restart' : 'upgrade'} ${node}`,
+  outcome: ({ node, restartOnly }) => `${node} ${restartOnly === true ? 'has restarted' : 'runs the new version'}`,
   controller: ({ node }) => node,
-  settle: (given, facts) => ({ ...given, from: runningNow(facts, given.node) }),
+  settle: ({ restartOnly, ...given }, facts) => ({
+    ...given,
+    from: runningNow(facts, given.node),
+    ...(restartOnly === true && facts.gates.some(({ gate }) => gate === 'member-restart') ? { restartOnly } : {}),
+  }),
   impact: (_parameters, facts) => impactNow(facts),
   checks: [
     cluster.leaderCommittedInTerm,
