@@ -32,6 +32,8 @@ const bundleSchema = z.object({
   natsState: z.array(fileSchema(/^resolver\/\w+\.jwt$/)),
   /** The controller's key files. Empty once the controller has generated its own key, which never leaves its host. */
   keyFiles: z.array(fileSchema(plainName)),
+  /** The read-only key for root on the host. */
+  clientCreds: z.string().optional(),
 });
 export type Bundle = z.infer<typeof bundleSchema>;
 
@@ -54,7 +56,8 @@ export function decodeBundle(text: string, name: string): Bundle {
   });
 }
 
-function jsonIn(text: string): unknown {
+/** Returns undefined if the text is not JSON. */
+export function jsonIn(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

@@ -17,6 +17,8 @@ export interface Change {
   readonly title: string;
   /** True if the change affects one file or folder. */
   readonly isOfPath?: boolean;
+  /** The unit that the change stops or restarts, if it is running. */
+  readonly stops?: string;
   apply(): void;
 }
 
@@ -95,7 +97,7 @@ export function fileChanges(file: HostFile): readonly Change[] {
   return [onFiles(file, `${text === present ? 'protect' : 'write'} ${described(file)}`, write)];
 }
 
-function onFiles({ path }: Ownership, title: string, work: () => void): Change {
+export function onFiles({ path }: Pick<Ownership, 'path'>, title: string, work: () => void): Change {
   const apply = (): void => {
     try {
       work();
@@ -113,12 +115,13 @@ function unitChanges({ unit, files }: Service, isChanged: boolean): readonly Cha
   const { isActive, isEnabled, startedAt } = unitState(unit);
   // A file that changed after the service started also requires a restart. An interrupted installation or the operator
   // may have changed it. Files owned by the service are ignored, because the service rewrites them itself.
-  const isNewer = ({ path, owner }: HostFile): boolean =>
-    owner === undefined && (statOf(path, 'file')?.mtimeMs ?? 0) > startedAt;
+  const isNewer = ({ path, owner, isLive }: HostFile): boolean =>
+    owner === undefined && isLive !== true && (statOf(path, 'file')?.mtimeMs ?? 0) > startedAt;
   const enable = { key: `enable:${unit}`, title: `enable ${unit}`, apply: () => run('systemctl', 'enable', unit) };
   const start = {
     key: `start:${unit}`,
     title: `${isActive ? 'restart' : 'start'} ${unit}`,
+    stops: unit,
     apply(): void {
       run('systemctl', 'daemon-reload');
       // systemd refuses to start a unit that has failed too often until its failed state is reset.

@@ -29,7 +29,8 @@ export function systemFindings(): readonly Finding[] {
         'See "Containers" and "Manual setup" in docs/guides/deployment.md; `quorate demo` runs a cluster on any machine.',
       ),
     ];
-  if (process.getuid?.() !== 0) return [fail('root', 'only root can install a service', 'Run it again with sudo.')];
+  if (process.getuid?.() !== 0)
+    return [fail('root', 'only root can install or remove a service', 'Run it again with sudo.')];
   return [process.execPath, program].flatMap(reachFindings);
 }
 
@@ -107,7 +108,7 @@ function canListen(port: number): Promise<boolean> {
   });
 }
 
-const recordSchema = z.object({ cluster: z.string(), account: z.string(), id: z.string(), madeAt: z.number() });
+export const recordSchema = z.object({ cluster: z.string(), account: z.string(), id: z.string(), madeAt: z.number() });
 export type Installed = z.infer<typeof recordSchema>;
 
 export function recordOf({ cluster, account, id, madeAt }: Bundle): HostFile {
@@ -132,7 +133,7 @@ export function readOccupancy(): Occupancy {
   };
 }
 
-function readRecord(): Installed | null {
+export function readRecord(): Installed | null {
   try {
     return recordSchema.parse(JSON.parse(readTextFile(at.recordFile)));
   } catch {
@@ -140,6 +141,7 @@ function readRecord(): Installed | null {
   }
 }
 
+const uninstall = 'To reuse this host, delete that controller with `quorate deploy uninstall --delete-data`.';
 const clearHost = `To reuse this host, run \`systemctl disable --now quorate-controller quorate-nats\`, and move ${[hostConfigPaths.controller, at.recordFile, at.keysFolder, at.dataFolder, at.natsStateFolder].join(' ')} away.`;
 
 /**
@@ -152,13 +154,13 @@ export function occupancyFinding(bundle: Bundle, { installed, leftover, hasKey }
     return fail(check, `${leftover} belongs to a controller that no bundle has installed`, clearHost);
   if (installed !== null && (installed.cluster !== bundle.cluster || installed.id !== bundle.id)) {
     const other = installed.account === bundle.account ? 'the cluster' : 'another deployment, named';
-    return fail(check, `this host has ${installed.id} of ${other} ${installed.cluster}`, clearHost);
+    return fail(check, `this host has ${installed.id} of ${other} ${installed.cluster}`, uninstall);
   }
   if (installed !== null && installed.account !== bundle.account && !newKeys)
     return fail(
       check,
       `this host has ${installed.id} of another deployment, named ${installed.cluster}`,
-      `To replace all keys of this cluster and keep its data, give --new-keys. ${clearHost}`,
+      `To replace all keys of this cluster and keep its data, give --new-keys. ${uninstall}`,
     );
   if (installed !== null && installed.madeAt > bundle.madeAt)
     return fail(

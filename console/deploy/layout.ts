@@ -11,6 +11,11 @@ export const natsFolder = `${configFolder}/nats`;
 export const natsLocalFile = 'local.conf';
 /** Records which bundle was installed. */
 export const recordFile = `${configFolder}/installed.json`;
+/** The connection settings and the read-only key with which root on the host looks at the cluster. */
+export const clientConfigFile = `${configFolder}/client.yaml`;
+export const clientCredsFile = `${configFolder}/client.creds`;
+/** Holds the earlier files of the host until an upgrade or a renewal has succeeded. See `deploy/ssh/host.sh`. */
+export const savedFolder = '/var/lib/quorate-deploy';
 export const dataFolder = '/var/lib/quorate';
 export const natsStateFolder = '/var/lib/quorate-nats';
 export const routerFolder = '/var/lib/quorate-router';

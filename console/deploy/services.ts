@@ -95,9 +95,22 @@ export function controllerService(bundle: Bundle): Service {
         content: (present: string | null) => laterKey(present, text),
       })),
       { path: config, mode: 0o644, content: (present) => controllerConfig(bundle, present) },
+      ...clientFiles(bundle),
       ...unit.files,
     ],
   };
+}
+
+function clientFiles({ cluster, servers, clientCreds }: Bundle): readonly HostFile[] {
+  if (clientCreds === undefined) return [];
+  const heading =
+    '# Written by `quorate deploy install`. Commands on this host use it if no other setting names a server.\n';
+  const settings = { cluster, nats: servers, credsFile: at.clientCredsFile, 'tls.caFile': at.authorityFile };
+  const config = withSettings(`${heading}cluster:\n`, at.clientConfigFile, settings);
+  return [
+    { path: at.clientCredsFile, mode: 0o600, content: (present) => laterKey(present, clientCreds), isLive: true },
+    { path: at.clientConfigFile, mode: 0o644, content: () => config, isLive: true },
+  ];
 }
 
 export function routerService(token: EnrolmentToken, agent: AgentInstallation | null): Service {

@@ -1,34 +1,114 @@
-/** Installs a bundle on its host through the operator's own `ssh`, which leaves no copy of the bundle there. */
+/** Runs commands on a host as root, through the operator's own `ssh`. Every wait has a time limit. */
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { closeSync, openSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
+import type { Writable } from 'node:stream';
 import { QuorateError } from '../../messaging/errors.js';
+import { shellWord } from '../../messaging/util/shell-word.js';
 import { reasonOf } from '../../messaging/util/text-file.js';
 
-export interface RemoteInstallation {
+export interface Login {
   readonly user: string;
   readonly address: string;
-  /** Path of the bundle on this machine. */
-  readonly bundle: string;
 }
 
-/** @throws QuorateError `operation-failed` */
+export interface SshOptions {
+  readonly env: NodeJS.ProcessEnv;
+  readonly signal: AbortSignal;
+  readonly timeoutMs: number;
+}
+
+export interface SshResult {
+  /** Null if ssh could not be run, or was killed. */
+  readonly code: number | null;
+  /** Null if the command succeeded. */
+  readonly failure: string | null;
+  readonly stdout: string;
+  readonly stderr: string;
+}
+
+export interface SshSession {
+  readonly input: Writable;
+  readonly ended: Promise<SshResult>;
+  stdout(): string;
+  /** Lets the session run beyond its time limit. */
+  keepOpen(): void;
+  kill(): void;
+}
+
+/** With these options, ssh gives up a host that has not answered for 20 s. */
+const sshOptions = ['-T', '-oConnectTimeout=20', '-oServerAliveInterval=5', '-oServerAliveCountMax=3'];
+/** Only the end of a longer output is kept. */
+const outputBytesMax = 64 * 1024;
+/** A proxy or a connection master may keep the output of ssh open after ssh has exited. */
+const lastOutputMs = 1_000;
+
+/** Unlike `shellWord`, this quotes line breaks in a way that every POSIX shell understands. */
+const remoteWord = (word: string): string => (/^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+
+/** Standard input carries data, so sudo cannot ask for a password. */
+const asRoot = (user: string, words: readonly string[]): string =>
+  [...(user === 'root' ? [] : ['sudo', '-n']), ...words].map(remoteWord).join(' ');
+
+/** The command line with which an operator runs `words` on the host. */
+export function sshLine({ user, address }: Login, words: readonly string[]): string {
+  return `ssh ${shellWord(`${user}@${address}`)} ${asRoot(user, words)}`;
+}
+
+export function startSsh({ user, address }: Login, words: readonly string[], options: SshOptions): SshSession {
+  const { env, signal, timeoutMs } = options;
+  const ssh = spawn('ssh', [...sshOptions, '-l', user, '--', address, asRoot(user, words)], { env, signal });
+  const output = { stdout: Buffer.alloc(0), stderr: Buffer.alloc(0) };
+  for (const name of ['stdout', 'stderr'] as const)
+    ssh[name].on('data', (chunk: Buffer) => {
+      output[name] = Buffer.concat([output[name], chunk]).subarray(-outputBytesMax);
+    });
+  // If ssh does not read its input, its exit code reports the failure.
+  ssh.stdin.on('error', () => undefined);
+  const { promise: ended, resolve } = Promise.withResolvers<SshResult>();
+  const end = (code: number | null, failure: string | null): void => {
+    clearTimeout(deadline);
+    ssh.kill('SIGKILL');
+    resolve({ code, failure, stdout: output.stdout.toString(), stderr: output.stderr.toString().trim() });
+  };
+  const exited = (code: number | null, endedBy: string | null): void =>
+    end(code, code === 0 ? null : `ssh failed with ${endedBy ?? `exit code ${code}`}`);
+  const deadline = setTimeout(() => end(null, `ssh did not finish within ${timeoutMs / 1_000} s`), timeoutMs);
+  ssh.on('error', (error) => end(null, `ssh cannot be run: ${reasonOf(error)}`));
+  ssh.on('exit', (code, endedBy) => setTimeout(exited, lastOutputMs, code, endedBy).unref());
+  ssh.on('close', exited);
+  return {
+    input: ssh.stdin,
+    ended,
+    stdout: () => output.stdout.toString(),
+    keepOpen: () => clearTimeout(deadline),
+    kill: () => end(null, 'ssh was stopped'),
+  };
+}
+
+export function runSsh(
+  login: Login,
+  words: readonly string[],
+  input: Uint8Array | string,
+  options: SshOptions,
+): Promise<SshResult> {
+  const session = startSsh(login, words, options);
+  session.input.end(input);
+  return session.ended;
+}
+
+/**
+ * Installs the bundle at a path of this machine, and leaves no copy of it on the host. Returns the host's output.
+ * @throws QuorateError `operation-failed`
+ */
 export async function installThroughSsh(
-  { user, address, bundle }: RemoteInstallation,
-  { env, signal }: { readonly env: NodeJS.ProcessEnv; readonly signal: AbortSignal },
-): Promise<void> {
-  // Standard input carries the bundle, so sudo cannot ask for a password.
-  const command = `${user === 'root' ? '' : 'sudo -n '}quorate deploy install -`;
-  const input = openSync(bundle, 'r');
-  // The host's output goes to stderr, because stdout is for the result of this command.
-  const ssh = spawn('ssh', ['-l', user, '--', address, command], { env, signal, stdio: [input, 2, 2] });
-  closeSync(input);
-  const failure = await once(ssh, 'exit').then(
-    ([code, endedBy]) => (code === 0 ? null : `ssh failed with ${endedBy ?? `exit code ${code}`}`),
-    (error: unknown) => `ssh cannot be run: ${reasonOf(error)}`,
-  );
-  if (failure === null) return;
-  throw new QuorateError('operation-failed', `the bundle was not installed on ${address}: ${failure}`, {
-    remedy: 'Correct the cause, and run the same command again. To install the bundle yourself, leave out --ssh.',
+  host: Login & { readonly bundle: string },
+  options: SshOptions,
+): Promise<string> {
+  const words = ['quorate', 'deploy', 'install', '-'];
+  const { failure, stdout, stderr } = await runSsh(host, words, readFileSync(host.bundle), options);
+  if (failure === null) return `${stderr}\n${stdout}`.trim();
+  throw new QuorateError('operation-failed', `the bundle was not installed on ${host.address}: ${failure}`, {
+    remedy:
+      `${stderr}\nCorrect the cause, and run the same command again. To install the bundle yourself, leave out --ssh.`.trim(),
   });
 }

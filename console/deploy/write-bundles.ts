@@ -6,6 +6,7 @@ import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../admin/auth
 import { addIdentity, controllerFiles, natsHostFiles, setHosts } from '../admin/auth/operator/index.js';
 import type { AuthStore } from '../admin/auth/store.js';
 import { encodeBundle } from './bundle.js';
+import { hostOperatorCreds } from './host-operator.js';
 import { natsFolder, natsLocalFile, natsStateFolder } from './layout.js';
 import { type HostsPlan, type PlannedHost, stayingHosts, writePlan } from './plan.js';
 
@@ -63,6 +64,7 @@ export async function writeBundle(
     natsFiles: [...files],
     natsState: [...state],
     keyFiles: hasSeed ? controllerFiles(store, id).filter(({ secret }) => secret) : [],
+    clientCreds: await hostOperatorCreds(store, id, now),
   });
   store.write(file, bundle);
   return file;

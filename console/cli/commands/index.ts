@@ -39,9 +39,12 @@ import { nodeCommand } from './controller/node.js';
 import { recoverCommand } from './controller/recover.js';
 import { resetCommand } from './controller/reset.js';
 import { demoCommand } from './demo/index.js';
+import { withHostDefault } from './deploy/host-doctor.js';
 import { deployAddCommand, deployRemoveCommand } from './deploy/hosts.js';
 import { deployInstallCommand, deployRouterCommand } from './deploy/install.js';
 import { deployGroup, deployPlanCommand } from './deploy/plan.js';
+import { deployRenewCommand, deployUpgradeCommand } from './deploy/rolling.js';
+import { deployUninstallCommand } from './deploy/uninstall.js';
 import { completionCommand } from './help/completion.js';
 import { manCommand } from './help/man.js';
 import { versionCommand } from './help/version.js';
@@ -155,6 +158,9 @@ export const commands: readonly Command[] = [
   deployInstallCommand,
   deployAddCommand,
   deployRemoveCommand,
+  deployUpgradeCommand,
+  deployRenewCommand,
+  deployUninstallCommand,
   deployRouterCommand,
   contextGroup,
   contextAddCommand,
@@ -167,7 +173,7 @@ export const commands: readonly Command[] = [
   logLevelCommand,
   checkGroup,
   checkNatsCommand,
-  doctorCommand,
+  withHostDefault(doctorCommand),
   resetCommand,
   recoverCommand,
   routerCommand,

@@ -5,6 +5,7 @@ import type { Command } from '../commands/command.js';
 import { clientSettings, configSetting, connectionSettings } from './common.js';
 import { chooseContext, contextsPath, withContext } from './contexts.js';
 import { type ConfigFile, configFilePath, loadConfigFile } from './file.js';
+import { withHostClient } from './host.js';
 import { withNatsTools } from './nats-tools.js';
 import { resolveSettings, type Sources, sourceOf } from './resolve.js';
 import { type Rivals, rivalsOf, saysWhere } from './target.js';
@@ -23,7 +24,8 @@ export async function sourcesOf(
   const found = await load(configFilePath(config, env));
   const isClient = asksControllers(command);
   const file = isClient ? await inContext({ flags, env, file: found }, config !== undefined, choose) : found;
-  const sources = { flags, env, file: file ?? (await load(hostFileFor(command, { flags, env, file }))) };
+  const own = { flags, env, file: file ?? (await load(hostFileFor(command, { flags, env, file }))) };
+  const sources = isClient ? withHostClient(command, own) : own;
   if (command.settings['credsFile'] !== connectionSettings.credsFile) return sources;
   const all = await withFittingNatsTools(sources, isClient);
   return isClient ? await withNameOfCreds(all) : all;

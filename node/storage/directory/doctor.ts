@@ -326,7 +326,7 @@ function filesIn(folder: string): readonly string[] {
     .map((each) => join(folder, each.name));
 }
 
-function examineSpace({ directory }: DirectoryFacts): Finding {
+export function examineSpace({ directory }: Pick<DirectoryFacts, 'directory'>): Finding {
   const { bavail, bsize } = statfsSync(directory);
   const free = bavail * bsize;
   const held = sizeOf(join(directory, modelFileName)) + sizeOf(join(directory, raftFileName));

@@ -12,6 +12,8 @@ import { callQuorate } from '../../support/cli.js';
 import { reservePort } from '../../support/ports.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
+const nowhere = `tls://127.0.0.1:${await reservePort()}`;
+
 /** An operator's machine. Its commands contact no host. */
 function operator() {
   const home = temporaryDirectory('operator');
@@ -22,7 +24,11 @@ function operator() {
     folder,
     text,
     bundle: (id: string) => decodeBundle(text(id), id),
-    run: (line: string) => callQuorate(line.split(' '), { env }),
+    run: (line: string) =>
+      callQuorate(
+        [...line.split(' '), ...(line.startsWith('deploy add') ? ['--nats', nowhere, '--timeout', '100ms'] : [])],
+        { env },
+      ),
   };
 }
 
@@ -39,7 +45,11 @@ test.serial(
     const { hosts } = JSON.parse((await run(`${three} --json`)).stdout);
     t.is(statSync(hosts[2].bundle).mode & 0o777, 0o600);
     t.deepEqual(bundle('ctrl3').servers, ['tls://10.0.0.3:4222', 'tls://10.0.0.1:4222', 'tls://b.example.com:4222']);
-    t.is(text('ctrl3').match(/(\\n|")S[UAO][A-Z2-7]{56}/g)?.length, 2, 'its own key, and the one that signs routers');
+    t.is(
+      text('ctrl3').match(/(\\n|")S[UAO][A-Z2-7]{56}/g)?.length,
+      3,
+      'its own key, a read-only one, and the one that signs routers',
+    );
     t.regex((await run('context list')).stdout, /\*\tproduction\tproduction\t.*operator-admin\.creds/);
 
     const before = bundle('ctrl1');
@@ -113,6 +123,9 @@ test.serial('an added host gets an id that was never used, and the same id when 
   t.regex((await run('deploy add 10.0.0.4 --no-wait')).stderr, /holds no plan/);
   await run(three);
   const add = (words: string) => run(`deploy add ${words} --no-wait --json`);
+  const offline = await run('deploy add 10.0.0.8 --dry-run');
+  t.is(offline.code, 0);
+  t.regex(offline.stderr, /the cluster was not checked/i);
   t.is(JSON.parse((await add('10.0.0.8 --dry-run')).stdout).id, 'ctrl4');
   t.is(JSON.parse((await add('10.0.0.4')).stdout).id, 'ctrl4');
   t.is(JSON.parse((await add('10.0.0.4')).stdout).id, 'ctrl4');
@@ -206,13 +219,13 @@ test('ssh gets the bundle on its standard input, and its failure is reported', a
   const install = (user: string) =>
     installThroughSsh(
       { user, address: 'host.invalid', bundle },
-      { env: { PATH: folder, SEEN: seen }, signal: new AbortController().signal },
+      { env: { PATH: folder, SEEN: seen }, signal: new AbortController().signal, timeoutMs: 60_000 },
     );
   await t.throwsAsync(install('root'), { message: /ssh cannot be run: it does not exist/ });
-  const mock = '#!/bin/sh\nread -r input; echo "$input $*" >"$SEEN"; test "$2" = root\n';
+  const mock = '#!/bin/sh\nread -r input; echo "$input $*" >"$SEEN"; case "$*" in *sudo*) exit 1; esac\n';
   writeFileSync(path.join(folder, 'ssh'), mock, { mode: 0o755 });
   await install('root');
-  t.is(readFileSync(seen, 'utf8'), 'keys -l root -- host.invalid quorate deploy install -\n');
+  t.regex(readFileSync(seen, 'utf8'), /^keys .*ServerAlive.* -l root -- host\.invalid quorate deploy install -\n$/);
   await t.throwsAsync(install('ubuntu'), { message: /not installed on host\.invalid: ssh failed with exit code 1/ });
   t.regex(readFileSync(seen, 'utf8'), /host\.invalid sudo -n quorate/);
 });

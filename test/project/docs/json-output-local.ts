@@ -165,6 +165,17 @@ export const deployAddSchema = z.object({
   address: z.string(),
   bundle: z.string(),
   joined: z.boolean(),
+  /** Results of the checks that ran before the key was issued. */
+  findings: z.array(findingSchema),
+});
+
+export const deployUpgradeSchema = z.object({
+  /** The version of the package. Null for a renewal. */
+  version: z.string().nullable(),
+  dryRun: z.boolean(),
+  findings: z.array(findingSchema),
+  /** The hosts that needed the change, in the planned order. `from` is the earlier version, or null if the controller was down. */
+  hosts: z.array(z.object({ id: z.string(), address: z.string(), from: z.string().nullable() })),
 });
 
 export const deployRemoveSchema = z.object({ id: z.string(), address: z.string(), removed: z.boolean() });

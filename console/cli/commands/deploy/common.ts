@@ -1,17 +1,66 @@
-/**
- * Helpers for the `quorate deploy` commands that run on the operator's machine: they maintain the context, and format
- * the commands to print.
- */
+/** Settings and helpers of the `quorate deploy` commands: their checks, the context, and the commands to print. */
 import { existsSync } from 'node:fs';
 import { basename, relative } from 'node:path';
+import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { isLoopback } from '../../../../messaging/nats/security.js';
+import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { shellOperands, shellOption, shellWord } from '../../../../messaging/util/shell-word.js';
+import { authorityWarning } from '../../../admin/auth/authority.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { isUnicast } from '../../../admin/auth/host.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
+import { setting } from '../../config/common.js';
 import { type Context, contextsPath, readContexts, storeContext } from '../../config/contexts.js';
-import { type CommandContext, usageError } from '../command.js';
+import { durationMs, onOff, text } from '../../config/setting.js';
+import { checkLines } from '../../output/operation-lines.js';
+import type { Output } from '../../output/output.js';
+import { type CommandContext, inTarget, usageError } from '../command.js';
+import { refusal } from '../operations/operation-flow.js';
+
+export const sshUserSchema = text(z.string().regex(/^\w[\w.-]*$/, 'is not the name of a user, such as root'));
+
+export const hostTimeoutSetting = setting({
+  flag: 'host-timeout',
+  placeholder: 'TIME',
+  group: 'Options',
+  describe: 'With --ssh: how long each step on a host may take',
+  defaultText: '5m',
+  schema: durationMs(1_000, 3_600_000).default(300_000),
+});
+
+export const acceptDowntimeSetting = setting({
+  flag: 'accept-downtime',
+  group: 'Options',
+  describe: 'Stop the services of this host even if the cluster then loses its quorum',
+  schema: onOff,
+});
+
+/** Shows the findings. @throws QuorateError `check-failed` with the first one that has failed. */
+export function requireChecks(out: Output, findings: readonly Finding[], verbose: boolean): void {
+  const failed = findings.find(({ outcome }) => outcome === 'fail');
+  const others = findings.filter((each) => each !== failed);
+  for (const line of checkLines(out, others, verbose)) out.note(line);
+  if (failed !== undefined) throw refusal({ findings });
+}
+
+export function refuseOtherCluster(
+  context: CommandContext,
+  given: { readonly cluster: string },
+  store: AuthStore,
+): void {
+  const { cluster } = store.read();
+  if (given.cluster !== cluster)
+    throw usageError(
+      `${store.directory} holds the cluster ${cluster}, but the command would run${inTarget(context)}`,
+      `Give ${shellOption('context', cluster)}.`,
+    );
+}
+
+export function warnOfAuthority(out: Output, store: AuthStore): void {
+  const warning = authorityWarning(store, Date.now());
+  if (warning !== null) out.warn(warning);
+}
 
 export const admin = { role: 'operator', name: 'admin', access: 'admin' } as const;
 

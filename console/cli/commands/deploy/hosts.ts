@@ -1,12 +1,11 @@
 /** `quorate deploy add` and `quorate deploy remove`: change the hosts of a planned cluster. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import * as z from 'zod';
-import { QuorateError } from '../../../../messaging/errors.js';
+import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import type { WorkflowParameters } from '../../../../messaging/schemas/operations.js';
 import { refuseUnwritable } from '../../../../messaging/util/new-folder.js';
-import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
+import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { accessTo, flagsOf, isDetour } from '../../../admin/auth/access.js';
 import { serversOf } from '../../../admin/auth/deployment.js';
 import { isConfirmed, testedSentence } from '../../../admin/auth/effect.js';
@@ -14,6 +13,7 @@ import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { hostSchema } from '../../../admin/auth/host.js';
 import { openKeys, revokeKeys } from '../../../admin/auth/keys.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
+import { hasHostOperator, hostOperatorOf } from '../../../deploy/host-operator.js';
 import { type PlannedHost, plannedHost, readHostsPlan, withHost, withoutHost } from '../../../deploy/plan.js';
 import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
 import { onOff, type SettingValues, text } from '../../config/setting.js';
@@ -22,11 +22,21 @@ import { Output } from '../../output/output.js';
 import { acceptUntestedSetting, adviceLines, done, folderSetting, openStore, remainingAccess } from '../auth/common.js';
 import { defineFolderCommand } from '../auth/folder-command.js';
 import { planRevocation, takeKey } from '../auth/key-workflow.js';
-import { always, argument, type CommandContext, type ExitCode, inTarget, usageError } from '../command.js';
+import { always, argument, type CommandContext, type ExitCode, usageError } from '../command.js';
 import { inScriptOf, refuseUnconfirmed, understoodSettings } from '../operations/confirm-flags.js';
 import { operationSettings, runOperation } from '../operations/operation-flow.js';
 import { type Session, withSession } from '../session.js';
-import { installLines, keepContext, refuseUnreachable } from './common.js';
+import { clusterFindings, workflowOf } from './add-checks.js';
+import {
+  hostTimeoutSetting,
+  installLines,
+  keepContext,
+  refuseOtherCluster,
+  refuseUnreachable,
+  requireChecks,
+  sshUserSchema,
+  warnOfAuthority,
+} from './common.js';
 
 const shared = {
   directory: folderSetting,
@@ -46,7 +56,7 @@ export const deployAddCommand = defineFolderCommand({
   path: ['deploy', 'add'],
   summary: 'Add a host to a planned cluster, or replace one',
   description:
-    'Writes the bundle of the new host, and installs it there with --ssh, or waits while you do. Then it joins the new controller, with the checks and the confirmation of `quorate members join`. With --replaces it runs `quorate members replace` instead, and revokes the key of the old controller, which may be dead. Nothing changes on the other hosts. If it is interrupted, run it again.',
+    'Checks the cluster, writes the bundle of the new host, and installs it there with --ssh, or waits while you do. Then it joins the new controller, with the checks and the confirmation of `quorate members join`. With --replaces it runs `quorate members replace` instead, and revokes the key of the old controller, which may be dead. Nothing changes on the other hosts. If it is interrupted, run it again.',
   changes: always,
   args: {
     address: argument({
@@ -79,8 +89,9 @@ export const deployAddCommand = defineFolderCommand({
       group: 'Options',
       describe: 'Install the bundle through ssh, as root or as a user who may use sudo without a password',
       defaultText: 'you install it',
-      schema: text(z.string().regex(/^\w[\w.-]*$/, 'is not the name of a user, such as root')).optional(),
+      schema: sshUserSchema.optional(),
     }),
+    hostTimeoutMs: hostTimeoutSetting,
     noWait: setting({
       flag: 'no-wait',
       group: 'Options',
@@ -103,6 +114,9 @@ export const deployAddCommand = defineFolderCommand({
       throw usageError('--ssh and --no-wait contradict each other', 'Give one of them.');
     const waits = !given.noWait && !given.dryRun;
     if (waits) await refuseBeforeWaiting(context, given, store, host);
+    const findings = await clusterFindings(context, given, store, host);
+    requireChecks(out, findings, given.verbose);
+    warnOfAuthority(out, store);
     const { adoptPlan, bundleFileOf, writeBundle } = await bundles();
     const bundle = bundleFileOf(store, host.id);
     // Merge with the register twice: the bundle needs all revocations, and its keys are recorded before it is installed.
@@ -122,16 +136,10 @@ export const deployAddCommand = defineFolderCommand({
     if (!out.json) out.print(given.sshUser === undefined ? byHand.join('\n') : head);
     const code = waits ? await join(context, given, store, host) : 0;
     if (given.noWait) out.note('Then run this command again without --no-wait, to make it a member.');
-    if (out.json) out.printJson({ id: host.id, address: host.address, bundle, joined: waits && code === 0 });
+    if (out.json) out.printJson({ id: host.id, address: host.address, bundle, joined: waits && code === 0, findings });
     return code;
   },
 });
-
-function workflowOf({ id, replaces }: PlannedHost): WorkflowParameters {
-  return replaces === undefined
-    ? { workflow: 'join', node: id, role: 'voter' }
-    : { workflow: 'replace', node: replaces, with: id, role: 'voter' };
-}
 
 /** Runs early the checks that would otherwise fail only after the operator has installed the host. */
 async function refuseBeforeWaiting(context: CommandContext, given: Given, store: AuthStore, host: PlannedHost) {
@@ -149,15 +157,6 @@ async function refuseBeforeWaiting(context: CommandContext, given: Given, store:
     });
 }
 
-function refuseOtherCluster(context: CommandContext, given: Given, store: AuthStore): void {
-  const { cluster } = store.read();
-  if (given.cluster !== cluster)
-    throw usageError(
-      `${store.directory} holds the cluster ${cluster}, but the command would run${inTarget(context)}`,
-      `Give ${shellOption('context', cluster)}.`,
-    );
-}
-
 function memberIds(context: CommandContext, given: Given): Promise<readonly string[]> {
   return withSession(context, given, async ({ client }) =>
     (await client.request('members.list', {})).members.map(({ id }) => id),
@@ -166,7 +165,7 @@ function memberIds(context: CommandContext, given: Given): Promise<readonly stri
 
 async function join(
   context: CommandContext,
-  given: Given & { readonly sshUser: string | undefined },
+  given: Given & { readonly sshUser: string | undefined; readonly hostTimeoutMs: number },
   store: AuthStore,
   host: PlannedHost,
 ): Promise<ExitCode> {
@@ -174,7 +173,9 @@ async function join(
     if (given.sshUser !== undefined) {
       const { installThroughSsh } = await import('../../../deploy/ssh.js');
       const bundle = (await bundles()).bundleFileOf(store, host.id);
-      await installThroughSsh({ user: given.sshUser, address: host.address, bundle }, context);
+      const options = { ...context, timeoutMs: given.hostTimeoutMs };
+      const installing = installThroughSsh({ user: given.sshUser, address: host.address, bundle }, options);
+      context.out.note(await context.out.during(`Installing ${host.id} on ${host.address}`, installing));
     }
     await withSession(context, given, (session) =>
       context.out.during(
@@ -182,7 +183,9 @@ async function join(
         untilHeard(session, host.id, context.signal),
       ),
     );
-    const code = await runWorkflow(context, given, workflowOf(host));
+    const code = await runWorkflow(context, given, workflowOf(host)).catch((error: unknown) => {
+      throw notJoined(toQuorateError(error), store, host);
+    });
     if (code !== 0) return code;
   }
   if (host.replaces === undefined) {
@@ -194,6 +197,17 @@ async function join(
       remedy: `Run \`quorate deploy remove ${shellOperands(host.replaces, folderFlags(store).dir)}\`.`,
     });
   return retire(context, given, store, host.replaces);
+}
+
+/** A workflow that refuses to start has changed nothing, but this command has by then issued a key and installed a host. */
+function notJoined(error: QuorateError, store: AuthStore, { id, address }: PlannedHost): QuorateError {
+  if (error.code !== 'check-failed' && error.code !== 'not-confirmed') return error;
+  const cause = error.message.replace('; nothing was changed', '');
+  return QuorateError.fromWire({
+    ...error.toWire(),
+    message: `${cause}; ${id} has a key and runs on ${address}, but has not joined`,
+    remedy: `${error.remedy} To continue, run the same command again. To abandon the host: \`quorate deploy remove ${shellOperands(id, folderFlags(store).dir)}\`.`,
+  });
 }
 
 async function untilHeard({ client }: Session, id: string, signal: AbortSignal): Promise<void> {
@@ -244,6 +258,11 @@ async function retire(context: CommandContext, given: Given, store: AuthStore, i
     await adoptHosts(store, withoutHost(readHostsPlan(store), id), Date.now());
     return revokeKeys({ ...guarded, ...accessTo(store, detour) }, { role: 'controller', name: id }, Date.now());
   });
+  if (hasHostOperator(store.read(), id)) {
+    const who = hostOperatorOf(id);
+    const tested = await revokeKeys({ ...access, ...accessTo(store, detour) }, who, Date.now());
+    if (!isConfirmed(tested)) out.warn(`the read-only key ${who.name} may still work: ${testedSentence(tested)}`);
+  }
   // The plan changes last, so that an interrupted command still finds the host when it is repeated.
   await adoptPlan(store, withoutHost(readHostsPlan(store), id), Date.now());
   if (detour === undefined) keepContext(context, store, serversOf(store.read()));
@@ -254,8 +273,9 @@ async function retire(context: CommandContext, given: Given, store: AuthStore, i
       { remedy: adviceLines(access, revoked, revokeCommand).join(' ') },
     );
   if (!out.json) out.print(done(out, `The key of ${id} is revoked (${testedSentence(revoked)})`));
+  out.note(`If the host of ${id} still runs, remove its services there: quorate deploy uninstall`);
   out.note(
-    `If the host of ${id} still runs, stop its services there: systemctl disable --now quorate-controller quorate-nats`,
+    `To take its NATS server out of the settings of the other hosts: quorate deploy renew --ssh USER${folderFlags(store).dir}`,
   );
   out.note(remainingAccess);
   return 0;

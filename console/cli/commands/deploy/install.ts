@@ -18,6 +18,7 @@ import { nameOfGiven, readGiven } from '../given-file.js';
 import { verboseSetting } from '../operations/verbose.js';
 import { givenToken, tokenSettings } from '../routers/given-token.js';
 import { agentToInstall } from './agent.js';
+import { acceptDowntimeSetting } from './common.js';
 
 const shared = {
   dryRun: dryRunSetting('Run the checks, list what would change, and change nothing'),
@@ -34,22 +35,23 @@ const shared = {
 } as const;
 
 /** Loads the modules that only an installation needs, on demand. */
-async function installer() {
-  const [checks, changes, services, started, system] = await Promise.all([
+export async function installer() {
+  const [checks, changes, services, started, system, quorum] = await Promise.all([
     import('../../../deploy/host-checks.js'),
     import('../../../deploy/changes.js'),
     import('../../../deploy/services.js'),
     import('../../../deploy/started.js'),
     import('../../../deploy/system.js'),
+    import('./quorum-check.js'),
   ]);
-  return { ...checks, ...changes, ...services, ...started, ...system };
+  return { ...checks, ...changes, ...services, ...started, ...system, ...quorum };
 }
 
 export const deployInstallCommand = defineCommand({
   path: ['deploy', 'install'],
   summary: 'Install a bundle on this host: its NATS server and its controller, as services',
   description:
-    'Run it as root. It checks the host, creates the users quorate and quorate-nats, writes the keys and the configuration below /etc/quorate and two systemd units, starts them, and waits until the controller is reachable through the NATS server. Run it again with the same or a later bundle: it changes only what differs, restarts only the service concerned, and keeps the data and your own settings.',
+    'Run it as root. It checks the host, creates the users quorate and quorate-nats, writes the keys and the configuration below /etc/quorate and two systemd units, starts them, and waits until the controller is reachable through the NATS server. Run it again with the same or a later bundle: it changes only what differs, restarts only the service concerned, and keeps the data and your own settings. It refuses a restart that would cost the cluster its quorum.',
   args: {
     bundle: argument({
       placeholder: 'BUNDLE',
@@ -73,13 +75,15 @@ export const deployInstallCommand = defineCommand({
       describe: 'Install even if the address in the bundle is not on a network interface of this host',
       schema: onOff,
     }),
+    acceptsDowntime: acceptDowntimeSetting,
     ...shared,
   },
   examples: [
     { comment: 'What would it do?', line: 'quorate deploy install ctrl1.bundle --dry-run' },
     { comment: 'Install or update this host', line: 'quorate deploy install ctrl1.bundle' },
   ],
-  async run({ out, env, signal }, given) {
+  async run(context, given) {
+    const { out, env, signal } = context;
     const { bundleBytesMax, decodeBundle } = await import('../../../deploy/bundle.js');
     const text = await readGiven(given.bundle, {
       bytesMax: bundleBytesMax,
@@ -90,7 +94,7 @@ export const deployInstallCommand = defineCommand({
     const report = new Report(out, bundle.id, given);
     report.require(host.systemFindings());
     const natsProgram = host.findNatsProgram(env);
-    report.check([
+    report.require([
       ...host.natsProgramFindings(natsProgram),
       ...(given.behindNat ? [] : [await host.addressFinding(bundle)]),
       host.occupancyFinding(bundle, host.readOccupancy(), given.newKeys),
@@ -99,7 +103,11 @@ export const deployInstallCommand = defineCommand({
     const nats = host.natsService(bundle, natsProgram ?? '');
     // Write the installation record first, so that a rerun recognises an interrupted installation as its own.
     const first = { ...nats, files: [host.recordOf(bundle), ...nats.files] };
-    report.apply(host.changesFor([first, host.controllerService(bundle)]));
+    const changes = host.changesFor([first, host.controllerService(bundle)]);
+    // Replacing all keys cannot avoid an interruption, because hosts with different keys do not reach each other.
+    const replacesKeys = given.newKeys && host.readRecord()?.account !== bundle.account;
+    report.check(await host.quorumFindings(context, bundle.id, changes, given.acceptsDowntime || replacesKeys));
+    report.apply(changes);
     const patience = { timeoutMs: given.timeoutMs, signal };
     await report.end(() => out.during(`Waiting for ${bundle.id}`, host.awaitController(bundle, patience)));
     if (!given.dryRun && given.bundle !== '-') out.note(`${given.bundle} holds private keys: delete it now.`);
@@ -175,7 +183,7 @@ function otherRouterFindings(token: { readonly cluster: string; readonly router:
 const pathsShownMax = 8;
 
 /** Shows the checks and changes of an installation as they happen, or as one JSON document at the end. */
-class Report {
+export class Report {
   readonly #out: Output;
   readonly #id: string;
   readonly #dryRun: boolean;

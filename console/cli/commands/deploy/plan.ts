@@ -29,7 +29,15 @@ import { integer, list, onOff, type SettingValues, text } from '../../config/set
 import { done, folderSetting, openStore } from '../auth/common.js';
 import { defineFolderCommand } from '../auth/folder-command.js';
 import { type CommandContext, defineGroup, usageError } from '../command.js';
-import { admin, installLines, keepContext, refuseForeignContext, refuseUnreachable, shortPath } from './common.js';
+import {
+  admin,
+  installLines,
+  keepContext,
+  refuseForeignContext,
+  refuseUnreachable,
+  shortPath,
+  warnOfAuthority,
+} from './common.js';
 
 export const deployGroup = defineGroup({
   path: ['deploy'],
@@ -149,6 +157,7 @@ export const deployPlanCommand = defineFolderCommand({
     const flag = given.dryRun ? '' : keepContext(context, store, made.servers);
     report(context, { ...made, cluster, store, status: `quorate status${flag}` }, given.dryRun);
     for (const warning of warningsOf(stored, plan)) out.warn(warning);
+    if (store.exists()) warnOfAuthority(out, store);
   },
 });
 

@@ -6,7 +6,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
-import type { OperationPlan, OperationView, WorkflowParameters } from '../../../../messaging/schemas/operations.js';
+import type { Finding, OperationView, WorkflowParameters } from '../../../../messaging/schemas/operations.js';
 import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { plural } from '../../../presentation/format.js';
@@ -241,7 +241,7 @@ async function afterwards(
   }
 }
 
-export function refusal(plan: OperationPlan): QuorateError {
+export function refusal(plan: { readonly findings: readonly Finding[] }): QuorateError {
   const failed = plan.findings.filter((finding) => finding.outcome === 'fail');
   const [first] = failed;
   const more = failed.length > 1 ? ` (and ${plural(failed.length - 1, 'more check')})` : '';

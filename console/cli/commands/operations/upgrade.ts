@@ -17,7 +17,7 @@ export const upgradeCommand = defineCommand({
   path: ['upgrade'],
   summary: 'Run a guided rolling upgrade, one member at a time',
   description:
-    'For each member: leadership is handed over if necessary; then you stop the member, install the new version and start it with the same command; the operation waits until it has caught up and is healthy. This command never stops a process itself. Without an ID, it covers all members that do not run the version of this program, the leader last, and warns if that means a downgrade. You can interrupt it and run it again.',
+    'For each member: leadership is handed over if necessary; then you stop the member, install the new version and start it with the same command; the operation waits until it has caught up and is healthy. This command never stops a process itself. Without an ID, it covers all members that do not run the version of this program, the leader last, and warns if that means a downgrade. You can interrupt it and run it again. For the hosts of `quorate deploy`, `quorate deploy upgrade` does all of this for you.',
   changes: always,
   args: {
     node: argument({
@@ -66,10 +66,10 @@ export const upgradeCommand = defineCommand({
   },
 });
 
-/** Whether a version is a later release than this program. Suffixes such as `-rc.1` are ignored. */
-function isNewer(version: string): boolean {
+/** Whether a version is a later release than another, by default that of this program. Suffixes such as `-rc.1` are ignored. */
+export function isNewer(version: string, than = softwareVersion): boolean {
   const release = (text: string): string => text.replace(/[-+].*/, '');
-  return byText(release(version), release(softwareVersion)) > 0;
+  return byText(release(version), release(than)) > 0;
 }
 
 /**

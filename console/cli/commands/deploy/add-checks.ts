@@ -1,0 +1,48 @@
+/** The checks that `quorate deploy add` runs before it issues a key or touches the new host. */
+import { toQuorateError } from '../../../../messaging/errors.js';
+import { fail, warn } from '../../../../messaging/finding.js';
+import type { Finding, WorkflowParameters } from '../../../../messaging/schemas/operations.js';
+import type { AuthStore } from '../../../admin/auth/store.js';
+import { type PlannedHost, readHostsPlan } from '../../../deploy/plan.js';
+import { staleFolderRemedy } from '../../../deploy/rolling-checks.js';
+import type { CommandContext } from '../command.js';
+import { type ClientSettings, withSession } from '../session.js';
+import { refuseOtherCluster } from './common.js';
+
+export function workflowOf({ id, replaces }: PlannedHost): WorkflowParameters {
+  return replaces === undefined
+    ? { workflow: 'join', node: id, role: 'voter' }
+    : { workflow: 'replace', node: replaces, with: id, role: 'voter' };
+}
+
+/** These checks need the new controller, so only the workflow can run them. `quorum-after` counts its vote. */
+const needsCandidate = ({ check }: Finding): boolean => check.startsWith('candidate-') || check === 'quorum-after';
+
+/** Asks the cluster. --dry-run and --no-wait also work without one, and then warn that nothing was checked. */
+export async function clusterFindings(
+  context: CommandContext,
+  given: ClientSettings & { readonly dryRun: boolean; readonly noWait: boolean },
+  store: AuthStore,
+  host: PlannedHost,
+): Promise<readonly Finding[]> {
+  const isPlanned = readHostsPlan(store).hosts.some(({ id }) => id === host.id);
+  try {
+    refuseOtherCluster(context, given, store);
+    return await withSession(context, given, async ({ client }) => {
+      const { members, removed } = await client.request('members.list', {});
+      const isMember = members.some(({ id }) => id === host.id);
+      if (!isPlanned && (isMember || removed.includes(host.id))) {
+        const sentence = `${host.id} ${isMember ? 'is' : 'was'} a member of the cluster, but the plan does not know it`;
+        return [fail('plan-current', sentence, `${staleFolderRemedy} Otherwise, choose another id with --id.`)];
+      }
+      if (isMember) return [];
+      const { findings } = await client.request('operation.plan', workflowOf(host), { signal: context.signal });
+      return findings.filter((finding) => !needsCandidate(finding));
+    });
+  } catch (error) {
+    const { code, message } = toQuorateError(error);
+    const mayBeOffline = given.noWait || (given.dryRun && code !== 'no-leader');
+    if (!mayBeOffline) throw error;
+    return [warn('cluster', `the cluster was not checked: ${message}`, 'The checks run before the host joins.')];
+  }
+}

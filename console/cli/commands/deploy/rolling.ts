@@ -1,0 +1,78 @@
+/** `quorate deploy upgrade` and `quorate deploy renew`: change all hosts through ssh, one at a time. */
+import { nodeIdSchema } from '../../../../messaging/identifiers.js';
+import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
+import { path, text } from '../../config/setting.js';
+import { folderSetting } from '../auth/common.js';
+import { defineFolderCommand } from '../auth/folder-command.js';
+import { always, argument } from '../command.js';
+import { verboseSetting } from '../operations/verbose.js';
+import { hostTimeoutSetting, sshUserSchema } from './common.js';
+
+const settings = {
+  sshUser: setting({
+    flag: 'ssh',
+    placeholder: 'USER',
+    group: 'Options',
+    required: true,
+    describe: 'Log in to the hosts as this user: root, or a user who may use sudo without a password',
+    schema: sshUserSchema,
+  }),
+  only: setting({
+    flag: 'node',
+    placeholder: 'ID',
+    group: 'Options',
+    completes: 'member',
+    describe: 'Change only the host of this controller, even if the controller is down',
+    defaultText: 'all hosts',
+    schema: text(nodeIdSchema).optional(),
+  }),
+  hostTimeoutMs: hostTimeoutSetting,
+  directory: folderSetting,
+  dryRun: dryRunSetting('Run the checks, show the order of the hosts, and change nothing'),
+  yes: yesSetting,
+  verbose: verboseSetting(),
+  ...clientSettings,
+} as const;
+
+const procedure =
+  'It checks the cluster and all hosts first, and asks once. It then restarts one host at a time, the leader last, and verifies the health of the cluster after each. It stops at the first host that does not return, and says how to go back. If it is interrupted, run it again: it skips the hosts that are done.';
+
+export const deployUpgradeCommand = defineFolderCommand({
+  path: ['deploy', 'upgrade'],
+  summary: 'Upgrade all hosts to a package, one at a time, through ssh',
+  description: `Installs the package with npm on each host, together with a new bundle. ${procedure}`,
+  changes: always,
+  args: {
+    file: argument({
+      placeholder: 'PACKAGE',
+      required: true,
+      completes: 'file',
+      describe: 'The file quorate-VERSION.tgz, on this machine',
+      schema: path,
+    }),
+  },
+  settings,
+  examples: [
+    { comment: 'Run the checks', line: 'quorate deploy upgrade quorate-0.4.0.tgz --ssh root --dry-run' },
+    { comment: 'Upgrade all hosts', line: 'quorate deploy upgrade quorate-0.4.0.tgz --ssh root' },
+  ],
+  async run(context, given) {
+    const { readPackageFile } = await import('../../../deploy/package-file.js');
+    await (await import('./rolling-run.js')).changeHosts(context, given, readPackageFile(given.file));
+  },
+});
+
+export const deployRenewCommand = defineFolderCommand({
+  path: ['deploy', 'renew'],
+  summary: 'Install new bundles on all hosts, one at a time, through ssh',
+  description: `Each bundle has a new certificate and the current list of hosts. The certificate authority is renewed too, if it would expire before these certificates. ${procedure}`,
+  changes: always,
+  settings,
+  examples: [
+    { comment: 'Run the checks', line: 'quorate deploy renew --ssh root --dry-run' },
+    { comment: 'Before the certificates expire', line: 'quorate deploy renew --ssh root' },
+  ],
+  async run(context, given) {
+    await (await import('./rolling-run.js')).changeHosts(context, given, null);
+  },
+});

@@ -1,0 +1,129 @@
+/**
+ * A host during an upgrade or a renewal, on which the steps of `deploy/ssh/host.sh` are run. One ssh session stays open
+ * and locks the host. The lock excludes commands from any machine and folder, and ends when this process does.
+ */
+import { join } from 'node:path';
+import * as z from 'zod';
+import { QuorateError } from '../../messaging/errors.js';
+import { pollUntil } from '../../messaging/util/poll.js';
+import { readTextFile } from '../../messaging/util/text-file.js';
+import { packageRoot } from '../place.js';
+import { jsonIn } from './bundle.js';
+import { recordSchema } from './host-checks.js';
+import { savedFolder } from './layout.js';
+import type { PackageFile } from './package-file.js';
+import type { PlannedHost } from './plan.js';
+import { type Login, runSsh, type SshOptions, type SshResult, type SshSession, sshLine, startSsh } from './ssh.js';
+
+const factsSchema = z.object({
+  installed: recordSchema,
+  authority: z.string().nullable(),
+  /** The folder of the package that the controller's unit runs, and the version in it. */
+  folder: z.string(),
+  version: z.string().nullable(),
+  hasNpm: z.boolean(),
+  isNatsActive: z.boolean(),
+  /** True if an earlier command has changed the host, and has not seen it return. */
+  isUnfinished: z.boolean(),
+});
+export type HostFacts = z.infer<typeof factsSchema>;
+
+const stagedSchema = z.object({ protocol: z.object({ min: z.int(), max: z.int() }) });
+
+/** The host releases its lock after 60 s without a heartbeat. */
+const heartbeatMs = 5_000;
+const refusedExitCode = 3;
+
+/** Finds the script's answer among the other output that a login may cause. */
+function answerIn<T>(stdout: string, schema: z.ZodType<T>): T | undefined {
+  return schema.safeParse(jsonIn(/^quorate-host (.*)\n/m.exec(stdout)?.[1] ?? '')).data;
+}
+
+function stepWords(step: string, { timeoutMs }: SshOptions, args: readonly string[]): readonly string[] {
+  const script = readTextFile(join(packageRoot, 'deploy', 'ssh', 'host.sh'));
+  return ['sh', '-c', script, 'quorate-deploy', step, String(Math.ceil(timeoutMs / 1_000)), ...args];
+}
+
+export class RemoteHost {
+  readonly planned: PlannedHost;
+  readonly facts: HostFacts;
+  /** Whether the host may differ from its last state that worked. */
+  mayBeChanged: boolean;
+  readonly #login: Login;
+  readonly #options: SshOptions;
+  readonly #session: SshSession;
+  #isLocked = true;
+
+  private constructor(host: PlannedHost & Login, facts: HostFacts, session: SshSession, options: SshOptions) {
+    this.planned = host;
+    this.facts = facts;
+    this.mayBeChanged = facts.isUnfinished;
+    this.#login = host;
+    this.#options = options;
+    this.#session = session;
+    session.keepOpen();
+    const heartbeat = setInterval(() => session.input.write('.'), heartbeatMs);
+    void session.ended.then(() => {
+      clearInterval(heartbeat);
+      this.#isLocked = false;
+    });
+  }
+
+  /** `holder` names this command to others. @throws QuorateError `check-failed` */
+  static async lock(host: PlannedHost & Login, holder: string, options: SshOptions): Promise<RemoteHost> {
+    const session = startSsh(host, stepWords('hold', options, [holder]), options);
+    const answered = () => session.input.destroyed || answerIn(session.stdout(), factsSchema);
+    const facts = await pollUntil(answered, { timeoutMs: options.timeoutMs, everyMs: 20 });
+    if (typeof facts === 'object') return new RemoteHost(host, facts, session, options);
+    const { code, failure, stderr } = await session.ended;
+    const isRefused = code === refusedExitCode;
+    const cause = isRefused ? stderr.split('\n').at(-1) : (failure ?? 'ssh did not run the command');
+    throw new QuorateError('check-failed', `${host.id} on ${host.address}: ${cause}; nothing was changed`, {
+      remedy: isRefused
+        ? 'Run the same command again when the host is installed, and no other command is changing it.'
+        : `${stderr}\nMake \`${sshLine(host, ['true'])}\` work without a password. If the host is lost, replace it first: \`quorate deploy add ADDRESS --replaces ${host.id}\`.`.trim(),
+    });
+  }
+
+  get id(): string {
+    return this.planned.id;
+  }
+
+  get goBackLine(): string {
+    return sshLine(this.#login, ['sh', `${savedFolder}/go-back`]);
+  }
+
+  unlock(): void {
+    this.#session.kill();
+  }
+
+  /** Installs the package next to the one in use, and returns the protocol versions that it supports. */
+  async stage({ bytes, sha256 }: PackageFile): Promise<z.infer<typeof stagedSchema>['protocol']> {
+    const result = await this.#run('stage', [sha256], bytes);
+    const staged = answerIn(result.stdout, stagedSchema);
+    if (result.failure !== null || staged === undefined) throw failed('the package could not be installed', result);
+    return staged.protocol;
+  }
+
+  /** Switches to the staged package, if any, installs the bundle, and restarts the services. */
+  async install(bundle: string, staged: PackageFile | null, healthyIncarnation: number | undefined): Promise<void> {
+    const result = await this.#run('switch', [String(healthyIncarnation ?? ''), staged?.sha256 ?? ''], bundle);
+    this.mayBeChanged ||= result.code !== refusedExitCode;
+    if (result.failure !== null) throw failed('the installation did not succeed', result);
+  }
+
+  /** Deletes the files that were kept for going back. The next command deletes them if this fails. */
+  async finish(): Promise<void> {
+    if (this.#isLocked) await this.#run('finish', [], '');
+  }
+
+  async #run(step: string, args: readonly string[], input: Uint8Array | string): Promise<SshResult> {
+    if (!this.#isLocked) throw failed('the session that locks the host was lost', await this.#session.ended);
+    return runSsh(this.#login, stepWords(step, this.#options, args), input, this.#options);
+  }
+}
+
+function failed(what: string, { code, failure, stderr }: SshResult): QuorateError {
+  const isExplained = failure === null || (stderr !== '' && (code === 1 || code === refusedExitCode));
+  return new QuorateError('operation-failed', isExplained ? what : `${what} (${failure})`, { remedy: stderr });
+}

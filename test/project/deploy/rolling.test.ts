@@ -1,0 +1,171 @@
+/** The decisions of upgrades, renewals and restarts, without hosts. */
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import test from 'ava';
+import { makeAuthority } from '../../../console/admin/auth/certificate.js';
+import { addIdentity, createOperatorDeployment } from '../../../console/admin/auth/operator/index.js';
+import { AuthStore } from '../../../console/admin/auth/store.js';
+import { quorumFinding } from '../../../console/cli/commands/deploy/quorum-check.js';
+import { type Members, recoveryProblem } from '../../../console/cli/commands/deploy/rolling-restart.js';
+import { hostOperatorCreds } from '../../../console/deploy/host-operator.js';
+import { readPackageFile } from '../../../console/deploy/package-file.js';
+import { firstPlan } from '../../../console/deploy/plan.js';
+import { type HostFacts, RemoteHost } from '../../../console/deploy/remote-host.js';
+import { recordRenewed, renewedHosts } from '../../../console/deploy/renewal.js';
+import { hostFinding, inRollingOrder, planFinding } from '../../../console/deploy/rolling-checks.js';
+import { runSsh } from '../../../console/deploy/ssh.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+
+const dayMs = 86_400_000;
+const now = Date.now();
+const planned = { id: 'ctrl1', address: 'host.invalid', founder: true, user: 'root' };
+
+/** Options with which `ssh` is this shell script. */
+function mockSsh(script: string, timeoutMs = 60_000) {
+  const folder = temporaryDirectory('ssh');
+  writeFileSync(path.join(folder, 'ssh'), `#!/bin/sh\nPATH=/usr/bin:/bin\n${script}\n`, { mode: 0o755 });
+  return { env: { PATH: folder }, signal: new AbortController().signal, timeoutMs };
+}
+
+async function newStore(): Promise<AuthStore> {
+  const store = new AuthStore(temporaryDirectory('auth'));
+  await createOperatorDeployment(store, { cluster: 'c', hosts: ['host.invalid'], port: 4222, now });
+  return store;
+}
+
+test('a restart is refused only if it would cost a quorum that exists', (t) => {
+  const judged = (voters: string, able: string, { outgoing = '', stopsLastServer = false } = {}): string => {
+    const configuration = {
+      voters: [...voters],
+      votersOutgoing: [...outgoing],
+      learners: [],
+      learnersNext: [],
+      removed: [],
+    };
+    return quorumFinding('a', configuration, [...able], stopsLastServer).outcome;
+  };
+  t.deepEqual(
+    [judged('abc', 'abc'), judged('abc', 'bc'), judged('abcde', 'abcd'), judged('bcd', 'bc')],
+    Array(4).fill('ok'),
+  );
+  t.deepEqual([judged('abc', 'ab'), judged('ab', 'ab'), judged('abcde', 'abc')], Array(3).fill('fail'));
+  t.deepEqual([judged('a', 'a'), judged('abc', 'a')], ['warn', 'warn']);
+  t.is(judged('abd', 'abd', { outgoing: 'abc' }), 'fail');
+  t.is(judged('abc', 'abc', { stopsLastServer: true }), 'fail');
+});
+
+test('a host that is down comes first, and the leader last', (t) => {
+  const hosts = [...'abc'].map((id) => ({ id }));
+  t.deepEqual(inRollingOrder(hosts, { healthy: ['a', 'b'], leader: 'a' }), hosts.toReversed());
+});
+
+test('the next host waits for the restarted member, its NATS server, and every member that was healthy', (t) => {
+  const run = (incarnation: number) => new Map([['a', { incarnation, version: '2', gates: [] }]]);
+  const before = {
+    healthy: [...'abc'],
+    withoutNats: [],
+    leader: 'b',
+    statuses: run(1),
+    takesWrites: true,
+    sentence: '',
+  };
+  const problem = (after: Partial<Members>, version = '2') =>
+    recoveryProblem(before, { ...before, statuses: run(2), ...after }, 'a', version);
+  t.is(problem({ withoutNats: ['d'] }), null);
+  t.is(problem({ statuses: run(1) }), 'a has not restarted');
+  t.is(problem({}, '3'), 'a runs version 2, not 3');
+  t.is(problem({ healthy: ['a', 'b'] }), 'c is not healthy');
+  t.is(problem({ withoutNats: ['a'] }), 'the NATS server on the host of a is not usable');
+  t.is(problem({ takesWrites: false }), 'the cluster accepts no writes');
+});
+
+test('a plan must list exactly the members', (t) => {
+  const plan = firstPlan(['a', 'b']);
+  t.is(planFinding(plan, ['ctrl2', 'ctrl1']).outcome, 'ok');
+  t.regex(planFinding(plan, ['ctrl1', 'ctrl3']).sentence, /has ctrl3, but the plan does not/);
+  t.regex(planFinding(plan, ['ctrl1']).remedy, /deploy remove ctrl2/);
+});
+
+test('a host must match the folder, and may be down only if it was named or left unfinished', (t) => {
+  const authority = makeAuthority('c', now).certificate;
+  const installed = { cluster: 'c', account: 'A', id: 'ctrl1', madeAt: now };
+  const folder = '/usr/lib/node_modules/quorate';
+  const usual = { installed, authority, folder, version: '1', hasNpm: true, isNatsActive: true, isUnfinished: false };
+  const judged = (facts: Partial<HostFacts>, isHealthy = true, isNamed = false): string =>
+    hostFinding(
+      { planned, facts: { ...usual, ...facts } },
+      { healthy: isHealthy ? ['ctrl1'] : [], withoutNats: [] },
+      {
+        account: 'A',
+        authority,
+        needsNpm: true,
+        isNamed,
+      },
+    ).outcome;
+  t.deepEqual([judged({}), judged({ isUnfinished: true }, false), judged({}, false, true)], ['ok', 'ok', 'ok']);
+  t.is(judged({}, false), 'fail');
+  for (const wrong of [
+    { installed: { ...installed, id: 'ctrl2' } },
+    { installed: { ...installed, account: 'B' } },
+    { authority: makeAuthority('c', now + dayMs).certificate },
+    { isNatsActive: false },
+    { hasNpm: false },
+    { folder: '/opt/checkout' },
+  ])
+    t.is(judged(wrong), 'fail', Object.keys(wrong).join());
+});
+
+test('an ssh session that hangs is ended, even if it ignores SIGTERM and its input', async (t) => {
+  const options = mockSsh('trap "" TERM; exec sleep 600', 200);
+  t.like(await runSsh(planned, ['true'], Buffer.alloc(1 << 22), options), {
+    failure: 'ssh did not finish within 0.2 s',
+  });
+  await t.throwsAsync(RemoteHost.lock(planned, 'me', options), { message: /did not finish.*nothing was changed/ });
+});
+
+test('words reach a POSIX shell on the host unchanged', async (t) => {
+  const words = ['', "it's\n$HOME `id` \\n", '*'];
+  const { stdout } = await runSsh(
+    planned,
+    ['printf', '%s|', ...words],
+    '',
+    mockSsh('for last; do :; done; sh -c "$last"'),
+  );
+  t.is(stdout, `${words.join('|')}|`);
+});
+
+test('a package that is cut off, foreign or missing is refused', (t) => {
+  const folder = temporaryDirectory('package');
+  const file = path.join(folder, 'given.tgz');
+  mkdirSync(path.join(folder, 'package'));
+  const packed = (name: string): string => {
+    writeFileSync(path.join(folder, 'package', 'package.json'), JSON.stringify({ name, version: '1.2.3' }));
+    execFileSync('tar', ['-czf', file, '-C', folder, 'package']);
+    return file;
+  };
+  t.throws(() => readPackageFile(file), { message: /does not exist/ });
+  t.throws(() => readPackageFile(folder), { message: /is not a package/ });
+  t.throws(() => readPackageFile(packed('other')), { message: /not a package of Quorate/ });
+  t.is(readPackageFile(packed('quorate')).version, '1.2.3');
+  writeFileSync(file, readFileSync(file).subarray(0, -20));
+  t.throws(() => readPackageFile(file), { message: /is damaged/ });
+});
+
+test('an interrupted renewal continues, unless it is old or the authority has changed', async (t) => {
+  const store = await newStore();
+  for (const id of ['a', 'b']) recordRenewed(store, id, now);
+  t.deepEqual(renewedHosts(store, now + 1), ['a', 'b']);
+  t.deepEqual(renewedHosts(store, now + 2 * dayMs), []);
+  store.write(store.authorityFile, makeAuthority('c', now).certificate);
+  t.deepEqual(renewedHosts(store, now), []);
+});
+
+test("a host keeps its read-only key, and never gets an administrator's key of the same name", async (t) => {
+  const store = await newStore();
+  const creds = await hostOperatorCreds(store, 'a', now);
+  t.truthy(creds);
+  t.is(await hostOperatorCreds(store, 'a', now), creds);
+  await addIdentity(store, { role: 'operator', name: 'root-b', access: 'admin' }, now);
+  t.is(await hostOperatorCreds(store, 'b', now), undefined);
+});
