@@ -6,6 +6,7 @@
 /** Files and folders below `test/`. They start in this order, so the slowest files come first. */
 export const long = [
   'project/deploy/manual.test.ts',
+  'project/deploy/upgrade.long.test.ts',
   'faults/workflow-kills/workflow-kills.test.ts',
   'faults/simulator/fleet/fleet.test.ts',
   'faults/simulator/simulator.test.ts',
@@ -41,6 +42,7 @@ export const long = [
 export const mainPaths = [
   'faults/simulator/disk.test.ts',
   'project/deploy/plan.test.ts',
+  'project/deploy/rolling.test.ts',
   'system/e2e/standalone.test.ts',
   'system/e2e/survival.test.ts',
   'system/restore/running-cluster.test.ts',

@@ -134,6 +134,18 @@ export const tools = [
     remedies: ['Debian, Ubuntu: apt-get install nginx', 'macOS: brew install nginx'],
   },
   {
+    name: 'sshd',
+    variable: 'SSHD',
+    versionArguments: ['-V'],
+    versionPattern: /OpenSSH_(\d+)\.(\d+)/,
+    versionMin: [9, 2],
+    package: { name: 'openssh-server', dependencies: /^lib(wrap|nsl|tirpc|wtmpdb)/ },
+    file: 'usr/sbin/sshd',
+    onRequest: true,
+    without: 'the tests that reach hosts through ssh are skipped',
+    remedies: ['Debian, Ubuntu: apt-get install openssh-server'],
+  },
+  {
     name: 'jq',
     variable: 'JQ',
     versionArguments: ['--version'],

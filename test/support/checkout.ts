@@ -15,6 +15,7 @@ export type ToolName =
   | 'age'
   | 'age-keygen'
   | 'spin'
+  | 'sshd'
   | 'jq';
 
 /** Root of the checkout. This file runs as `dist/test/support/checkout.js`. */

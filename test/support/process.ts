@@ -53,7 +53,7 @@ export async function runQuorate(
 
 /** Whether the output shows that a check refused the command before anything was changed. */
 export const isRefusedByCheck = (output: string): boolean =>
-  output.includes('check-failed') && output.includes('nothing was changed');
+  output.includes('check-failed') && /nothing was changed|has not joined/.test(output);
 
 /** Removes the last line from the log of a running process if that line is still incomplete. */
 export const wholeLines = (log: string): string => log.slice(0, log.lastIndexOf('\n') + 1);

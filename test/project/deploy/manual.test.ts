@@ -2,18 +2,25 @@
  * Runs the commands of docs/guides/deployment.md and docs/guides/security.md verbatim, with the packed package, on machines where a
  * real systemd runs the shipped units. The tests run in order, and each builds on the previous ones.
  */
+
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import type { Finding } from '../../../messaging/schemas/operations.js';
-import { checkoutRoot } from '../../support/checkout.js';
+import { checkoutRoot, findTool, toolPath } from '../../support/checkout.js';
 import { type RunningProcess, startProcess } from '../../support/process.js';
 import { scenario } from '../../support/shared-setup.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { type Machine, Machines, machinesRefused } from '../hosts/machines.js';
 import { type Block, blocksOf, Reader, textBlockOf } from '../hosts/manual.js';
+import { sshRefused } from '../hosts/sshd.js';
 
-const refused = machinesRefused('systemd');
-const unread = new Set(blocksOf('deployment.md').filter(({ heading }) => heading !== 'Kubernetes'));
+const refused =
+  machinesRefused('systemd') ?? sshRefused() ?? (findTool('prometheus') === undefined ? 'needs prometheus' : null);
+/** kubernetes.test.ts and upgrade.long.test.ts run the blocks of these sections. */
+const elsewhere = ['Kubernetes', 'Upgrade'];
+const unread = new Set(blocksOf('deployment.md').filter(({ heading }) => !elsewhere.includes(heading)));
 const securityBlocks = blocksOf('security.md');
 const replacesKeys = ({ heading }: Block): boolean => heading === 'Replacing all keys';
 let machines: Machines;
@@ -53,17 +60,7 @@ const shown = (machine: Machine, unit: string, property: string): Promise<string
   machine.succeed(`systemctl show ${unit} --property ${property} --value`);
 const starts = (machine: Machine): Promise<string> => shown(machine, 'quorate-nats quorate-controller', 'InvocationID');
 
-async function sees(line: string, expected: RegExp): Promise<void> {
-  let last = '';
-  await eventually(
-    async () => {
-      const { stdout, stderr } = await operator.run(line);
-      last = stdout + stderr;
-      return expected.test(last);
-    },
-    { what: `${expected} from ${line}`, timeoutMs: 90_000, intervalMs: 1_000, show: () => last },
-  );
-}
+const sees = (line: string, expected: RegExp): Promise<void> => operator.sees(line, expected);
 
 async function refuses(t: ExecutionContext, machine: Machine, line: string, expected: RegExp): Promise<void> {
   const { code, stderr } = await machine.run(line);
@@ -102,6 +99,16 @@ chapter('each service has its own user, and can read only its own keys', async (
   // Round trips depend on the load of the machine.
   const failed = findings.filter((each: Finding) => each.outcome === 'fail' && each.check !== 'nats-round-trip');
   t.deepEqual(failed, []);
+});
+
+chapter('root on a host looks at the cluster without options, and cannot change it', async (t) => {
+  const first = await host(1);
+  t.regex(await follow(t, section('On a host')), /3 of 3 voters[\s\S]*ctrl1 reports the state member/);
+  await first.sees('cd /etc/quorate; quorate status', /3 of 3 voters/);
+  await refuses(t, first, 'quorate members transfer --yes', /root-ctrl1 has read-only access/);
+  await refuses(t, first, 'quorate doctor --data-dir /var/lib/quorate', /data-dir-locked/);
+  const keys = 'until grep -qs "3 of 3" screen && grep -qi read-only screen; do sleep 0.2; done; printf q';
+  await first.succeed(`(${keys}) | TERM=xterm script -qefc 'stty cols 120 rows 40; quorate console' screen`);
 });
 
 chapter('a second installation changes nothing, and a wrong one is refused before it changes anything', async (t) => {
@@ -143,11 +150,29 @@ chapter('a router is enrolled and running after two commands', async (t) => {
 
 chapter('a lost host is replaced, and its key is revoked', async (t) => {
   await machines.lose('10.0.0.3');
-  const before = await starts(await host(1));
+  const first = await host(1);
+  const before = await starts(first);
+  await sees('quorate status', /2 of 3/);
+  await operator.succeed('cp -a quorate-auth stale-auth');
+  const costsQuorum = /stopping ctrl1 would cost the cluster its quorum, because ctrl3 is not healthy/;
+  await refuses(t, first, 'touch /etc/quorate/quorate.yaml; quorate deploy install ctrl1.bundle', costsQuorum);
+  await refuses(t, first, 'quorate deploy uninstall --yes', costsQuorum);
+  t.regex(await first.succeed('quorate deploy install ctrl1.bundle --accept-downtime --dry-run'), /would restart/);
+  await refuses(t, operator, 'quorate deploy renew --ssh root --yes --host-timeout 15s', /ctrl3 on 10\.0\.0\.3: ssh /);
   t.regex(await follow(t, section('Replace a host')), /The key of ctrl3 is revoked \(tested on 3 servers\)/);
   await sees('quorate status', /Healthy: 3 of 3/);
   t.regex(await operator.succeed('quorate context list'), /10\.0\.0\.2:4222,tls:\/\/10\.0\.0\.4:4222/);
   t.is(await starts(await host(1)), before);
+});
+
+chapter('an outdated folder and a busy cluster are refused before a key is issued or a host is changed', async (t) => {
+  const stale = '--ssh root --yes --dir stale-auth';
+  await refuses(t, operator, `quorate deploy renew ${stale}`, /the cluster has ctrl4, but the plan does not/);
+  await refuses(t, operator, `quorate deploy add 10.0.0.5 ${stale}`, /ctrl4 is a member of the cluster, but the plan/);
+  const id = await operator.succeed('quorate upgrade ctrl4 --yes --detach');
+  for (const flags of ['--dry-run', '--ssh root --yes'])
+    await refuses(t, operator, `quorate deploy add 10.0.0.5 ${flags}`, new RegExp(`${id}.*nothing was changed`));
+  await operator.succeed(`! grep -r ctrl5 quorate-auth && quorate operations cancel ${id} --yes`);
 });
 
 chapter('a fourth host is added and removed', async (t) => {
@@ -155,6 +180,12 @@ chapter('a fourth host is added and removed', async (t) => {
   await sees('quorate status', /4 of 4 voters/);
   t.regex(await follow(t, section('Remove a host')), /The key of ctrl5 is revoked/);
   await sees('quorate status', /Healthy: 3 of 3/);
+  const removed = await host(5);
+  await refuses(t, removed, 'quorate status', /nats-refused/);
+  await refuses(t, removed, 'quorate deploy uninstall --delete-data --yes', /--yes alone does not/);
+  await removed.succeed('test -s /var/lib/quorate/model.db && ! systemctl is-active quorate-nats quorate-controller');
+  await follow(t, section('Uninstall'));
+  t.is(await removed.succeed('find /etc /var/lib -maxdepth 4 -name "quorate*"'), '');
 });
 
 chapter('the commands of docs/guides/security.md work', async (t) => {
@@ -176,7 +207,13 @@ chapter('an installation keeps a key that the controller has rotated, and the se
   await first.succeed("sed -i 's/keep: 28/keep: 7 # ours/' /etc/quorate/quorate.yaml");
   await first.succeed('echo \'http: "127.0.0.1:8222"\' >>/etc/quorate/nats/local.conf; cp ctrl1.bundle old.bundle');
   await first.succeed(`cat >>/etc/quorate/nats/local.conf <<'END'\n${textBlockOf('deployment.md', 'websocket {')}END`);
-  t.regex(await follow(t, section('Renew the certificates')), /write \/etc\/quorate\/nats\/server\.pem/);
+  const certificate = () => second.succeed('cat /etc/quorate/nats/server.pem');
+  const old = await certificate();
+  t.regex(await follow(t, section('Renew the certificates')), /New bundles are installed on ctrl1, ctrl2 and ctrl4/);
+  t.not(await certificate(), old);
+  t.is(await second.succeed(keys), before);
+  t.regex(await operator.succeed('quorate operations --json'), /ctrl2 has restarted/);
+  t.regex(await follow(t, section('Without ssh or without a quorum')), /write \/etc\/quorate\/nats\/server\.pem/);
   t.regex(await first.succeed('cat /etc/quorate/quorate.yaml'), /10\.0\.0\.4[\s\S]*keep: 7 # ours/);
   await first.succeed('journalctl --unit quorate-nats | grep "http monitor on 127.0.0.1:8222"');
   await refuses(t, first, 'quorate deploy install old.bundle', /a later bundle of ctrl1 is installed/);
@@ -200,6 +237,34 @@ chapter('the unit stops cleanly, starts again after SIGKILL, and does not retry 
   await first.succeed(`kill -9 ${await shown(first, unit, 'MainPID')}`);
   await eventually(async () => (await shown(first, unit, 'NRestarts')) === '1', { what: 'the restart' });
   await sees('quorate status', /Healthy: 3 of 3/);
+});
+
+chapter('a host that was uninstalled returns as the same member', async (t) => {
+  const first = await host(1);
+  await first.succeed('quorate deploy uninstall --yes');
+  t.regex((await first.run('quorate doctor')).stdout, /It would start as a member/);
+  t.regex(await first.succeed('quorate deploy install ctrl1.bundle'), /ctrl1 runs, and is a member/);
+  await sees('quorate status', /Healthy: 3 of 3/);
+});
+
+chapter('a Prometheus on another machine scrapes a controller', async (t) => {
+  await follow(t, section('Metrics for Prometheus'));
+  const cwd = temporaryDirectory('prometheus');
+  writeFileSync(path.join(cwd, 'prometheus.yml'), textBlockOf('deployment.md', 'scrape_configs:').replace('15s', '2s'));
+  const words = ['--config.file=prometheus.yml', '--storage.tsdb.path=data', '--web.listen-address=127.0.0.1:9090'];
+  const prometheus = await startProcess('nsenter', [...operator.network, toolPath('prometheus'), ...words], { cwd });
+  await sees('curl -s http://127.0.0.1:9090/api/v1/label/node/values', /"ctrl1"/);
+  await prometheus.kill();
+});
+
+chapter('a timer on another machine saves snapshots, and deletes only its own old ones', async (t) => {
+  const [keeper, folder] = [await host(50), '/var/lib/quorate-snapshots'];
+  await keeper.succeed(`mkdir ${folder}; cd ${folder}; touch -d '15 days ago' scheduled-old.snapshot mine.snapshot`);
+  await follow(t, section('Keep snapshots on another machine'));
+  await keeper.sees(
+    `ls ${folder}; journalctl --unit quorate-snapshot`,
+    /^mine\.snapshot\nscheduled-\d{8}T\d{6}Z\.snapshot\n(?!sch)[\s\S]*saved and verified/,
+  );
 });
 
 chapter('no write failed or was lost during the preceding procedures', async (t) => {

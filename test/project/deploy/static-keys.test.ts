@@ -2,9 +2,9 @@
 import test from 'ava';
 import { Machines, machinesRefused } from '../hosts/machines.js';
 import { blocksOf, Reader } from '../hosts/manual.js';
-import { installRemoteShell } from '../hosts/remote-shell.js';
+import { sshRefused } from '../hosts/sshd.js';
 
-const refused = machinesRefused('none');
+const refused = machinesRefused('none') ?? sshRefused();
 const title = 'with static keys on two hosts, a router enrols, and is revoked on both';
 
 (refused === null ? test : test.skip)(refused === null ? title : `${title} (${refused})`, async (t) => {
@@ -13,7 +13,6 @@ const title = 'with static keys on two hosts, a router enrols, and is revoked on
   t.teardown(() => machines.end());
   const operator = await machines.at('10.0.0.100', 'none');
   for (const address of ['10.0.0.21', '10.0.0.22', '10.0.0.23']) await machines.at(address, 'none');
-  await installRemoteShell(machines, operator);
   const reader = new Reader(machines, operator);
   const [block, ...others] = blocksOf('static-keys.md');
   t.deepEqual(others, []);

@@ -25,7 +25,8 @@ done
 mkdir "$root/dev/pts"
 mount -t devpts -o newinstance,ptmxmode=666 devpts "$root/dev/pts"
 ln -s pts/ptmx "$root/dev/ptmx"
-mount --bind -o ro "$software" "$root/usr/local"
+mkdir "$scratch/local" "$scratch/local-work"
+mount -t overlay overlay -o "lowerdir=$software,upperdir=$scratch/local,workdir=$scratch/local-work" "$root/usr/local"
 [ "$init" != systemd ] || mount -t cgroup2 cgroup2 "$root/sys/fs/cgroup"
 ip link set lo up
 cd "$root"

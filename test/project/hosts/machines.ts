@@ -1,6 +1,6 @@
 /**
  * Test machines on a private network, with the packed package installed. Each has its own namespaces, a disposable copy
- * of the host's files, and optionally a real systemd. Tests can therefore install services as root, and leave nothing
+ * of the host's files, an sshd, and optionally a real systemd. Tests can therefore install services as root, and leave nothing
  * behind.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
@@ -10,14 +10,15 @@ import { checkoutRoot, toolPath } from '../../support/checkout.js';
 import { type FinishedProcess, type RunningProcess, runProcess, startProcess, tailOf } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
-import { installPackage, succeed } from '../package/installed.js';
+import { pack, succeed, unpack } from '../package/installed.js';
+import { installSshd, sshRefused, startSshd } from './sshd.js';
 
 export type Init = 'systemd' | 'none';
 
 /** A file that exists only after a machine has switched to its own root. */
 const marker = '/run/quorate-test-machine';
 const namespaces = ['--mount', '--pid', '--fork', '--kill-child', '--uts', '--ipc', '--net', '--cgroup'];
-const commandMaxMs = 180_000;
+const commandMaxMs = 400_000;
 
 function cgroupsRoot(): string | undefined {
   const mount = /^\S+ (\S+) cgroup2 rw/m.exec(readFileSync('/proc/mounts', 'utf8'))?.[1];
@@ -88,6 +89,19 @@ export class Machine {
     return stdout.trim();
   }
 
+  /** Repeats a command until its output matches. */
+  async sees(line: string, expected: RegExp): Promise<void> {
+    let last = '';
+    await eventually(
+      async () => {
+        const { stdout, stderr } = await this.run(line);
+        last = stdout + stderr;
+        return expected.test(last);
+      },
+      { what: `${expected} from ${line}`, timeoutMs: 90_000, intervalMs: 1_000, show: () => last },
+    );
+  }
+
   /** The `nsenter` arguments that run a program of the checkout in the machine's network. */
   get network(): readonly string[] {
     return ['--target', String(this.pid), '--net'];
@@ -113,11 +127,12 @@ export class Machines {
     this.#switch = holder;
   }
 
-  static async create(): Promise<Machines> {
+  /** `archive` is the package to install. By default, the checkout is packed. */
+  static async create(archive?: string): Promise<Machines> {
     const bridge = 'ip link add switch type bridge && ip link set switch up && echo ready && exec sleep infinity';
     const holder = await startProcess('unshare', ['--net', 'sh', '-c', bridge], { name: 'switch' });
     await holder.waitForLog('ready');
-    return new Machines(await installSoftware(), holder);
+    return new Machines(await installSoftware(archive ?? (await pack())), holder);
   }
 
   /** The machine with this address in 10.0.0.0/24, which is started if there is none. */
@@ -162,6 +177,7 @@ export class Machines {
         what: `systemd on ${address}`,
         timeoutMs: 60_000,
       });
+    if (sshRefused() === null) await machine.succeed(startSshd);
     return machine;
   }
 
@@ -173,14 +189,20 @@ export class Machines {
   }
 }
 
-/** A folder for /usr/local, with Node, nats-server and the package, and without links into the checkout. */
-async function installSoftware(): Promise<string> {
-  const { prefix } = await installPackage('checkout');
+/** A folder for /usr/local, with Node, npm, nats-server, sshd and the package, and without links into the checkout. */
+async function installSoftware(archive: string): Promise<string> {
+  const prefix = temporaryDirectory('prefix');
+  await unpack(archive, prefix);
   const script = `set -e; mkdir bin; cp -rL "$1/lib" lib; cp "$2" bin/node; cp "$3" bin/nats-server
+    mkdir etc; printf 'offline=true\\naudit=false\\nupdate-notifier=false\\n' >etc/npmrc
+    if [ ! -e /usr/bin/npm ]; then
+      cp -r "$(dirname "$(readlink -f "$(command -v npm)")")/.." lib/npm; ln -s ../lib/npm/bin/npm-cli.js bin/npm
+    fi
     ln -s ../lib/node_modules/quorate/dist/packed/quorate.js bin/quorate; chmod -R a+rX .`;
   const folder = temporaryDirectory('software');
   const programs = [process.execPath, realpathSync(toolPath('nats-server'))];
   await succeed('sh', ['-c', script, 'sh', prefix, ...programs], commandMaxMs, folder);
+  if (sshRefused() === null) await installSshd(folder);
   return folder;
 }
 

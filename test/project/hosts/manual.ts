@@ -5,7 +5,7 @@
  * - `# on 10.0.0.1` names another machine;
  * - `keeps running` marks a service, and `waits` a command that ends by the end of its block;
  * - `TOKEN` stands for the output of the last `quorate auth enrol`;
- * - `scp` copies between the machines, which have no sshd.
+ * - a machine boots when a comment or an `scp` first names it.
  */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -13,7 +13,6 @@ import { checkoutRoot } from '../../support/checkout.js';
 import type { RunningProcess } from '../../support/process.js';
 import { isRefusedByCheck } from '../../support/process.js';
 import type { Machine, Machines } from './machines.js';
-import { copy } from './remote-shell.js';
 
 export interface Line {
   readonly command: string;
@@ -91,8 +90,9 @@ export class Reader {
       const machine = host === null ? this.#operator : await this.#machines.at(host);
       const typed = command.replaceAll(/\bTOKEN\b/g, this.#token);
       transcript.push(`$ ${command}`);
-      if (command.startsWith('scp ')) await copy(this.#machines, machine, command);
-      else if (kind === 'ends') transcript.push(await this.#run(machine, typed));
+      const receiver = /^scp .*[ @](10\.0\.0\.\d+):/.exec(command)?.[1];
+      if (receiver !== undefined) await this.#machines.at(receiver);
+      if (kind === 'ends') transcript.push(await this.#run(machine, typed));
       else {
         const running = await machine.start(typed);
         if (kind === 'waits') waiting.push(() => outcomeOf(running, () => machine.start(typed)));

@@ -1,4 +1,7 @@
-/** `writer.js AUTH_FOLDER`: creates services as the operator `writer` until it is ended, and prints each acknowledged name. */
+/**
+ * `writer.js AUTH_FOLDER [THINK_MS]`: creates services as the operator `writer` until it is ended, and prints each
+ * acknowledged name. The last line on stderr has the longest time that a write has taken.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { serversOf } from '../../../console/admin/auth/deployment.js';
 import { AuthStore } from '../../../console/admin/auth/store.js';
@@ -18,8 +21,14 @@ const connection = await openConnection({
   waitForServer: true,
 });
 const client = createApiClient({ connection, cluster, from: 'writer', timeoutMs: 60_000 });
+const thinkMs = Number(process.argv[3] ?? 200);
+let longestMs = 0;
 for (let count = 1; ; count += 1) {
+  const sentAt = performance.now();
   await client.request('model.create', { kind: 'service', name: `written-${count}` });
   console.log(`written-${count}`);
-  await sleep(200);
+  const tookMs = Math.round(performance.now() - sentAt);
+  if (tookMs > longestMs) console.error(`longest pause: ${tookMs} ms, at write ${count}`);
+  longestMs = Math.max(longestMs, tookMs);
+  await sleep(thinkMs);
 }

@@ -101,14 +101,19 @@ function outside(): readonly string[] {
 }
 
 /** Packs the existing build without running `prepack`, and returns the file. */
-export async function pack(): Promise<string> {
+export async function pack(source = checkoutRoot): Promise<string> {
   const folder = temporaryDirectory('packed');
-  const named = await succeed('npm', ['pack', '--ignore-scripts', '--silent', '--pack-destination', folder], packMaxMs);
+  const named = await succeed(
+    'npm',
+    ['pack', '--ignore-scripts', '--silent', '--pack-destination', folder],
+    packMaxMs,
+    source,
+  );
   return path.join(folder, named.trim().split('\n').at(-1) ?? '');
 }
 
 /** Unpacks the archive to where npm would install it, and links its dependencies. */
-async function unpack(archive: string, prefix: string): Promise<void> {
+export async function unpack(archive: string, prefix: string): Promise<void> {
   const place = path.join(prefix, 'lib', 'node_modules', 'quorate');
   mkdirSync(path.join(place, 'node_modules'), { recursive: true });
   mkdirSync(path.join(prefix, 'bin'));

@@ -14,6 +14,8 @@ export function olderBuildOf(commit: string): string {
   const archive = path.join(folder, 'source.tar');
   execFileSync('git', ['archive', '--output', archive, commit], { cwd: checkoutRoot, stdio: 'inherit' });
   execFileSync('tar', ['-xf', archive, '-C', folder]);
-  execFileSync('npm', ['run', '--silent', 'build'], { cwd: folder, stdio: 'inherit' });
+  // With the NODE_ENV of the test runner, npm would not install the compiler.
+  const env = { ...process.env, NODE_ENV: undefined };
+  execFileSync('npm', ['run', '--silent', 'build'], { cwd: folder, env, stdio: 'inherit' });
   return dist;
 }

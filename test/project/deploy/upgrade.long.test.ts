@@ -1,0 +1,131 @@
+/**
+ * Upgrades three hosts from the packed release 0.3.0 with the commands of docs/guides/deployment.md, through a real sshd,
+ * npm and systemd. A client writes all the time, and routers of the old release stay connected.
+ */
+import path from 'node:path';
+import test, { type ExecutionContext } from 'ava';
+import { softwareVersion } from '../../../messaging/version.js';
+import { checkoutRoot } from '../../support/checkout.js';
+import { type RunningProcess, startProcess } from '../../support/process.js';
+import { scenario } from '../../support/shared-setup.js';
+import { eventually } from '../../support/wait.js';
+import { type Machine, Machines, machinesRefused } from '../hosts/machines.js';
+import { blocksOf, Reader } from '../hosts/manual.js';
+import { packRelease, releaseRefused, writeWithDependencies } from '../hosts/packages.js';
+import { sshRefused } from '../hosts/sshd.js';
+import { pack } from '../package/installed.js';
+
+const release = 'f709e193';
+const refused = machinesRefused('systemd') ?? sshRefused() ?? releaseRefused(release);
+const step = scenario(refused === null ? test.serial : (title, run) => test.serial.skip(`${title} (${refused})`, run));
+const packageFile = `quorate-${softwareVersion}.tgz`;
+const upgrade = `quorate deploy upgrade ${packageFile} --ssh root --yes`;
+const stepMaxMs = 600_000;
+let machines: Machines;
+let operator: Machine;
+let writer: RunningProcess;
+
+const hostOf = (id: string): Promise<Machine> => machines.at(id.replace('ctrl', '10.0.0.'));
+const versionOn = async (id: string): Promise<string> => (await hostOf(id)).succeed('quorate --version');
+const healthy = () => operator.sees('quorate status', /3 of 3 voters.*survives 1 failure/);
+
+/** The ids of the hosts that are still to be upgraded, in their order. */
+async function dueHosts(): Promise<readonly string[]> {
+  const { hosts } = JSON.parse(await operator.succeed(`${upgrade} --dry-run --json`));
+  return hosts.map(({ id }: { id: string }) => id);
+}
+
+function show(transcript: string): string {
+  if (process.env['QUORATE_TEST_TRANSCRIPT'] !== undefined) console.log(transcript);
+  return transcript;
+}
+
+async function refuses(t: ExecutionContext, line: string, expected: RegExp): Promise<string> {
+  const { code, stderr } = await operator.run(line);
+  t.regex(show(stderr), expected);
+  t.is(code, 1);
+  return stderr;
+}
+
+test.after.always(() => machines?.end());
+
+step('release 0.3.0 deploys three hosts and two routers', async (t) => {
+  t.timeout(stepMaxMs);
+  const old = await packRelease(release);
+  machines = await Machines.create(old);
+  operator = await machines.at('10.0.0.100', 'none');
+  await operator.succeed('quorate deploy plan --cluster production --hosts 10.0.0.1,10.0.0.2,10.0.0.3');
+  for (const id of ['ctrl1', 'ctrl2', 'ctrl3'])
+    await operator.succeed(
+      `ssh ${(await hostOf(id)).address} quorate deploy install - <quorate-auth/bundles/${id}.bundle`,
+    );
+  await healthy();
+  for (const number of [7, 8]) {
+    const token = await operator.succeed(`quorate auth enrol router edge-${number}`);
+    await (await machines.at(`10.0.0.${number}`)).succeed(`quorate deploy router --token ${token}`);
+  }
+  await operator.succeed('quorate auth add operator writer --access admin');
+  await writeWithDependencies(old, operator.pathOf('old.tgz'));
+  await writeWithDependencies(await pack(), operator.pathOf(packageFile));
+  await operator.succeed(`npm install --global --ignore-scripts ./${packageFile}`);
+  const program = path.join(checkoutRoot, 'dist', 'test', 'project', 'hosts', 'writer.js');
+  const words = [...operator.network, process.execPath, program, operator.pathOf('quorate-auth'), '50'];
+  writer = await startProcess('nsenter', words, { name: 'writer' });
+  await writer.waitForLog('written-1\n', 60_000);
+  t.is(await versionOn('ctrl1'), 'quorate 0.3.0');
+});
+
+step('the upgrade stops at a host that does not return, and the printed command takes that host back', async (t) => {
+  t.timeout(stepMaxMs);
+  const override = '/etc/systemd/system/quorate-controller.service.d/only-old.conf';
+  const onlyOld = 'ExecStartPre=grep -q version.:..0.3.0 /usr/local/lib/node_modules/quorate/package.json';
+  const ids = await dueHosts();
+  for (const id of ids) await (await hostOf(id)).succeed(`printf '[Service]\\n${onlyOld}\\n' >${override}`);
+  const said = await refuses(t, upgrade, /stopped at ctrl\d[\s\S]*Done: no host\. Not changed: ctrl\d and ctrl\d/);
+  t.is((await Promise.all(ids.map(versionOn))).filter((version) => version === 'quorate 0.3.0').length, 2);
+  await operator.succeed(/To go back on ctrl\d: `(.*)`/.exec(said)?.[1] ?? 'false');
+  await healthy();
+  t.deepEqual(await Promise.all(ids.map(versionOn)), Array(3).fill('quorate 0.3.0'));
+  for (const id of ids) await (await hostOf(id)).succeed(`rm ${override}; systemctl daemon-reload`);
+});
+
+step('a second upgrade is refused while the first one runs, and is not refused after that one is killed', async (t) => {
+  t.timeout(stepMaxMs);
+  const first = await operator.start(`cp -a quorate-auth copy; echo $$ >pid; exec ${upgrade}`);
+  await first.waitForLog('in this order', 120_000);
+  await refuses(t, `${upgrade} --dir copy`, /another upgrade or renewal is running, started by root@/);
+  await first.waitForLog(/is back with[\s\S]*Restarting/, 400_000);
+  await eventually(() => operator.succeed('quorate operations | grep running'), {
+    what: 'its operation',
+    timeoutMs: 60_000,
+  });
+  await operator.succeed('kill -9 $(cat pid)');
+  show(first.logs());
+  t.true([1, 2].includes((await dueHosts()).length));
+});
+
+step('the commands of the manual finish the upgrade, and no write fails or is lost', async (t) => {
+  t.timeout(stepMaxMs);
+  const [block = { heading: '', lines: [] }] = blocksOf('deployment.md').filter(({ heading }) => heading === 'Upgrade');
+  const transcript = show(await new Reader(machines, operator).follow(block));
+  t.regex(transcript, /, the leader\n\n/);
+  t.true(transcript.includes(`Version ${softwareVersion} runs on ctrl1, ctrl2 and ctrl3`));
+  t.true(writer.isRunning(), writer.stderr());
+  await writer.kill();
+  const written = writer.stdout().trim().split('\n');
+  const held = new Set((await operator.succeed('quorate model list service -o name')).split('\n'));
+  t.deepEqual(
+    written.filter((name) => !held.has(name)),
+    [],
+  );
+  await operator.sees('quorate routers', /edge-7\s+online\s+in sync[\s\S]*edge-8\s+online\s+in sync/);
+  t.log(`${written.length} writes; ${show(writer.stderr()).trim().split('\n').at(-1)}`);
+  await (await hostOf('ctrl1')).sees('quorate status', /3 of 3 voters/);
+});
+
+step('a downgrade is refused before any restart once the new features are enabled', async (t) => {
+  t.timeout(stepMaxMs);
+  await operator.sees('quorate status --verbose', /member-restart/);
+  await refuses(t, 'quorate deploy upgrade old.tgz --ssh root --yes', /0\.3\.0 does not support[\s\S]*Done: no host/);
+  t.deepEqual(await dueHosts(), []);
+});
