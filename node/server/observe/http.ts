@@ -4,7 +4,9 @@
  * and the network decides who can reach the port.
  */
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
 import { QuorateError } from '../../../messaging/errors.js';
+import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import type { HttpWanted } from '../config.js';
 
 /** The response of a route. If the route throws, the response has status 500. */
@@ -24,10 +26,10 @@ export const defaultPort = 4280;
 export const defaultPortsMax = 20;
 
 /**
- * Maximum number of connections. It is enough for two Prometheus servers, a probe and a user. Further connections wait
- * or are refused.
+ * Maximum number of connections. A further connection displaces the one that has been idle longest, so that idle
+ * clients cannot lock out a probe.
  */
-export const connectionsMax = 64;
+export const connectionsMax = 128;
 const requestTimeoutMs = 5_000;
 const keepAliveMs = 65_000;
 const headerBytesMax = 8 * 1024;
@@ -74,7 +76,7 @@ function listen(host: string, port: number, routes: HttpRoutes): Promise<HttpSer
     },
     (request, response) => answer(request, response, routes),
   );
-  server.maxConnections = connectionsMax;
+  limitConnections(server);
   return new Promise((resolve, reject) => {
     server.once('error', (error: NodeJS.ErrnoException) => reject(asListenError(error, host, port)));
     server.listen(port, host, () => {
@@ -83,6 +85,15 @@ function listen(host: string, port: number, routes: HttpRoutes): Promise<HttpSer
       resolve({ address: addressOf(server, host), close: () => close(server) });
     });
   });
+}
+
+function limitConnections(server: Server): void {
+  const open = new BoundedMap<Socket, true>(connectionsMax, (idlest) => idlest.destroy());
+  server.on('connection', (socket) => {
+    open.set(socket, true);
+    socket.once('close', () => open.delete(socket));
+  });
+  server.on('request', ({ socket }) => open.set(socket, true));
 }
 
 function asListenError(error: NodeJS.ErrnoException, host: string, port: number): QuorateError {

@@ -182,7 +182,7 @@ test('the HTTP server tries another port if the default is in use, but fails if 
   await second?.close();
 });
 
-test('the HTTP server closes connections over its limit, and refuses oversized headers', async (t) => {
+test('the HTTP server closes its idlest connection to answer a probe, and refuses oversized headers', async (t) => {
   t.timeout(60_000);
   const server = await anyPort();
   const [host, port] = server.address.split(':');
@@ -191,13 +191,16 @@ test('the HTTP server closes connections over its limit, and refuses oversized h
       const socket = connect(Number(port), host);
       socket.once('connect', () => resolve(socket)).once('error', reject);
     });
-  const held = await Promise.all(Array.from({ length: connectionsMax }, open));
-  const surplus = await open();
-  await once(surplus, 'close');
-  for (const socket of held) t.false(socket.destroyed, 'those before it stay');
+  const idlest = await open();
+  const closed = once(idlest.resume(), 'close');
+  const held = await Promise.all(Array.from({ length: connectionsMax - 1 }, open));
+  t.is((await ask(server.address, '/fine')).status, 200);
+  await closed;
+  t.is(idlest.bytesRead, 0, 'it was displaced, and did not time out');
+  for (const socket of held) t.false(socket.destroyed, 'the others stay');
   const [first, second] = held;
   second?.write(`GET /fine HTTP/1.1\r\nHost: x\r\nX-Long: ${'x'.repeat(20_000)}\r\n\r\n`);
-  const [refusal] = (await once(second ?? surplus, 'data')) as [Buffer];
+  const [refusal] = (await once(second ?? idlest, 'data')) as [Buffer];
   t.regex(refusal.toString(), /^HTTP\/1\.1 431/);
   first?.destroy();
   await eventually(async () => (await ask(server.address, '/fine')).status === 200, {
