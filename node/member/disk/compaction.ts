@@ -22,6 +22,8 @@ export const defaultCompaction: CompactionPolicy = { everyEntries: 20_000, keepE
  * follower that falls further behind during one transfer is receiving data more slowly than the cluster writes it.
  */
 export const heldBytesMin = 256 << 20;
+/** Regardless of the number of entries, the log keeps between this many bytes and twice as many. */
+export const keptBytes = 64 << 20;
 /** Size of an entry in the log without its data. */
 const entryOverheadBytes = 64;
 /**
@@ -50,6 +52,8 @@ export class Compaction {
   #compacting = false;
   /** Number and total size of the entries applied since the start, used to estimate the size of an entry. */
   readonly #seen = { entries: 0, bytes: 0 };
+  /** The index from which `keptBytes` are counted, and the bytes that had been seen there. */
+  #mark = { index: 0, bytes: 0 };
 
   constructor(options: CompactionOptions) {
     this.#options = options;
@@ -59,6 +63,7 @@ export class Compaction {
   /** Records that a snapshot has replaced the log up to `index`. */
   restartAt(index: Index): void {
     this.#compactedAt = index;
+    this.#mark = { index, bytes: this.#seen.bytes };
   }
 
   /** Compacts the log up to the position of the model, regardless of the policy. Resolves to the new first index. */
@@ -72,15 +77,18 @@ export class Compaction {
 
   /** Starts a compaction if one is due. Called with the entries that were just applied. */
   compactWhenDue(entries: readonly Entry[]): void {
+    if (this.#seen.entries === 0) this.#mark = { index: (entries[0]?.index ?? 1) - 1, bytes: 0 };
     this.#seen.entries += entries.length;
     for (const entry of entries)
       this.#seen.bytes += entryOverheadBytes + (entry.type === 'normal' ? entry.data.length : 0);
     const { policy = defaultCompaction, storage, applied, compacted, modelFellBack, failed } = this.#options;
-    if (this.#compacting || applied() - this.#compactedAt < policy.everyEntries + policy.keepEntries) return;
-    const through = applied() - policy.keepEntries;
+    if (this.#compacting) return;
+    const isLong = applied() - this.#compactedAt >= policy.everyEntries + policy.keepEntries;
+    const through = Math.max(this.#dueBySize(), isLong ? applied() - policy.keepEntries : 0);
+    if (through === 0) return;
     if (this.#isNeededByFollower(through)) {
       // Check again after a tenth of the interval.
-      this.#compactedAt += Math.ceil(policy.everyEntries / 10);
+      if (isLong) this.#compactedAt += Math.ceil(policy.everyEntries / 10);
       return;
     }
     this.#compacting = true;
@@ -99,6 +107,14 @@ export class Compaction {
         modelFellBack();
       },
     );
+  }
+
+  /** Each time another `keptBytes` have been applied, returns the index before them. Otherwise returns 0. */
+  #dueBySize(): Index {
+    const { index, bytes } = this.#mark;
+    if (this.#seen.bytes - bytes < keptBytes) return 0;
+    this.#mark = { index: this.#options.applied(), bytes: this.#seen.bytes };
+    return index;
   }
 
   #isNeededByFollower(through: Index): boolean {

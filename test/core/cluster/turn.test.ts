@@ -4,7 +4,7 @@
  */
 import test from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
-import { Compaction, heldBytesMin } from '../../../node/member/disk/compaction.js';
+import { Compaction, heldBytesMin, keptBytes } from '../../../node/member/disk/compaction.js';
 import { Member } from '../../../node/member/member.js';
 import { SnapshotFetcher, SnapshotServer } from '../../../node/member/snapshot-transfer.js';
 import { defaultTiming } from '../../../node/member/timing.js';
@@ -333,6 +333,29 @@ test('compaction waits for a lagging follower only until the retained log reache
     return isCompacted;
   };
   t.deepEqual([compactsWith(heldBytesMin >> 11), compactsWith(heldBytesMin >> 9)], [false, true]);
+});
+
+test('a log of few but large entries is compacted by its size', async (t) => {
+  const compactedThrough: number[] = [];
+  const compactLog = async (through: number) => {
+    compactedThrough.push(through);
+    return through + 1;
+  };
+  let index = 0;
+  const bySize = new Compaction({
+    storage: { raft: { firstIndex: () => 1 }, compactLog } as unknown as Storage,
+    applied: () => index,
+    followers: () => [],
+    compacted: () => undefined,
+    modelFellBack: () => undefined,
+    failed: () => undefined,
+  });
+  const data = new Uint8Array(keptBytes / 128);
+  for (index = 1; index <= 400; index += 1) {
+    bySize.compactWhenDue([{ type: 'normal', term: 1, index, data }]);
+    await Promise.resolve();
+  }
+  t.deepEqual(compactedThrough, [128, 256]);
 });
 
 test('after compaction, a slightly lagging follower catches up from the log, and one far behind from a snapshot', async (t) => {
