@@ -8,6 +8,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Position } from '../position.js';
 import type { Applied } from '../schemas/rollout.js';
+import { queuedBytesOf } from './change-queue.js';
 import type { RouterClock } from './clock.js';
 import { routerLimits as limits } from './limits.js';
 import type { RouterChange } from './model-view.js';
@@ -45,6 +46,8 @@ export class Applier {
   readonly #rejected = new Map<string, Offer>();
   #queue: Item[] = [];
   #mergeAt: number = limits.iterationBehindMax;
+  /** Bytes that were added to the queue since it was last taken or merged. */
+  #addedBytes = 0;
   /** Keys of rejected entities that are due for a retry. New changes take priority over them. */
   #retries: string[] = [];
   #retryWaitMs: number = limits.applyRetryMinMs;
@@ -87,7 +90,9 @@ export class Applier {
 
   #enqueue(item: Item): void {
     this.#queue.push(item);
-    if (this.#queue.length > this.#mergeAt) {
+    if ('change' in item) this.#addedBytes += queuedBytesOf(item.change);
+    if (this.#queue.length > this.#mergeAt || this.#addedBytes > limits.iterationBehindBytesMax) {
+      this.#addedBytes = 0;
       const lastMark = this.#queue.findLast((each) => 'reached' in each);
       if (lastMark !== undefined) this.#verdicts.skippedUpTo(lastMark.reached);
       this.#queue = newestOfEachEntity(this.#queue);
@@ -127,6 +132,7 @@ export class Applier {
       if (this.#queue.length > 0) {
         const batch = this.#queue;
         this.#queue = [];
+        this.#addedBytes = 0;
         yield* batch;
         continue;
       }

@@ -5,6 +5,7 @@
  */
 import type { PartChange } from '../schemas/directed.js';
 import type { ModelChange } from '../schemas/model.js';
+import { jsonBytes } from '../util/json-size.js';
 
 /** A change of the model or, with directed delivery, of the router's part. `isForAll` marks a broadcast. */
 export type Change = ModelChange | (PartChange & { readonly isForAll?: true });
@@ -17,8 +18,11 @@ export class ChangeBuffer {
   readonly #store: Change[];
   readonly #from: number;
   readonly #to: number;
+  /** Size of the changes as JSON. */
+  readonly bytes: number;
 
-  constructor(store: Change[] = [], from = 0, to = store.length) {
+  constructor(store: Change[] = [], bytes = 0, from = 0, to = store.length) {
+    this.bytes = bytes;
     this.#store = store;
     this.#from = from;
     this.#to = to;
@@ -34,19 +38,21 @@ export class ChangeBuffer {
     const last = this.#store[this.#to - 1];
     const belongsAtEnd = this.size === 0 || last === undefined || last.position.index < index;
     if (!belongsAtEnd) return this.#withWithin(change);
+    const bytes = this.bytes + jsonBytes(change);
     // Another buffer has already appended to the shared array, so this one continues with a copy.
-    if (this.#store.length !== this.#to || this === noChanges) return new ChangeBuffer([...this, change]);
+    if (this.#store.length !== this.#to || this === noChanges) return new ChangeBuffer([...this, change], bytes);
     this.#store.push(change);
-    return new ChangeBuffer(this.#store, this.#from, this.#to + 1);
+    return new ChangeBuffer(this.#store, bytes, this.#from, this.#to + 1);
   }
 
   /** A buffer without the first `count` changes. */
   without(count: number): ChangeBuffer {
     if (count >= this.size) return noChanges;
     const from = this.#from + count;
+    const bytes = this.#store.slice(this.#from, from).reduce((left, change) => left - jsonBytes(change), this.bytes);
     // Free the memory of dropped changes once they are most of the buffer.
-    if (from * 2 > this.#to) return new ChangeBuffer(this.#store.slice(from, this.#to));
-    return new ChangeBuffer(this.#store, from, this.#to);
+    if (from * 2 > this.#to) return new ChangeBuffer(this.#store.slice(from, this.#to), bytes);
+    return new ChangeBuffer(this.#store, bytes, from, this.#to);
   }
 
   *[Symbol.iterator](): Iterator<Change> {
@@ -61,7 +67,7 @@ export class ChangeBuffer {
     const held = [...this];
     const place = held.findLastIndex((each) => each.position.index <= index);
     if (held[place]?.position.index === index) return this;
-    return new ChangeBuffer(held.toSpliced(place + 1, 0, change));
+    return new ChangeBuffer(held.toSpliced(place + 1, 0, change), this.bytes + jsonBytes(change));
   }
 }
 

@@ -3,7 +3,17 @@
  * that falls too far behind is ended with an error, so that memory stays bounded.
  */
 import { QuorateError } from '../errors.js';
+import { jsonBytes } from '../util/json-size.js';
+import { routerLimits as limits } from './limits.js';
 import type { RouterChange } from './model-view.js';
+
+/**
+ * The bytes that a queued change counts. The changes from a whole model count nothing: they all arrive at once, however
+ * fast the program is, and the router holds their entities anyway.
+ */
+export function queuedBytesOf({ source, entity }: RouterChange): number {
+  return source === 'model' ? 0 : jsonBytes(entity);
+}
 
 export class ChangeQueue implements AsyncIterableIterator<RouterChange> {
   readonly #behindMax: number;
@@ -11,6 +21,7 @@ export class ChangeQueue implements AsyncIterableIterator<RouterChange> {
   #waiting: ((result: IteratorResult<RouterChange>) => void) | null = null;
   #queue: RouterChange[] = [];
   #taken = 0;
+  #bytes = 0;
   #error: QuorateError | null = null;
   #ended = false;
 
@@ -26,16 +37,18 @@ export class ChangeQueue implements AsyncIterableIterator<RouterChange> {
       this.#waiting = null;
       return;
     }
-    if (this.#queue.length - this.#taken >= this.#behindMax) {
+    const behind = this.#queue.length - this.#taken;
+    if (behind >= this.#behindMax || this.#bytes >= limits.iterationBehindBytesMax) {
       this.#queue = [];
       this.#taken = 0;
-      this.#error = new QuorateError('overloaded', `the iterator fell ${this.#behindMax} changes behind`, {
+      this.#error = new QuorateError('overloaded', `the iterator fell ${behind} changes behind`, {
         remedy: 'Read the current model, then create a new iterator. Spend less time on each change.',
       });
       this.end();
       return;
     }
     this.#queue.push(change);
+    this.#bytes += queuedBytesOf(change);
   }
 
   /** Delivers the queued changes, then ends the iteration. */
@@ -52,6 +65,7 @@ export class ChangeQueue implements AsyncIterableIterator<RouterChange> {
     const value = this.#queue[this.#taken];
     if (value !== undefined) {
       this.#taken += 1;
+      this.#bytes -= queuedBytesOf(value);
       // Drop the consumed items only once they make up half of the array, so that the total cost of copying stays
       // linear.
       if (this.#taken * 2 > this.#queue.length) {

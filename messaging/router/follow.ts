@@ -499,7 +499,7 @@ function raise(follow: Follow, position: Position): Follow {
 
 function buffer(follow: Follow, change: Change, out: FollowEffects): Follow {
   if (follow.target === null || !comparable(follow.target, change.position)) return follow;
-  if (follow.buffer.size >= limits.bufferedChangesMax) {
+  if (follow.buffer.size >= limits.bufferedChangesMax || follow.buffer.bytes >= limits.bufferedBytesMax) {
     out.push({ effect: 'count', counter: 'bufferOverflows' });
     return { ...follow, buffer: noChanges };
   }
@@ -580,7 +580,8 @@ function retry(follow: Follow, sync: Sync, floorMs: number, out: FollowEffects):
   );
   const attempt = Math.min(sync.attempt + 1, 32);
   if (sync.what === 'changes') return { ...follow, sync: { ...sync, request: null, attempt } };
-  const lost = sync.pages !== null && attempt >= limits.pageAttemptsMax;
+  // A controller that names a time to retry still has the pages, and starting again would add to its load.
+  const lost = sync.pages !== null && floorMs === 0 && attempt >= limits.pageAttemptsMax;
   return { ...follow, sync: { ...sync, request: null, attempt, pages: lost ? null : sync.pages } };
 }
 

@@ -5,6 +5,7 @@ export const routerLimits = {
    * are requested again.
    */
   bufferedChangesMax: 2_048,
+  bufferedBytesMax: 16 * 1024 * 1024,
   /** Maximum number of entities in a model. A larger answer is treated as an error of the controller. */
   modelEntitiesMax: 2_000_000,
   /**
@@ -68,6 +69,8 @@ export const routerLimits = {
   lateAnswerMaxMs: 60_000,
   /** Number of changes by which an iteration may fall behind before it ends with `overloaded`. */
   iterationBehindMax: 65_536,
+  /** The same limit in bytes of the changed entities. */
+  iterationBehindBytesMax: 32 * 1024 * 1024,
   /** Waits between attempts to connect to NATS before the first success. */
   connectWaitMinMs: 250,
   connectWaitMaxMs: 5_000,

@@ -16,7 +16,6 @@ import type { Origin } from '../state/clusters.js';
 import { knownIncidents } from '../state/data/history.js';
 import type { KindCount } from '../state/data/model-data.js';
 import { unlistedControllers } from '../state/data/snapshots.js';
-import { entitiesMax } from '../state/limits.js';
 import type {
   ChangeList,
   EventData,
@@ -176,10 +175,10 @@ export function Model({ pane, model, kinds }: Props<{ model: ModelData; kinds: r
   );
 }
 
-function modelInfo(viewport: Viewport, { readAt, error, position, more }: ModelData): Spans {
+function modelInfo(viewport: Viewport, { readAt, error, position, more, entities }: ModelData): Spans {
   if (readAt === null)
     return error === null ? [] : [{ text: `${glyphs.bad} ${error.message} ${error.remedy}`, tone: 'bad' }];
-  const cut = `  ${glyphs.warn} only the first ${formatCount(entitiesMax)}; narrow with ${viewport.keyOf('filter')}`;
+  const cut = `  ${glyphs.warn} only the first ${formatCount(entities.length)}; narrow with ${viewport.keyOf('filter')}`;
   return [
     { ...joinPhrases(['at ', positionPhrase(position)]), tone: 'dim' },
     ...(more ? [{ text: cut, tone: 'warn' as const }] : []),

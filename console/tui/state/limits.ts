@@ -21,6 +21,9 @@ export const savedRowsMax = 50_000;
 export const operationsMax = 200;
 export const routersMax = 50_000;
 export const entitiesMax = 5_000;
+/** Size of the shown entities, and of each list of events, as JSON. */
+export const entityBytesMax = 32 * 1024 * 1024;
+export const eventBytesMax = 16 * 1024 * 1024;
 export const nodesMax = 256;
 export const historyMax = 50;
 export const placesMax = 32;

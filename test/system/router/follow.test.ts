@@ -18,6 +18,7 @@ import {
   type SyncOutcome,
 } from '../../../messaging/router/follow.js';
 import { routerLimits } from '../../../messaging/router/limits.js';
+import { largeConfig } from '../../support/large-configs.js';
 
 const first: Timeline = { id: 'first', epoch: 1 };
 const second: Timeline = { id: 'second', epoch: 2 };
@@ -192,6 +193,22 @@ test('after repeated failures on one page, the router restarts the fetch from an
   }
   router.reply({ what: 'failed' }).timer();
   t.deepEqual(router.took(), ['wait', 'ask page one of any']);
+});
+
+test('a router keeps its pages while the controller asks it to wait', (t) => {
+  const router = new Router();
+  router.welcome(at(20));
+  router.reply(page(20, '20/1', first, 'n3')).took();
+  for (let attempt = 0; attempt <= routerLimits.pageAttemptsMax; attempt += 1) {
+    router.reply(refused('overloaded', { retryAfterMs: 250 })).timer();
+    t.deepEqual(router.took(), ['wait', 'ask page 20/1 of n3']);
+  }
+});
+
+test('large out-of-order changes overflow the buffer by their size', (t) => {
+  const router = Router.live(10);
+  for (let index = 12; index < 312; index += 1) router.hear({ ...change(index), entity: largeConfig('list', index) });
+  t.is(router.counts.get('bufferOverflows'), 1);
 });
 
 test('a router ignores a first page that is older than its own position', (t) => {

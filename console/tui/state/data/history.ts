@@ -6,11 +6,12 @@
 import { type Incident, incidentsOf, inSeconds, isOutage } from '../../../../messaging/history/incidents.js';
 import { historyKindOf, historyKinds } from '../../../../messaging/history/kinds.js';
 import { incidentKinds, isWithoutHistory, withoutHistory } from '../../../../messaging/history/read.js';
+import { firstWithin } from '../../../../messaging/util/json-size.js';
 import { type Phrase, volatile } from '../../../../messaging/util/phrase.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { type EventRow, eventRowOf } from '../../../presentation/event-row.js';
 import { formatAge } from '../../../presentation/format.js';
-import { historyPollMs, historyRetryMs, historyRowsMax } from '../limits.js';
+import { eventBytesMax, historyPollMs, historyRetryMs, historyRowsMax } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
 import { type HistoryData, type HistoryRow, type IncidentRow, mayAsk, type State } from '../state.js';
@@ -66,7 +67,7 @@ export function withRows(history: HistoryData, rows: readonly EventRow[]): Histo
     const all = [...added.sort((a, b) => b.at - a.at), ...history[group]];
     // New events are nearly always later than the stored ones, so sorting can usually be skipped.
     const isInOrder = (added.at(-1)?.at ?? 0) >= (history[group][0]?.at ?? 0);
-    return (isInOrder ? all : all.sort((a, b) => b.at - a.at)).slice(0, historyRowsMax / 2);
+    return firstWithin(isInOrder ? all : all.sort((a, b) => b.at - a.at), historyRowsMax / 2, eventBytesMax);
   };
   const [rare, frequent] = [merged('rare'), merged('frequent')];
   if (rare === history.rare && frequent === history.frequent) return history;

@@ -4,8 +4,9 @@
  */
 import type { EntityChangeEvent } from '../../../../messaging/schemas/events.js';
 import { type Entity, entityTypeOfKind } from '../../../../messaging/schemas/model.js';
+import { firstWithin } from '../../../../messaging/util/json-size.js';
 import { byText, formatCount } from '../../../presentation/format.js';
-import { entitiesMax, entitiesPageLimit, modelPollMs, modelPollMsPerEntity } from '../limits.js';
+import { entitiesMax, entitiesPageLimit, entityBytesMax, modelPollMs, modelPollMsPerEntity } from '../limits.js';
 import { selected, splitFilter } from '../lists/search.js';
 import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest, unread } from '../poll.js';
@@ -94,15 +95,17 @@ export function takeModelPage(state: State, answer: Extract<Answer, { verb: 'mod
   if (!answer.outcome.ok)
     return [withModel(state, failed({ ...state.model, reading: null }, state.now, answer.outcome.error)), []];
   const { entities, position, more } = answer.outcome.value;
-  const pages = [...reading.pages, ...selected(entities, state.model.selectors)].slice(0, entitiesMax);
+  const found = [...reading.pages, ...selected(entities, state.model.selectors)];
+  const pages = firstWithin(found, entitiesMax, entityBytesMax);
+  const isCut = pages.length < found.length;
   const read = reading.read + entities.length;
   const after = entities.at(-1)?.id;
-  if (more && after !== undefined && pages.length < entitiesMax) {
+  if (more && !isCut && after !== undefined && pages.length < entitiesMax) {
     const request = { ...answer.request, params: { ...answer.request.params, after } };
     return [withModel(state, { reading: { ...reading, pages, read } }), [pollRequest(request)]];
   }
   const sorted = oneEach(pages).toSorted(byName);
-  const model = { ...state.model, reading: null, entities: sorted, position, more };
+  const model = { ...state.model, reading: null, entities: sorted, position, more: more || isCut };
   return [withModel(state, answered(model, state.now, Math.max(modelPollMs, read * modelPollMsPerEntity))), []];
 }
 
@@ -128,8 +131,8 @@ export function applyChanges(state: State, changes: readonly EntityChangeEvent[]
   if (state.model.readAt === null || relevant.length === 0) return state;
   const byId = new Map(state.model.entities.map((entity) => [entity.id, entity]));
   for (const change of relevant) applyChange(byId, change, state.model.filter);
-  const entities = [...byId.values()].sort(byName).slice(0, entitiesMax);
-  return withModel(state, { entities });
+  const entities = firstWithin([...byId.values()].sort(byName), entitiesMax, entityBytesMax);
+  return withModel(state, { entities, more: state.model.more || entities.length < byId.size });
 }
 
 function applyChange(byId: Map<string, Entity>, change: EntityChangeEvent, filter: string): void {

@@ -3,9 +3,10 @@
 import { isRetryable, QuorateError } from '../../../../messaging/errors.js';
 import { isFresh, leaderOf } from '../../../../messaging/health/members.js';
 import { sinceOf } from '../../../../messaging/schemas/api.js';
+import { firstWithin } from '../../../../messaging/util/json-size.js';
 import { steadyTime, wallTime } from '../../../../messaging/util/steady-time.js';
 import type { EventRow } from '../../../presentation/event-row.js';
-import { eventsMax, historyRetryMs, seriesMax } from '../limits.js';
+import { eventBytesMax, eventsMax, historyRetryMs, seriesMax } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
 import { mayAsk, type State } from '../state.js';
@@ -22,8 +23,8 @@ export function withPastEvents(state: State, { outcome }: Extract<Answer, { verb
   const recent = [...history.rare, ...history.frequent].filter(({ at }) => at >= wallTime(state) - pastMs);
   const known = new Set(events.rows.map(({ key }) => key));
   const added = recent.filter(({ key }) => !known.has(key));
-  const rows =
-    added.length === 0 ? events.rows : [...events.rows, ...added].sort((a, b) => b.at - a.at).slice(0, eventsMax);
+  const all = [...events.rows, ...added].sort((a, b) => b.at - a.at);
+  const rows = added.length === 0 ? events.rows : firstWithin(all, eventsMax, eventBytesMax);
   const isWhole = history.pending === 0 && !history.isPartial;
   const perSecond = isWhole ? precededBy(events.perSecond, pastCounts(state, recent)) : events.perSecond;
   return { ...state, events: { ...events, rows, perSecond } };

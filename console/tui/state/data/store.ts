@@ -3,10 +3,11 @@
 import { ageOf, heard, isOvertaken } from '../../../../messaging/health/members.js';
 import { readingsOf } from '../../../../messaging/health/readings.js';
 import type { NodeStatus, QuorateEvent } from '../../../../messaging/index.js';
+import { firstWithin } from '../../../../messaging/util/json-size.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import type { EventRow } from '../../../presentation/event-row.js';
 import { eventRowOf } from '../../../presentation/event-row.js';
-import { eventsMax, nodesMax, silentAfterMs } from '../limits.js';
+import { eventBytesMax, eventsMax, nodesMax, silentAfterMs } from '../limits.js';
 import type { EventData, NodeRecord, RouterData, State } from '../state.js';
 import { withRows } from './history.js';
 import { measured, unmeasured } from './metrics.js';
@@ -74,7 +75,7 @@ function newestFirst(added: readonly EventRow[], before: readonly EventRow[]): r
   const rows = [...added, ...before];
   const newest = before[0]?.at ?? 0;
   const ordered = added.some(({ at }) => at < newest) ? rows.sort((a, b) => b.at - a.at) : rows;
-  return ordered.slice(0, eventsMax);
+  return firstWithin(ordered, eventsMax, eventBytesMax);
 }
 
 /** Marks routers as online or offline as soon as an event reports it, without waiting for the next poll of the list. */
