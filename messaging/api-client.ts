@@ -224,11 +224,15 @@ export function createApiClient(
     params: ApiParams<V>,
     given: RequestOptions = {},
   ): Promise<ApiResult<V>> {
-    const deadline = performance.now() + (given.timeoutMs ?? options.timeoutMs ?? defaultTimeoutMs);
+    const totalMs = given.timeoutMs ?? options.timeoutMs ?? defaultTimeoutMs;
+    const deadline = performance.now() + totalMs;
     // `v` is the protocol version that introduced the verb, not the newest one, so that older controllers accept the
     // message.
     const requestId = given.requestId ?? newRequestId();
-    const body = JSON.stringify({ v: sinceOf(verb), requestId, partOf: given.partOf, origin: options.origin, params });
+    const { partOf } = given;
+    const patienceMs = takesLong(verb) ? longTimeoutMs : Math.min(given.attemptMs ?? attemptTimeoutMs, totalMs);
+    const timeoutMs = apiVerbs[verb].changes || !Number.isFinite(patienceMs) ? undefined : patienceMs;
+    const body = JSON.stringify({ v: sinceOf(verb), requestId, partOf, origin: options.origin, timeoutMs, params });
     const subject = subjects.api(given.node ?? targetOf(verb), from, verb);
     /** True once an attempt to change something went unanswered, so a controller may have carried it out. */
     let isUncertain = false;

@@ -36,6 +36,7 @@ export function changeText(change: PastChange): string {
   if (counts.reduce((sum, { count }) => sum + count, 0) > 1) return countsText(counts);
   const fields = type === 'updated' ? fieldsOf(change) : [];
   const what = `${type} ${entity.kind} ${entity.name}`;
+  if (change.trimmed === true) return `${what}: its values are not kept`;
   if (fields === null) return `${what}: its previous version is not kept`;
   return fields.length === 0 ? what : `${what}: ${fields.map(fieldText).join(', ')}`;
 }

@@ -83,7 +83,12 @@ export const snapshotViewSchema = z.object({
 });
 export type SnapshotView = z.infer<typeof snapshotViewSchema>;
 
-const written = z.object({ entity: entitySchema, position: positionSchema });
+const written = z.object({
+  entity: entitySchema,
+  position: positionSchema,
+  /** True if this repeats the result of an old request, and large values that are no longer kept may be missing from `entity`. */
+  trimmed: z.boolean().optional(),
+});
 const none = z.object({});
 
 /** Name of a file in a controller's backup folder. */
@@ -261,7 +266,7 @@ export const apiVerbs = {
       changedBy: requestIdSchema.optional(),
       stale: z.boolean().default(false),
     }),
-    result: z.object({ entity: entitySchema, position: positionSchema }),
+    result: written,
   },
   'model.list': {
     summary: 'Lists the entities of one kind, ordered by id, in pages.',
@@ -306,6 +311,8 @@ export const apiVerbs = {
          * 0.3.0 ignore it.
          */
         requestIdPrefix: z.string().max(64).optional(),
+        /** Also lists changes whose large values are no longer kept. Otherwise, the history begins after the last of them. */
+        trimmed: z.boolean().optional(),
         limit: z.int().min(1).max(500).default(50),
       })
       .refine(({ kind, ref }) => (kind === undefined) === (ref === undefined), {
@@ -736,6 +743,8 @@ export const apiRequestSchema = z.object({
   partOf: requestIdSchema.optional(),
   /** User and machine that sent the request. It is stored in the record of an operation. */
   origin: originSchema.optional(),
+  /** Time for which the client waits for the answer to this message. After it, the controller may drop a read. */
+  timeoutMs: z.number().optional(),
   params: z.unknown(),
 });
 export type ApiRequest = z.infer<typeof apiRequestSchema>;

@@ -30,6 +30,8 @@ export const pastChangeSchema = z.object({
   entity: entitySchema,
   /** The entity before the change. Null if it did not exist, and absent if its earlier state is unknown. */
   before: contentSchema.nullable().optional(),
+  /** True if the large values of this change are no longer kept. They are missing from `entity`, and `before` is absent. */
+  trimmed: z.boolean().optional(),
   /** Counts of all changes of the command. In the history of one entity, only the change of that entity is counted. */
   counts: z.array(changeCountSchema),
 });

@@ -38,5 +38,7 @@ export const historyPageSchema = z.object({
   more: z.boolean(),
   /** Time of the oldest event that the controller keeps, in milliseconds since 1970. Null if it keeps none. */
   keptSince: z.number().nullable(),
+  /** Large changes of the model up to this time may be left out, because their values are no longer kept. */
+  trimmedUntil: z.number().optional(),
 });
 export type HistoryPage = z.infer<typeof historyPageSchema>;

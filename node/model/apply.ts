@@ -36,6 +36,7 @@ import { raiseGate } from './gates.js';
 import { recordChange } from './history.js';
 import { invariant } from './invariant.js';
 import { expiredRows, journalIndexesMax, journalSlice } from './journal.js';
+import { trimJournal, trimSliceBytes } from './journal-trim.js';
 import { markKeysRestored, migrateKeyTags, recordKeys, recordRegistrarWrite } from './keys.js';
 import { putOperation } from './operations.js';
 import { judgeRestore, pausesWrites } from './restore.js';
@@ -219,6 +220,7 @@ class Batch {
         return { type: 'refused', index: this.index, code: verdict.code, message: verdict.message };
       }
       case 'noop':
+        trimJournal(this.store, this.store.largeChanges().bytes - trimSliceBytes);
         return { type: 'nothing', index: this.index };
     }
   }
@@ -256,7 +258,9 @@ class Batch {
       ...(command.partOf === undefined ? {} : { partOf: command.partOf }),
       ...(replaced !== undefined && this.isReplacedKept() ? { replaced } : {}),
     };
+    const bytesBefore = this.store.largeChanges().bytes;
     this.store.appendJournal(change);
+    trimJournal(this.store, bytesBefore);
     this.lastChangeIndex = index;
     const timeline = this.base.position.timeline.id;
     this.history = recordChange(this.store, this.history, { leadership: command.leadership, timeline, index });

@@ -1,4 +1,5 @@
 /** Creates, updates and deletes entities. Each function returns the change to record, or the refusal. */
+import { hash } from 'node:crypto';
 import { canonicalJson } from '../../messaging/entity-hash.js';
 import { findKind, type KindDefinition } from '../../messaging/kinds/index.js';
 import { merge, ownValue, patched } from '../../messaging/model/patch.js';
@@ -43,10 +44,14 @@ export function applyEntityCommand(store: EntityStore, command: EntityCommand): 
  * Whether the change that the journal holds under this command's request id was made by the same command. If a client uses
  * one id for two requests, the second must not get the outcome of the first.
  */
-export function isRepeated({ type, entity, replaced }: ChangeRow, command: EntityCommand): boolean {
+export function isRepeated({ type, entity, replaced, trimmed }: ChangeRow, command: EntityCommand): boolean {
   const { kind, id } = command.type === 'import' ? command.entity : command;
   if (type !== changeTypeOf[command.type] || entity.kind !== kind || entity.id !== id) return false;
   const { name, tags, spec } = entity;
+  if (trimmed !== undefined) {
+    const asked = valuesSetBy(command);
+    return (asked.name ?? name) === name && (trimmed.digest === null || trimmed.digest === digestOf(asked));
+  }
   switch (command.type) {
     case 'create':
       return canonicalJson([name, tags, spec]) === canonicalJson([command.name, command.tags, command.spec]);
@@ -61,6 +66,22 @@ export function isRepeated({ type, entity, replaced }: ChangeRow, command: Entit
     case 'delete':
       return true;
   }
+}
+
+export function valuesSetBy(command: EntityCommand): EntityPatch {
+  if (command.type === 'delete') return {};
+  if (command.type === 'update') return command.patch;
+  return command.type === 'import' ? command.entity : command;
+}
+
+/** A digest of the tags and the spec that the request of a change set, or null if the row does not show them. */
+export function digestOfChange({ type, entity, replaced }: ChangeRow): string | null {
+  if (type === 'created') return digestOf(entity);
+  return replaced === undefined ? null : digestOf(replacedBy(replaced, entity));
+}
+
+function digestOf({ tags = {}, spec = {} }: EntityPatch): string {
+  return hash('sha256', canonicalJson([tags, spec]), 'base64url');
 }
 
 export const changeTypeOf = { create: 'created', update: 'updated', delete: 'deleted', import: 'created' } as const;

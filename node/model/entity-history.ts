@@ -13,8 +13,13 @@ export function contentOf({ name, tags, spec }: Entity): Content {
 /**
  * Returns the entity's content before the change, or null if the entity did not exist. For an update made before the
  * gate `model-undo` was raised, the content is unknown (undefined) unless `earlier` is the entity's previous change.
+ * It is also unknown for a trimmed change.
  */
-export function contentBefore({ type, entity, replaced }: ChangeRow, earlier?: ChangeRow): Content | null | undefined {
+export function contentBefore(
+  { type, entity, replaced, trimmed }: ChangeRow,
+  earlier?: ChangeRow,
+): Content | null | undefined {
+  if (trimmed !== undefined) return undefined;
   switch (type) {
     case 'created':
       return null;
@@ -22,6 +27,7 @@ export function contentBefore({ type, entity, replaced }: ChangeRow, earlier?: C
       return contentOf(entity);
     case 'updated':
       if (replaced !== undefined) return patched(contentOf(entity), replaced);
+      if (earlier?.trimmed !== undefined) return undefined;
       return earlier?.entity.version === entity.version - 1 ? contentOf(earlier.entity) : undefined;
   }
 }

@@ -15,7 +15,8 @@ import { byCodeUnit, type ModelStore, recordBuckets } from './store.js';
 /** The part of a store that hashing reads. */
 export type HashedModel = Pick<ModelStore, 'meta' | 'countsByKind' | 'list' | 'records' | 'journalAfter'>;
 
-const pageSize = 500;
+/** Rows in one page. The row of a config can have 128 KiB. */
+const pageSize = 100;
 
 /** SHA-256, in hexadecimal. */
 export interface ModelHashes {

@@ -122,6 +122,32 @@ export interface ChangeRow {
    * updates made before the gate `model-undo` was raised.
    */
   readonly replaced?: EntityPatch;
+  /**
+   * Present if the journal has dropped `replaced` and the large values of `entity`: see `journal-trim.ts`. The digest
+   * identifies the values that the request set.
+   */
+  readonly trimmed?: { readonly digest: string | null };
+}
+
+/** A command that has large changes which are not trimmed. */
+export interface LargeCommand {
+  readonly id: string;
+  /** Index of the command's last change of any size. */
+  readonly lastIndex: number;
+  /** The large changes, oldest first. */
+  readonly changes: readonly { readonly index: number; readonly bytes: number }[];
+}
+
+/** See `large-changes.ts`. */
+export interface LargeChangesView {
+  /** Total size of the large changes that are not trimmed. */
+  readonly bytes: number;
+  /** Index of the newest trimmed change. It is below all rows if there is none. */
+  readonly trimmedThrough: number;
+  /** Index of the newest change of any size. It is meaningful only while there are large changes. */
+  readonly lastIndex: number;
+  /** The commands in the order of their last changes. */
+  commands(): Iterable<LargeCommand>;
 }
 
 /** A request that the state machine refused. It changed nothing, but its outcome is as final as a change. */
@@ -207,6 +233,8 @@ export interface ChangeSearch {
   readonly before: number;
   readonly after: number;
   readonly limit: number;
+  /** Stops reading once the changes read have this many bytes. */
+  readonly bytesMax?: number;
   /** Only changes whose entity contains this text in its JSON. */
   readonly entityText?: string;
   /** Only changes whose request id begins with this text. */
@@ -245,14 +273,20 @@ export interface ModelStore extends EntityStore {
 
   appendJournal(row: JournalRow): void;
   outcomeOf(requestId: string): JournalRow | undefined;
-  /** Changes (not refusals) with an index greater than this one, oldest first; `bytesMax` as in {@link ListOptions}. */
+  /**
+   * Changes (not refusals) with an index greater than this one, oldest first; `bytesMax` as in {@link ListOptions}.
+   * Changes up to the newest trimmed one are left out as if they were pruned, because they cannot be replayed.
+   */
   changesAfter(index: number, limit: number, bytesMax?: number): readonly ChangeRow[];
-  /** Returns the changes that match the search, newest first. */
+  /** Returns the changes that match the search, newest first. They may be trimmed. */
   changesBefore(search: ChangeSearch): readonly ChangeRow[];
   /** All rows with an index greater than this one, oldest first. */
   journalAfter(index: number, limit: number): readonly JournalRow[];
   /** Deletes the rows with an index up to and including this one. */
   pruneJournal(throughIndex: number): void;
+  largeChanges(): LargeChangesView;
+  /** Replaces the oldest large change of a command with its trimmed form. */
+  putTrimmed(row: ChangeRow): void;
 
   record<Bucket extends RecordBucket>(bucket: Bucket, key: string): RecordTypes[Bucket] | undefined;
   putRecord<Bucket extends RecordBucket>(bucket: Bucket, key: string, value: RecordTypes[Bucket]): void;

@@ -286,3 +286,15 @@ export function translate<Result>(path: string, work: () => Result): Result {
     throw toStorageError(error, path);
   }
 }
+
+/** Reads rows until they have `bytesMax` in total. */
+export function upTo<Row>(bytesMax: number, rows: Iterable<Row>, bytesOf: (row: Row) => number): readonly Row[] {
+  const taken: Row[] = [];
+  let bytes = 0;
+  for (const row of rows) {
+    taken.push(row);
+    bytes += bytesOf(row);
+    if (bytes >= bytesMax) break;
+  }
+  return taken;
+}

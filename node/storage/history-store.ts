@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { toQuorateError } from '../../messaging/errors.js';
 import type { HistoryKind } from '../../messaging/history/kinds.js';
-import { type Connection, openDatabase, type Schema, translate } from './database.js';
+import { type Connection, openDatabase, type Schema, translate, upTo } from './database.js';
 import { removeDatabase } from './directory/files.js';
 
 export interface HistoryRow {
@@ -27,6 +27,8 @@ export interface HistoryQuery {
   /** Returns only events that are older than this one. */
   readonly before?: { readonly at: number; readonly id: string };
   readonly limit: number;
+  /** Stops reading once the events read have this many bytes. */
+  readonly bytesMax?: number;
 }
 
 export interface HistoryBounds {
@@ -37,6 +39,8 @@ export interface HistoryBounds {
    * other events.
    */
   readonly eventsMax: number;
+  /** Maximum size of the events and their indexes in the file. */
+  readonly bytesMax?: number;
 }
 
 /** How far another controller's history has been read: the id of its history file, and the last row that was read. */
@@ -113,18 +117,19 @@ export class HistoryStore {
   }
 
   /** Returns one page of matching events, newest first. */
-  page({ since, until, kinds, before, limit }: HistoryQuery): readonly HistoryRow[] {
+  page({ since, until, kinds, before, limit, bytesMax = Infinity }: HistoryQuery): readonly HistoryRow[] {
     const wanted = kinds.map(() => '?').join(', ');
     const { at, id } = before ?? { at: Number.MAX_SAFE_INTEGER, id: '' };
-    return this.#run(() =>
-      this.#database
+    return this.#run(() => {
+      const rows = this.#database
         .prepare<unknown[], HistoryRow>(
           `SELECT key, at, id, kind, body FROM events
            WHERE at >= ? AND at < ? AND (at, id) < (?, ?) AND kind IN (${wanted})
            ORDER BY at DESC, id DESC LIMIT ?`,
         )
-        .all(since, until, at, id, ...kinds, limit),
-    );
+        .iterate(since, until, at, id, ...kinds, limit);
+      return upTo(bytesMax, rows, ({ body }) => Buffer.byteLength(body));
+    });
   }
 
   /** Returns rows in the order in which they were written, for another controller that is copying this history. */
@@ -161,7 +166,7 @@ export class HistoryStore {
   }
 
   /** Deletes rows that exceed the bounds, at most `rowsMax` per call. Returns whether more rows may remain to be deleted. */
-  prune({ oldest, eventsMax }: HistoryBounds, rowsMax: number): boolean {
+  prune({ oldest, eventsMax, bytesMax = Infinity }: HistoryBounds, rowsMax: number): boolean {
     const excess = (condition: string, max: number): number => {
       const count = this.#database.prepare<[], number>(`SELECT count(*) FROM events ${condition}`).pluck().get() ?? 0;
       const surplus = Math.min(rowsMax, count - max);
@@ -174,12 +179,18 @@ export class HistoryStore {
         .prepare<[number, number]>('DELETE FROM events WHERE seq IN (SELECT seq FROM events WHERE at < ? LIMIT ?)')
         .run(oldest, rowsMax).changes;
       const deleted = [tooOld, excess("WHERE kind = 'router'", Math.floor(eventsMax / 2)), excess('', eventsMax)];
+      if (this.#usedBytes() > bytesMax) deleted.push(excess('', 0));
       return deleted.some((count) => count === rowsMax);
     });
   }
 
   close(): void {
     this.#database.close();
+  }
+
+  #usedBytes(): number {
+    const read = (name: string): number => Number(this.#database.pragma(name, { simple: true }));
+    return (read('page_count') - read('freelist_count')) * read('page_size');
   }
 
   #run<Result>(work: () => Result): Result {

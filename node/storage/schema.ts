@@ -79,6 +79,7 @@ export const modelSchema: Schema = {
     {
       // `entity` is null for a refusal, whose code and message are in `refusal`. For an update, the column `refusal` is
       // reused for the values that were replaced, because earlier versions could not read a file with another column.
+      // For a trimmed change, it holds the digest of the request.
       // Request ids are unique. The store enforces that in memory, because an index over random ids would cost as much
       // as the rest of a write.
       name: 'journal',

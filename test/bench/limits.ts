@@ -9,6 +9,7 @@ import { startCluster, type TestCluster } from '../support/cluster.js';
 import { readOptions } from '../support/options.js';
 import { eventually } from '../support/wait.js';
 import { costOf } from './costs.js';
+import { type Figures, measureLargeConfigs } from './large-configs.js';
 import { type Measurement, measure, median } from './measure.js';
 
 const given = readOptions(
@@ -18,6 +19,7 @@ const given = readOptions(
       'Bytes of an entity on disk, latency of a write by the number of members, the largest entity and its event.',
     examples: [
       ['', '10,000 and 100,000 entities; 3, 5, 7 and 9 members'],
+      ['--large --seconds 3', 'many readers and large configs, in under two minutes'],
       ['--entities 10000 --members 3,5 --seconds 2 --rounds 1', 'a short look'],
       ['--entities "" --rounds 7 --json', 'the members alone, on a machine that does nothing else'],
     ],
@@ -29,13 +31,15 @@ const given = readOptions(
       default: '3,5,7,9',
       describe: 'voters, rising; the first is what the others are compared with',
     },
-    seconds: { type: 'string', number: 'any', default: '5', describe: 'of each measurement of latency' },
+    seconds: { type: 'string', number: 'any', default: '5', describe: 'of each measurement of latency, or of readers' },
     rounds: {
       type: 'string',
       number: 'whole',
       default: '5',
       describe: 'of these measurements; each begins with another number of members, and medians of all are told',
     },
+    large: { type: 'boolean', default: false, describe: 'measure many readers and large configs instead' },
+    clients: { type: 'string', default: '30,300,3000', describe: 'numbers of readers, with --large' },
     json: { type: 'boolean', default: false, describe: 'for machines' },
   },
 );
@@ -264,6 +268,17 @@ async function largestEntity(): Promise<Largest> {
   await cluster.end();
   say(`the largest entity: ${entityBytes} bytes, its event ${eventBytes}; a message may have ${payloadBytesMax}`);
   return { entityBytes, eventBytes, payloadBytesMax };
+}
+
+if (given.large) {
+  const large: Record<string, Figures> = {};
+  await measureLargeConfigs(numbersOf(given.clients), Number(given.seconds), (what, figures) => {
+    large[what] = figures;
+    const named = Object.entries(figures).map((figure) => figure.join(' '));
+    say(`${what}: ${named.join(', ')} (${load()})`);
+  });
+  if (given.json) process.stdout.write(`${JSON.stringify({ large }, undefined, 2)}\n`);
+  process.exit(0);
 }
 
 const largest = await largestEntity();

@@ -1,5 +1,7 @@
 /** The model in memory, for tests and the simulator. It gives the same guarantees as the store on SQLite. */
 import type { Entity } from '../../messaging/index.js';
+import { jsonBytes } from '../../messaging/util/json-size.js';
+import { LargeChanges } from '../../node/model/large-changes.js';
 import {
   asciiLowerCase,
   byCodeUnit,
@@ -27,6 +29,7 @@ export class MemoryModelStore implements ModelStore {
   private readonly outgoing = new Map<string, readonly EntityReference[]>();
   private readonly incoming = new Map<string, Set<string>>();
   private journal: JournalRow[] = [];
+  private large = new LargeChanges();
   private readonly rowByRequest = new Map<string, JournalRow>();
   private readonly buckets: { readonly [Bucket in RecordBucket]: Map<string, RecordTypes[Bucket]> } = {
     member: new Map(),
@@ -123,11 +126,32 @@ export class MemoryModelStore implements ModelStore {
 
   appendJournal(row: JournalRow): void {
     this.journal.push(row);
+    this.measure(row);
     this.rowByRequest.set(row.requestId, row);
     this.undo?.push(() => {
       this.journal.pop();
       this.rowByRequest.delete(row.requestId);
     });
+  }
+
+  largeChanges(): LargeChanges {
+    return this.large;
+  }
+
+  putTrimmed(row: ChangeRow): void {
+    const at = this.firstRowAfter(row.index - 1);
+    const before = this.journal[at] ?? row;
+    const put = (given: JournalRow): void => {
+      this.journal[at] = given;
+      this.rowByRequest.set(given.requestId, given);
+    };
+    put(row);
+    this.large.trimmed(row);
+    this.undo?.push(() => put(before));
+  }
+
+  private measure(row: JournalRow): void {
+    if (row.type !== 'refused') this.large.add(row, bytesOf(row), row.trimmed !== undefined);
   }
 
   outcomeOf(requestId: string): JournalRow | undefined {
@@ -136,7 +160,7 @@ export class MemoryModelStore implements ModelStore {
 
   changesAfter(index: number, limit: number, bytesMax = Number.POSITIVE_INFINITY): readonly ChangeRow[] {
     const found: ChangeRow[] = [];
-    let [at, bytes] = [this.firstRowAfter(index), 0];
+    let [at, bytes] = [this.firstRowAfter(Math.max(index, this.large.trimmedThrough)), 0];
     for (; at < this.journal.length && found.length < limit && bytes < bytesMax; at += 1) {
       const row = this.journal[at];
       if (row === undefined || row.type === 'refused') continue;
@@ -146,13 +170,26 @@ export class MemoryModelStore implements ModelStore {
     return found;
   }
 
-  changesBefore({ before, after, limit, entityText = '', requestText = '' }: ChangeSearch): readonly ChangeRow[] {
+  changesBefore({
+    before,
+    after,
+    limit,
+    bytesMax = Infinity,
+    entityText = '',
+    requestText = '',
+  }: ChangeSearch): readonly ChangeRow[] {
+    let bytes = 0;
     return this.journal
       .slice(this.firstRowAfter(after), this.firstRowAfter(before - 1))
       .filter((row) => row.type !== 'refused')
       .filter((row) => row.requestId.startsWith(requestText) && JSON.stringify(row.entity).includes(entityText))
       .reverse()
-      .slice(0, limit);
+      .slice(0, limit)
+      .filter((row) => {
+        const hasRoom = bytes < bytesMax;
+        bytes += bytesOf(row);
+        return hasRoom;
+      });
   }
 
   journalAfter(index: number, limit: number): readonly JournalRow[] {
@@ -164,6 +201,7 @@ export class MemoryModelStore implements ModelStore {
     const before = this.journal;
     const count = this.firstRowAfter(throughIndex);
     this.journal = before.slice(count);
+    this.large.pruned(throughIndex);
     for (const row of before.slice(0, count)) this.rowByRequest.delete(row.requestId);
     this.undo?.push(() => {
       for (const row of before.slice(0, count)) this.rowByRequest.set(row.requestId, row);
@@ -211,6 +249,8 @@ export class MemoryModelStore implements ModelStore {
     } catch (error) {
       this.undo = undefined;
       for (const takeBack of undo.reverse()) takeBack();
+      this.large = new LargeChanges();
+      for (const row of this.journal) this.measure(row);
       throw error;
     } finally {
       this.undo = undefined;
@@ -273,6 +313,8 @@ export class MemoryModelStore implements ModelStore {
     return low;
   }
 }
+
+const bytesOf = ({ entity, replaced }: ChangeRow): number => jsonBytes(entity) + jsonBytes(replaced);
 
 /** The key is unambiguous, because a kind never contains `/`. */
 const keyOf = (kind: string, id: string) => `${kind}/${id}`;

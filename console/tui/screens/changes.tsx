@@ -33,10 +33,11 @@ export function pastChangeLines(viewport: Viewport, change: PastChange): readonl
   ];
   const isOne = change.counts.reduce((sum, { count }) => sum + count, 0) === 1;
   const fields = fieldsOf(change);
+  const gone = change.trimmed === true ? 'The values of this change are' : 'The previous version of the entity is';
   const details: readonly Spans[] = !isOne
     ? sentenceLines(' ', `The last of them is the ${entity.kind} ${entity.name}.`, width, 'dim')
     : fields === null
-      ? sentenceLines(glyphs.warn, 'The previous version of the entity is not kept.', width, 'warn')
+      ? sentenceLines(glyphs.warn, `${gone} not kept.`, width, 'warn')
       : fields.flatMap((field) => changeOfField(field, width));
   return [
     headingSpans({ title: formatPosition(position), info: [{ text: changeTitle(change) }], width }),

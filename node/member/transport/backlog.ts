@@ -9,12 +9,15 @@ const askEveryBytes = 64 * 1024;
 
 export class Backlog {
   readonly #connection: NatsConnection;
+  readonly #onTaken: (() => void) | undefined;
   #sentBytes = 0;
   #askedAtBytes = 0;
   #takenBytes = 0;
   #isAsking = false;
 
-  constructor(connection: NatsConnection) {
+  /** @param onTaken is called whenever `bytes` has fallen */
+  constructor(connection: NatsConnection, onTaken?: () => void) {
+    this.#onTaken = onTaken;
     this.#connection = connection;
   }
 
@@ -38,5 +41,6 @@ export class Backlog {
     );
     this.#takenBytes = taken;
     this.#isAsking = false;
+    this.#onTaken?.();
   }
 }

@@ -1,5 +1,6 @@
 /** Proposes changes of entities, in an encoding that all members understand. */
 import { QuorateError } from '../../../messaging/errors.js';
+import { jsonBytes } from '../../../messaging/util/json-size.js';
 import { readBarrier } from '../../member/callers/requests.js';
 import type { ProposalOutcome, Replica } from '../../member/replica.js';
 import {
@@ -10,15 +11,20 @@ import {
   type GateCache,
   isAboutConfigs,
   type ModelStore,
+  subjectOf,
 } from '../../model/index.js';
 import { Idempotency } from './idempotency.js';
 import { needsSchemaCheck, SchemaChecks } from './schema-checks.js';
+
+/** Maximum size of the configs and config types that are being written, with their previous versions. */
+export const configBytesInFlightMax = 16 * 1024 * 1024;
 
 export class EntityWrites {
   readonly #gates: GateCache;
   readonly #model: Pick<ModelStore, 'meta' | 'get' | 'outcomeOf'>;
   readonly #leadershipId: (term: number) => string;
   readonly #inFlight = new Idempotency(0);
+  #configBytes = 0;
   readonly schemas = new SchemaChecks();
 
   constructor(
@@ -35,16 +41,34 @@ export class EntityWrites {
    * Proposes a command. A retry that arrives while the change is in flight shares its result, and adds no log entry.
    * @param isChecked the command has already passed `schemas`, and is proposed immediately, which preserves the order
    * of the commands of an undo
-   * @throws QuorateError `invalid-request` | `gate-closed` | `invalid-entity` | `paused`
+   * @throws QuorateError `invalid-request` | `gate-closed` | `invalid-entity` | `paused` | `overloaded`
    */
   propose(replica: Replica, command: EntityCommand, isChecked = false): Promise<ProposalOutcome> {
     if (isAboutConfigs(command) && !this.#gates.isRaised('typed-config'))
       throw new QuorateError('gate-closed', 'configs need the feature typed-config, which is not enabled yet');
     // Ignore the time and the author when comparing a retry with the first request. Each attempt has its own timestamp.
     const contents = { ...command, at: 0, by: '' };
+    const { kind } = subjectOf(command);
+    const isConfig = kind === 'config' || kind === 'configType';
     return this.#inFlight.once('entity', command.requestId, contents, () =>
-      isChecked || !needsSchemaCheck(command) ? this.#send(replica, command) : this.#checkAndSend(replica, command),
+      isChecked || !isConfig ? this.#send(replica, command) : this.#writeConfig(replica, command),
     );
+  }
+
+  /** The stored entity counts too, because even a change of one tag carries all of it in its answer and its event. */
+  async #writeConfig(replica: Replica, command: EntityCommand): Promise<ProposalOutcome> {
+    if (this.#configBytes >= configBytesInFlightMax)
+      throw new QuorateError('overloaded', 'too many large configs are being written at once', {
+        details: { retryAfterMs: 250 },
+      });
+    const { kind, id } = subjectOf(command);
+    const bytes = jsonBytes(command) + jsonBytes(this.#model.get(kind, id));
+    this.#configBytes += bytes;
+    try {
+      return await (needsSchemaCheck(command) ? this.#checkAndSend(replica, command) : this.#send(replica, command));
+    } finally {
+      this.#configBytes -= bytes;
+    }
   }
 
   async #checkAndSend(replica: Replica, command: EntityCommand): Promise<ProposalOutcome> {

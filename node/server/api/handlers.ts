@@ -2,10 +2,12 @@
 
 import { basename, dirname, join, resolve } from 'node:path';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { patched } from '../../../messaging/model/patch.js';
 import { formatPosition, type Position } from '../../../messaging/position.js';
 import type { ApiParsedParams, ApiResult, SnapshotView } from '../../../messaging/schemas/api.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { jsonBytes } from '../../../messaging/util/json-size.js';
 import type { RequestContext } from '../../member/callers/requests.js';
 import { readBarrier, refusalOf } from '../../member/callers/requests.js';
 import type { ProposalOutcome, Replica } from '../../member/replica.js';
@@ -21,6 +23,7 @@ import {
   prepareImport,
   prepareUpdate,
   type Stamp,
+  valuesSetBy,
 } from '../../model/index.js';
 import { type Configuration, membersOf } from '../../raft/index.js';
 import { type CataloguedSnapshot, listSnapshots, type Storage } from '../../storage/index.js';
@@ -32,7 +35,7 @@ import type { KeyRegister } from '../enrolment/register.js';
 import { ServerTrials } from '../enrolment/server-trials.js';
 import type { History } from '../history/index.js';
 import type { RecentMetrics } from '../history/recent-metrics.js';
-import type { Reading } from '../limits/answers.js';
+import { pageBytesMax, type Reading } from '../limits/answers.js';
 import type { OperationService } from '../operations/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
 import type { LocalReplica } from '../replica/local-replica.js';
@@ -74,8 +77,6 @@ export interface HandlerParts {
 const pieceRows = 2_000;
 /** Number of results of long-running requests that are cached for clients that retry. */
 const resultsRememberedMax = 64;
-/** Maximum bytes read for one answer. This is NATS's default message limit. */
-const pageBytesMax = 1024 * 1024;
 
 export function createHandlers(context: Context, parts: HandlerParts): ApiHandlers {
   const { storage, clock, state, config, nodeId, backupDirectory, logLevels, events } = context;
@@ -152,17 +153,22 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
 
   /**
    * Builds the result of a write. A change from before the current timeline is reported at the position where that
-   * timeline began.
+   * timeline began. The values of a trimmed change are taken from the model or from the repeated command.
    */
-  function resultOf({ entity, index }: ChangeRow): ApiResult<'model.create'> {
+  function resultOf({ entity, index, trimmed }: ChangeRow, command?: EntityCommand): ApiResult<'model.create'> {
     const { position: present, journalStart } = meta();
-    return { entity, position: { ...present, index: Math.max(index, journalStart) } };
+    const position = { ...present, index: Math.max(index, journalStart) };
+    if (trimmed === undefined) return { entity, position };
+    const held = storage.model.get(entity.kind, entity.id);
+    const isUnchanged = held?.version === entity.version && held.updatedAt === entity.updatedAt;
+    if (isUnchanged) return { entity: held, position };
+    return { entity: { ...entity, ...(command && patched(entity, valuesSetBy(command))) }, position, trimmed: true };
   }
 
   async function write(command: EntityCommand, isChecked = false): Promise<ApiResult<'model.create'>> {
     const outcome = outcomeOf(await writes.propose(replica(), command, isChecked));
     if (outcome.type !== 'changed') throw refusalOf(outcome);
-    return resultOf(outcome.change);
+    return resultOf(outcome.change, command);
   }
 
   const stamp = (context: RequestContext): Stamp => ({
@@ -226,10 +232,11 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
     'model.create': (draft, context) => write(prepareCreate(draft, stamp(context))),
     'model.import': async ({ entity }, context) => {
       if (!gates.isRaised('model-import')) throw new QuorateError('gate-closed');
-      const outcome = outcomeOf(await writes.propose(replica(), prepareImport(entity, stamp(context))));
+      const command = prepareImport(entity, stamp(context));
+      const outcome = outcomeOf(await writes.propose(replica(), command));
       if (outcome.type === 'unchanged') return { entity: outcome.entity, position: position(), existed: true };
       if (outcome.type !== 'changed') throw refusalOf(outcome);
-      return { ...resultOf(outcome.change), existed: false };
+      return { ...resultOf(outcome.change, command), existed: false };
     },
     'model.update': (params, context) => write(prepareUpdate(params, stamp(context))),
     'model.delete': (params, context) => write(prepareDelete(params, stamp(context))),
@@ -350,8 +357,8 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
         if (!stale) await readBarrier(replica());
         return parts.downloads.open(requestId);
       }),
-    'snapshot.read': (params) => parts.downloads.read(params),
-    'metrics.recent': () => parts.recentMetrics.answer(),
+    'snapshot.read': (params) => () => parts.downloads.read(params),
+    'metrics.recent': () => () => parts.recentMetrics.answer(),
 
     'recovery.begin': (params, { requestId, from, origin }) =>
       repeats.once('recovery.begin', requestId, params, () =>
@@ -429,8 +436,9 @@ function changesAfter(storage: Storage, after: Position | null, limit: number): 
   const sameHistory =
     after === null ||
     (after.timeline.id === timeline.id && after.timeline.epoch === timeline.epoch && after.indexType === indexType);
-  const from = after?.index ?? meta.journalStart;
-  if (!sameHistory || from < meta.journalStart) throw new QuorateError('snapshot-required');
+  const start = Math.max(meta.journalStart, storage.model.largeChanges().trimmedThrough);
+  const from = after?.index ?? start;
+  if (!sameHistory || from < start) throw new QuorateError('snapshot-required');
   const rows = storage.model.changesAfter(from, limit + 1, pageBytesMax);
   const changes = rows.slice(0, limit).map(({ index, ...change }) => ({
     position: { timeline, indexType, index },
@@ -457,11 +465,12 @@ export function pageReading(
   const entities: Entity[] = [];
   let begun: Position | undefined;
   let from = after ?? '';
+  let bytesMax = pageBytesMax;
   return () => {
     begun ??= position();
     const through = model.idFurther(kind, from, pieceRows);
     const wanted = limit + 1 - entities.length;
-    const found = model.list(kind, { filter, after: from, through, limit: wanted, bytesMax: pageBytesMax });
+    const found = model.list(kind, { filter, after: from, through, limit: wanted, bytesMax });
     entities.push(...found);
     const more = found.length === wanted;
     const last = found.at(-1);
@@ -473,7 +482,8 @@ export function pageReading(
       model.list(kind, { filter, after: last.id, through, limit: 1, bytesMax: 1 }).length > 0;
     if (!more && !isCut && through !== undefined) {
       from = through;
-      return undefined;
+      if (found.length > 0) bytesMax -= jsonBytes(found);
+      return bytesMax > 0 ? undefined : { entities, position: begun, more: true };
     }
     return { entities: entities.slice(0, limit), position: begun, more: more || isCut };
   };

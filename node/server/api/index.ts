@@ -1,13 +1,12 @@
 /**
- * The API server on NATS. It receives single and batched requests, enforces the limits for each sender, and sends the
- * answers. `dispatch.ts` validates each request, and `handlers.ts` implements the verbs.
+ * The API server on NATS. It receives single and batched requests, and enforces the limits. `dispatch.ts` validates
+ * each request, `handlers.ts` implements the verbs, and `replies.ts` sends the answers.
  */
 
 import { parseJson } from '../../../messaging/api-client.js';
-import { QuorateError, toQuorateError, validate, type WireError } from '../../../messaging/errors.js';
+import { QuorateError, validate } from '../../../messaging/errors.js';
 import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
 import { natsFailureOf } from '../../../messaging/nats/failure.js';
-import { protocolVersion } from '../../../messaging/protocol.js';
 import {
   type ApiBatchAnswer,
   type ApiBatchResult,
@@ -15,23 +14,21 @@ import {
   apiRequestSchema,
   isBatched,
 } from '../../../messaging/schemas/api.js';
-import { anyControllerQueue, isOwnInbox, type Role, subjectRest, subjectToken } from '../../../messaging/subjects.js';
+import { anyControllerQueue } from '../../../messaging/subjects.js';
+import { compiled } from '../../../messaging/util/compiled-schema.js';
 import type { Context } from '../context/index.js';
-import { encodeAnswer } from '../limits/answers.js';
+import { Reads, type Recipients, readsRunningMax } from '../limits/reads.js';
 import { SenderLimits } from '../limits/senders.js';
 import { TurnQueue } from '../limits/turn-queue.js';
 import { type Asked, type DispatchOptions, dispatch, isVerb } from './dispatch.js';
+import { askedBy, describe, perTurnMsMax, Replies, senderOf } from './replies.js';
 
-/** A result to encode and send. */
-interface Due {
+interface Received {
   readonly message: Msg;
-  /** The verb of the request, or `batch` for a batch. */
-  readonly verb: string;
-  readonly result: unknown;
+  /** Time of arrival on the monotonic clock. */
+  readonly atMs: number;
 }
 
-/** Roles that may use the API. */
-const askers: readonly Role[] = ['operator', 'controller', 'registrar'];
 /** Maximum number of requests in progress. Further requests are refused as `overloaded`. */
 export const requestsMax = 20_000;
 /** Maximum number of queued requests from one sender, which leaves room for other senders. */
@@ -47,17 +44,12 @@ const refusalsPerSecondMax = 1_000;
 const sendersMax = 10_000;
 /** Maximum number of requests started in one turn of the event loop. */
 const requestsPerTurnMax = 256;
-/**
- * Time budget per turn for starting requests, and separately for answering them. It is a tenth of the shortest election
- * timeout.
- */
-const perTurnMsMax = 10;
 const requestBytesPerTurnMax = 1024 * 1024;
 const requestBytesWaitingMax = 64 * 1024 * 1024;
 /** Retry delay for a request that finds the queue full. The queued requests have been answered by then. */
 const retryAfterFullMs = 1_000;
-/** NATS's default `max_payload`, used until the server has announced its own limit. */
-const maxPayloadDefault = 1024 * 1024;
+/** Maximum size of the requests in progress and the unsent answers together. Further requests are refused. */
+export const inFlightBytesMax = 48 * 1024 * 1024;
 
 export type LeaderSubject = 'untested' | 'works' | 'denied';
 
@@ -71,11 +63,12 @@ export class ApiServer {
   #any: Subscription | undefined;
   /** Number of requests that have been started and not answered yet. */
   #running = 0;
-  #stopped = false;
+  #runningBytes = 0;
   readonly #limits: SenderLimits;
   readonly #refusals: SenderLimits;
-  readonly #queue: TurnQueue<Msg>;
-  readonly #answers: TurnQueue<Due>;
+  readonly #queue: TurnQueue<Received>;
+  readonly #reads: Reads<Msg>;
+  readonly #replies: Replies;
   readonly counters = { requests: 0, refused: 0 };
   /** Refused requests by error code. */
   readonly refusedBy: Record<string, number> = {};
@@ -88,33 +81,25 @@ export class ApiServer {
     const perSecondMax = context.config.requestsPerSecondMax ?? requestsPerSecondMaxDefault;
     this.#limits = new SenderLimits({ perSecondMax, sendersMax, now });
     this.#refusals = new SenderLimits({ perSecondMax: refusalsPerSecondMax, sendersMax, now });
-    const waiting = { waitingMax: requestsMax, waitingOfSenderMax: requestsOfSenderMax, perTurnMsMax, now };
     this.#queue = new TurnQueue({
-      handle: (message) => this.#begin(message),
-      senderOf,
-      bytesOf: ({ data }) => data.length,
+      handle: (received) => this.#begin(received),
+      senderOf: ({ message }) => senderOf(message),
+      bytesOf: ({ message }) => message.data.length,
       perTurnMax: requestsPerTurnMax,
       perTurnBytesMax: requestBytesPerTurnMax,
       waitingBytesMax: requestBytesWaitingMax,
-      ...waiting,
+      waitingMax: requestsMax,
+      waitingOfSenderMax: requestsOfSenderMax,
+      perTurnMsMax,
+      now,
     });
-    const unlimited = Number.POSITIVE_INFINITY;
-    this.#answers = new TurnQueue({
-      handle: (due) => this.#answer(due),
-      senderOf: ({ message }) => senderOf(message),
-      // No byte limits are needed here, because `requestsMax` already bounds the number of started requests.
-      bytesOf: () => 0,
-      perTurnMax: unlimited,
-      perTurnBytesMax: unlimited,
-      waitingBytesMax: unlimited,
-      ...waiting,
-      waitingOfSenderMax: requestsMax,
-    });
+    this.#replies = new Replies(context, (code) => this.#countRefusal(code));
+    this.#reads = new Reads(context.clock, (message, error) => this.#replies.refuse(message, error));
   }
 
   /** Number of requests that are queued or in progress. */
   get running(): number {
-    return this.#running + this.#queue.depth;
+    return this.#running + this.#queue.depth + this.#reads.waiting;
   }
 
   /**
@@ -180,9 +165,9 @@ export class ApiServer {
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
     this.#subscriptions.length = 0;
     // Refuse the waiting requests now, because the model is about to be closed.
-    this.#stopped = true;
-    const waiting = [...this.#queue.clear(), ...this.#answers.clear().map(({ message }) => message)];
-    for (const message of waiting) this.#refuse(message, new QuorateError('stopping'));
+    for (const { message } of this.#queue.clear()) this.#replies.refuse(message, new QuorateError('stopping'));
+    this.#reads.stop();
+    this.#replies.stop();
   }
 
   #dispatch(body: unknown, asked: Asked): unknown {
@@ -206,60 +191,66 @@ export class ApiServer {
     const from = senderOf(message);
     const retryAfterMs = this.#limits.take(from);
     if (retryAfterMs > 0) this.#refuseFlood(message, from, retryAfterMs);
-    else if (!this.#queue.push(message)) this.#refuseFlood(message, from, retryAfterFullMs);
+    else if (!this.#queue.push({ message, atMs: this.#context.clock.monotonicMs() }))
+      this.#refuseFlood(message, from, retryAfterFullMs);
   }
 
   /**
    * Refuses a request over the limit. Only some refusals are sent, because they would otherwise be a flood themselves.
    */
   #refuseFlood(message: Msg, from: string, retryAfterMs: number): void {
-    this.counters.refused += 1;
-    this.refusedBy['overloaded'] = (this.refusedBy['overloaded'] ?? 0) + 1;
+    this.#countRefusal('overloaded');
     if (this.#refusals.take(from) > 0) return;
-    const error = new QuorateError('overloaded', undefined, { details: { retryAfterMs } }).toWire();
-    this.#respond(message, JSON.stringify({ v: protocolVersion, ok: false, node: this.#context.nodeId, error }));
+    this.#replies.sendError(message, new QuorateError('overloaded', undefined, { details: { retryAfterMs } }).toWire());
   }
 
-  #begin(message: Msg): boolean {
-    this.#running += 1;
-    this.#handle(message)
-      .then((due) => {
-        // Send a finished result immediately. Only a `Reading`, which is done in steps, goes through the queue.
-        if (typeof due.result !== 'function') this.#answer(due);
-        else if (!this.#answers.push(due)) throw new QuorateError('overloaded');
-      })
-      .catch((error: unknown) => {
-        this.#running -= 1;
-        this.#refuse(message, error);
-      });
-    return true;
-  }
-
-  /** Sends the answer once the whole result has been read. Returns false until then. */
-  #answer({ message, verb, result }: Due): boolean {
-    const { nodeId: node, connection, log } = this.#context;
-    try {
-      if (this.#stopped && typeof result === 'function') throw new QuorateError('stopping');
-      const read: unknown = typeof result === 'function' ? result() : result;
-      if (read === undefined) return false;
-      const bytesMax = connection.info?.max_payload ?? maxPayloadDefault;
-      this.#respond(message, encodeAnswer(verb, read, { node, bytesMax }));
-      if (log.writes('debug')) log.debug('answered a request', requestIn(message));
-    } catch (error) {
-      this.#refuse(message, error);
-    }
-    this.#running -= 1;
-    return true;
-  }
-
-  async #handle(message: Msg): Promise<Due> {
-    if (this.#running > requestsMax)
-      throw new QuorateError('overloaded', undefined, { details: { retryAfterMs: retryAfterFullMs } });
+  #begin({ message, atMs }: Received): true {
     const asked = askedBy(message);
+    const { verb, from } = asked;
+    const isFull = this.#running >= requestsMax || this.#runningBytes + this.#replies.unsentBytes >= inFlightBytesMax;
+    // Operators need the status most when the controller is full.
+    if (isFull && verb !== 'status.get') {
+      this.#refuseFlood(message, from, retryAfterFullMs);
+      return true;
+    }
     const body = parseJson(message);
+    const bytes = message.data.length;
+    const start = (recipients: Recipients<Msg>): void => void this.#run(body, asked, this.#counted(recipients, bytes));
+    const read = readsRunningMax.has(verb) ? compiled(apiRequestSchema).safeParse(body).data : undefined;
+    if (read === undefined) {
+      start({ areGone: () => false, take: () => [message] });
+    } else {
+      const { requestId, params, timeoutMs = Number.POSITIVE_INFINITY } = read;
+      this.#reads.admit({ message, bytes, verb, from, requestId, params, deadlineMs: atMs + timeoutMs, start });
+    }
+    return true;
+  }
+
+  /** Counts a request as running until it is answered. */
+  #counted({ areGone, take }: Recipients<Msg>, bytes: number): Recipients<Msg> {
+    this.#running += 1;
+    this.#runningBytes += bytes;
+    return {
+      areGone,
+      take: () => {
+        this.#running -= 1;
+        this.#runningBytes -= bytes;
+        return take();
+      },
+    };
+  }
+
+  async #run(body: unknown, asked: Asked, recipients: Recipients<Msg>): Promise<void> {
     const isBatch = typeof body === 'object' && body !== null && 'requests' in body && !('requestId' in body);
-    if (isBatch) return { message, verb: 'batch', result: await this.#handleBatch(body, asked) };
-    return { message, verb: asked.verb, result: await this.#dispatch(body, asked) };
+    try {
+      const result = await (isBatch ? this.#handleBatch(body, asked) : this.#dispatch(body, asked));
+      const due = { from: asked.from, recipients, verb: isBatch ? 'batch' : asked.verb, result };
+      // The answers to writes and the status never wait behind large reads.
+      if (typeof result === 'function' || readsRunningMax.has(asked.verb)) this.#replies.queue(due);
+      else this.#replies.answer(due);
+    } catch (error) {
+      for (const message of recipients.take()) this.#replies.refuse(message, error);
+    }
   }
 
   /**
@@ -287,67 +278,12 @@ export class ApiServer {
       if (log.writes('debug')) log.debug('answered a request', describe(request, asked));
       return { ok: true, result };
     } catch (cause) {
-      return { ok: false, error: this.#refusal(cause, asked, () => describe(request, asked)) };
+      return { ok: false, error: this.#replies.refusal(cause, asked, () => describe(request, asked)) };
     }
   }
 
-  #refuse(message: Msg, cause: unknown): void {
-    const error = this.#refusal(cause, askedBy(message), () => requestIn(message));
-    this.#respond(message, JSON.stringify({ v: protocolVersion, ok: false, node: this.#context.nodeId, error }));
-  }
-
-  /** Counts and logs a refusal. */
-  #refusal(cause: unknown, asked: Asked, request: () => ReturnType<typeof describe>): WireError {
-    const error = forWhomItWasMeant(asked, toQuorateError(cause));
+  #countRefusal(code: string): void {
     this.counters.refused += 1;
-    this.refusedBy[error.code] = (this.refusedBy[error.code] ?? 0) + 1;
-    const { log } = this.#context;
-    if (error.code === 'internal')
-      log.error('request-failed', 'a request failed', {
-        ...request(),
-        error: error.message,
-        stack: (error.cause as Error | undefined)?.stack,
-      });
-    else if (log.writes('debug')) log.debug('refused a request', { ...request(), errorCode: error.code });
-    return error.toWire();
-  }
-
-  #respond(message: Msg, answer: Uint8Array | string): void {
-    const { subjects } = this.#context;
-    if (!isOwnInbox(subjects, message.reply, askers, senderOf(message))) return;
-    try {
-      message.respond(answer);
-    } catch (error) {
-      // Responding fails if the connection is closed.
-      this.#context.log.warn('answer-not-sent', 'an answer could not be sent', {
-        ...requestIn(message),
-        error: String(error),
-      });
-    }
+    this.refusedBy[code] = (this.refusedBy[code] ?? 0) + 1;
   }
 }
-
-/** Name of the sender, from the subject token that NATS permissions enforce. */
-const senderOf = ({ subject }: Msg): string => subjectToken(subject, 2);
-
-function askedBy(message: Msg): Asked {
-  return { to: subjectToken(message.subject, 1), from: senderOf(message), verb: subjectRest(message.subject, 3) };
-}
-
-/** Description of a request for the log. */
-function describe(body: unknown, { verb, from }: Asked) {
-  return { requestId: apiRequestSchema.safeParse(body).data?.requestId, verb, from };
-}
-
-const requestIn = (message: Msg) => describe(parseJson(message), askedBy(message));
-
-/**
- * Turns `not-a-member` and `removed` into `not-leader` if the request was addressed to the leader. The client may then
- * retry, because this controller's removal does not affect the current leader.
- */
-function forWhomItWasMeant({ to }: Asked, error: QuorateError): QuorateError {
-  const isForLeader = to === 'leader';
-  return isForLeader && notAMember.has(error.code) ? new QuorateError('not-leader', error.message) : error;
-}
-
-const notAMember: ReadonlySet<string> = new Set(['not-a-member', 'removed']);

@@ -19,12 +19,12 @@ import {
   spansOf,
 } from '../../model/index.js';
 
-export type Journal = Pick<ModelStore, 'meta' | 'changesBefore' | 'outcomeOf' | 'get' | 'idOfName'>;
+export type Journal = Pick<ModelStore, 'meta' | 'changesBefore' | 'outcomeOf' | 'get' | 'idOfName' | 'largeChanges'>;
 
 /** Number of indexes searched in one step, which takes a few milliseconds. */
 const pieceIndexes = 1_000;
-/** Maximum number of rows read in one step. The row of a config can be up to 128 KiB. */
-const pieceRows = 100;
+/** Limits on the rows that are read in one step. */
+const piece = { limit: 100, bytesMax: 512 * 1024 };
 
 /** The changes that the journal holds, newest first. `before` and `after` are row indexes. */
 export async function* changesBack(
@@ -35,9 +35,9 @@ export async function* changesBack(
     const end = Math.max(after, span.after) + 1;
     for (let below = Math.min(before, span.through + 1); below > end; ) {
       const from = Math.max(end, below - pieceIndexes);
-      const rows = journal.changesBefore({ before: below, after: from - 1, limit: pieceRows, ...texts });
+      const rows = journal.changesBefore({ before: below, after: from - 1, ...piece, ...texts });
       yield* rows;
-      below = rows[pieceRows - 1]?.index ?? from;
+      below = rows.at(-1)?.index ?? from;
       await nextTurn();
     }
   }
@@ -73,8 +73,14 @@ export function rowAt(meta: ModelMeta, text: string): { readonly row: number; re
 
 export const listRemedy = 'List the changes: `quorate model history`.';
 
-export function changesOf(journal: Journal, kind: string, id: string, before?: number): AsyncGenerator<ChangeRow> {
-  return matching(changesBack(journal, { before, entityText: `"id":${JSON.stringify(id)}` }), ({ entity }) => {
+export function changesOf(
+  journal: Journal,
+  kind: string,
+  id: string,
+  before?: number,
+  after?: number,
+): AsyncGenerator<ChangeRow> {
+  return matching(changesBack(journal, { before, after, entityText: `"id":${JSON.stringify(id)}` }), ({ entity }) => {
     return entity.kind === kind && entity.id === id;
   });
 }
@@ -111,6 +117,7 @@ export function pastChange(
     type,
     entity,
     ...(before === undefined ? {} : { before }),
+    ...(row.trimmed && { trimmed: true }),
     counts: [...counts],
   };
 }
@@ -167,12 +174,16 @@ export async function answerHistory(journal: Journal, params: ApiParsedParams<'m
   const last = through === undefined ? null : rowAt(meta, through);
   const given = params.before === undefined ? undefined : rowOfCursor(params.before);
   const before = last === null ? given : last.row + 1;
+  // A client that does not know of trimmed changes would take their entities for complete.
+  const after = params.trimmed === true ? Number.MIN_SAFE_INTEGER : journal.largeChanges().trimmedThrough;
   const found =
     kind === undefined || ref === undefined
-      ? await commandsBefore(journal, meta, { before, requestText: requestIdPrefix }, limit)
-      : await entityBefore(journal, meta, { kind, id: await idOf(journal, kind, ref), before, limit });
+      ? await commandsBefore(journal, meta, { before, after, requestText: requestIdPrefix }, limit)
+      : await entityBefore(journal, meta, { kind, id: await idOf(journal, kind, ref), before, after, limit });
   const next = found.next === null ? null : cursorOf(found.next);
-  return { changes: found.changes, next, position: meta.position, forgotten: journalBeginning(meta) };
+  if (params.trimmed !== true && found.changes.some(({ trimmed }) => trimmed))
+    throw new QuorateError('overloaded', 'the history was trimmed while it was being read');
+  return { changes: found.changes, next, position: meta.position, forgotten: positionOfRow(meta, after) };
 }
 
 type Page = Pick<Answer, 'changes' | 'next'>;
@@ -180,12 +191,14 @@ type Page = Pick<Answer, 'changes' | 'next'>;
 async function entityBefore(
   journal: Journal,
   meta: ModelMeta,
-  { kind, id, before, limit }: { kind: string; id: string; before: number | undefined; limit: number },
+  { kind, id, before, after, limit }: { kind: string; id: string; before?: number; after: number; limit: number },
 ): Promise<Page> {
   const rows: ChangeRow[] = [];
-  for await (const row of changesOf(journal, kind, id, before)) {
+  const read = new AnswerRoom();
+  for await (const row of changesOf(journal, kind, id, before, after)) {
     rows.push(row);
-    if (rows.length > limit) break;
+    // The row that exceeds a limit is not listed. It shows that more follow.
+    if (rows.length > limit || !read.takes(row.entity)) break;
   }
   const room = new AnswerRoom();
   const changes = rows
@@ -202,7 +215,7 @@ async function entityBefore(
 async function commandsBefore(
   journal: Journal,
   meta: ModelMeta,
-  search: Partial<Pick<ChangeSearch, 'before' | 'requestText'>>,
+  search: Partial<Pick<ChangeSearch, 'before' | 'after' | 'requestText'>>,
   limit: number,
 ): Promise<Page> {
   const commands = new Map<string, { readonly last: ChangeRow; readonly counts: Counts }>();

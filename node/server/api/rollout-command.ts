@@ -134,6 +134,7 @@ export class Command {
   #isCarriedBy({ kind, index, type }: Written, later: ChangeRow): boolean {
     if (kind !== 'config' || type === 'deleted' || later.type === 'deleted') return false;
     const own = rowAtIndex(this.#model, index);
+    if (own?.trimmed !== undefined || later.trimmed !== undefined) return false;
     if (own === undefined || canonicalJson(own.entity.spec) !== canonicalJson(later.entity.spec)) return false;
     return keepsChange(contentBefore(own) ?? null, own.entity, later.entity);
   }

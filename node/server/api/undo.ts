@@ -19,6 +19,7 @@ import {
   inverseOf,
   isInverse,
   journalBeginning,
+  journalBytesMax,
   journalIndexesMax,
   type ModelMeta,
   type ModelStore,
@@ -178,13 +179,26 @@ const keyOf = ({ kind, id }: { readonly kind: string; readonly id: string }): st
 /** The changes that are to be undone, newest first. */
 async function rowsOf(store: Store, { change, only }: Params): Promise<readonly ChangeRow[]> {
   const row = rowNamed(store, change);
-  if (only) return [row];
+  if (only) return [whole(row, change)];
   const command = commandIdOf(row);
   const rows: ChangeRow[] = [];
   for await (const each of changesBack(store, { requestText: command }))
-    if (commandIdOf(each) === command) rows.push(each);
+    if (commandIdOf(each) === command) rows.push(whole(each, change));
   if (isPartlyPruned(store, command, rows.at(-1) ?? row)) throw notKept(store, `the beginning of the change ${change}`);
   return rows;
+}
+
+/** Refuses the undo if a row is trimmed, so that a command is never undone in part, or with incomplete values. */
+function whole(row: ChangeRow, change: string): ChangeRow {
+  if (row.trimmed === undefined) return row;
+  const { kind, name } = row.entity;
+  throw new QuorateError(
+    'not-found',
+    `the values of the ${kind} ${name} in the change ${change} are not kept any more`,
+    {
+      remedy: `The history keeps the newest ${journalBytesMax / 2 ** 20} MiB of large values. Write the earlier values again with \`quorate apply\`, or restore a snapshot.`,
+    },
+  );
 }
 
 /** Whether the journal has pruned the first changes of a command, so that an undo would revert only the rest. */

@@ -36,6 +36,9 @@ const writeEveryMs = 250;
 const writtenMax = 200;
 /** Maximum number of events buffered during a burst or while the disk is full. Further events are dropped. */
 const waitingMax = 20_000;
+const waitingBytesMax = 16 * 1024 * 1024;
+/** The file may take this much for each event that it may keep. Most events need a third of it, and an alert up to 50 KiB. */
+const fileBytesPerEvent = 2_560;
 /** Name of the mark that records when this controller was last running. */
 const runMark = '.run';
 /** Name of the mark that stores the retention clock. */
@@ -58,6 +61,7 @@ export class History {
   readonly #arrived: string[] = [];
   readonly #unwritten: HistoryRow[] = [];
   #retention: RetentionClock | undefined;
+  #waitingBytes = 0;
   #againAtMs = 0;
   #lastRun: LastRun | null = null;
   #stopped = false;
@@ -121,6 +125,8 @@ export class History {
   /** Queues an event for writing. `text` is the JSON that was published. */
   keep(text: string): void {
     if (this.#stopped || this.#arrived.length + this.#unwritten.length >= waitingMax) return;
+    if (this.#waitingBytes >= waitingBytesMax) return;
+    this.#waitingBytes += Buffer.byteLength(text);
     this.#arrived.push(text);
   }
 
@@ -157,6 +163,7 @@ export class History {
     for (const text of this.#arrived.splice(0, writtenMax)) {
       const event = parseEvent(text);
       if (event !== undefined) this.#unwritten.push(rowOf(event, text, clock.now()));
+      else this.#waitingBytes -= Buffer.byteLength(text);
     }
     if (clock.monotonicMs() < this.#againAtMs || (this.#unwritten.length === 0 && this.#store !== undefined))
       return this.#arrived.length > 0;
@@ -165,19 +172,21 @@ export class History {
       store.add(rows);
       return true;
     });
-    if (isWritten === true) this.#unwritten.splice(0, rows.length);
+    if (isWritten === true)
+      for (const { body } of this.#unwritten.splice(0, rows.length)) this.#waitingBytes -= Buffer.byteLength(body);
     return this.#arrived.length > 0 || (isWritten === true && this.#unwritten.length > 0);
   }
 
   #prune(): void {
     const { clock } = this.#context;
     const { keepMs, eventsMax } = this.#limits;
+    const bytesMax = fileBytesPerEvent * Math.max(eventsMax, historyLimitsDefault.eventsMax);
     const more = this.#attempt((store) => {
       // A file from an earlier release has no retention clock, which then starts where the last run ended.
       this.#retention ??= new RetentionClock(clock, store.mark(retentionMark)?.seq ?? this.#lastRun?.endedAt);
       const now = this.#retention.advance(store.oldest());
       store.setMark(retentionMark, { store: '', seq: now });
-      return store.prune({ oldest: now - keepMs, eventsMax }, writtenMax);
+      return store.prune({ oldest: now - keepMs, eventsMax, bytesMax }, writtenMax);
     });
     if (more === true) this.#stopTimers.push(clock.after(writeEveryMs, () => this.#prune()));
   }

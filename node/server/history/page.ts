@@ -3,13 +3,14 @@ import { historyKinds } from '../../../messaging/history/kinds.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import type { QuorateEvent } from '../../../messaging/schemas/events.js';
 import type { HistoryPage } from '../../../messaging/schemas/history.js';
+import { firstWithin, jsonBytes } from '../../../messaging/util/json-size.js';
 import type { ChangeRow, ModelStore } from '../../model/index.js';
 import type { HistoryRow, HistoryStore } from '../../storage/index.js';
-import type { Reading } from '../limits/answers.js';
+import { pageBytesMax, type Reading } from '../limits/answers.js';
 import { changeEvent } from '../publish/events.js';
 
 export interface PageSources {
-  readonly model: Pick<ModelStore, 'meta' | 'changesBefore'>;
+  readonly model: Pick<ModelStore, 'meta' | 'changesBefore' | 'largeChanges'>;
   readonly nodeId: string;
   events(query: Parameters<HistoryStore['page']>[0]): readonly HistoryRow[];
   keptSince(): number | null;
@@ -26,19 +27,35 @@ export function readPage(params: ApiParsedParams<'history.list'>, sources: PageS
   return () => {
     const found = changes();
     if (found === undefined) return undefined;
-    const rows = sources.events({ since, until, kinds, before: before?.event, limit: limit + 1 });
+    // Both sources give more than a page if they can, so the page never reaches beyond the end of one that was cut.
+    const rows = sources.events({
+      since,
+      until,
+      kinds,
+      before: before?.event,
+      limit: limit + 1,
+      bytesMax: 2 * pageBytesMax,
+    });
     const position = sources.model.meta()?.position;
     const made = position === undefined ? [] : found.map((row) => changeEvent(row, position, sources.nodeId));
     const merged = newestFirst(
       rows.map(({ at, body }) => ({ at, event: JSON.parse(body) as QuorateEvent })),
       made.map((event, at) => ({ at: found[at]?.at ?? 0, event })),
     );
+    const events = firstWithin(merged, limit, pageBytesMax);
+    const trimmedUntil = kinds.includes('model') ? lastTrimmed(sources.model)?.at : undefined;
     return {
-      events: merged.slice(0, limit),
-      more: merged.length > limit,
+      events,
+      more: merged.length > events.length,
+      ...(trimmedUntil !== undefined && { trimmedUntil }),
       keptSince: sources.keptSince(),
     };
   };
+}
+
+function lastTrimmed(model: PageSources['model']): ChangeRow | undefined {
+  const { trimmedThrough } = model.largeChanges();
+  return model.changesBefore({ before: trimmedThrough + 1, after: trimmedThrough - 1, limit: 1 })[0];
 }
 
 interface Timed {
@@ -79,15 +96,18 @@ function changesBackwards(
 ): () => readonly ChangeRow[] | undefined {
   const found: ChangeRow[] = [];
   let end = below;
+  let bytes = 0;
   return () => {
     const meta = model.meta();
     if (meta === undefined) return found;
     end ??= meta.lastChangeIndex + 1;
     const from = Math.max(meta.journalStart, end - 1 - pieceIndexes);
-    if (from >= end - 1 || found.length >= limit) return found.slice(0, limit);
-    const piece = model.changesBefore({ before: end, after: from, limit: pieceIndexes });
-    found.push(...piece.filter(({ at }) => at >= since && at < until));
-    end = from + 1;
+    if (from >= end - 1 || found.length >= limit || bytes > pageBytesMax) return found.slice(0, limit);
+    const piece = model.changesBefore({ before: end, after: from, limit: pieceIndexes, bytesMax: pageBytesMax });
+    const wanted = piece.filter(({ at, trimmed }) => at >= since && at < until && trimmed === undefined);
+    found.push(...wanted);
+    for (const { entity } of wanted) bytes += jsonBytes(entity);
+    end = piece.at(-1)?.index ?? from + 1;
     // Stop when a whole step is older than `since`. The journal is ordered by index, and the clocks of its leaders may
     // differ, but not by the time that a whole step spans.
     if (piece.length > 0 && piece.every(({ at }) => at < since)) end = meta.journalStart;

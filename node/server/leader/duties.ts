@@ -21,6 +21,7 @@ import type { StatusBoard } from '../watch/status-board.js';
 import { hasDiverged } from './diverged-log.js';
 import { foreignAlarm } from './foreign-alarm.js';
 import { GateKeeper } from './gate-keeper.js';
+import { JournalTrimmer } from './journal-trimmer.js';
 import { ModelWatch, type ModelWatchParts } from './model-comparison.js';
 
 export interface LeaderDutiesParts {
@@ -45,6 +46,7 @@ export class LeaderDuties {
   readonly #stopListening: () => void;
   readonly #modelWatch: ModelWatch;
   readonly #gateKeeper: GateKeeper;
+  readonly #trimmer: JournalTrimmer;
   #stopWatching: (() => void) | undefined;
   /** When each blank member was last called back. */
   readonly #calledBackAt = new Map<string, number>();
@@ -57,6 +59,7 @@ export class LeaderDuties {
     this.#context = context;
     this.#parts = parts;
     this.#gateKeeper = new GateKeeper(context, parts);
+    this.#trimmer = new JournalTrimmer(context, parts);
     this.#modelWatch = new ModelWatch(context, parts);
     // As a follower, learn from the leader's status how far it has published.
     const { events, storage, nodeId } = context;
@@ -90,6 +93,7 @@ export class LeaderDuties {
   /** Stops the duties when leadership is lost or the member stops. */
   stop(): void {
     this.#modelWatch.stop();
+    this.#trimmer.stop();
     this.#stopWatching?.();
     this.#stopWatching = undefined;
     // Clear the alarms about other controllers, which nothing else would clear. The next leader raises its own.
@@ -171,6 +175,7 @@ export class LeaderDuties {
     this.#watchPeers();
     this.#watchStatuses();
     this.#gateKeeper.look();
+    this.#trimmer.look();
   }
 
   #watchPeers(): void {

@@ -7,6 +7,12 @@ import { QuorateError } from '../../../messaging/errors.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import type { ApiBatchResult, ApiResult, ApiVerb } from '../../../messaging/schemas/api.js';
 
+/**
+ * A page ends with the item that reaches this size. With the largest entity as that item, it still fits NATS's default
+ * message limit, so nothing is read or encoded in vain.
+ */
+export const pageBytesMax = 512 * 1024;
+
 /** Verbs that answer with pages, and the field that holds the items. */
 const pages = {
   'routers.list': 'routers',
@@ -59,3 +65,8 @@ function halved(verb: string, result: unknown): unknown {
 function isPaged(verb: string): verb is keyof typeof pages {
   return Object.hasOwn(pages, verb);
 }
+
+/** Calls `encode` when its answer may be sent. @throws QuorateError `overloaded`, or the error of `encode` */
+export type Paced = (encode: () => Uint8Array) => Promise<Uint8Array>;
+
+export const unpaced: Paced = async (encode) => encode();

@@ -9,6 +9,8 @@ export interface TurnQueueOptions<Item> {
   readonly senderOf: (item: Item) => string;
   /** Returns the size of an item, which counts toward `perTurnBytesMax` and `waitingBytesMax`. */
   readonly bytesOf: (item: Item) => number;
+  /** While this returns true, items wait. The owner calls `resume` when it may have become false. */
+  readonly isPaused?: () => boolean;
   /** Limits for one turn of the event loop: items, bytes and time. At least one item is handled. */
   readonly perTurnMax: number;
   readonly perTurnBytesMax: number;
@@ -26,7 +28,8 @@ const doneKeptMax = 1_024;
 
 /** The queue of one sender. */
 interface Line<Item> {
-  readonly items: Item[];
+  /** A finished item is replaced with undefined at once, because it may hold a large message or result. */
+  readonly items: (Item | undefined)[];
   /** Index of the first waiting item. An index is used because `shift()` would move all other items. */
   next: number;
 }
@@ -64,9 +67,14 @@ export class TurnQueue<Item> {
     return true;
   }
 
+  /** Continues with the waiting items in the next turn, unless the queue is paused. */
+  resume(): void {
+    if (this.#depth > 0 && this.#options.isPaused?.() !== true) this.#turn ??= setImmediate(() => this.#onTurn());
+  }
+
   /** Drops all waiting items, and returns them. */
   clear(): readonly Item[] {
-    const waiting = [...this.#lines.values()].flatMap(({ items, next }) => items.slice(next));
+    const waiting = [...this.#lines.values()].flatMap(({ items }) => items.filter((item) => item !== undefined));
     this.#lines.clear();
     this.#depth = 0;
     this.#waitingBytes = 0;
@@ -76,7 +84,7 @@ export class TurnQueue<Item> {
   #hasTime(): boolean {
     const { perTurnMax, perTurnBytesMax, perTurnMsMax } = this.#options;
     const { items, bytes, ms } = this.#inTurn;
-    return items < perTurnMax && bytes < perTurnBytesMax && ms < perTurnMsMax;
+    return items < perTurnMax && bytes < perTurnBytesMax && ms < perTurnMsMax && this.#options.isPaused?.() !== true;
   }
 
   #do(item: Item): boolean {
@@ -93,7 +101,7 @@ export class TurnQueue<Item> {
     this.#turn = undefined;
     this.#inTurn = { items: 0, bytes: 0, ms: 0 };
     while (this.#depth > 0 && this.#hasTime()) this.#doNext();
-    if (this.#depth > 0) this.#turn ??= setImmediate(() => this.#onTurn());
+    this.resume();
   }
 
   #doNext(): void {
@@ -106,6 +114,7 @@ export class TurnQueue<Item> {
     if (this.#lines.get(sender) !== line) return;
     this.#lines.delete(sender);
     if (isDone && item !== undefined) {
+      line.items[line.next] = undefined;
       line.next += 1;
       this.#depth -= 1;
       this.#waitingBytes -= this.#options.bytesOf(item);

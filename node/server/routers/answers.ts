@@ -6,7 +6,6 @@ import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import { type HelloRequest, type SyncRequest, syncRequestSchema } from '../../../messaging/schemas/router.js';
 import { anyControllerQueue, isPartRequest, partToken } from '../../../messaging/subjects.js';
-import { TokenBucket } from '../limits/token-bucket.js';
 import type { OwnCounters, RouterServiceOptions } from './contract.js';
 import type { DirectedDelivery } from './directed/index.js';
 import { answerHello, type HelloFacts, refusalByModel } from './hello.js';
@@ -16,9 +15,13 @@ import { isOtherCluster } from './objections.js';
 import { SharedChanges } from './shared-changes.js';
 import { SharedDifference } from './shared-difference.js';
 import { SharedModel, type Wanted } from './shared-model.js';
+import { SyncPacer } from './sync-pacer.js';
 
 export interface RouterAnswersOptions
-  extends Pick<RouterServiceOptions, 'subjects' | 'nodeId' | 'model' | 'endpoints' | 'log' | 'sharedModelLimits'> {
+  extends Pick<
+    RouterServiceOptions,
+    'connection' | 'subjects' | 'nodeId' | 'model' | 'endpoints' | 'log' | 'sharedModelLimits'
+  > {
   readonly messages: RouterMessages;
   readonly directed: DirectedDelivery;
   readonly counters: OwnCounters;
@@ -33,7 +36,7 @@ export class RouterAnswers {
   readonly #model: SharedModel;
   readonly #changes: SharedChanges;
   readonly #difference: SharedDifference;
-  readonly #throttle: TokenBucket;
+  readonly #pacer: SyncPacer;
   #answering: Subscription[] = [];
   #waiting = 0;
   #stopped = false;
@@ -42,13 +45,14 @@ export class RouterAnswers {
     this.#options = options;
     this.#messages = options.messages;
     const { model, nodeId, now, sharedModelLimits } = options;
-    this.#throttle = new TokenBucket({ perSecondMax: limits.syncBytesPerSecondMax, now });
+    this.#pacer = new SyncPacer(options.connection, now);
     this.#model = new SharedModel({
       reader: model,
       controller: nodeId,
       now,
       limits: sharedModelLimits,
       yieldTurn: () => nextTurn(),
+      paced: this.#pacer.paced,
     });
     this.#changes = new SharedChanges({ reader: model, controller: nodeId });
     this.#difference = new SharedDifference({ reader: model, controller: nodeId });
@@ -63,6 +67,7 @@ export class RouterAnswers {
 
   stop(): void {
     this.#stopped = true;
+    this.#pacer.stop();
     this.#pause();
   }
 
@@ -120,8 +125,6 @@ export class RouterAnswers {
   async #answerSync(message: Msg): Promise<void> {
     try {
       const answer = await this.#syncAnswer(message);
-      const retryAfterMs = this.#throttle.take(answer.byteLength);
-      if (retryAfterMs > 0) throw overloaded(retryAfterMs);
       if (!this.#stopped) this.#messages.respond(message, answer);
     } catch (error) {
       const refusal = toQuorateError(error);
@@ -159,12 +162,12 @@ export class RouterAnswers {
     if (isPartRequest(message.subject)) return this.#whileWaiting(() => this.#partAnswer(router, want));
     if (want.what === 'changes') {
       this.#options.counters.changesAnswers += 1;
-      return this.#changes.after(want.after);
+      return this.#pacer.paced(() => this.#changes.after(want.after));
     }
     const difference = want.from === undefined || want.cursor !== null ? null : this.#difference.from(want.from);
     if (difference !== null) {
       this.#options.counters.changesAnswers += 1;
-      return difference;
+      return this.#pacer.paced(() => difference);
     }
     const own = want.scope === 'own' ? router : undefined;
     return this.#whileWaiting(() => this.#page(want.cursor, { own, configs: want.configs, atLeast: want.atLeast }));
@@ -175,7 +178,7 @@ export class RouterAnswers {
     const { directed, counters } = this.#options;
     if (want.what === 'changes') {
       counters.changesAnswers += 1;
-      return directed.changesAfter(router, want.after);
+      return directed.changesAfter(router, want.after, this.#pacer.paced);
     }
     if (want.scope === 'whole')
       throw new QuorateError('invalid-request', "this subject serves only the router's own part of the model", {
@@ -185,7 +188,7 @@ export class RouterAnswers {
     const difference = from === undefined || cursor !== null ? null : await directed.differenceFrom(router, from);
     if (difference !== null) {
       counters.changesAnswers += 1;
-      return difference;
+      return this.#pacer.paced(() => difference);
     }
     const atLeast = await directed.earliestFor(router, want.atLeast);
     return this.#page(cursor, { own: router, configs: true, isConfined: true, atLeast });

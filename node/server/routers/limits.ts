@@ -51,6 +51,13 @@ export const serviceLimits = {
   syncWaitingMax: 20_000,
   /** Bytes of models and changes to send per second, so that they do not delay the controllers' other messages. */
   syncBytesPerSecondMax: 64 * 1024 * 1024,
+  /** Syncs wait while this many bytes of their answers have not reached the NATS server. */
+  syncUnsentBytesMax: 4 * 1024 * 1024,
+  /** A sync that has waited this long is refused, well before its router gives up. */
+  syncWaitMsMax: 4_000,
+  retryAfterWaitMs: 500,
+  /** An entity of at least this size is encoded once, and shared by all parts that contain it. */
+  sharedEntityBytesMin: 2048,
   /** Rate limit on the hellos and syncs of one router. A router requests the pages of the model as fast as it can. */
   asksPerSecondMax: 500,
   /** Rate limit on the hellos, heartbeats and alerts of one router. */

@@ -19,9 +19,9 @@ export interface RouterModelReader {
   position(): Position | null;
   /**
    * All changes after `index` in the present timeline, oldest first, at most `limit`; `snapshot-required` if the journal no
-   * longer reaches back that far.
+   * longer reaches back that far. Reading stops once the changes have `bytesMax`.
    */
-  changesAfter(index: number, limit: number): readonly ModelChange[] | 'snapshot-required';
+  changesAfter(index: number, limit: number, bytesMax?: number): readonly ModelChange[] | 'snapshot-required';
   /** The mark of the last change up to this index of the present timeline. */
   historyAt(index: number): HistoryMark | undefined;
   judge(mark: HistoryMark): MarkVerdict;
@@ -51,11 +51,11 @@ export function readerOf(store: ModelStore): RouterModelReader {
     historyAt: (index) => new HistoryLookup(store).at(index),
     judge: (mark) => judgeMark(store, mark),
     transition: () => presentTransition(store),
-    changesAfter(index, limit) {
+    changesAfter(index, limit, bytesMax) {
       const meta = store.meta();
       if (meta === undefined) return 'snapshot-required';
       // Skip rows before `journalStart`. They belong to another timeline, and are kept only for their request ids.
-      const rows = store.changesAfter(Math.max(index, meta.journalStart), limit);
+      const rows = store.changesAfter(Math.max(index, meta.journalStart), limit, bytesMax);
       const [first] = rows;
       // Rows may have been pruned. To detect a gap, check the predecessor of the first remaining row or, if there are
       // no rows, the index of the model's last change.
@@ -75,7 +75,7 @@ export function readerOf(store: ModelStore): RouterModelReader {
         const rows = store.changesBefore({ before, after: store.meta()?.journalStart ?? index, limit: 100 });
         if (rows.length === 0) return;
         for (const row of rows) {
-          if ('trimmed' in row && row.trimmed) return;
+          if (row.trimmed !== undefined) return;
           before = row.index;
           yield { entity: row.entity, previousIndex: row.previousIndex, before: contentBefore(row) };
         }

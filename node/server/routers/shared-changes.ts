@@ -42,7 +42,8 @@ export class SharedChanges {
 
   #encode(after: Position, position: Position): Uint8Array {
     const { replyBytesMax, changesMax } = this.#limits;
-    const changes = after.index === position.index ? [] : this.#options.reader.changesAfter(after.index, changesMax);
+    const changes =
+      after.index === position.index ? [] : this.#options.reader.changesAfter(after.index, changesMax, replyBytesMax);
     if (changes === 'snapshot-required') throw new QuorateError('snapshot-required');
     const texts: string[] = [];
     let bytes = 0;

@@ -9,9 +9,11 @@ import type { HistoryMark } from '../../../messaging/history-mark.js';
 import { comparable, type Position } from '../../../messaging/position.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
+import { type Paced, unpaced } from '../limits/answers.js';
 import { serviceLimits as limits, type ServiceLimits } from './limits.js';
 import { copyModel } from './model-copy.js';
 import type { RouterModelReader } from './model-reader.js';
+import { PageBodies, type PageBody } from './page-bodies.js';
 import { PartIndex } from './part-index.js';
 import { type Search, weightOf } from './slices.js';
 
@@ -21,6 +23,7 @@ export interface SharedModelOptions {
   /** Yields to the event loop. */
   readonly yieldTurn: () => Promise<void>;
   readonly now: () => number;
+  readonly paced?: Paced;
   readonly limits?: Partial<Pick<ServiceLimits, 'replyBytesMax' | 'modelReuseMs' | 'modelKeepMs' | 'sliceEntities'>>;
 }
 
@@ -55,7 +58,7 @@ interface Pages {
   /** Index of the part in a cursor, or -1 for the whole model. */
   readonly number: number;
   /** The encoded items of each page, without the enclosing array brackets. */
-  readonly bodies: Promise<readonly Uint8Array[]>;
+  readonly bodies: Promise<readonly PageBody[]>;
 }
 
 export class SharedModel {
@@ -149,14 +152,15 @@ export class SharedModel {
     if (body === undefined) throw new QuorateError('invalid-request', 'the model has no such page');
     const part = pages.number < 0 ? '' : `/${pages.number}`;
     const cursor = number === bodies.length - 1 ? null : `${model.id}/${number + 1}${part}`;
-    const { controller } = this.#options;
+    const { controller, paced = unpaced } = this.#options;
     const { position, history } = model;
     const head = JSON.stringify({ v: protocolVersion, what: 'model', controller, position, history, cursor }).slice(
       0,
       -1,
     );
     const before = first === null ? '' : `${JSON.stringify(first)}${body.length === 0 ? '' : ','}`;
-    return Buffer.concat([Buffer.from(`${head},"entities":[${before}`), body, Buffer.from(']}')]);
+    const chunks = [Buffer.from(`${head},"entities":[${before}`), ...body, Buffer.from(']}')];
+    return paced(() => Buffer.concat(chunks));
   }
 
   #reusable({ own, atLeast }: Wanted): BuiltModel | null {
@@ -232,35 +236,24 @@ export class SharedModel {
   }
 
   /** Encodes items into pages, each within the limit of a reply. */
-  async #encode(entities: Search): Promise<readonly Uint8Array[]> {
+  async #encode(entities: Search): Promise<readonly PageBody[]> {
     const { yieldTurn } = this.#options;
     const { replyBytesMax, sliceEntities } = this.#limits;
-    const bodies: Uint8Array[] = [];
-    let texts: string[] = [];
-    let bytes = 0;
+    const bodies = new PageBodies(replyBytesMax);
     let inSlice = 0;
     for (const entity of entities) {
       if (entity === null) {
         await yieldTurn();
         continue;
       }
-      const text = JSON.stringify(entity);
-      const size = Buffer.byteLength(text) + 1;
-      if (texts.length > 0 && bytes + size > replyBytesMax) {
-        bodies.push(Buffer.from(texts.join(',')));
-        texts = [];
-        bytes = 0;
-      }
-      texts.push(text);
-      bytes += size;
+      bodies.add(entity);
       inSlice += weightOf(entity.kind);
       if (inSlice >= sliceEntities) {
         inSlice = 0;
         await yieldTurn();
       }
     }
-    bodies.push(Buffer.from(texts.join(',')));
-    return bodies;
+    return bodies.finish();
   }
 }
 

@@ -8,18 +8,20 @@ import { dirname } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Entity, EntityPatch } from '../../../messaging/schemas/model.js';
 import type { HashedModel } from '../../model/hash.js';
+import { LargeChanges, smallChangeBytesMax } from '../../model/large-changes.js';
 import type {
   ChangeRow,
   ChangeSearch,
   EntityReference,
   JournalRow,
+  LargeChangesView,
   ListOptions,
   ModelMeta,
   RecordBucket,
   RecordTypes,
 } from '../../model/store.js';
 import { asciiLowerCase } from '../../model/store.js';
-import { type Connection, openDatabase, settingsOf, toStorageError, translate } from '../database.js';
+import { type Connection, openDatabase, settingsOf, toStorageError, translate, upTo } from '../database.js';
 import { sizeOf } from '../directory/files.js';
 import type { RecordRow } from '../model-swap/restored-model.js';
 import { modelSchema } from '../schema.js';
@@ -69,6 +71,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
   #isMetaUnwritten = false;
   #counts: Map<string, number>;
   #requests = new RequestIndex([]);
+  #large = new LargeChanges();
   /** Kinds whose entities have ever had references. For all other kinds, the table of references is not searched. */
   #referring: Set<string>;
   /** The entity that was written last, and its JSON. It is cached because the journal row needs the same JSON. */
@@ -177,18 +180,39 @@ export class SqliteModelStore implements SelfDurableModelStore {
       const refusal = JSON.stringify({ code: row.code, message: row.message });
       this.#statements.appendJournal.run(row.index, row.requestId, row.type, null, null, null, null, refusal, null);
     } else {
-      this.#statements.appendJournal.run(
-        row.index,
-        row.requestId,
-        row.type,
-        row.previousIndex,
-        this.#bodyOf(row.entity),
-        row.by,
-        row.at,
-        row.replaced === undefined ? null : JSON.stringify(row.replaced),
-        row.partOf ?? null,
-      );
+      this.#large.add(row, this.#insertChange(row), row.trimmed !== undefined);
     }
+  }
+
+  /** Returns the size of the row's values in bytes. */
+  #insertChange({
+    index,
+    requestId,
+    type,
+    previousIndex,
+    entity,
+    by,
+    at,
+    partOf,
+    replaced,
+    trimmed,
+  }: ChangeRow): number {
+    const body = this.#bodyOf(entity);
+    const detail = trimmed === undefined ? replaced : { trimmed };
+    const text = detail === undefined ? null : JSON.stringify(detail);
+    this.#statements.appendJournal.run(index, requestId, type, previousIndex, body, by, at, text, partOf ?? null);
+    return Buffer.byteLength(body) + Buffer.byteLength(text ?? '');
+  }
+
+  largeChanges(): LargeChangesView {
+    return this.#large;
+  }
+
+  putTrimmed(row: ChangeRow): void {
+    // SQLite merges nearly empty pages after a DELETE, but not after an UPDATE.
+    this.#statements.deleteJournalRow.run(row.index);
+    this.#insertChange(row);
+    this.#large.trimmed(row);
   }
 
   outcomeOf(requestId: string): JournalRow | undefined {
@@ -199,20 +223,30 @@ export class SqliteModelStore implements SelfDurableModelStore {
 
   changesAfter(index: number, limit: number, bytesMax?: number): readonly ChangeRow[] {
     const { changesAfter } = this.#statements;
+    const after = Math.max(index, this.#large.trimmedThrough);
     const rows = this.#read(() =>
       (bytesMax === undefined
-        ? changesAfter.all(index, limit)
-        : upTo(bytesMax, changesAfter.iterate(index, limit), ({ entity }) => lengthOf(entity ?? ''))
+        ? changesAfter.all(after, limit)
+        : upTo(bytesMax, changesAfter.iterate(after, limit), ({ entity }) => lengthOf(entity ?? ''))
       ).map(toJournalRow),
     );
     return rows.filter((row) => row.type !== 'refused');
   }
 
-  changesBefore({ before, after, limit, entityText = '', requestText = '' }: ChangeSearch): readonly ChangeRow[] {
+  changesBefore({
+    before,
+    after,
+    limit,
+    bytesMax = Infinity,
+    entityText = '',
+    requestText = '',
+  }: ChangeSearch): readonly ChangeRow[] {
     const wanted = { before, after, limit, entityText, requestText };
-    return this.#read(() => this.#statements.changesBefore.all(wanted).map(toJournalRow)).filter(
-      (row) => row.type !== 'refused',
+    const bytesOf = ({ entity, refusal }: JournalColumns): number => lengthOf(entity ?? '') + lengthOf(refusal ?? '');
+    const rows = this.#read(() =>
+      upTo(bytesMax, this.#statements.changesBefore.iterate(wanted), bytesOf).map(toJournalRow),
     );
+    return rows.filter((row) => row.type !== 'refused');
   }
 
   journalAfter(index: number, limit: number): readonly JournalRow[] {
@@ -222,6 +256,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
   pruneJournal(throughIndex: number): void {
     this.#statements.pruneJournal.run(throughIndex);
     this.#requests.forgetThrough(throughIndex);
+    this.#large.pruned(throughIndex);
   }
 
   // --------------------------------------------------------------------------------------------------------- records
@@ -396,6 +431,9 @@ export class SqliteModelStore implements SelfDurableModelStore {
       this.#sizeCache();
       this.#referring = new Set(this.#statements.referring.all());
       this.#requests = new RequestIndex(this.#statements.requests.iterate());
+      this.#large = new LargeChanges();
+      for (const [index, requestId, partOf, bytes, isTrimmed] of this.#statements.changeSizes.iterate())
+        this.#large.add({ index, requestId, partOf: partOf ?? undefined }, bytes, isTrimmed === 1);
     });
   }
 
@@ -438,20 +476,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
 
 /** Sorts after every id, because ids are ASCII. */
 const lastId = '\u{10FFFF}';
-/** Counts characters, which is close enough to bytes for a limit. */
-const lengthOf = (body: string): number => body.length;
-
-/** Reads rows until they have `bytesMax` in total. */
-function upTo<Row>(bytesMax: number, rows: Iterable<Row>, bytesOf: (row: Row) => number): readonly Row[] {
-  const taken: Row[] = [];
-  let bytes = 0;
-  for (const row of rows) {
-    taken.push(row);
-    bytes += bytesOf(row);
-    if (bytes >= bytesMax) break;
-  }
-  return taken;
-}
+const lengthOf = (body: string): number => Buffer.byteLength(body);
 
 /** Reads the model through a separate connection, as of that connection's transaction. */
 export function readerOf(database: Connection): HashedModel {
@@ -491,8 +516,15 @@ function toJournalRow(row: JournalColumns): JournalRow {
     by: row.asked_by ?? '',
     at: row.asked_at ?? 0,
     ...(row.part_of === null ? {} : { partOf: row.part_of }),
-    ...(row.refusal === null ? {} : { replaced: parse<EntityPatch>(row.refusal) }),
+    ...(row.refusal === null ? {} : detailOf(row.refusal)),
   };
+}
+
+/** The column `refusal` of a trimmed change begins with this text, which no patch does. */
+const trimmedPrefix = '{"trimmed":';
+
+function detailOf(text: string): Pick<ChangeRow, 'replaced' | 'trimmed'> {
+  return text.startsWith(trimmedPrefix) ? parse(text) : { replaced: parse<EntityPatch>(text) };
 }
 
 interface Listed {
@@ -505,6 +537,9 @@ interface Listed {
 
 function prepare(database: Connection) {
   const journal = 'idx, request_id, type, previous_index, entity, asked_by, asked_at, refusal, part_of';
+  // `octet_length` does not read the value, so neither expression reads large values.
+  const bytes = 'octet_length(entity) + ifnull(octet_length(refusal), 0)';
+  const isTrimmed = `CASE WHEN octet_length(refusal) < 100 THEN instr(refusal, '${trimmedPrefix}') = 1 ELSE 0 END`;
   return {
     begin: database.prepare('BEGIN IMMEDIATE'),
     commit: database.prepare('COMMIT'),
@@ -556,7 +591,7 @@ function prepare(database: Connection) {
     changesAfter: database.prepare<[number, number], JournalColumns>(
       `SELECT ${journal} FROM journal WHERE idx > ? AND entity IS NOT NULL ORDER BY idx LIMIT ?`,
     ),
-    changesBefore: database.prepare<[Required<ChangeSearch>], JournalColumns>(
+    changesBefore: database.prepare<[Required<Omit<ChangeSearch, 'bytesMax'>>], JournalColumns>(
       `SELECT ${journal} FROM journal WHERE idx < $before AND idx > $after AND entity IS NOT NULL
          AND substr(request_id, 1, length($requestText)) = $requestText AND instr(entity, $entityText) > 0
        ORDER BY idx DESC LIMIT $limit`,
@@ -564,6 +599,14 @@ function prepare(database: Connection) {
     journalAfter: database.prepare<[number, number], JournalColumns>(
       `SELECT ${journal} FROM journal WHERE idx > ? ORDER BY idx LIMIT ?`,
     ),
+    changeSizes: database
+      .prepare<[], [number, string, string | null, number, number]>(
+        `SELECT idx, request_id, part_of, ${bytes}, ${isTrimmed} FROM journal WHERE entity IS NOT NULL
+           AND idx >= (SELECT min(idx) FROM journal WHERE ${bytes} > ${smallChangeBytesMax} OR ${isTrimmed})
+         ORDER BY idx`,
+      )
+      .raw(),
+    deleteJournalRow: database.prepare<[number]>('DELETE FROM journal WHERE idx = ?'),
     pruneJournal: database.prepare<[number]>('DELETE FROM journal WHERE idx <= ?'),
 
     record: database

@@ -60,3 +60,12 @@ test('the event history starts empty if its file is damaged or belongs to anothe
   t.deepEqual(timesOf(anew), [7]);
   anew.close();
 });
+
+test('large events are read and kept up to a number of bytes', (t) => {
+  const store = new HistoryStore(file(), 'test');
+  store.add(Array.from({ length: 100 }, (_, at) => ({ ...row(at), body: '€'.repeat(10_000) })));
+  t.is(store.page({ ...all, bytesMax: 100_000 }).length, 4);
+  while (store.prune({ oldest: 0, eventsMax: 1_000, bytesMax: 1_100_000 }, 10));
+  t.deepEqual([timesOf(store).length, store.oldest()], [30, 70]);
+  store.close();
+});

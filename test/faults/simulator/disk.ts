@@ -629,6 +629,7 @@ class SimulatedModelStore implements DurableModelStore {
   changesAfter: ModelStore['changesAfter'] = (...args) => this.#disk.model.changesAfter(...args);
   changesBefore: ModelStore['changesBefore'] = (search) => this.#disk.model.changesBefore(search);
   journalAfter: ModelStore['journalAfter'] = (index, limit) => this.#disk.model.journalAfter(index, limit);
+  largeChanges: ModelStore['largeChanges'] = () => this.#disk.model.largeChanges();
   record: ModelStore['record'] = (bucket, key) => this.#disk.model.record(bucket, key);
   records: ModelStore['records'] = (bucket) => this.#disk.model.records(bucket);
   recordsBetween: ModelStore['recordsBetween'] = (...args) => this.#disk.model.recordsBetween(...args);
@@ -639,6 +640,7 @@ class SimulatedModelStore implements DurableModelStore {
   delete: ModelStore['delete'] = (kind, id) => this.#do((store) => store.delete(kind, id));
   appendJournal: ModelStore['appendJournal'] = (row) => this.#do((store) => store.appendJournal(row));
   pruneJournal: ModelStore['pruneJournal'] = (throughIndex) => this.#do((store) => store.pruneJournal(throughIndex));
+  putTrimmed: ModelStore['putTrimmed'] = (row) => this.#do((store) => store.putTrimmed(row));
   putRecord: ModelStore['putRecord'] = (bucket, key, value) => this.#do((store) => store.putRecord(bucket, key, value));
   deleteRecord: ModelStore['deleteRecord'] = (bucket, key) => this.#do((store) => store.deleteRecord(bucket, key));
 

@@ -80,7 +80,7 @@ test('large entities make a page shorter, and the page reports that more follow'
   const store = storeWith(40, 100_000);
   const first = read(store, { limit: 1_000 });
   t.true(first.more);
-  t.true(first.ids.length >= 10 && first.ids.length <= 11, `${first.ids.length}`);
+  t.is(first.ids.length, 6);
   const ids = [...first.ids];
   for (let more = true; more; ) {
     const page = read(store, { limit: 1_000, after: ids.at(-1) });
@@ -88,4 +88,12 @@ test('large entities make a page shorter, and the page reports that more follow'
     ({ more } = page);
   }
   t.is(ids.length, 40);
+});
+
+test('the size limit of a page covers all of its pieces', (t) => {
+  const store = storeWith(20_000);
+  for (const entity of store.list('service', { limit: 20, filter: '999' }))
+    store.replace({ ...entity, name: `wanted ${entity.id}`, tags: { long: 'x'.repeat(100_000) } }, []);
+  const { ids, more, pieces } = read(store, { limit: 1_000, filter: 'wanted' });
+  t.deepEqual([ids.length, more, pieces], [6, true, 3]);
 });

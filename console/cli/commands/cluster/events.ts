@@ -4,12 +4,14 @@ import * as z from 'zod';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { type HistoryKind, historyKindOf, historyKinds } from '../../../../messaging/history/kinds.js';
-import { readHistory } from '../../../../messaging/history/read.js';
+import { type HistoryQuery, historyPages } from '../../../../messaging/history/read.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import { protocolVersion } from '../../../../messaging/protocol.js';
 import type { EntityChangeEvent, QuorateEvent } from '../../../../messaging/schemas/events.js';
+import type { HistoryPage } from '../../../../messaging/schemas/history.js';
 import { entityTypeOfKind, type ModelChange } from '../../../../messaging/schemas/model.js';
 import { BoundedMap } from '../../../../messaging/util/bounded-map.js';
+import { jsonBytes } from '../../../../messaging/util/json-size.js';
 import { eventRowOf } from '../../../presentation/event-row.js';
 import { formatCount, formatTime } from '../../../presentation/format.js';
 import { fitted } from '../../../presentation/text.js';
@@ -149,8 +151,9 @@ interface Wanted {
   readonly count: number | undefined;
 }
 
-/** Maximum number of past events, which are all collected in memory before they are shown. */
+/** Maximum number and size of past events, which are all collected in memory before they are shown. */
 const pastEventsMax = 50_000;
+const pastBytesMax = 128 * 1024 * 1024;
 /** Number of recent events whose keys are kept to detect duplicates. */
 const keysMax = 10_000;
 
@@ -250,12 +253,30 @@ async function readPast(
   query: { readonly since: number; readonly until: number | undefined; readonly kinds: HistoryKind[] | undefined },
   show: (event: QuorateEvent) => void,
 ): Promise<void> {
-  const reading = readHistory(client, { ...query, limit: pageLimit }, pastEventsMax);
-  const { events, keptSince } = await out.during('Reading the history', reading);
+  const reading = newestEvents(client, { ...query, limit: pageLimit });
+  const { events, keptSince, more, trimmedUntil } = await out.during('Reading the history', reading);
   if (query.since > 0 && (keptSince === null || keptSince > query.since))
     out.note(`The history ${keptSince === null ? 'is empty' : `begins at ${formatTime(keptSince)}`}.`);
-  if (events.length === pastEventsMax) out.warn(`only the newest ${formatCount(pastEventsMax)} events are shown`);
+  if (trimmedUntil !== undefined && trimmedUntil >= query.since)
+    out.note(
+      `Large changes up to ${formatTime(trimmedUntil)} are left out, because their values are not kept. \`quorate model history\` lists them.`,
+    );
+  if (more) out.warn(`only the newest ${formatCount(events.length)} events are shown`);
   for (const event of events.toReversed()) show(event);
+}
+
+/** Joins the pages of the history, until they reach one of the limits. */
+async function newestEvents(client: ApiClient, query: HistoryQuery): Promise<HistoryPage> {
+  const events: QuorateEvent[] = [];
+  let joined: HistoryPage = { events, more: false, keptSince: null };
+  let bytes = 0;
+  for await (const page of historyPages(client, query)) {
+    events.push(...page.events);
+    joined = { ...page, events };
+    bytes += jsonBytes(page.events);
+    if (events.length >= pastEventsMax || bytes >= pastBytesMax) break;
+  }
+  return joined;
 }
 
 async function readChanges(

@@ -29,7 +29,7 @@ export const modelHistoryCommand = defineCommand({
   path: ['model', 'history'],
   summary: 'Show who changed the model, what, and when',
   description:
-    'Newest first. Without KIND and NAME, it lists all changes, with one line for each command. A deleted entity has a history too. The cluster keeps the last 100,000 changes; a restore clears the history.',
+    'Newest first. Without KIND and NAME, it lists all changes, with one line for each command. A deleted entity has a history too. The cluster keeps the last 100,000 changes, and the newest 64 MiB of large values; a restore clears the history.',
   args: {
     kind: argument({ ...kindArgument, required: false, schema: kindArgument.schema.optional() }),
     ref: argument({ ...refArgument, required: false, schema: entityNameSchema.optional() }),
@@ -82,7 +82,7 @@ async function readHistory(
   const changes: PastChange[] = [];
   for (let before: number | undefined; ; ) {
     const wanted = Math.min(pageMax, limit - changes.length);
-    const page = await client.request('model.history', { kind, ref, before, limit: wanted });
+    const page = await client.request('model.history', { kind, ref, before, limit: wanted, trimmed: true });
     changes.push(...page.changes);
     if (page.next === null || changes.length >= limit) return { ...page, changes };
     before = page.next;
@@ -115,6 +115,14 @@ export const modelDiffCommand = defineCommand({
     return withSession(context, given, async ({ client }) => {
       const { out } = context;
       const found = await out.during('Asking the leader', findChange(client, kind, ref, change));
+      if (found.trimmed === true)
+        throw new QuorateError(
+          'not-found',
+          `the values of the change ${formatPosition(found.position)} are not kept any more`,
+          {
+            remedy: `The history keeps only the newest large values. See the present ones: \`quorate model get ${kind} ${shellOperands(ref)}\`.`,
+          },
+        );
       const fields = fieldsOf(found);
       if (fields === null)
         throw new QuorateError(
@@ -167,6 +175,7 @@ async function findChange(
     before,
     through: change,
     limit: 1,
+    trimmed: true,
   });
   const [found] = changes;
   if (found !== undefined && (change === undefined || formatPosition(found.position) === change)) return found;

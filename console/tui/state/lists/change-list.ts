@@ -9,7 +9,7 @@ const isSame = (one: ChangesOf, other: ChangesOf): boolean => one?.kind === othe
 /** Requests the list of changes. Rows that belong to another entity are cleared while the request is pending. */
 export function readChanges(state: State, of: ChangesOf): Step<State> {
   const held = isSame(state.changes.of, of) ? state.changes : unreadChanges;
-  const params = { limit: changesShownMax, kind: of?.kind, ref: of?.id };
+  const params = { limit: changesShownMax, kind: of?.kind, ref: of?.id, trimmed: true };
   return [{ ...state, changes: { ...held, of, pending: 1 } }, [pollRequest({ verb: 'model.history', params })]];
 }
 

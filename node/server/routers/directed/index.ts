@@ -13,6 +13,7 @@ import { hasReached } from '../../../../messaging/rollout.js';
 import type { Broadcast, PartReply } from '../../../../messaging/schemas/directed.js';
 import type { Heartbeat } from '../../../../messaging/schemas/router.js';
 import type { TransitionRecord } from '../../../model/store.js';
+import type { Paced } from '../../limits/answers.js';
 import type { RouterServiceOptions } from '../contract.js';
 import { serviceLimits as limits } from '../limits.js';
 import type { Presence } from '../presence.js';
@@ -120,8 +121,12 @@ export class DirectedDelivery {
    * The answer with the changes of a router's part after its position.
    * @throws QuorateError `behind`, `timeline-conflict` or `snapshot-required`
    */
-  async changesAfter(router: string, after: Position): Promise<Uint8Array> {
+  async changesAfter(router: string, after: Position, paced: Paced): Promise<Uint8Array> {
     const log = await this.#currentLog();
+    return paced(() => this.#encodeChanges(log, router, after));
+  }
+
+  #encodeChanges(log: PartLog, router: string, after: Position): Uint8Array {
     const { position } = log;
     checkReachable(after, position);
     if (after.index < log.floorOf(router)) throw new QuorateError('snapshot-required');

@@ -1,0 +1,59 @@
+/** A real cluster whose journal outgrows its limit in bytes. */
+import test from 'ava';
+import { historyPages } from '../../../messaging/history/read.js';
+import { nthRequestId } from '../../../messaging/identifiers.js';
+import { jsonBytes } from '../../../messaging/util/json-size.js';
+import { recentIndexes } from '../../../node/model/index.js';
+import { pageBytesMax } from '../../../node/server/limits/answers.js';
+import { callQuorate } from '../../support/cli.js';
+import { startCluster, steadyLeader } from '../../support/cluster.js';
+import { eventually } from '../../support/wait.js';
+
+const timeoutMs = 120_000;
+const writes = 620;
+
+test('a command above the limit can be undone until others follow, and is then trimmed alike on all members', async (t) => {
+  t.timeout(400_000);
+  const cluster = await startCluster({ controllers: 3, nodeArguments: steadyLeader });
+  const { api } = cluster;
+  const create = (kind: string, id: string, spec = {}) =>
+    api.request('model.create', { kind, id, name: id, spec }, { timeoutMs });
+  await eventually(() => create('configType', 'any', { schema: { type: 'object' } }), { what: 'configs', timeoutMs });
+  await create('config', 'list', { type: 'any' });
+  const rewrite = (number: number) =>
+    api.request(
+      'model.update',
+      { kind: 'config', id: 'list', patch: { spec: { data: { text: String(number).padEnd(60_000, '.') } } } },
+      { requestId: nthRequestId('long-command', number), partOf: 'long-command', timeoutMs },
+    );
+  const first = await rewrite(1);
+  for (let number = 2; number <= writes; number += 1) await rewrite(number);
+  t.true((await api.request('model.plan-undo', { change: 'long-command' }, { timeoutMs })).mayRun);
+
+  const [follower = ''] = await cluster.followers();
+  await cluster.kill(follower);
+  await Promise.all(Array.from({ length: recentIndexes }, (_, number) => create('service', `s${number}`)));
+  const changedBy = nthRequestId('long-command', 60);
+  await eventually(async () => (await api.request('model.get', { kind: 'config', changedBy })).trimmed === true, {
+    what: 'the leader to trim the journal without further writes',
+    timeoutMs,
+  });
+  await cluster.restart(follower);
+  await cluster.agrees(timeoutMs);
+
+  t.deepEqual(await rewrite(1), { ...first, trimmed: true });
+  await t.throwsAsync(api.request('model.changes', { after: first.position }), { code: 'snapshot-required' });
+  const quorate = (...words: string[]) => callQuorate([...words, '--nats', cluster.natsUrl, '--cluster', cluster.name]);
+  t.regex((await quorate('model', 'undo', 'long-command', '--yes')).stderr, /values of the config list .* not kept/);
+  const listed = (await quorate('model', 'history', 'config', 'list', '--limit', '1000')).stdout;
+  const trimmed = listed.match(/its values are not kept/g)?.length ?? 0;
+  t.is(listed.match(/updated config list/g)?.length, writes);
+
+  let whole = 0;
+  for await (const { events, trimmedUntil } of historyPages(api, { limit: 1_000 })) {
+    t.true(jsonBytes(events) < 1.01 * pageBytesMax && trimmedUntil !== undefined);
+    whole += events.filter((event) => event.namespace === 'entityChange' && event.eventType === 'updated').length;
+  }
+  t.is(whole, writes - trimmed);
+  await cluster.end();
+});
