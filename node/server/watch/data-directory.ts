@@ -30,9 +30,12 @@ export class DataDirectoryWatch {
 
   /** Reports that the controller is out of service because its files are gone. */
   reportLoss(found: string): void {
-    const { nodeId, dataDirectory, alarms } = this.#context;
+    const { nodeId, dataDirectory, alarms, storage } = this.#context;
+    const next = storage.raft.standalone()
+      ? 'Then put the directory back, and restart the controller. If the directory is lost, stop the controller'
+      : 'Then put the directory back, or restart the controller, so that it receives the data from a healthy majority. If no majority has its data, stop all controllers';
     const message = `${nodeId} is out of service, because ${found}`;
-    const remedy = `Do not stop it yet: first save its model with \`quorate snapshot create ${shellOption('node', nodeId)}\`. Then put the directory back, or restart the controller, so that it receives the data from a healthy majority. If no majority has its data, stop all controllers and begin from the newest saved file: \`quorate restore --from FILE ${shellOption('id', nodeId)} --data-dir ${shellWord(dataDirectory)}\`.`;
+    const remedy = `Do not stop it yet: first save its model with \`quorate snapshot create ${shellOption('node', nodeId)}\`. ${next} and begin from the newest saved file: \`quorate restore --from FILE ${shellOption('id', nodeId)} --data-dir ${shellWord(dataDirectory)}\`.`;
     const [code, summary] = ['data-dir-lost', 'the data directory is gone: out of service'] as const;
     alarms.raise(code, { code, severity: 'error', message, remedy, summary, fields: { found } });
   }
