@@ -31,7 +31,10 @@ export class NatsServerList {
     const remembered = announced === null ? [] : [...announced, ...this.#answers.keys()];
     const servers = [...Map.groupBy([...expected, ...remembered], addressOf)].slice(0, serversMax);
     const found = await Promise.all(servers.map(([address, [server = address]]) => this.#inspect(server)));
-    const all = found.map((each) => this.#remember(judged(each, connected), nowMs));
+    // A connection that was opened while its server was starting may never learn of the routes, so prefer the probe.
+    const probed = found.find(({ status }) => status.state === 'up' && status.name === connected?.status.name);
+    const current = connected && { ...connected, peers: probed?.peers ?? connected.peers };
+    const all = found.map((each) => this.#remember(judged(each, current), nowMs));
     const kept = all.filter((each) => required.has(each.address) || this.#isFurtherServer(each, all, required, nowMs));
     for (const address of this.#answers.keys())
       if (!kept.some((each) => each.address === address)) this.#answers.delete(address);
