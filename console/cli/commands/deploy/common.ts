@@ -6,10 +6,12 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { isLoopback } from '../../../../messaging/nats/security.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { shellOperands, shellOption, shellWord } from '../../../../messaging/util/shell-word.js';
+import { isDetour } from '../../../admin/auth/access.js';
 import { authorityWarning } from '../../../admin/auth/authority.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { isUnicast } from '../../../admin/auth/host.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
+import { readHostsPlan } from '../../../deploy/plan.js';
 import { setting } from '../../config/common.js';
 import { type Context, contextsPath, readContexts, storeContext } from '../../config/contexts.js';
 import { durationMs, onOff, text } from '../../config/setting.js';
@@ -55,6 +57,18 @@ export function refuseOtherCluster(
       `${store.directory} holds the cluster ${cluster}, but the command would run${inTarget(context)}`,
       `Give ${shellOption('context', cluster)}.`,
     );
+}
+
+/**
+ * Returns the NATS addresses that the operator has given if they differ from the planned hosts, for example because of
+ * a tunnel. Returns undefined otherwise.
+ */
+export function detourOf(
+  { nats }: { readonly nats: readonly string[] },
+  store: AuthStore,
+): readonly string[] | undefined {
+  const hosts = readHostsPlan(store).hosts.map(({ address }) => address);
+  return isDetour(nats, { hosts, port: store.read().port }) ? nats : undefined;
 }
 
 export function warnOfAuthority(out: Output, store: AuthStore): void {

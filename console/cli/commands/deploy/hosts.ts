@@ -6,7 +6,7 @@ import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import type { WorkflowParameters } from '../../../../messaging/schemas/operations.js';
 import { refuseUnwritable } from '../../../../messaging/util/new-folder.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
-import { accessTo, flagsOf, isDetour } from '../../../admin/auth/access.js';
+import { accessTo, flagsOf } from '../../../admin/auth/access.js';
 import { serversOf } from '../../../admin/auth/deployment.js';
 import { isConfirmed, testedSentence } from '../../../admin/auth/effect.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
@@ -28,6 +28,7 @@ import { operationSettings, runOperation } from '../operations/operation-flow.js
 import { type Session, withSession } from '../session.js';
 import { clusterFindings, workflowOf } from './add-checks.js';
 import {
+  detourOf,
   hostTimeoutSetting,
   installLines,
   keepContext,
@@ -230,15 +231,6 @@ function runWorkflow(context: CommandContext, given: Given, workflow: WorkflowPa
   const silent = new Output({ ...io, stdout: { write: () => true } }, { json, quiet: true, noColor: true });
   const settings = { ...given, detach: false, requestId: undefined };
   return runOperation(json ? { ...context, out: silent } : context, settings, workflow);
-}
-
-/**
- * Returns the NATS addresses that the operator has given if they differ from the planned hosts, for example because of
- * a tunnel. Returns undefined otherwise.
- */
-function detourOf({ nats }: Given, store: AuthStore): readonly string[] | undefined {
-  const hosts = readHostsPlan(store).hosts.map(({ address }) => address);
-  return isDetour(nats, { hosts, port: store.read().port }) ? nats : undefined;
 }
 
 /** Revokes the key of a controller that is not a member, and removes its host from the plan. */

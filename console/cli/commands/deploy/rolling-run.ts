@@ -5,11 +5,14 @@ import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { refuseUnwritable } from '../../../../messaging/util/new-folder.js';
 import { readTextFile } from '../../../../messaging/util/text-file.js';
 import { inOrder, plural } from '../../../../messaging/util/words.js';
+import { accessTo } from '../../../admin/auth/access.js';
 import { isAuthorityDue, renewAuthority } from '../../../admin/auth/authority.js';
 import { inOperatorMode } from '../../../admin/auth/deployment.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
+import { openKeys } from '../../../admin/auth/keys.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
+import { hostOperatorCreds } from '../../../deploy/host-operator.js';
 import type { PackageFile } from '../../../deploy/package-file.js';
 import { type HostsPlan, plannedHost, readHostsPlan } from '../../../deploy/plan.js';
 import { RemoteHost } from '../../../deploy/remote-host.js';
@@ -21,7 +24,7 @@ import { done, openStore } from '../auth/common.js';
 import { type CommandContext, followUp, inTarget } from '../command.js';
 import { isNewer } from '../operations/upgrade.js';
 import { type ClientSettings, originOf, withSession } from '../session.js';
-import { refuseOtherCluster, requireChecks } from './common.js';
+import { detourOf, refuseOtherCluster, requireChecks } from './common.js';
 import {
   abandonedOperation,
   awaitRecovery,
@@ -181,6 +184,7 @@ async function changeAll(run: Run, due: readonly RemoteHost[], before: Members):
   for (const host of hosts) if (host.facts.isUnfinished && !due.includes(host)) await host.finish();
   if (target !== null) for (const host of due) await stage(run, host, target, before).catch(stopAt(run, host, due));
   else if (isAuthorityDue(store, Date.now())) out.warn(renewAuthority(store, Date.now()).notice);
+  await prepareKeys(run, due);
   let left = due;
   while (left.length > 0) {
     // The leader may have changed, so choose the next host from the present state.
@@ -198,6 +202,14 @@ async function changeAll(run: Run, due: readonly RemoteHost[], before: Members):
     left = rest;
   }
   if (isRecorded) endRenewal(store);
+}
+
+/** Merges with the register twice: bundles must hold no revoked key, and new keys are recorded before they are installed. */
+async function prepareKeys({ store, given }: Run, due: readonly RemoteHost[]): Promise<void> {
+  const folder = { ...accessTo(store, detourOf(given, store)), tlsFirst: given.tlsFirst };
+  await openKeys(folder, 'use', Date.now());
+  for (const { id } of due) await hostOperatorCreds(store, id, Date.now());
+  await openKeys(folder, 'use', Date.now());
 }
 
 async function stage(
