@@ -82,6 +82,7 @@ step('the upgrade stops at a host that does not return, and the printed command 
   const ids = await dueHosts();
   for (const id of ids) await (await hostOf(id)).succeed(`printf '[Service]\\n${onlyOld}\\n' >${override}`);
   const said = await refuses(t, upgrade, /stopped at ctrl\d[\s\S]*Done: no host\. Not changed: ctrl\d and ctrl\d/);
+  t.regex(said, /3\. ctrl\d on .*, the leader\n/);
   t.is((await Promise.all(ids.map(versionOn))).filter((version) => version === 'quorate 0.3.0').length, 2);
   await operator.succeed(/To go back on ctrl\d: `(.*)`/.exec(said)?.[1] ?? 'false');
   await healthy();
@@ -108,7 +109,6 @@ step('the commands of the manual finish the upgrade, and no write fails or is lo
   t.timeout(stepMaxMs);
   const [block = { heading: '', lines: [] }] = blocksOf('deployment.md').filter(({ heading }) => heading === 'Upgrade');
   const transcript = show(await new Reader(machines, operator).follow(block));
-  t.regex(transcript, /, the leader\n\n/);
   t.true(transcript.includes(`Version ${softwareVersion} runs on ctrl1, ctrl2 and ctrl3`));
   t.true(writer.isRunning(), writer.stderr());
   await writer.kill();
