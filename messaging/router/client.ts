@@ -35,6 +35,7 @@ import { type ModelView, type RouterChange, RouterModel } from './model-view.js'
 import { type Origin, readOrigin } from './origin.js';
 import { partOf } from './part.js';
 import { copyingView, copyOf, copyOfChange } from './program-copies.js';
+import { type Dispute, disputeInAnswer, disputeInRequest } from './reload.js';
 import { Reporter } from './reporter.js';
 import {
   type DiskInput,
@@ -229,6 +230,8 @@ class NatsRouterClient implements RouterClient {
         endpoints: (list) => this.#dispatch({ input: 'endpoints', list }),
         direct: (direct) => {
           if (direct.what === 'retry') this.#reporter.retry();
+          else if (direct.what === 'settled') this.#saver?.kept.settle(direct.file);
+          else if (direct.what === 'reload') this.#giveUpModel(disputeInRequest(this.#state, direct));
           else this.#dispatch({ input: 'direct', direct });
           this.#reporter.hurry();
         },
@@ -271,6 +274,7 @@ class NatsRouterClient implements RouterClient {
   begin(finding: EndpointFinding, saved: ModelFinding | null, origin: Origin | null): void {
     const effects = [...this.#reduce({ input: 'start', finding })];
     if (origin !== null) this.#reduce({ input: 'origin-read', origin });
+    if (saved !== null && saved.found !== 'missing') this.#reduce({ input: 'mark-read', history: saved.copy?.history });
     let created: readonly RouterChange[] = [];
     if (saved?.found === 'model') {
       const { entities, position, liveAt } = saved.copy;
@@ -355,6 +359,7 @@ class NatsRouterClient implements RouterClient {
         scope: this.#state.settings.scope,
         applied: this.#reporter.report(),
         ...this.#delivery(),
+        ...this.#provenance(),
         leaving: true,
         counters: this.#counters,
       });
@@ -376,15 +381,30 @@ class NatsRouterClient implements RouterClient {
     const before = this.#model.position;
     const stateBefore = this.#state;
     const effects = this.#reduce(input);
-    const { held } = this.#state.follow;
-    const isNewTimeline = held !== null && held.timeline.id !== before?.timeline.id;
-    if (isNewTimeline) this.#saver?.leavesTimeline();
-    this.#noteContact(stateBefore);
     for (const effect of effects) this.#perform(effect);
+    if (this.#closing === null) this.#noteContact(stateBefore);
     const { position } = this.#model;
+    if (position !== before) this.#saver?.marked(this.#state.follow.history);
     if (position === null || position === before || this.#closing !== null) return;
     this.#reporter.reached(position);
-    if (isNewTimeline) this.#saveSoon();
+  }
+
+  /** Reloads a disputed model, unless it has to be kept in a file first and that is not possible. */
+  #giveUpModel(dispute: Dispute | null): void {
+    if (dispute === null || this.#closing !== null) return;
+    if (this.#saver?.keep(dispute.doubt) !== true && dispute.mustKeep) return;
+    if (dispute.doubt !== 'differs') this.#dispatch({ input: 'start-over' });
+    else this.#dispatch({ input: 'direct', direct: { v: protocolVersion, what: 'reload' } });
+  }
+
+  #reload(replace: () => readonly RouterChange[]): void {
+    const changes = this.#saver?.reloading(replace) ?? replace();
+    this.#saveSoon();
+    for (const change of changes) this.#tell(change);
+  }
+
+  #provenance(): Pick<HelloRequest, 'history' | 'kept'> {
+    return { history: this.#state.follow.history, kept: this.#saver?.kept.report() };
   }
 
   #saveSoon(): void {
@@ -405,10 +425,10 @@ class NatsRouterClient implements RouterClient {
         for (const change of this.#model.apply(effect.change, effect.source, effect.part)) this.#tell(change);
         return;
       case 'replace':
-        for (const change of this.#model.replace(effect.entities, effect.position, effect.part)) this.#tell(change);
+        this.#reload(() => this.#model.replace(effect.entities, effect.position, effect.part));
         return;
       case 'continue':
-        for (const change of this.#model.continueAt(effect.position, effect.changes, effect.part)) this.#tell(change);
+        this.#reload(() => this.#model.continueAt(effect.position, effect.changes, effect.part));
         return;
       case 'patch':
         this.#patch(effect);
@@ -428,6 +448,7 @@ class NatsRouterClient implements RouterClient {
         this.#link.publish('heartbeat', {
           ...effect.heartbeat,
           ...this.#delivery(),
+          ...this.#provenance(),
           entities: this.#model.size,
           applied: this.#reporter.reportInHeartbeat(),
           counters: this.#counters,
@@ -451,7 +472,6 @@ class NatsRouterClient implements RouterClient {
         this.#emitter.emit('alarm', effect.alarm);
         return;
       case 'phase':
-        this.#saver?.setLive(effect.phase === 'live');
         if (effect.phase === 'live') {
           this.#isStale = false;
           this.#reporter.hurry();
@@ -469,6 +489,7 @@ class NatsRouterClient implements RouterClient {
   #patch({ delta, source }: RouterEffect & { readonly effect: 'patch' }): void {
     // The part of a router that is not in the model is empty.
     if (delta.isForAll && this.#model.get('router', this.id) === undefined) this.#model.advance(delta.position);
+    else if (source === 'model') this.#reload(() => this.#model.patch(delta, delta.position, source));
     else for (const change of this.#model.patch(delta, delta.position, source)) this.#tell(change);
   }
 
@@ -486,7 +507,12 @@ class NatsRouterClient implements RouterClient {
   }
 
   async #greet(request: number, hello: HelloRequest, controller: string | null): Promise<void> {
-    const body: HelloRequest = { ...hello, entities: this.#model.size, applied: this.#reporter.report() };
+    const body: HelloRequest = {
+      ...hello,
+      ...this.#provenance(),
+      entities: this.#model.size,
+      applied: this.#reporter.report(),
+    };
     const reply = await this.#link.request(
       'hello',
       wantsDirected(this.#state.settings) ? { ...body, ...this.#delivery(), directed: true } : body,
@@ -508,6 +534,7 @@ class NatsRouterClient implements RouterClient {
       v: protocolVersion,
       router: this.id,
       clusterId: (this.#state.endpoints ?? this.#state.origin)?.clusterId,
+      history: this.#state.follow.history,
       want,
     };
     const reply = await this.#link.request(
@@ -517,6 +544,7 @@ class NatsRouterClient implements RouterClient {
       limits.syncTimeoutMs,
       controller ?? undefined,
     );
+    if (reply !== null) this.#giveUpModel(disputeInAnswer(this.#state, reply));
     this.#dispatch({ input: 'sync-answered', request, outcome: reply ?? { what: 'failed' } });
   }
 

@@ -35,7 +35,7 @@ export interface Follow {
   /** The part that the router holds; null if it holds the whole model, or is directed. */
   readonly part: Part | null;
   readonly held: Position | null;
-  /** The mark of the last change in the router's model. */
+  /** The mark of the last change in the router's model. It is dropped when the router gives up that model. */
   readonly history?: HistoryMark | undefined;
   /** Timeline of the saved list of controllers. The router checks timelines against it while it has no model. */
   readonly anchor: Timeline | null;
@@ -228,7 +228,18 @@ export function resume(follow: Follow, out: FollowEffects): Follow {
 export function reload(follow: Follow, out: FollowEffects): Follow {
   const { held } = follow;
   if (held === null) return follow;
-  return startModel({ ...raise(follow, held), held: null, anchor: held.timeline, sync: null }, 0, out, held);
+  return startModel(
+    { ...raise(follow, held), held: null, history: undefined, anchor: held.timeline, sync: null },
+    0,
+    out,
+    held,
+  );
+}
+
+/** Like {@link reload}, and also forgets every position that the router has heard of, because it may be lost. */
+export function startOver(follow: Follow, out: FollowEffects): Follow {
+  const forgotten = { held: null, history: undefined, target: null, buffer: noChanges, sync: null };
+  return startModel({ ...follow, ...forgotten, anchor: historyOf(follow) }, limits.modelSpreadMs, out);
 }
 
 /**

@@ -128,7 +128,7 @@ export const routerLimits = {
   saveDelayFactor: 20,
   /** Interval at which a live router records on disk that its saved model is still current. */
   saveConfirmMs: 60_000,
-  /** Maximum number of models of earlier timelines that are kept beside the saved model. */
+  /** Maximum number of files `model.previous-N.json` beside the saved model. */
   earlierCopiesMax: 5,
   /** Heartbeat delays below this are not rounded to a time slot, because rounding would change them too much. */
   slottedHeartbeatMinMs: 2_000,

@@ -58,7 +58,7 @@ export const routerLogCodes = {
   },
   'router.model.kept': {
     meaning:
-      'A new timeline lacks entities or versions that the router held, so the router kept its previous model in a file.',
+      'The cluster lacks entities or versions that the router held, or cannot verify them, so the router kept its previous model in a file.',
     remedy:
       'No action is needed after an intended restore. To get the entities back, import that file with `quorate import FILE`.',
   },

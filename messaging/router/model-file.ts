@@ -6,10 +6,11 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { byKindAndId, EntityHash, entitiesSha256 } from '../entity-hash.js';
+import { type HistoryMark, historyMarkSchema } from '../history-mark.js';
 import { type Position, positionSchema, relateTimelines } from '../position.js';
 import { type Entity, entitySchema } from '../schemas/model.js';
 import type { EndpointList } from '../schemas/router.js';
-import { isNotFound, parseOrUndefined, replaceFile } from '../util/atomic-file.js';
+import { isNotFound, parseOrUndefined, replaceFile, replaceFileSync } from '../util/atomic-file.js';
 import { formatDuration } from '../util/words.js';
 import { softwareVersion } from '../version.js';
 import { routerLimits as limits } from './limits.js';
@@ -27,6 +28,11 @@ export interface Owner {
 export interface ModelCopy {
   readonly clusterId: string | null;
   readonly position: Position;
+  readonly history?: HistoryMark | undefined;
+  /** Set if it is not the router's present scope. */
+  readonly scope?: string | undefined;
+  /** Why the model was set aside. Absent in the file of the current model. */
+  readonly kept?: string;
   readonly entities: readonly Entity[];
   /** When a controller last confirmed this model, in milliseconds since 1970. */
   readonly liveAt: number;
@@ -35,7 +41,12 @@ export interface ModelCopy {
 export type ModelFinding =
   | { readonly found: 'model'; readonly copy: ModelCopy }
   | { readonly found: 'missing' }
-  | { readonly found: 'damaged' | 'unreadable' | 'foreign' | 'too-old'; readonly sentence: string };
+  | {
+      readonly found: 'damaged' | 'unreadable' | 'foreign' | 'too-old';
+      readonly sentence: string;
+      /** The model, if it is intact but too old or of another scope. It may still hold lost changes. */
+      readonly copy?: ModelCopy;
+    };
 
 const fileSchema = z.object({
   format: z.literal('quorate-export'),
@@ -53,6 +64,8 @@ const fileSchema = z.object({
    * the router skip changes.
    */
   positionSha256: z.string().optional(),
+  /** The mark has its own hash, because a damaged mark would look like proof of a loss. */
+  history: historyMarkSchema.extend({ sha256: z.string() }).optional(),
 });
 const newerFileSchema = z.object({ format: z.literal('quorate-export'), formatVersion: z.int().min(2) });
 type SavedFile = z.infer<typeof fileSchema>;
@@ -69,8 +82,13 @@ export interface ReadOptions extends Owner {
 
 export async function readModelFile(options: ReadOptions): Promise<ModelFinding> {
   const path = await modelPathIn(options.directory);
-  const unusable = (found: 'damaged' | 'unreadable' | 'foreign' | 'too-old', why: string): ModelFinding => ({
+  const unusable = (
+    found: 'damaged' | 'unreadable' | 'foreign' | 'too-old',
+    why: string,
+    copy?: ModelCopy,
+  ): ModelFinding => ({
     found,
+    ...(copy && { copy }),
     sentence: `the file ${path} ${why}`,
   });
   let text: string;
@@ -91,19 +109,27 @@ export async function readModelFile(options: ReadOptions): Promise<ModelFinding>
   if (stranger !== null) return unusable('foreign', `belongs to ${stranger}`);
   const { clusterId, position, entities } = file;
   const hash = entitiesSha256(entities);
-  if (hash !== file.entitiesSha256 || positionSha256(position, hash) !== file.positionSha256)
+  const history = file.history && { id: file.history.id, index: file.history.index };
+  const isMarkIntact = history === undefined || markSha256(history) === file.history?.sha256;
+  if (!isMarkIntact || hash !== file.entitiesSha256 || positionSha256(position, hash) !== file.positionSha256)
     return unusable('damaged', 'has a wrong checksum');
   const liveAt = Math.max(Date.parse(file.exportedAt), await confirmedAt(options.directory, position));
+  const copy = { clusterId, position, history, entities, liveAt };
+  if (file.scope !== options.scope)
+    return unusable('foreign', `belongs to the scope ${file.scope}`, { ...copy, scope: file.scope });
   const ageMs = options.now - liveAt;
   if (ageMs > options.ageMaxMs)
-    return unusable('too-old', `is ${formatDuration(ageMs)} old; the limit is ${formatDuration(options.ageMaxMs)}`);
-  return { found: 'model', copy: { clusterId, position, entities, liveAt } };
+    return unusable(
+      'too-old',
+      `is ${formatDuration(ageMs)} old; the limit is ${formatDuration(options.ageMaxMs)}`,
+      copy,
+    );
+  return { found: 'model', copy };
 }
 
-function strangerIn(file: SavedFile, { cluster, router, scope, list }: ReadOptions): string | null {
+function strangerIn(file: SavedFile, { cluster, router, list }: ReadOptions): string | null {
   if (file.cluster !== cluster) return `the cluster ${file.cluster}`;
   if (file.router !== router) return file.router === undefined ? 'no router' : `the router ${file.router}`;
-  if (file.scope !== scope) return `the scope ${file.scope}`;
   if (list === null) return null;
   // Also accept a model of an adopted cluster, because after an adoption the list is saved before the model.
   const isOfCluster = [list.clusterId, ...(list.succeeds ?? [])].includes(file.clusterId ?? list.clusterId);
@@ -130,12 +156,16 @@ export function writeModelFile(path: string, owner: Owner, copy: ModelCopy): Pro
   return replaceFile(path, piecesOf(owner, copy));
 }
 
+export function writeModelFileSync(path: string, owner: Owner, copy: ModelCopy): void {
+  replaceFileSync(path, piecesOf(owner, copy));
+}
+
 /**
  * Generates the file in pieces. Each piece is created after the previous one was written, so a large model does not
  * block the router.
  */
 function* piecesOf({ cluster, router, scope }: Owner, copy: ModelCopy): Generator<string> {
-  const { clusterId, position } = copy;
+  const { clusterId, position, history, kept } = copy;
   const entities = copy.entities.toSorted(byKindAndId);
   const counts = [...Map.groupBy(entities, ({ kind }) => kind)].map(([kind, ofKind]) => [kind, ofKind.length]);
   const head = {
@@ -144,8 +174,10 @@ function* piecesOf({ cluster, router, scope }: Owner, copy: ModelCopy): Generato
     cluster,
     clusterId,
     router,
-    scope,
+    scope: copy.scope ?? scope,
     position,
+    history: history && { ...history, sha256: markSha256(history) },
+    kept,
     exportedAt: new Date(copy.liveAt).toISOString(),
     softwareVersion,
     counts: Object.fromEntries(counts),
@@ -163,6 +195,12 @@ function* piecesOf({ cluster, router, scope }: Owner, copy: ModelCopy): Generato
 
 function positionText({ timeline, indexType, index }: Position): string {
   return `${timeline.id}/${timeline.epoch}/${indexType}/${index}`;
+}
+
+function markSha256({ id, index }: HistoryMark): string {
+  const hash = new EntityHash();
+  hash.addText(`${id}/${index}`);
+  return hash.digest();
 }
 
 function positionSha256(position: Position, ofEntities: string): string {

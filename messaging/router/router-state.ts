@@ -4,8 +4,8 @@
  * and `turn.ts` contains their shared types and helpers. There is no clock, randomness or I/O. A timer is an effect
  * with a minimum and a maximum, and the client (`client.ts`) picks a random time between them.
  */
+import type { HistoryMark } from '../history-mark.js';
 import { comparable, type Position, type Timeline } from '../position.js';
-
 import { protocolVersion } from '../protocol.js';
 import type { Heartbeat } from '../schemas/router.js';
 import { answered, type NewAlarm, noAlerts } from './alerts.js';
@@ -15,6 +15,7 @@ import { helloSoon, onHelloAnswered, sayHello, takeEndpoints } from './greeting.
 import { routerLimits as limits } from './limits.js';
 import type { Origin } from './origin.js';
 import type { Part } from './part.js';
+import { startOver } from './reload.js';
 import {
   follow,
   type ReportKind,
@@ -40,6 +41,10 @@ export type DiskInput =
   | { readonly input: 'quiet' | 'silent' }
   /** After `start`: the router begins with the model that it had saved. */
   | { readonly input: 'model-read'; readonly position: Position; readonly part: Part | null }
+  /** The mark of the saved model, even if the router cannot use that model. */
+  | { readonly input: 'mark-read'; readonly history: HistoryMark | undefined }
+  /** The controllers do not know the router's mark, and the router has kept its model. */
+  | { readonly input: 'start-over' }
   | { readonly input: 'alarm'; readonly alarm: NewAlarm };
 
 export function initialState(settings: RouterSettings): RouterState {
@@ -112,6 +117,12 @@ function step(turn: Turn, input: RouterInput | DiskInput): void {
       return;
     case 'silent':
       onSilent(turn);
+      return;
+    case 'mark-read':
+      turn.state = { ...turn.state, follow: { ...turn.state.follow, history: input.history } };
+      return;
+    case 'start-over':
+      startOver(turn);
       return;
     case 'alarm':
       raise(turn, input.alarm);

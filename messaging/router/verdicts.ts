@@ -41,6 +41,11 @@ export class Verdicts {
   /** Records that every change up to `position` has a verdict. Until then, the router is pending for those changes. */
   reached(position: Position): void {
     if (this.#position === null || !comparable(this.#position, position)) this.skippedUpTo(position);
+    // After a lost history, the indexes above this position are used again.
+    else if (position.index < this.#position.index) {
+      this.#completeAfter = position;
+      this.#replaced.length = 0;
+    }
     this.#position = position;
   }
 

@@ -1,7 +1,7 @@
 /** Messages between routers and controllers. Each is JSON and carries the protocol version `v`. */
 import * as z from 'zod';
 import { wireErrorSchema } from '../errors.js';
-import { historyMarkSchema } from '../history-mark.js';
+import { historyMarkSchema, keptModelSchema, keptReportedMax } from '../history-mark.js';
 import { identifierSchema } from '../identifiers.js';
 import { indexTypeSchema, positionSchema } from '../position.js';
 import { messageVersionSchema, versionRangeSchema } from '../protocol.js';
@@ -47,6 +47,8 @@ export type EndpointList = z.infer<typeof endpointListSchema> & {
 const followedCluster = { clusterId: z.string().max(64).optional() };
 /** The mark of the last change in the router's model. Absent from older routers. */
 const heldHistory = { history: historyMarkSchema.optional() };
+/** The kept models that no operator has dealt with yet. Absent if the router cannot keep a model. */
+const keptModels = { kept: z.array(keptModelSchema).max(keptReportedMax).optional() };
 /** The mark of the last change up to `position`. */
 const historyOfPosition = { history: historyMarkSchema.optional() };
 /** Number of entities that the router holds. Absent from older routers. */
@@ -82,6 +84,7 @@ export const helloRequestSchema = z.object({
   /** `succeeds` of the router's list of controllers. Absent if the router has no list, or if it has over 32 ids. */
   succeeds: z.array(z.string().max(64)).max(predecessorsMax).optional(),
   ...heldEntities,
+  ...keptModels,
   ...appliedByProgram,
   ...delivery,
   /** Increases at each start of the router. */
@@ -141,6 +144,7 @@ export const heartbeatSchema = z.object({
   ...followedCluster,
   ...heldHistory,
   ...heldEntities,
+  ...keptModels,
   ...appliedByProgram,
   /** The controller that answered the router's hello. */
   controller: z.string(),
@@ -273,8 +277,9 @@ export const routerAlertReplySchema = z.object({
  * - `hello-again` is sent to a router that fell behind without noticing, because it missed the last event before a
  *   quiet period. The answer to its next hello contains the newest position.
  * - `report` asks for a heartbeat that includes the hash of the router's model.
- * - `reload` is sent to a router whose hash differs from that of the cluster's model. The router fetches the whole
- *   model again, and keeps using its own until then.
+ * - `reload` is sent to a router whose mark or hash does not match the cluster's model. The router keeps its model in
+ *   a file, fetches the whole model again, and uses its own until then.
+ * - `settled` is sent when an operator has dealt with a kept model. The router stops reporting that file.
  * - `retry` is sent when an operator asks the router to try its rejected changes again, including the `final` ones.
  */
 export const routerDirectSchema = z.discriminatedUnion('what', [
@@ -285,8 +290,14 @@ export const routerDirectSchema = z.discriminatedUnion('what', [
     /** If true, the heartbeat may carry `sum` instead of `report`. */
     sum: z.boolean().optional(),
   }),
-  z.object({ v: messageVersionSchema, what: z.literal('reload') }),
+  z.object({
+    v: messageVersionSchema,
+    what: z.literal('reload'),
+    /** The mark that the cluster lacks. A router that has another mark by now ignores the message. */
+    lost: historyMarkSchema.optional(),
+  }),
   z.object({ v: messageVersionSchema, what: z.literal('retry') }),
+  z.object({ v: messageVersionSchema, what: z.literal('settled'), file: z.string() }),
 ]);
 export type RouterDirect = z.infer<typeof routerDirectSchema>;
 
@@ -305,12 +316,14 @@ export const routerViewSchema = z.object({
    */
   inSync: z.boolean(),
   /**
-   * `checking` while a model that the router had before this controller started has not been compared with that of the
-   * cluster. `differs` if the hashes differ, or if the router is ahead of the cluster.
+   * `checking` while the leader has yet to verify a model that the router brought with it. `differs` if the hashes
+   * differ, or if the router has changes that the cluster lacks.
    */
   contents: z.enum(['checking', 'differs']).optional(),
   /** True if the router's program has neither applied nor rejected a change for more than a minute. */
   stuck: z.boolean().optional(),
+  /** The kept models that no operator has dealt with yet, if there are any. */
+  kept: z.array(keptModelSchema).optional(),
   ...appliedByProgram,
   lastContactMs: z.number(),
   connectedTo: z.string().nullable(),

@@ -31,6 +31,7 @@ import {
   type TimelineBeginCommand,
   type TimelineContinueCommand,
 } from './commands.js';
+import { putDivergences } from './divergences.js';
 import { applyEntityCommand, isRepeated } from './entities.js';
 import { raiseGate } from './gates.js';
 import { recordChange } from './history.js';
@@ -209,6 +210,9 @@ class Batch {
       case 'timeline.begin':
       case 'timeline.continue':
         return this.beginTimeline(command);
+      case 'divergence.put':
+        putDivergences(this.store, command.divergences);
+        return { type: 'nothing', index: this.index };
       case 'cluster.succeed':
         for (const clusterId of command.clusterIds) this.store.putRecord('predecessor', clusterId, {});
         // The list of controllers that routers receive includes the predecessors, so its version must increase.

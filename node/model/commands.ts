@@ -25,7 +25,7 @@ import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import type { Operation } from '../../messaging/schemas/operations.js';
 import type { RolloutPlan, StagedRollout } from '../../messaging/schemas/stages.js';
 import type { Member } from '../../messaging/schemas/status.js';
-import type { LostHistoryRecord } from './store.js';
+import type { Divergence, LostHistoryRecord } from './store.js';
 
 /** Metadata that is attached to every write request. */
 export interface Stamp {
@@ -131,8 +131,14 @@ export interface TimelineBeginCommand {
 export interface TimelineContinueCommand {
   readonly type: 'timeline.continue';
   readonly timeline: Timeline;
-  /** Why the timeline began automatically, or null if an operator requested it. */
+  /** Null, unless a leader of release 0.3.0 began the timeline automatically. */
   readonly lostHistory: LostHistoryRecord | null;
+}
+
+/** Merges findings into the records of `divergences.ts`. Needs the gate `history-ids`. */
+export interface DivergencePutCommand {
+  readonly type: 'divergence.put';
+  readonly divergences: readonly Divergence[];
 }
 
 /** Lets the routers of these earlier clusters follow this one. Needs the gate `router-adoption`. */
@@ -173,6 +179,7 @@ export type Command =
   | TimelineBeginCommand
   | TimelineContinueCommand
   | ClusterSucceedCommand
+  | DivergencePutCommand
   | GateRaiseCommand
   | RestoreCommand
   | KeyRecordCommand
@@ -280,6 +287,8 @@ function layOut(command: Command): unknown[] {
       return [1, 'timeline.begin', command.timeline];
     case 'timeline.continue':
       return [featureGates['lasting-journal'].since, 'timeline.continue', command.timeline, command.lostHistory];
+    case 'divergence.put':
+      return [featureGates['history-ids'].since, 'divergence.put', command.divergences];
     case 'cluster.succeed':
       return [featureGates['router-adoption'].since, 'cluster.succeed', command.clusterIds];
     case 'model.restore':
@@ -370,6 +379,8 @@ function takeUp(type: string, fields: unknown[]): Command | undefined {
       return as<TimelineBeginCommand>({ type, timeline: first });
     case 'timeline.continue':
       return as<TimelineContinueCommand>({ type, timeline: first, lostHistory: at });
+    case 'divergence.put':
+      return as<DivergencePutCommand>({ type, divergences: first });
     case 'cluster.succeed':
       return as<ClusterSucceedCommand>({ type, clusterIds: first });
     case 'model.restore':

@@ -84,6 +84,17 @@ export function judgeMark(store: Reader, { id, index }: HistoryMark, leadership?
   return isOfThisLeader && newest.timeline === meta?.position.timeline.id ? 'ahead' : 'lost';
 }
 
+/** Whether this model's own changes followed the mark, which is not so if only a restored file has made it known. */
+export function descendsFrom(store: Reader, { id, index }: HistoryMark): boolean {
+  let range = store.meta()?.history;
+  let end = range && endOf(range);
+  while (end !== undefined && numberOf(end.id) > numberOf(id)) {
+    end = range?.previous;
+    range = end && store.record('historyRange', end.id);
+  }
+  return end?.id === id && index <= end.index;
+}
+
 /** Finds the marks of indexes in the model's timeline, up to the model's position when this object was created. */
 export class HistoryLookup {
   readonly #store: Reader;

@@ -15,6 +15,7 @@ export { type Content, patched } from '../../messaging/model/patch.js';
 export * from './apply.js';
 export * from './commands.js';
 export { schemaSha256Of } from './config-rules.js';
+export * from './divergences.js';
 export { applyEntityCommand, changeTypeOf, valuesSetBy } from './entities.js';
 export * from './entity-history.js';
 export * from './every-entity.js';

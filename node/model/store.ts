@@ -91,6 +91,25 @@ export interface HistoryRange {
   readonly previous?: HistoryMark;
 }
 
+/** Routers held data that the cluster lacks: see `divergences.ts`. */
+export interface Divergence {
+  /**
+   * - `lost`: a mark proved that changes are lost.
+   * - `reloaded`: a router had another hash, kept its model and reloaded.
+   * - `ahead`: a router without a mark had a higher index than the cluster.
+   * - `differs`: a router had another hash, and was not reloaded.
+   */
+  readonly kind: 'lost' | 'reloaded' | 'ahead' | 'differs';
+  /** A history id for the first two kinds, and the id of a timeline for the others. */
+  readonly id: string;
+  readonly index: number;
+  /** Some of the routers. The first one has the change at `index`, and keeps it in `file`. */
+  readonly routers: readonly string[];
+  readonly file?: string;
+  /** An operator has dealt with the changes up to this index. */
+  readonly settledThrough?: number;
+}
+
 export interface LostHistoryRecord {
   /** Milliseconds since 1970, by the leader's clock. */
   readonly at: number;
@@ -198,6 +217,8 @@ export interface RecordTypes {
   /** Keyed by the id of an earlier cluster whose routers an operator has adopted into this cluster. */
   readonly predecessor: Record<string, never>;
   readonly transition: TransitionRecord;
+  /** Keyed by `divergenceKey`. */
+  readonly divergence: Divergence;
   /** Finished ranges, keyed by their history id. */
   readonly historyRange: HistoryRange;
   /** The number of the last range that was pruned. */

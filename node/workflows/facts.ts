@@ -87,6 +87,8 @@ export interface ModeFacts {
 export interface AdoptionFacts {
   /** Number of entities in this cluster's model. */
   readonly entities: number;
+  /** Describes the other data that the adoption gives up: lost changes, and models that differ. */
+  readonly diverged?: string | undefined;
   /** Routers that keep a model which this cluster does not have. */
   readonly routers: readonly {
     readonly id: string;

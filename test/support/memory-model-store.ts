@@ -39,6 +39,7 @@ export class MemoryModelStore implements ModelStore {
     predecessor: new Map(),
     transition: new Map(),
     historyRange: new Map(),
+    divergence: new Map(),
     historyPruned: new Map(),
     rollout: new Map(),
     rolloutPlan: new Map(),

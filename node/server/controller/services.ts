@@ -6,6 +6,7 @@
 import { join } from 'node:path';
 import { silentAfterMs } from '../../../messaging/health/limits.js';
 import { compareModels } from '../../../messaging/model-comparison.js';
+import { readBarrier } from '../../member/callers/requests.js';
 import type { AppliedEntry, Replica } from '../../member/replica.js';
 import type { SnapshotServer } from '../../member/snapshot-transfer.js';
 import type { ChangeRow } from '../../model/index.js';
@@ -117,7 +118,7 @@ export class Services {
     });
     this.#leaderTasks = [lateJoins, lostHistory, succession];
     this.#routersSinceMs = clock.monotonicMs();
-    this.#routers = this.#createRouterService(lostHistory);
+    this.#routers = this.#createRouterService(replica, lostHistory);
     this.#duties = new LeaderDuties(this.#context, { replica, board, compare });
     api.setServing(!rivals.standsAside);
   }
@@ -141,14 +142,15 @@ export class Services {
     });
   }
 
-  #createRouterService(lostHistory: LostHistory): RouterService {
+  #createRouterService(replica: Replica, lostHistory: LostHistory): RouterService {
     const { cluster, nodeId, dataDirectory, clock, log, storage, events, state, routerHeartbeatMs } = this.#context;
     const { board, senders } = this.#parts.watches;
     return createRouterService({
       ...this.#context,
       heartbeatMs: routerHeartbeatMs,
-      model: readerOf(storage.model),
+      model: readerOf(storage.model, () => (this.#leading ? state.leadershipId(replica.leadership().term) : undefined)),
       known: knownRouters(join(dataDirectory, knownRoutersFile), () => state.clusterId()),
+      readBarrier: () => readBarrier(replica),
       serves: () => this.servesRouters(),
       isLeader: () => this.#answersAsLeader(),
       isCurrent: () => this.#catchUp.leads,
@@ -169,7 +171,9 @@ export class Services {
       new LateJoins(this.#context, { board, operations }),
       new LostHistory(this.#context, {
         replica,
-        board,
+        isAdopting: () =>
+          this.#context.storage.model.record('operation', operations.running() ?? '')?.operation.parameters.workflow ===
+          'adopt',
         routers: () => this.#routers,
         mustWait: () => operations.running() !== null || rivals.isAnyHeard || !this.#catchUp.leads,
       }),

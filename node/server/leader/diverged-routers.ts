@@ -1,93 +1,115 @@
-/**
- * Handles routers whose model differs from the cluster's, in the cases in which no new timeline begins (see
- * `lost-history.ts`). A router that has different contents at a position of this timeline is reloaded individually. A
- * router that has data which this timeline never had keeps it, because it may be the last copy. An alarm then names the
- * command with which an operator can decide.
- */
+/** Acts on the findings of `lost-history.ts`: tells routers to reload, and raises the alarms. */
+import type { HistoryMark } from '../../../messaging/history-mark.js';
 import { formatPosition } from '../../../messaging/position.js';
 import { formatCount } from '../../../messaging/util/words.js';
+import type { Divergence } from '../../model/index.js';
+import { restoreAdvice } from '../../workflows/restore-advice.js';
 import type { Context } from '../context/index.js';
-import type { Objection, RouterService } from '../routers/index.js';
+import { divergencesInWords } from '../operations/divergence-actions.js';
+import type { Claim, Objection, RouterService } from '../routers/index.js';
 
 export interface DivergedRoutersParts {
   readonly routers: () => Pick<RouterService, 'reload'> | undefined;
 }
 
-const reloadEveryMs = 60_000;
-/** If a router still differs this long after its first reload, the reload has failed. */
+/** `lost` is the router's mark if it proves a loss. Otherwise, only the router's hash differs. */
+type Reload = Pick<Claim, 'id' | 'generation'> & { readonly lost: HistoryMark | undefined };
+
+/** A router that has not begun to reload after this time is stuck, and is told again. */
 const reloadTakesMs = 15_000;
 
 export class DivergedRouters {
   readonly #context: Context;
   readonly #parts: DivergedRoutersParts;
-  readonly #reloads = new Map<string, { readonly firstAtMs: number; readonly lastAtMs: number }>();
+  readonly #told = new Map<string, { readonly generation: number; readonly atMs: number; readonly isStuck: boolean }>();
 
   constructor(context: Context, parts: DivergedRoutersParts) {
     this.#context = context;
     this.#parts = parts;
   }
 
-  /**
-   * Reloads the differing routers, and raises an alarm for those whose reload has failed. Returns whether a reload is
-   * in progress, in which case the routers have to be compared again.
-   */
-  reload(differing: readonly string[], nowMs: number): boolean {
-    const { log, alarms } = this.#context;
-    const { routers } = this.#parts;
-    const still = new Set(differing);
-    for (const id of this.#reloads.keys()) if (!still.has(id)) this.#reloads.delete(id);
-    for (const id of differing) {
-      const before = this.#reloads.get(id);
-      if (before !== undefined && nowMs - before.lastAtMs < reloadEveryMs) continue;
-      if (before === undefined)
+  /** @param reloads all routers that need a reload */
+  reload(reloads: readonly Reload[]): void {
+    const { log, clock } = this.#context;
+    const atMs = clock.monotonicMs();
+    const needed = new Map(reloads.map(({ id, generation }) => [id, generation]));
+    for (const [id, { generation }] of this.#told) if (needed.get(id) !== generation) this.#told.delete(id);
+    for (const { id, generation, lost } of reloads) {
+      const before = this.#told.get(id);
+      if (before !== undefined && atMs - before.atMs < reloadTakesMs) continue;
+      if (before === undefined && lost === undefined)
         log.warn('router-differs', 'the entities of a router differ from the model; it was told to reload', {
           router: id,
         });
-      this.#reloads.set(id, { firstAtMs: before?.firstAtMs ?? nowMs, lastAtMs: nowMs });
-      routers()?.reload(id);
+      this.#told.set(id, { generation, atMs, isStuck: before !== undefined });
+      this.#parts.routers()?.reload(id, lost);
     }
-    const stuck = [...this.#reloads].flatMap(([id, { firstAtMs }]) => (nowMs - firstAtMs >= reloadTakesMs ? [id] : []));
-    if (stuck.length === 0) alarms.clear('router-differs');
-    else
-      alarms.raise('router-differs', {
-        code: 'router-differs',
-        severity: 'warning',
-        message: `${routersInWords(stuck)} ${stuck.length === 1 ? 'has' : 'have'} entities that differ from the model, and did not reload`,
-        remedy:
-          'Restart these routers; `quorate routers --offline` lists them as not in sync. Routers older than 0.3.0 cannot be told to reload.',
-      });
-    return differing.some((id) => this.isReloading(id, nowMs));
   }
 
-  isReloading(router: string, nowMs: number): boolean {
-    const reload = this.#reloads.get(router);
-    return reload !== undefined && nowMs - reload.lastAtMs < reloadTakesMs;
+  isStuck(router: string): boolean {
+    return this.#told.get(router)?.isStuck === true;
   }
 
-  report(objections: readonly Objection[]): void {
-    const { alarms } = this.#context;
-    const [first] = objections;
-    if (first === undefined) return alarms.clear('routers-not-following');
-    const named = routersInWords(objections.map(({ id }) => id));
-    alarms.raise('routers-not-following', {
-      code: 'routers-not-following',
-      severity: 'warning',
-      message: `${named} ${objections.length === 1 ? 'does' : 'do'} not follow this cluster: ${first.id} ${heldInWords(first)}`,
-      remedy:
-        'If that data still exists, start its controllers, or replace the whole model of this cluster with its newest backup (`quorate restore FILE`). To make the routers discard their model and follow this cluster instead: `quorate routers adopt`.',
-    });
+  report(open: readonly Divergence[], objections: readonly Objection[]): void {
+    const { lost = [], reloaded = [], differs = [], ahead = [] } = Object.groupBy(open, ({ kind }) => kind);
+    this.#reportLost(lost);
+    this.#reportDiffering([...differs, ...reloaded]);
+    this.#reportNotFollowing(objectionsInWords(objections) ?? divergencesInWords(ahead));
   }
 
   /** Clears the alarms. The next leader raises its own. */
   stop(): void {
-    this.reload([], 0);
-    this.report([]);
+    this.#told.clear();
+    this.report([], []);
+  }
+
+  #reportLost(lost: readonly Divergence[]): void {
+    const { alarms } = this.#context;
+    const message = divergencesInWords(lost);
+    if (message === undefined) return alarms.clear('history-lost');
+    alarms.raise('history-lost', {
+      code: 'history-lost',
+      severity: 'warning',
+      message,
+      remedy: `Copy the file from the router's data directory, and see what differs: \`quorate diff -f FILE\`. Make the changes that you need again, and then end this alarm: \`quorate routers adopt\`. Or restore a backup that contains them, which discards all later changes: ${this.#restore}.`,
+      summary: 'routers had changes that this cluster does not have',
+      fields: { found: message, routers: lost[0]?.routers },
+    });
+  }
+
+  #reportDiffering(differing: readonly Divergence[]): void {
+    const { alarms } = this.#context;
+    const message = divergencesInWords(differing);
+    if (message === undefined) return alarms.clear('router-differs');
+    alarms.raise('router-differs', {
+      code: 'router-differs',
+      severity: 'warning',
+      message,
+      remedy:
+        "The router may have changes that this cluster has lost. Copy the named file, or else model.json, from its data directory, and see what differs: `quorate diff -f FILE`. Then make all routers load this cluster's model, which ends this alarm: `quorate routers adopt`.",
+    });
+  }
+
+  #reportNotFollowing(message: string | undefined): void {
+    const { alarms } = this.#context;
+    if (message === undefined) return alarms.clear('routers-not-following');
+    alarms.raise('routers-not-following', {
+      code: 'routers-not-following',
+      severity: 'warning',
+      message,
+      remedy: `If that data still exists, start its controllers, or replace the whole model of this cluster with its newest backup (${this.#restore}). To make the routers discard their model and follow this cluster instead, or to end this alarm if they already follow: \`quorate routers adopt\`.`,
+    });
+  }
+
+  get #restore(): string {
+    return restoreAdvice(this.#context.storage.model.meta()?.position.indexType === 'legacy');
   }
 }
 
-/** Formats a list of routers, for example `router edge-1 and 2 more`. */
-export function routersInWords([first, ...others]: readonly string[]): string {
-  return others.length === 0 ? `router ${first}` : `router ${first} and ${formatCount(others.length)} more`;
+function objectionsInWords([first, ...others]: readonly Objection[]): string | undefined {
+  if (first === undefined) return undefined;
+  const subject = others.length === 0 ? `${first.id} does` : `${first.id} and ${formatCount(others.length)} more do`;
+  return `router ${subject} not follow this cluster: ${first.id} ${heldInWords(first)}`;
 }
 
 function heldInWords({ reason, clusterId, position }: Objection): string {

@@ -183,16 +183,16 @@ export const logCodes = {
   'history-lost': {
     level: 'warn',
     meaning:
-      'Routers had changes that this cluster does not have, because its controllers were started from older copies. A new timeline began, and all routers reload the model.',
+      'Routers had changes that this cluster does not have, because it was started from older copies or from a backup. Each of them keeps its model in a file, and reloads.',
     remedy:
-      'If data is missing in the cluster, make those changes again, or restore a backup that contains them, which discards all later changes: `quorate restore FILE --dry-run`.',
+      'Make the changes that you need again, from the file that the alarm names. Then end the alarm with `quorate routers adopt`.',
   },
   'router-differs': {
     level: 'warn',
     meaning:
-      'The entities of a router differ from those that the cluster had at the same position. The router was told to reload the model.',
+      'The entities of a router differ from those that the cluster had at the same position. The router was told to keep its model in a file, and to reload.',
     remedy:
-      "Do nothing if it happens once. Otherwise check whether the router's program changes the entities that it is given.",
+      "Look at the file that the alarm names, and end the alarm with `quorate routers adopt`. If it happens again, check whether the router's program changes the entities that it is given.",
   },
   'late-join-refused': {
     level: 'warn',

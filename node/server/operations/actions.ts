@@ -21,6 +21,7 @@ import type { Facts, Probe } from '../../workflows/facts.js';
 import { progressViews } from '../publish/status.js';
 import { endpointsOf } from '../routers/index.js';
 import { adoptRouters, gatherAdoption } from './adoption-actions.js';
+import { settleDivergences } from './divergence-actions.js';
 import { OperationLog } from './log.js';
 import { createModeActions } from './mode-actions.js';
 import { createRestoreActions } from './restore-actions.js';
@@ -181,7 +182,7 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
     keyReport,
     ...restores.actions,
     ...modes.actions,
-    adoptRouters: (given) => adoptRouters(sources, given),
+    adoptRouters: (given) => settleDivergences(sources).then(() => adoptRouters(sources, given)),
     now: () => clock.now(),
     sleep: (durationMs, signal) =>
       new Promise<void>((resolve) => {

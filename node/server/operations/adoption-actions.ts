@@ -1,10 +1,13 @@
 /** Actions of an adoption of routers on a running leader: see `node/workflows/actions.ts`. */
 
+import type { RouterView } from '../../../messaging/schemas/router.js';
+import { plural } from '../../../messaging/util/words.js';
 import { propose, refusalOf } from '../../member/callers/requests.js';
 import { createTimelineUnasked } from '../../member/start/timeline.js';
-import { isGateRaised } from '../../model/index.js';
+import { isGateRaised, openDivergences } from '../../model/index.js';
 import type { Actions } from '../../workflows/actions.js';
 import type { AdoptionFacts } from '../../workflows/facts.js';
+import { divergencesInWords } from './divergence-actions.js';
 import type { WorkflowSources } from './sources.js';
 
 type Sources = Pick<WorkflowSources, 'storage' | 'replica'>;
@@ -12,6 +15,9 @@ type Sources = Pick<WorkflowSources, 'storage' | 'replica'>;
 export function gatherAdoption({ storage, routers }: WorkflowSources): AdoptionFacts {
   return {
     entities: Object.values(storage.model.countsByKind()).reduce((sum, each) => sum + each, 0),
+    diverged:
+      divergencesInWords(openDivergences(storage.model)) ??
+      (isGateRaised(storage.model, 'history-ids') ? undefined : differingInWords(routers()?.routers() ?? [])),
     routers: (routers()?.objections() ?? []).map(({ id, reason, clusterId, position, entities, succeeds }) => ({
       id,
       otherClusterId: reason === 'other-cluster' ? clusterId : null,
@@ -20,6 +26,12 @@ export function gatherAdoption({ storage, routers }: WorkflowSources): AdoptionF
       entities,
     })),
   };
+}
+
+/** Before the gate `history-ids`, nothing is recorded about routers that differ. */
+function differingInWords(routers: readonly RouterView[]): string | undefined {
+  const { length } = routers.filter(({ contents }) => contents === 'differs');
+  return length === 0 ? undefined : `the model differs on ${plural(length, 'router')}`;
 }
 
 export async function adoptRouters(sources: Sources, given: Parameters<Actions['adoptRouters']>[0]): Promise<void> {

@@ -10,6 +10,7 @@ import type { OwnCounters, RouterServiceOptions } from './contract.js';
 import type { DirectedDelivery } from './directed/index.js';
 import { answerHello, type HelloFacts, refusalByModel } from './hello.js';
 import { serviceLimits as limits } from './limits.js';
+import { refuseLostMark } from './mark-check.js';
 import { overloaded, type RouterMessages } from './messages.js';
 import { isOtherCluster } from './objections.js';
 import { SharedChanges } from './shared-changes.js';
@@ -20,7 +21,7 @@ import { SyncPacer } from './sync-pacer.js';
 export interface RouterAnswersOptions
   extends Pick<
     RouterServiceOptions,
-    'connection' | 'subjects' | 'nodeId' | 'model' | 'endpoints' | 'log' | 'sharedModelLimits'
+    'connection' | 'subjects' | 'nodeId' | 'model' | 'readBarrier' | 'endpoints' | 'log' | 'sharedModelLimits'
   > {
   readonly messages: RouterMessages;
   readonly directed: DirectedDelivery;
@@ -141,7 +142,7 @@ export class RouterAnswers {
 
   async #syncAnswer(message: Msg): Promise<Uint8Array> {
     this.#messages.checkLimit(message);
-    const { router, clusterId, want } = validate(
+    const { router, clusterId, history, want } = validate(
       syncRequestSchema,
       parseJson(message),
       'invalid-request',
@@ -159,12 +160,16 @@ export class RouterAnswers {
       this.#options.counters.refused += 1;
       throw QuorateError.fromWire(disabled);
     }
+    await refuseLostMark(this.#options, history);
+    // After a loss, two histories have the same positions, and a restore can make the marks of both known.
+    if (want.what === 'model' && want.from && history && this.#options.model.descendsFrom?.(history) === false) want.from = undefined;
     if (isPartRequest(message.subject)) return this.#whileWaiting(() => this.#partAnswer(router, want));
     if (want.what === 'changes') {
       this.#options.counters.changesAnswers += 1;
       return this.#pacer.paced(() => this.#changes.after(want.after));
     }
-    const difference = want.from === undefined || want.cursor !== null ? null : this.#difference.from(want.from);
+    const difference =
+      want.from === undefined || want.cursor !== null ? null : this.#difference.from(want.from);
     if (difference !== null) {
       this.#options.counters.changesAnswers += 1;
       return this.#pacer.paced(() => difference);

@@ -14,7 +14,7 @@ import type { RouterModelReader } from './model-reader.js';
 
 export interface ArrivalOptions {
   readonly routers: () =>
-    | (Pick<RouterService, 'routers' | 'askReports' | 'reportOf' | 'hasLeft'> & Partial<Pick<RouterService, 'reach'>>)
+    | (Pick<RouterService, 'routers' | 'askReports' | 'reportOf' | 'hasLeft' | 'generationOf'> & Partial<Pick<RouterService, 'reach'>>)
     | undefined;
   readonly reader: RouterModelReader;
   /** A monotonic clock, in milliseconds. */
@@ -50,6 +50,7 @@ const routersInSlice = 20;
 interface Reported {
   readonly router: RouterView;
   readonly report: ContentsReport;
+  readonly generation: number | undefined;
 }
 
 interface Asked {
@@ -70,6 +71,8 @@ export class RouterArrival {
   readonly #expired = new Map<string, ContentsReport | null>();
   readonly #different = new Set<string>();
   readonly #asked = new Map<string, Asked>();
+  /** The generation of each router that the collections above describe. */
+  readonly #generations = new Map<string, number | undefined>();
   #timeline = '';
   #copy: ModelCopy | null = null;
   #digests = new EntityDigests();
@@ -93,18 +96,24 @@ export class RouterArrival {
   /** The result for one router so far. `no-reports`: the router was asked five times, and has never sent a report. */
   verdictOf(router: string, timeline: string): 'open' | 'same' | 'differs' | 'no-reports' {
     if (timeline !== this.#timeline) return 'open';
+    this.#follow(router);
     if (this.#different.has(router)) return 'differs';
-    if (this.wasVerified(router)) return 'same';
+    if (this.#verified.has(router) || this.#expired.has(router)) return 'same';
     const asked = this.#asked.get(router);
     return asked?.answer === null && asked.waitMs === askAgainMaxMs ? 'no-reports' : 'open';
   }
 
-  /** Whether the router's contents have ever been verified on the current timeline. */
-  wasVerified(router: string): boolean {
-    return this.#verified.has(router) || this.#expired.has(router);
+  /** Forgets everything about a router that has restarted or reloaded since. Returns its present generation. */
+  #follow(router: string): number | undefined {
+    const generation = this.#options.routers()?.generationOf(router);
+    if (generation === this.#generations.get(router)) return generation;
+    for (const known of [this.#verified, this.#expired, this.#different, this.#asked]) known.delete(router);
+    this.#generations.set(router, generation);
+    return generation;
   }
 
   needsComparison(router: string, timeline: string): boolean {
+    this.#follow(router);
     return timeline !== this.#timeline || !this.#verified.has(router);
   }
 
@@ -116,10 +125,6 @@ export class RouterArrival {
       this.#asked.delete(router);
     }
     this.#verified.clear();
-  }
-
-  get anyDiffers(): boolean {
-    return this.#different.size > 0;
   }
 
   /** Releases the copy of the model. */
@@ -136,13 +141,16 @@ export class RouterArrival {
       return { connected: 0, arrived: 0, verified: 0, waitingFor: [], different: [] };
     const views = service.routers().filter(({ id }) => !except.has(id));
     if (this.#timeline !== position.timeline.id) this.#begin(position.timeline.id);
+    for (const { id } of views) this.#follow(id);
     const connected = views.filter((router) => router.online || isMissed(service, router));
     const arrived = connected.filter((router) => router.position !== null && comparable(router.position, position));
     const open = arrived.filter(({ id }) => !this.#verified.has(id));
     const reports = open.flatMap((router) => {
       const report = service.reportOf(router.id);
       const isNew = report !== null && report !== this.#expired.get(router.id);
-      return isNew && comparable(report.position, position) ? [{ router, report }] : [];
+      return isNew && comparable(report.position, position)
+        ? [{ router, report, generation: service.generationOf(router.id) }]
+        : [];
     });
     await this.#judge(reports);
     this.#ask(service, open);
@@ -158,7 +166,7 @@ export class RouterArrival {
   #begin(timeline: string): void {
     this.#timeline = timeline;
     this.end();
-    for (const known of [this.#verified, this.#expired, this.#different, this.#asked]) known.clear();
+    for (const known of [this.#verified, this.#expired, this.#different, this.#asked, this.#generations]) known.clear();
   }
 
   #ask(service: Pick<RouterService, 'askReports' | 'reportOf'>, open: readonly RouterView[]): void {
@@ -207,8 +215,9 @@ export class RouterArrival {
   async #compare({ entities }: ModelCopy, reports: readonly Reported[]): Promise<void> {
     const expected = new ExpectedContents(entities, this.#digests);
     let inSlice = 0;
-    for (const { router, report } of reports) {
+    for (const { router, report, generation } of reports) {
       const isSame = await expected.matches(router, report);
+      if (this.#follow(router.id) !== generation) continue;
       if (isSame) this.#verified.add(router.id);
       if (isSame) this.#different.delete(router.id);
       else this.#different.add(router.id);

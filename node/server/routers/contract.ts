@@ -1,5 +1,6 @@
 /** The interface between a controller and its service for routers. */
 
+import type { HistoryMark } from '../../../messaging/history-mark.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import type { Position } from '../../../messaging/position.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
@@ -31,6 +32,8 @@ export interface RouterServiceOptions {
    * would give a starting router an incomplete model.
    */
   readonly serves: () => boolean;
+  /** Resolves when the model contains everything that was committed before the call. By default, it always does. */
+  readonly readBarrier?: () => Promise<void>;
   readonly isLeader: () => boolean;
   /**
    * Whether this leader has applied all entries committed before its term. Until then, its list of controllers may be
@@ -98,8 +101,12 @@ export interface RouterService {
    * applied all committed entries.
    */
   objections(): readonly Objection[];
-  /** Tells a router to fetch the whole model again. Routers before 0.3.0 ignore this. */
-  reload(router: string): void;
+  /** Tells a router to keep its model in a file and to reload. `lost` is its mark, if the cluster lacks that change. */
+  reload(router: string, lost?: HistoryMark): void;
+  /** Tells a router that an operator has dealt with a kept model. */
+  settle(router: string, file: string): void;
+  /** See {@link Claim.generation}. */
+  generationOf(router: string): number | undefined;
   /** Router counts for the status of this controller. */
   presence(): NodeStatus['routers'];
   counters(): RouterServiceCounters;

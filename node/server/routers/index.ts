@@ -4,7 +4,7 @@
  * once, the answer is built once and sent to each. The service needs only a reader of the model, and a few functions
  * that return the controller's state.
  */
-export { type ArrivalReport, RouterArrival } from './arrival.js';
+export { type ArrivalOptions, type ArrivalReport, RouterArrival } from './arrival.js';
 export type { RouterService, RouterServiceCounters, RouterServiceEvent, RouterServiceOptions } from './contract.js';
 export { type EndpointSource, endpointsOf, makeEndpointList } from './endpoint-list.js';
 export { knownRouters, knownRoutersFile } from './known.js';

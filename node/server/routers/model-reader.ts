@@ -4,7 +4,8 @@ import type { HistoryMark } from '../../../messaging/history-mark.js';
 import type { Position } from '../../../messaging/position.js';
 import type { Content } from '../../../messaging/schemas/changes.js';
 import type { Entity, ModelChange } from '../../../messaging/schemas/model.js';
-import { HistoryLookup, judgeMark, type MarkVerdict } from '../../model/history.js';
+import { isSettled } from '../../model/divergences.js';
+import { descendsFrom, HistoryLookup, judgeMark, type MarkVerdict } from '../../model/history.js';
 import { contentBefore } from '../../model/index.js';
 import type { ModelMeta, ModelStore, TransitionRecord } from '../../model/store.js';
 import { lastChangeOf, presentTransition } from '../../model/transition.js';
@@ -24,7 +25,9 @@ export interface RouterModelReader {
   changesAfter(index: number, limit: number, bytesMax?: number): readonly ModelChange[] | 'snapshot-required';
   /** The mark of the last change up to this index of the present timeline. */
   historyAt(index: number): HistoryMark | undefined;
-  judge(mark: HistoryMark): MarkVerdict;
+  /** `settled`: the change is lost, and an operator has given it up. */
+  judge(mark: HistoryMark): MarkVerdict | 'settled';
+  descendsFrom?(mark: HistoryMark): boolean;
   /** The difference between the previous timeline and the current one, if a migration or a restore has recorded it. */
   transition(): TransitionRecord | undefined;
   /** The changes of the present timeline up to `index`, newest first, as far as the journal reaches. */
@@ -40,8 +43,11 @@ export interface ReversibleChange extends Pick<ModelChange, 'entity' | 'previous
   readonly before: Content | null | undefined;
 }
 
-/** The reader over a controller's own model. */
-export function readerOf(store: ModelStore): RouterModelReader {
+/**
+ * The reader over a controller's own model.
+ * @param leadership returns the id of the present leadership, if this controller is the leader
+ */
+export function readerOf(store: ModelStore, leadership?: () => string | undefined): RouterModelReader {
   const positionAt = (meta: ModelMeta, index: number): Position => ({ ...meta.position, index });
   return {
     position() {
@@ -49,7 +55,11 @@ export function readerOf(store: ModelStore): RouterModelReader {
       return meta === undefined ? null : lastChangeOf(meta);
     },
     historyAt: (index) => new HistoryLookup(store).at(index),
-    judge: (mark) => judgeMark(store, mark),
+    descendsFrom: (mark) => descendsFrom(store, mark),
+    judge(mark) {
+      const verdict = judgeMark(store, mark, leadership?.());
+      return verdict === 'lost' && isSettled(store, 'lost', mark) ? 'settled' : verdict;
+    },
     transition: () => presentTransition(store),
     changesAfter(index, limit, bytesMax) {
       const meta = store.meta();

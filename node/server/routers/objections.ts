@@ -1,4 +1,6 @@
 /** Reasons why a router keeps its own model and does not follow this cluster. Pure. */
+
+import type { HistoryMark } from '../../../messaging/history-mark.js';
 import type { Position, Timeline } from '../../../messaging/position.js';
 import type { EndpointList } from '../../../messaging/schemas/router.js';
 
@@ -10,13 +12,14 @@ export interface Holding {
   /** The clusters that the router's cluster had replaced, if its hello has reported them. */
   readonly succeeds?: readonly string[];
   readonly position: Position | null;
+  readonly history?: HistoryMark | undefined;
   /** Position of the router's list of controllers. The list survives a restart of the router. */
   readonly endpoints: Position | null;
   /** Number of entities in the router's model. Null if the router's version does not report it. */
   readonly entities: number | null;
 }
 
-export interface Objection extends Pick<Holding, 'id' | 'clusterId' | 'succeeds' | 'entities'> {
+export interface Objection extends Pick<Holding, 'id' | 'clusterId' | 'succeeds' | 'entities' | 'history'> {
   /**
    * - `other-cluster`: the router follows another cluster id.
    * - `other-timeline`: the router follows another timeline, which is not older than this cluster's.
@@ -64,8 +67,8 @@ function isAbsurd(claimed: Timeline, held: Timeline): boolean {
  * @param held the position of the cluster's newest change
  */
 export function objectionOf(holding: Holding, own: Lineage | null, held: Position): Objection | null {
-  const { id, clusterId, succeeds, entities, endpoints } = holding;
-  const router = { id, clusterId, entities, ...(succeeds && { succeeds }) };
+  const { id, clusterId, succeeds, entities, history, endpoints } = holding;
+  const router = { id, clusterId, entities, history, ...(succeeds && { succeeds }) };
   const isListNewer = (endpoints?.timeline.epoch ?? 0) > (holding.position?.timeline.epoch ?? 0);
   const position = isListNewer ? endpoints : holding.position;
   if (position === null || isAbsurd(position.timeline, held.timeline)) return null;

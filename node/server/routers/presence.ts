@@ -9,6 +9,7 @@
  * heartbeats then prove nothing about the routers. This module is pure: the caller passes in the time.
  */
 import type { WireError } from '../../../messaging/errors.js';
+import type { HistoryMark, KeptModel } from '../../../messaging/history-mark.js';
 import { comparable, type IndexType, type Position } from '../../../messaging/position.js';
 import { type ApplyState, applyStateOf } from '../../../messaging/rollout.js';
 import { type Applied, reasonCharactersMax, stuckAfterMs } from '../../../messaging/schemas/rollout.js';
@@ -58,7 +59,10 @@ interface Seen {
   directed: boolean;
   hearsAll: boolean;
   position: Position | null;
-  /** The first position that the router reported to this controller. */
+  history?: HistoryMark | undefined;
+  kept?: readonly KeptModel[] | undefined;
+  generation: number;
+  /** The first position that this process of the router reported to this controller. */
   first?: Position | null;
   endpoints: Position | null;
   clusterId: string | null;
@@ -137,6 +141,13 @@ export interface Claim {
    * that the cluster has lost.
    */
   readonly isInherited: boolean;
+  readonly history?: HistoryMark | undefined;
+  readonly kept?: readonly KeptModel[] | undefined;
+  /**
+   * Changes when the router restarts, or sets its model aside to reload. A report or a verdict holds only for the
+   * generation in which it was made.
+   */
+  readonly generation: number;
 }
 
 /** How far one router has got in receiving and applying changes. */
@@ -168,6 +179,7 @@ export class Presence {
   #silenceCountsFrom = 0;
   /** The position of the controller's model that the caller passed in last. */
   #model: Position | null = null;
+  #generations = 0;
 
   constructor(options: PresenceOptions) {
     this.#options = options;
@@ -197,13 +209,12 @@ export class Presence {
   hello(hello: HelloRequest, refused: WireError | null, nowMs: number, model: Position | null = null): void {
     const seen = this.#hear(hello.router, nowMs, false);
     if (seen === null) return;
-    if (seen.first === undefined) seen.first = hello.position;
+    this.#noteModel(seen, hello);
     if (seen.online && seen.incarnation !== hello.incarnation)
       seen.before = { incarnation: seen.incarnation, heard: 0 };
     Object.assign(seen, {
       incarnation: hello.incarnation,
       version: hello.version,
-      position: hello.position,
       endpoints: hello.endpoints === undefined ? seen.endpoints : hello.endpoints,
       clusterId: hello.clusterId ?? null,
       succeeds: hello.succeeds,
@@ -273,16 +284,17 @@ export class Presence {
     if (this.isTwin(heartbeat)) return twinSentence;
     const seen = this.#hear(heartbeat.router, nowMs, true);
     if (seen === null) return null;
-    if (seen.first === undefined) seen.first = heartbeat.position;
     const { before } = seen;
     if (before?.incarnation === heartbeat.incarnation && seen.incarnation !== heartbeat.incarnation) {
       before.heard += 1;
       if (heartbeat.leaving === true || before.heard < heardToLive) return null;
+      this.#noteModel(seen, heartbeat);
       // The first process keeps the id. The second process is refused at its next hello.
       Object.assign(seen, { twin: seen.incarnation, incarnation: heartbeat.incarnation, before: null });
       return twinSentence;
     }
     if (heartbeat.incarnation < seen.incarnation) return null;
+    this.#noteModel(seen, heartbeat);
     const { expected } = seen;
     const isLeaving = heartbeat.leaving === true;
     seen.directed = heartbeat.directed === true;
@@ -297,13 +309,13 @@ export class Presence {
       controller: heartbeat.controller,
       scope: heartbeat.scope ?? 'whole',
       hearsAll: heartbeat.broadcasts === 'heard',
-      position: heartbeat.position,
       endpoints: heartbeat.endpoints,
       clusterId: heartbeat.clusterId ?? null,
       entities: heartbeat.entities ?? null,
       counters: heartbeat.counters,
       indexTypes: heartbeat.indexTypes ?? seen.indexTypes,
-      report: heartbeat.sum ?? heartbeat.report ?? seen.report,
+      // A router that is reloading has no position, and its report describes the model that it is giving up.
+      report: heartbeat.position === null ? null : (heartbeat.sum ?? heartbeat.report ?? seen.report),
       applied: withShortReasons(heartbeat.applied),
       expected: standing,
       follows:
@@ -385,6 +397,28 @@ export class Presence {
     return this.#routers.values().filter(({ directed }) => directed);
   }
 
+  /** Records the model that a message describes. Call this before the router's incarnation is updated. */
+  #noteModel(seen: Seen, { incarnation, position, history, kept }: HelloRequest | Heartbeat): void {
+    const isRestarted = seen.first === undefined || seen.incarnation !== incarnation;
+    const isSetAside = kept?.some(({ file }) => !seen.kept?.some((known) => known.file === file)) === true;
+    if (isRestarted) seen.first = position;
+    if (isRestarted || isSetAside) {
+      this.#generations += 1;
+      Object.assign(seen, { generation: this.#generations, report: null, follows: false });
+    }
+    Object.assign(seen, { position, history, kept });
+  }
+
+  generationOf(router: string): number | undefined {
+    return this.#routers.get(router)?.generation;
+  }
+
+  /** Forgets a kept model, until the router reports it again. */
+  settled(router: string, file: string): void {
+    const seen = this.#routers.get(router);
+    if (seen !== undefined) seen.kept = seen.kept?.filter((each) => each.file !== file);
+  }
+
   reportOf(router: string): ContentsReport | null {
     return this.#routers.get(router)?.report ?? null;
   }
@@ -417,7 +451,9 @@ export class Presence {
       const { ended } = seen.sessions;
       const claim = claimOf(seen);
       const presence = seen.online ? 'online' : seen.recalled && isEarly ? 'unheard' : 'offline';
-      const differs = claim !== null && contentsOf?.(claim) === 'differs';
+      const contents = claim === null ? undefined : contentsOf?.(claim);
+      // A router with a mark is checked only if the model lacks that change.
+      const differs = contents === 'differs' || (contents === 'checking' && seen.history !== undefined);
       yield {
         id,
         presence,
@@ -502,6 +538,7 @@ export class Presence {
         ...this.#lifted(seen),
         endpointsIndex: seen.endpoints?.index ?? 0,
         ...this.#syncOf(seen, standing),
+        ...(seen.kept?.[0] && { kept: [...seen.kept] }),
         lastContactMs: Math.max(0, Math.round(nowMs - seen.heardAt)),
         connectedTo: seen.controller,
         scope: seen.scope,
@@ -536,6 +573,7 @@ export class Presence {
       heardAt: nowMs,
       silentSince: this.#listeningAt(nowMs),
       incarnation: 0,
+      generation: 0,
       version: '',
       protocolVersion: null,
       controller: null,
@@ -629,9 +667,9 @@ function withShortReason<T extends { readonly reason?: string | undefined }>(giv
   return given.reason === undefined ? given : { ...given, reason: given.reason.slice(0, reasonCharactersMax) };
 }
 
-function claimOf({ id, online, position, first }: Seen): Claim | null {
+function claimOf({ id, online, position, first, history, kept, generation }: Seen): Claim | null {
   if (!online || position === null) return null;
-  return { id, position, isInherited: first?.timeline.id === position.timeline.id };
+  return { id, position, history, kept, generation, isInherited: first?.timeline.id === position.timeline.id };
 }
 
 function isStuck({ sessions }: Seen, listenedMs: number): boolean {

@@ -7,6 +7,7 @@
 
 import { parseJson } from '../../../messaging/api-client.js';
 import { toQuorateError, validate, type WireError } from '../../../messaging/errors.js';
+import type { HistoryMark } from '../../../messaging/history-mark.js';
 import { type Msg, NatsEvents, type Subscription } from '../../../messaging/nats/connection.js';
 import type { Position } from '../../../messaging/position.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
@@ -129,8 +130,17 @@ class NatsRouterService implements RouterService {
     return [...this.#presence.holdings(this.#now())].flatMap((holding) => objectionOf(holding, own, held) ?? []);
   }
 
-  reload(router: string): void {
-    this.#tell(router, { v: protocolVersion, what: 'reload' });
+  reload(router: string, lost?: HistoryMark): void {
+    this.#tell(router, { v: protocolVersion, what: 'reload', lost });
+  }
+
+  settle(router: string, file: string): void {
+    this.#presence.settled(router, file);
+    this.#tell(router, { v: protocolVersion, what: 'settled', file });
+  }
+
+  generationOf(router: string): number | undefined {
+    return this.#presence.generationOf(router);
   }
 
   presence(): ReturnType<RouterService['presence']> {

@@ -24,6 +24,12 @@ export const whatRoutersLose: Check = {
     'To keep those entities, start their controllers again, or first replace the whole model of this cluster with their backup: `quorate restore FILE`, on a standalone controller after `quorate migrate`.',
   answer: ({ adoption }) => {
     const routers = adoption?.routers ?? [];
+    const givenUp = adoption?.diverged && `${adoption.diverged}. The alarm ends, and kept files stay on the routers`;
+    if (routers.length === 0 && givenUp)
+      return warn(
+        `${givenUp}. All routers load the model again`,
+        'First copy those files, and make the changes that you need again: `quorate diff -f FILE` shows what differs.',
+      );
     if (routers.length === 0)
       return fail(
         'no connected router has another model',
@@ -31,7 +37,7 @@ export const whatRoutersLose: Check = {
       );
     const ids = routers.slice(0, namedMax).map(({ id }) => id);
     if (routers.length > namedMax) ids.push(`${formatCount(routers.length - namedMax)} more`);
-    if (routers.every(({ entities }) => entities === 0))
+    if (!givenUp && routers.every(({ entities }) => entities === 0))
       return ok(`nothing is lost: the model of ${listed(ids)} is empty`);
     const counts = routers.flatMap(({ entities }) => entities ?? []);
     const most = counts.reduce((highest, count) => Math.max(highest, count), 0);
@@ -41,7 +47,7 @@ export const whatRoutersLose: Check = {
     const unknown = routers.length - counts.length;
     const rest = unknown > 0 && counts.length > 0 ? `; ${plural(unknown, 'older router')} may hold more` : '';
     return warn(
-      `${listed(ids)} will replace ${held} with the ${formatCount(adoption?.entities ?? 0)} of this cluster${rest}. Offline routers follow when they return`,
+      `${listed(ids)} will replace ${held} with the ${formatCount(adoption?.entities ?? 0)} of this cluster${rest}. Offline routers follow when they return${givenUp ? `. Also, ${givenUp}` : ''}`,
     );
   },
 };

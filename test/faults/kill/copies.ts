@@ -1,10 +1,10 @@
 /**
  * Restarts a whole cluster from older copies of its data directories while its routers keep running. The cluster must
- * begin a new timeline and raise the alarm `history-lost`. The routers must then hold its model again, without the
+ * raise the alarm `history-lost`. The routers must then hold its model again, without the
  * changes that the cluster has lost.
  */
 import { cpSync, rmSync } from 'node:fs';
-import { comparable, type Position } from '../../../messaging/position.js';
+import type { Position } from '../../../messaging/position.js';
 import { connectRouter, type RouterClient } from '../../../messaging/router/client.js';
 import { startCluster, type TestCluster } from '../../support/cluster.js';
 import type { Random } from '../../support/random.js';
@@ -28,7 +28,7 @@ export async function setClusterBack(random: Random): Promise<number> {
     for (const id of ids) cluster.pause(id);
     for (const directory of directoriesOf(cluster)) cpSync(directory, `${directory}-copy`, { recursive: true });
     for (const id of ids) cluster.resume(id);
-    const before = await create(cluster, 'lost', random.between(1, 8));
+    await create(cluster, 'lost', random.between(1, 8));
     await holdsModel(cluster, router);
 
     await Promise.all(ids.map((id) => cluster.kill(id)));
@@ -43,12 +43,8 @@ export async function setClusterBack(random: Random): Promise<number> {
     await holdsModel(cluster, router);
     const tookMs = performance.now() - startedAt;
     await cluster.waitUntil(
-      (all) =>
-        [...all.values()].some(
-          ({ alarms, position }) =>
-            position !== null && !comparable(position, before) && alarms.some(({ code }) => code === 'history-lost'),
-        ),
-      'a new timeline, and the alarm',
+      (all) => [...all.values()].some(({ alarms }) => alarms.some(({ code }) => code === 'history-lost')),
+      'the alarm',
       timeoutMs,
     );
     return tookMs;

@@ -121,7 +121,7 @@ test("the restore of a lost cluster's backup takes over its routers, and no othe
   await cluster.end();
 });
 
-test('a program may change its entities, and only a router that reports a different hash is told to reload', async (t) => {
+test('a program may change its entities, and an older router that reports a different hash is left to the operator', async (t) => {
   t.timeout(3 * slowMs);
   const cluster = await startCluster({ controllers: 1 });
   await create(cluster, 'a');
@@ -150,10 +150,11 @@ test('a program may change its entities, and only a router that reports a differ
   await eventually(
     () => {
       connection.publish(subjects.routerRequest('faulty', 'heartbeat'), text);
-      return told.has('reload');
+      return hasAlarm('router-differs')(cluster.statuses());
     },
-    { what: 'the reload', timeoutMs: slowMs },
+    { what: 'the alarm', timeoutMs: slowMs },
   );
+  t.false(told.has('reload'));
   t.is(cluster.statuses().get('n1')?.position?.timeline.epoch, 1);
   t.is(router.counters['resyncs'], 1);
 

@@ -1,104 +1,121 @@
-/** All controllers are restarted from older copies. The routers that kept running must reload the cluster's model. */
-import { cpSync, rmSync } from 'node:fs';
+/** A controller is restarted from an older copy, and routers hold the only copies of the later changes. */
+import { cpSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import test from 'ava';
-import { comparable, type Position } from '../../../messaging/position.js';
+import test, { type ExecutionContext } from 'ava';
+import { connectRouter, type RouterClient, type RouterOptions } from '../../../messaging/index.js';
 import { callWorkflow } from '../../support/cli.js';
-import { startCluster, type TestCluster } from '../../support/cluster.js';
+import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
-const slowMs = 60_000;
+const timeoutMs = 60_000;
 
-async function createServices(cluster: TestCluster, ...names: readonly string[]): Promise<Position> {
-  let position: Position | undefined;
-  for (const name of names)
-    position = (await cluster.api.request('model.create', { kind: 'service', name, spec: {} })).position;
-  if (position === undefined) throw new Error('nothing was created');
-  return position;
+function namesIn(router: RouterClient): string {
+  return String(
+    router.model
+      .list('service')
+      .map(({ name }) => name)
+      .sort(),
+  );
 }
 
-/** Waits until both routers have reached `position`, and are reported as in sync. */
-async function followed(cluster: TestCluster, position: Position): Promise<void> {
-  await eventually(
-    async () => {
-      const { routers } = await cluster.api.request('routers.list', {}).catch(() => ({ routers: [] }));
-      const there = routers.filter(({ online, inSync, position: held }) => {
-        const isThere = held !== null && comparable(held, position) && held.index >= position.index;
-        return online && inSync && isThere;
-      });
-      return there.length === 2;
+function holds(router: RouterClient, names: string): Promise<unknown> {
+  const show = () => `${router.phase} ${namesIn(router)}`;
+  return eventually(() => show() === `live ${names}`, { what: `${router.id} to hold ${names}`, timeoutMs, show });
+}
+
+/** A cluster with the services `kept` and `lost`, and a copy of its directory that has only the first. */
+async function clusterWithCopy(t: ExecutionContext) {
+  t.timeout(5 * timeoutMs);
+  const cluster = await startCluster({ controllers: 1 });
+  t.teardown(() => cluster.end());
+  const { dataDirectory } = cluster.node('n1');
+  const folder = temporaryDirectory('routers');
+  const status = () => cluster.api.request('status.get', {}, { node: 'n1', timeoutMs });
+  const site = {
+    cluster,
+    async create(...names: readonly string[]) {
+      for (const name of names) await cluster.api.request('model.create', { kind: 'service', name }, { timeoutMs });
     },
-    { what: 'both routers to follow', timeoutMs: slowMs, show: () => cluster.router('r1').logs().slice(-2_000) },
-  );
+    async router(id: string, options?: Partial<RouterOptions>) {
+      const reach = { cluster: cluster.name, servers: [cluster.natsUrl] };
+      const router = await connectRouter({ ...reach, id, dataDirectory: join(folder, id), ...options });
+      t.teardown(() => router.close());
+      return router;
+    },
+    lostFiles: (id: string) =>
+      readdirSync(join(folder, id)).flatMap((name) => (/^model\.lost.*json$/.test(name) ? join(folder, id, name) : [])),
+    async startFromCopy() {
+      await cluster.kill('n1');
+      rmSync(dataDirectory, { recursive: true });
+      cpSync(`${dataDirectory}-copy`, dataDirectory, { recursive: true });
+      await cluster.restart('n1');
+    },
+    async alarmSays(text: RegExp) {
+      let said = '';
+      const look = async () => {
+        said = (await status()).alarms.find(({ code }) => code === 'history-lost')?.message ?? 'nothing';
+        return text.test(said);
+      };
+      await eventually(look, { what: `the alarm to say ${text}`, timeoutMs, show: () => said });
+    },
+    quorate: (...args: readonly string[]) =>
+      callWorkflow([...args, '--nats', cluster.natsUrl, '--cluster', cluster.name], { timeoutMs }),
+    async confirm(...args: readonly string[]) {
+      const { code, stdout, stderr } = await site.quorate(...args, '--yes', '--i-understand', cluster.name);
+      t.is(code, 0, stdout + stderr);
+    },
+  };
+  await eventually(async () => JSON.stringify(await status()).includes('history-ids'), { what: 'the gate', timeoutMs });
+  await site.create('kept');
+  await cluster.stop('n1');
+  cpSync(dataDirectory, `${dataDirectory}-copy`, { recursive: true });
+  await cluster.restart('n1');
+  await site.create('lost');
+  return site;
 }
 
-function alarmsOf(cluster: TestCluster): readonly string[] {
-  return (
-    cluster
-      .statuses()
-      .get('n1')
-      ?.alarms.map(({ code }) => code) ?? []
-  );
-}
+test('a router keeps the lost changes and reloads, and the alarm stays until an operator ends it', async (t) => {
+  const site = await clusterWithCopy(t);
+  const [edge, diskless] = [await site.router('edge'), await site.router('diskless', { saveModel: false })];
+  await Promise.all([holds(edge, 'kept,lost'), holds(diskless, 'kept,lost')]);
+  await site.startFromCopy();
+  await holds(edge, 'kept');
+  await site.startFromCopy();
+  await site.alarmSays(/kept in model\.lost-\S+ on edge/);
+  await site.create('a', 'b', 'c');
+  await holds(edge, 'a,b,c,kept');
+  await site.alarmSays(/diskless/);
+  t.is(namesIn(diskless), 'kept,lost', 'a router that cannot keep a file waits for the operator');
 
-test.serial(
-  'when the cluster restarts from an older copy, routers that were ahead reload the model on a new timeline',
-  async (t) => {
-    t.timeout(4 * slowMs);
-    const cluster = await startCluster({ controllers: 1, routers: 2 });
-    const { dataDirectory } = cluster.node('n1');
-    await followed(cluster, await createServices(cluster, 'kept'));
-    await cluster.stop('n1');
-    cpSync(dataDirectory, `${dataDirectory}-copy`, { recursive: true });
-    await cluster.restart('n1');
-    await cluster.leader();
-    const before = await createServices(cluster, 'lost-1', 'lost-2', 'lost-3', 'lost-4');
-    await followed(cluster, before);
-    const quorate = async (...args: readonly string[]): Promise<void> => {
-      const reach = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
-      const { code, stderr } = await callWorkflow([...args, ...reach], { timeoutMs: slowMs });
-      t.is(code, 0, stderr);
-    };
-    await quorate('snapshot', 'create', '--node', 'n1', '--name', 'newest.snapshot');
-    const newest = join(temporaryDirectory('backup'), 'newest.snapshot');
-    cpSync(join(dataDirectory, 'backups', 'newest.snapshot'), newest);
-    await cluster.kill('n1');
-    rmSync(dataDirectory, { recursive: true });
-    cpSync(`${dataDirectory}-copy`, dataDirectory, { recursive: true });
-    await cluster.restart('n1');
-    await cluster.leader();
-    // The lost indexes are used again, so only the routers' contents show the difference.
-    const reused = ['a', 'b', 'c', 'd', 'e', 'f'];
-    await createServices(cluster, ...reused);
-    const wronglyInSync = new Set<string>();
-    await eventually(
-      async () => {
-        for (const { id, inSync, position } of (await cluster.api.request('routers.list', {})).routers)
-          if (inSync && position !== null && comparable(position, before)) wronglyInSync.add(id);
-        return alarmsOf(cluster).includes('history-lost');
-      },
-      { what: 'the alarm', timeoutMs: slowMs },
-    );
-    t.deepEqual([...wronglyInSync], []);
-    const after = await createServices(cluster, 'new');
-    t.true(after.timeline.epoch > before.timeline.epoch);
-    const { changes } = await cluster.api.request('model.history', {});
-    t.true(
-      changes.some(({ entity }) => entity.name === 'kept'),
-      'the journal survives',
-    );
-    await followed(cluster, after);
-    const services = async (): Promise<readonly string[]> => {
-      const entities = await cluster.modelOf('n1');
-      return entities.flatMap(({ kind, name }) => (kind === 'service' ? [name] : [])).sort();
-    };
-    t.deepEqual(await services(), [...reused, 'kept', 'new']);
-    // Follow the alarm's advice to its end.
-    await quorate('restore', newest, '--yes', '--i-understand', cluster.name);
-    t.deepEqual(await services(), ['kept', 'lost-1', 'lost-2', 'lost-3', 'lost-4']);
-    await cluster.waitUntil(() => !alarmsOf(cluster).includes('history-lost'), 'the end of the alarm', slowMs);
-    await followed(cluster, await createServices(cluster, 'newer'));
-    await cluster.end();
-  },
-);
+  const [file = ''] = site.lostFiles('edge');
+  t.regex((await site.quorate('diff', '-f', file)).stdout, /service.*lost/);
+  t.like(await site.quorate('import', file), { code: 0 });
+  await site.confirm('routers', 'adopt');
+  await Promise.all([holds(edge, 'a,b,c,kept,lost'), holds(diskless, 'a,b,c,kept,lost')]);
+  await site.alarmSays(/^nothing$/);
+  t.deepEqual(site.lostFiles('edge'), [file]);
+});
+
+test('a restore does not hide a loss, and ends the alarm only if its file contains the lost changes', async (t) => {
+  const site = await clusterWithCopy(t);
+  const backUp = async (name: string): Promise<string> => {
+    await site.cluster.api.request('snapshot.create', { name }, { node: 'n1', timeoutMs });
+    const path = join(temporaryDirectory('backup'), name);
+    cpSync(join(site.cluster.node('n1').dataDirectory, 'backups', name), path);
+    return path;
+  };
+  const away = await site.router('edge');
+  await holds(away, 'kept,lost');
+  await away.close();
+  const complete = await backUp('complete.snapshot');
+  await site.startFromCopy();
+  await site.create('other');
+  await site.confirm('restore', await backUp('incomplete.snapshot'));
+  // The router cannot use its saved model with another scope, but still presents the mark.
+  await site.router('edge', { scope: 'own' });
+  await site.alarmSays(/kept in model\.lost-\S+ on edge/);
+  t.regex(readFileSync(site.lostFiles('edge')[0] ?? '', 'utf8'), /"scope": "whole".*"name":"lost"/s);
+  await site.confirm('restore', complete);
+  await site.alarmSays(/^nothing$/);
+});

@@ -40,12 +40,14 @@ function setting() {
   const reports = new Map<string, ContentsReport>();
   const asked: string[] = [];
   const left = new Set<string>();
+  const generations = new Map<string, number>();
   let now = 0;
   const arrival = new RouterArrival({
     routers: () => ({
       routers: () => routers,
       askReports: (ids) => asked.push(...ids),
       reportOf: (id) => reports.get(id) ?? null,
+      generationOf: (id) => generations.get(id),
       hasLeft: (id) => left.has(id),
     }),
     reader,
@@ -54,7 +56,18 @@ function setting() {
   const holds = (id: string): void => {
     reports.set(id, { position: source.position, entitiesSha256: entitiesSha256([...source.entities.values()]) });
   };
-  return { source, reader, routers, reports, asked, left, arrival, holds, wait: (ms: number) => (now += ms) };
+  return {
+    source,
+    reader,
+    routers,
+    reports,
+    asked,
+    left,
+    generations,
+    arrival,
+    holds,
+    wait: (ms: number) => (now += ms),
+  };
 }
 
 test("a router's contents are verified against the model at its reported position, even while writes continue", async (t) => {
@@ -212,4 +225,18 @@ test('a router that sends no report is marked "no-reports" after 15 s, and is st
   holds('r1');
   await arrival.look([]);
   t.is(arrival.verdictOf('r1', 'new'), 'same');
+});
+
+test('a verdict ends when the router restarts, even in the middle of its comparison', async (t) => {
+  const { source, routers, reports, generations, arrival, holds } = setting();
+  routers.push(view('same', source), view('differs', source), view('restarts', source));
+  holds('same');
+  for (const id of ['differs', 'restarts']) reports.set(id, { position: source.position, entitiesSha256: '0' });
+  const verdicts = () => routers.map(({ id }) => arrival.verdictOf(id, 'new'));
+  const looking = arrival.look([]);
+  generations.set('restarts', 1);
+  await looking;
+  t.deepEqual(verdicts(), ['same', 'differs', 'open']);
+  generations.set('same', 2).set('differs', 3);
+  t.deepEqual(verdicts(), ['open', 'open', 'open']);
 });

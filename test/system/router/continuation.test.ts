@@ -10,6 +10,8 @@ import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { fileAt, stage } from '../restore/support.js';
+import { type Msg } from '../../../messaging/nats/connection.js';
+import { type EntityChangeEvent } from '../../../messaging/schemas/events.js';
 
 const patienceMs = 60_000;
 test.beforeEach((t) => t.timeout(3 * patienceMs));
@@ -84,13 +86,16 @@ test('a migration and a rollback emit no changes; a router that is behind, or se
 test('a router whose model was wrong before a migration is reloaded, and the migration succeeds', async (t) => {
   const cluster = await clusterFor(t, true);
   await cluster.waitUntil((all) => all.get('n1')?.gates.length === featureGateNames.length, 'the log to be at rest');
+  const published = new Promise<Msg>((resolve) => cluster.connection.subscribe(subjectsOf(cluster.name).event('entityChange.>'), { max: 1, callback: (_error, message) => resolve(message) }));
+  await cluster.connection.flush();
   const { entity, position } = await create(cluster, 'service', 'a');
   const { client } = await routerOn(t, cluster, 'edge');
   const index = position.index + 1;
   const common = { v: 1, namespace: 'entityChange', event_src_id: 'n1', timestamp: new Date(0).toISOString() };
   const event = { ...common, event_id: 'x', eventId: 'x', eventType: 'created', entityType: 'services', metadata: {} };
   const states = { initialState: null, finalState: { ...entity, id: 'wrong', name: 'wrong' } };
-  const place = { position: { ...position, index }, previousIndex: position.index };
+  const { history } = (await published).json<EntityChangeEvent>();
+  const place = { position: { ...position, index }, previousIndex: position.index, history: { ...history, index } };
   const subject = subjectsOf(cluster.name).event('entityChange.created');
   cluster.connection.publish(subject, JSON.stringify({ ...event, ...states, ...place }));
   await eventually(() => client.model.position?.index === index, { what: 'the wrong event' });

@@ -123,12 +123,11 @@ function saverOf(directory: string) {
   const alarms: string[] = [];
   const raise = ({ code }: { readonly code: string }) => void alarms.push(code);
   const saver = new ModelSaver({ ...options, model, clock, finding: { found: 'missing' }, raise });
-  saver.setLive(true);
   const hold = (epoch: number, ids: readonly string[]): void => {
-    saver.leavesTimeline();
     source.begin({ timeline: { id: `t${epoch}`, epoch }, entities: [] });
     for (const id of ids) source.put('service', id);
-    model.replace([...source.entities.values()], source.position, null);
+    saver.reloading(() => model.replace([...source.entities.values()], source.position, null));
+    saver.marked({ id: '1-a', index: 7 });
     saver.changed('cluster-id');
   };
   const read = () => readModelFile({ ...options, list: null, now: clock.wallMs() });
@@ -152,14 +151,45 @@ test('the age of a saved model counts from the last answer of a controller, not 
   t.is((await read()).found, 'too-old');
 });
 
-test('the copies of the last five timelines are kept', async (t) => {
+test('every reload that removes entities keeps a file, and only the files of ordinary reloads are pruned', async (t) => {
   const directory = temporaryDirectory();
   const { saver, hold } = saverOf(directory);
-  for (let epoch = 5; epoch <= 12; epoch += 1) {
-    hold(epoch, [`of-${epoch}`]);
+  for (let epoch = 1; epoch <= 8; epoch += 1) {
+    hold(epoch, [`lost-${epoch}`]);
+    t.true(saver.keep('lost'));
+    hold(epoch, [`previous-${epoch}`]);
+    hold(epoch, [`epoch-${epoch}`]);
     await saver.close();
   }
-  t.deepEqual(readdirSync(directory), [...[10, 11, 7, 8, 9].map((epoch) => `model.epoch-${epoch}.json`), 'model.json']);
+  const held = (kind: string) =>
+    readdirSync(directory)
+      .flatMap((name) => (name.startsWith(`model.${kind}-`) ? idsIn(join(directory, name)) : []))
+      .map((id) => id.replace(`${kind}-`, ''))
+      .sort()
+      .join('');
+  t.deepEqual(['lost', 'epoch', 'previous'].map(held), ['12345678', '1234567', '45678']);
+});
+
+test('a router reports a lost model across restarts until it is settled, and keeps the file afterwards', async (t) => {
+  const directory = temporaryDirectory();
+  const { saver, hold } = saverOf(directory);
+  hold(1, ['precious']);
+  saver.keep('lost');
+  const { kept } = saverOf(directory).saver;
+  t.like(kept.report(), [{ reason: 'lost', history: { id: '1-a', index: 7 } }]);
+  const file = kept.report()[0]?.file ?? '';
+  kept.settle(file);
+  t.deepEqual([saverOf(directory).saver.kept.report(), idsIn(join(directory, file))], [[], ['precious']]);
+});
+
+test('a damaged mark makes the saved model unusable, so that it cannot look like a loss', async (t) => {
+  const path = join(temporaryDirectory(), 'model.json');
+  const { saver, hold, read } = saverOf(join(path, '..'));
+  hold(1, ['web']);
+  await saver.close();
+  t.like(await read(), { copy: { history: { id: '1-a', index: 7 } } });
+  writeFileSync(path, readFileSync(path, 'utf8').replace('"1-a"', '"1-b"'));
+  t.like(await read(), { found: 'damaged', copy: undefined });
 });
 
 test('if the previous copy cannot be written, the saved model is not overwritten', async (t) => {

@@ -1,19 +1,29 @@
-/** What the leader does about routers that hold another model, and the evidence that it needs for a new timeline. */
+/** The evidence that a leader needs for an alarm about lost changes, and how long that alarm stays. */
 import test from 'ava';
+import type { HistoryMark } from '../../../messaging/history-mark.js';
 import type { Position } from '../../../messaging/index.js';
-import { decodeCommand, type ModelMeta } from '../../../node/model/index.js';
+import {
+  applyBatch,
+  beginTimeline,
+  encodeCommand,
+  encodeCommandAsJson,
+  HistoryLookup,
+  judgeMark,
+  prepareCreate,
+  rangesKeptMin,
+  rangesSlice,
+} from '../../../node/model/index.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
-import { DivergedRouters } from '../../../node/server/leader/diverged-routers.js';
-import { LostHistory, type LostHistoryParts, witnessesOfLoss } from '../../../node/server/leader/lost-history.js';
-import { createLog } from '../../../node/server/log/index.js';
+import { LostHistory, type LostHistoryParts } from '../../../node/server/leader/lost-history.js';
+import { settleDivergences } from '../../../node/server/operations/divergence-actions.js';
+import type { WorkflowSources } from '../../../node/server/operations/sources.js';
 import { Alarms } from '../../../node/server/publish/alarms.js';
-import type { RouterService } from '../../../node/server/routers/index.js';
+import { type Claim, type RouterService, readerOf } from '../../../node/server/routers/index.js';
+import { refuseLostMark } from '../../../node/server/routers/mark-check.js';
 import { epochStepMax, type Holding, isBeyond, objectionOf } from '../../../node/server/routers/objections.js';
-import { nodeStatus } from '../../core/workflows/world.js';
 import { fakeContext, type Given } from '../../support/context.js';
 import { MemoryModelStore } from '../../support/memory-model-store.js';
 
-const hourMs = 3_600_000;
 const own = { clusterId: 'ours', succeeds: ['adopted'] };
 const never = () => () => undefined;
 
@@ -31,80 +41,89 @@ const holding = (id: string, position: Position | null, clusterId: string | null
   entities: 20,
 });
 
-/** A cluster of three at index 10, whose leader changes between checks. */
+/** A real state machine with fake routers. Two clusters that make the same writes are copies of each other. */
 class Cluster {
-  now = 0;
-  holdings: readonly Holding[] = [];
-  copies: readonly string[] = [];
-  mustWait = false;
   readonly model = new MemoryModelStore();
-  readonly #clock = { now: () => this.now, monotonicMs: () => this.now, after: never, every: never };
-  /** The codes of log lines and the types of cluster events. */
-  readonly reported: string[] = [];
-  readonly #outlets = {
-    log: createLog({ clock: this.#clock, write: (line) => void this.reported.push(JSON.parse(line).code) }),
-    events: { alarm: () => undefined, cluster: (type: string) => void this.reported.push(type) },
-  };
-  readonly #alarms = new Alarms(this.#clock, () => undefined, this.#outlets);
-  #meta: ModelMeta = {
-    clusterId: own.clusterId,
-    logTimeline: at(10).timeline,
-    position: at(10),
-    term: 1,
-    configuration: initialConfiguration(['n1', 'n2', 'n3']),
-    lastChangeIndex: 10,
-    membersIndex: 1,
-    journalStart: 1,
+  readonly told: string[] = [];
+  leadership = 'first';
+  claims: readonly Claim[] = [];
+  duringBarrier = (): unknown => undefined;
+  #now = 0;
+  readonly #clock = { now: () => this.#now, monotonicMs: () => this.#now, after: never, every: never };
+  readonly #routers = {
+    positions: () => this.claims,
+    objections: () =>
+      this.claims.flatMap((each) => objectionOf({ ...holding(each.id, null), ...each }, own, this.position) ?? []),
+    routers: () => [],
+    askReports: () => undefined,
+    generationOf: () => 1,
+    reload: (id) => void this.told.push(`reload ${id}`),
+    settle: (id) => void this.told.push(`settle ${id}`),
+  } satisfies Partial<RouterService>;
+  readonly #parts: Given<LostHistoryParts> = {
+    routers: () => this.#routers as unknown as RouterService,
+    mustWait: () => false,
+    isAdopting: () => false,
+    replica: {
+      leadership: () => ({ role: 'leader', term: 1, leader: 'n1' }),
+      read: (done) => {
+        this.duringBarrier();
+        done(null);
+      },
+      propose: (data, done) => {
+        for (const outcome of this.#apply(data)) done({ ok: true, entry: { index: outcome.index, term: 1, outcome } });
+      },
+    },
   };
 
-  constructor({ isGated = true } = {}) {
-    this.model.putMeta(this.#meta);
-    if (isGated) this.model.putRecord('gate', 'lasting-journal', { version: 5, index: 1, at: 0 });
+  constructor() {
+    const configuration = initialConfiguration(['n1']);
+    this.model.putMeta(beginTimeline(undefined, { ...at(0), clusterId: own.clusterId, term: 1, configuration }));
+    this.model.putRecord('gate', 'history-ids', { version: 9, index: 0, at: 0 });
   }
 
   get position(): Position {
-    return this.#meta.position;
+    return readerOf(this.model).position() ?? at(0);
   }
 
-  /** Runs one check on a new leader. Returns the resulting epoch, followed by the alarms. */
-  async look(): Promise<readonly (number | string)[]> {
-    const routers = {
-      positions: () => [],
-      objections: () => this.holdings.flatMap((each) => objectionOf(each, own, this.position) ?? []),
-    } satisfies Partial<RouterService>;
-    const context = fakeContext({
-      clock: this.#clock,
-      alarms: this.#alarms,
-      ...this.#outlets,
-      storage: { model: this.model },
-      state: { timeline: () => this.position.timeline },
-    });
-    const statusOf = (node: string) => ({
-      ...nodeStatus(node, 'member', null),
-      position: this.position,
-      copied: this.copies.includes(node),
-    });
-    const parts: Given<LostHistoryParts> = {
-      routers: () => routers as unknown as RouterService,
-      board: { get: (node) => ({ status: statusOf(node), heardAtMs: 0, strays: 0, strayAtMs: 0 }) },
-      mustWait: () => this.mustWait,
-      replica: {
-        read: (done) => done(null),
-        propose: (data, done) => {
-          const command = decodeCommand(data);
-          if (command.type !== 'timeline.continue') throw new Error(`${command.type} erases the journal`);
-          const { timeline, lostHistory } = command;
-          this.#meta = { ...this.#meta, position: { ...at(10), timeline }, lostHistory: lostHistory ?? undefined };
-          this.model.putMeta(this.#meta);
-          done({ ok: true, entry: { index: 10, term: 1, outcome: { type: 'timeline', index: 10, timeline } } });
-        },
-      },
-    };
-    const history = new LostHistory(context, parts as LostHistoryParts);
+  /** Makes one change under each leadership, and returns the claim of a router that has them all. */
+  write(...leaderships: readonly string[]): Claim & { readonly history: HistoryMark } {
+    for (const leadership of leaderships) {
+      this.leadership = leadership;
+      const name = `s${this.model.meta()?.position.index}`;
+      const stamp = { requestId: name, at: 0, by: 'ann', leadership };
+      this.#apply(encodeCommandAsJson(prepareCreate({ kind: 'service', name, tags: {}, spec: {} }, stamp)));
+    }
+    const { position } = this;
+    const history = new HistoryLookup(this.model).at(position.index);
+    if (history === undefined) throw new Error('the change has no mark');
+    return { id: 'edge', position, history, kept: [], generation: 1, isInherited: false };
+  }
+
+  beginTimeline(): void {
+    this.#apply(encodeCommand({ type: 'timeline.continue', timeline: at(0, 2).timeline, lostHistory: null }));
+  }
+
+  adopt(): Promise<void> {
+    return settleDivergences({ ...this.#parts, storage: { model: this.model } } as unknown as WorkflowSources);
+  }
+
+  /** Runs one check of these routers on a leader without any memory, and returns its alarms. */
+  async look(...claims: readonly Claim[]): Promise<readonly string[]> {
+    this.claims = claims;
+    const alarms = new Alarms(this.#clock, () => undefined);
+    const state = { leadershipId: () => this.leadership };
+    const context = fakeContext({ clock: this.#clock, alarms, state, storage: { model: this.model } });
+    const history = new LostHistory(context, this.#parts as LostHistoryParts);
     history.start();
-    this.now += 10_000;
+    this.#now += 10_000;
     await history.look();
-    return [this.position.timeline.epoch, ...this.#alarms.list().map(({ code }) => code)];
+    return alarms.list().map(({ code }) => code);
+  }
+
+  #apply(data: Uint8Array) {
+    const index = (this.model.meta()?.position.index ?? 0) + 1;
+    return applyBatch(this.model, [{ type: 'normal', term: 1, index, data }]);
   }
 }
 
@@ -129,72 +148,100 @@ test('a router objects if it is ahead of the cluster, on another timeline, or fr
   t.is(reasonOf({ ...holding('r', null), endpoints: at(12, 2) }), undefined, 'members changed after the last write');
 });
 
-test('a lost history is logged once by each leader, and published only by the one that began the timeline', async (t) => {
+test('each change has the mark of its leadership, and the first one also names the change before it', (t) => {
   const cluster = new Cluster();
-  cluster.holdings = [holding('a', at(20)), holding('b', at(20))];
-  await cluster.look();
-  t.deepEqual(cluster.reported.splice(0), ['history-lost', 'model.restored']);
-  await cluster.look();
-  t.deepEqual(cluster.reported, ['history-lost']);
+  const [a1, a2, b3] = ['a', 'a', 'b'].map((leadership) => cluster.write(leadership).history);
+  const lookup = new HistoryLookup(cluster.model);
+  t.deepEqual(
+    [0, 1, 2, 3].map((index) => lookup.ofChange(index)),
+    [{}, { history: a1 }, { history: a2 }, { history: b3, previousHistory: a2 }],
+  );
+  cluster.beginTimeline();
+  t.is(new Set([a1, a2, b3, cluster.write('b').history].map((mark) => mark?.id)).size, 3);
+  t.deepEqual(new HistoryLookup(cluster.model).at(4), b3);
 });
 
-const kept = [1, 'routers-not-following'];
-const evidence: readonly (readonly [string, readonly Holding[], readonly string[], readonly (number | string)[]])[] = [
-  ['one router that is ahead', [holding('a', at(20))], [], kept],
-  ['one router, and a minority of copies', [holding('a', at(20))], ['n1'], kept],
-  ['one router, and a majority of copies', [holding('a', at(20))], ['n1', 'n3'], [2, 'history-lost']],
-  ['two routers that are ahead', [holding('a', at(20)), holding('b', at(11), null)], [], [2, 'history-lost']],
-  ['two routers on a later timeline', [holding('a', at(5, 7)), holding('b', at(5, 7))], [], kept],
-  ['a router on a later timeline, and copies', [holding('a', at(5, 7))], ['n1', 'n2'], [8, 'history-lost']],
-  ['older routers on another timeline', ['a', 'b'].map((id) => holding(id, at(5, 7), null)), ['n1', 'n2'], kept],
-  ['routers of another cluster', ['a', 'b'].map((id) => holding(id, at(50, 1, 'x'), 'other')), ['n1', 'n2'], kept],
-];
+for (const lost of ['a', 'b'])
+  for (const [when, later] of Object.entries<(cluster: Cluster) => unknown>({
+    'at once': () => undefined,
+    'after its index is used again': (cluster) => cluster.write('new', 'new', 'new'),
+    'after a new timeline': (cluster) => cluster.beginTimeline(),
+  }))
+    test(`${lost === 'a' ? 'an index beyond a finished range' : 'an unknown id'} proves a loss ${when}`, async (t) => {
+      const cluster = new Cluster();
+      const sound = { ...cluster.write('a'), id: 'sound' };
+      cluster.leadership = 'new';
+      later(cluster);
+      t.deepEqual(await cluster.look(sound), []);
+      t.deepEqual(await cluster.look(sound, new Cluster().write('a', lost)), ['history-lost']);
+      t.deepEqual(cluster.told, cluster.position.timeline.epoch === 1 ? ['reload edge'] : []);
+      t.deepEqual(await cluster.look(), ['history-lost'], 'the router and the leader are gone');
+      await cluster.adopt();
+      t.deepEqual(await cluster.look(), []);
+      t.deepEqual(await cluster.look(new Cluster().write('a', lost, lost)), ['history-lost'], 'a further change');
+    });
 
-for (const [what, holdings, copies, expected] of evidence) {
-  test(`${what}: ${expected === kept ? 'the model is kept' : 'a timeline begins'}`, async (t) => {
-    t.deepEqual(await Object.assign(new Cluster(), { holdings, copies }).look(), expected);
-  });
-}
-
-test('differing models are evidence of lost history only from two routers that held them before this leader saw them', (t) => {
-  const witnesses = (...inherited: readonly boolean[]) => {
-    const differing = inherited.map((isInherited, id) => ({ id: `r${id}`, position: at(5), isInherited }));
-    return witnessesOfLoss({ clusterId: 'ours', isCopied: false, objections: [], differing }).length;
+test('routers that stay ahead of a slow leader prove nothing, with or without a mark', async (t) => {
+  const [leader, follower] = [new Cluster(), new Cluster()];
+  const both = (claim: Claim) => [claim, { ...claim, id: 'older', history: undefined }];
+  leader.duringBarrier = () => {
+    leader.write('a');
+    leader.claims = both(follower.write('a'));
   };
-  t.deepEqual([witnesses(true), witnesses(true, false, false), witnesses(true, true)], [0, 0, 2]);
+  t.deepEqual([await leader.look(...both(follower.write('a'))), leader.told], [[], []]);
+  t.false((await leader.look(follower.write('a', 'a'))).includes('history-lost'), 'ahead within the current range');
 });
 
-test('no new timeline begins while the leader must wait, or before the gate lasting-journal is raised', async (t) => {
-  const holdings = [holding('a', at(20)), holding('b', at(20))];
-  t.deepEqual(await Object.assign(new Cluster(), { holdings, mustWait: true }).look(), kept);
-  t.deepEqual(await Object.assign(new Cluster({ isGated: false }), { holdings }).look(), kept);
+test('a member that lags refuses a mark only after a read barrier', async (t) => {
+  const member = new Cluster();
+  const { history } = new Cluster().write('a');
+  const ask = (barrier: () => unknown) =>
+    refuseLostMark({ model: readerOf(member.model), readBarrier: async () => void (await barrier()) }, history);
+  await t.throwsAsync(
+    ask(() => Promise.reject(new Error('no leader'))),
+    { code: 'behind' },
+  );
+  await t.throwsAsync(
+    ask(() => undefined),
+    { code: 'snapshot-required' },
+  );
+  await t.notThrowsAsync(ask(() => member.write('a')));
 });
 
-test('routers that are ahead cause at most one new timeline a day, even across changes of leader', async (t) => {
+test('older routers that are ahead are not reloaded, and their alarm outlasts later writes and timelines', async (t) => {
   const cluster = new Cluster();
-  const claimMore = () => {
-    cluster.holdings = ['a', 'b'].map((id) => holding(id, { ...cluster.position, index: 1_000 }));
-    return cluster.look();
-  };
-  t.deepEqual(await claimMore(), [2, 'history-lost']);
-  cluster.now += 23 * hourMs;
-  t.deepEqual(await claimMore(), [2, 'history-lost', 'routers-not-following']);
-  cluster.now += 2 * hourMs;
-  t.deepEqual(await claimMore(), [3, 'history-lost']);
+  const older = ['r1', 'r2'].map((id) => ({ id, position: at(2), generation: 1, isInherited: true }));
+  t.deepEqual(await cluster.look(...older), ['routers-not-following']);
+  cluster.write('a', 'a', 'a');
+  cluster.beginTimeline();
+  t.deepEqual([await cluster.look(...older), cluster.told], [['routers-not-following'], []]);
+  await cluster.adopt();
+  t.deepEqual(await cluster.look(), []);
 });
 
-test('a router whose model differs is told to reload once a minute, and an alarm names it if that does not help', (t) => {
-  const told: string[] = [];
-  const alarms = new Alarms({ now: () => 0, monotonicMs: () => 0, after: never, every: never }, () => undefined);
-  const routers = () => ({ reload: (id: string) => void told.push(id) });
-  const diverged = new DivergedRouters(fakeContext({ alarms }), { routers });
-  const messages = () => alarms.list().map(({ message }) => message);
-  t.true(diverged.reload(['old', 'new'], 0));
-  diverged.reload(['old', 'new'], 500);
-  t.deepEqual([told, messages()], [['old', 'new'], []]);
-  t.false(diverged.reload(['old'], 20_000));
-  t.deepEqual(messages(), ['router old has entities that differ from the model, and did not reload']);
-  diverged.reload(['old'], 61_000);
-  diverged.reload([], 62_000);
-  t.deepEqual([told, messages()], [['old', 'new', 'old'], []]);
+test('a kept file raises its alarm in a cluster that has no record of it, until an operator settles it', async (t) => {
+  const cluster = new Cluster();
+  const claim = cluster.write('a');
+  const kept = [
+    { file: 'one', reason: 'lost', history: new Cluster().write('b').history },
+    { file: 'two', reason: 'differs', history: claim.history },
+  ] as const;
+  t.deepEqual(await cluster.look({ ...claim, kept }), ['history-lost', 'router-differs']);
+  const before = cluster.model.meta()?.position;
+  await cluster.look({ ...claim, kept });
+  t.deepEqual(cluster.model.meta()?.position, before, 'a finding is committed once');
+  await cluster.adopt();
+  t.deepEqual([await cluster.look({ ...claim, kept }), cluster.told], [[], ['settle edge', 'settle edge']]);
+});
+
+test('pruning the ranges neither fakes a loss nor ends the alarm about one', async (t) => {
+  const cluster = new Cluster();
+  const old = cluster.write('a');
+  cluster.write(...Array.from({ length: rangesKeptMin + rangesSlice }, (_, term) => String(term)));
+  t.is(cluster.model.records('historyRange').length, rangesKeptMin);
+  t.is(judgeMark(cluster.model, old.history), 'pruned');
+  t.deepEqual(await cluster.look(old), []);
+  const kept = [{ file: 'one', reason: 'lost', history: new Cluster().write('b').history }] as const;
+  await cluster.look({ ...old, kept });
+  t.deepEqual(await cluster.look(), ['history-lost']);
 });

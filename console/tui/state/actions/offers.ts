@@ -122,7 +122,9 @@ function clusterOffers(state: State): readonly Offer[] {
 
 function routerOffers(rows: readonly MemberRow[]): readonly Offer[] {
   const isNeeded = rows.some(({ record }) =>
-    record?.status.alarms.some(({ code }) => code === 'routers-not-following'),
+    record?.status.alarms.some(({ code }) =>
+      ['routers-not-following', 'history-lost', 'router-differs'].includes(code),
+    ),
   );
   const parameters = { workflow: 'adopt', clusterIds: [], epoch: null } satisfies WorkflowParameters;
   return isNeeded ? [offer(null, 'adopt', 'Make all routers follow this cluster', 'other model', parameters)] : [];
