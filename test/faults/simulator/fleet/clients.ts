@@ -21,6 +21,8 @@ export function draftOf(id: string) {
 export class Clients {
   /** Entities that must exist, each with the request id that created it. */
   acknowledged = new Map<string, string>();
+  /** All acknowledged entities that no operator has given up. Those that are not in `acknowledged` are lost. */
+  written = new Set<string>();
   /** Entities whose request ids the cluster has forgotten because of a restore. */
   forgotten = new Set<string>();
   requests = 0;
@@ -56,6 +58,7 @@ export class Clients {
     const [id, requestId] = [`s${this.requests}`, randomUUID()];
     await this.api.request('model.create', draftOf(id), { requestId, timeoutMs });
     this.acknowledged.set(id, requestId);
+    this.written.add(id);
   }
 
   /** Reads the history in small pages across all timelines, and checks that it contains every acknowledged write. */

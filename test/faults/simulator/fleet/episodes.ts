@@ -14,6 +14,7 @@ import {
   oldSiteReturns,
 } from './disaster-episodes.js';
 import type { Episode, Fleet } from './fleet.js';
+import { clusterFromCopies, lossHiddenBy, sameCopiesTwice, scopeChanges, slowLeader } from './history-episodes.js';
 import {
   diskRolledBack,
   emptiedMember,
@@ -68,30 +69,6 @@ const faults: Episode = async (fleet) => {
     ])();
     await fleet.wait(0, 4);
   }
-};
-
-/** All members are restored from older copies, sometimes twice in a row. */
-const clusterFromCopies: Episode = async (fleet) => {
-  const { clients, site, members } = fleet;
-  const isSecondLoss = members[0].model?.meta()?.lostHistory !== undefined;
-  await fleet.killAll();
-  for (const machine of members) machine.copy();
-  const kept = new Map(clients.acknowledged);
-  await fleet.settle();
-  await fleet.killAll();
-  for (const machine of members) machine.restoreCopy(site.random.chance(0.5));
-  clients.acknowledged = kept;
-  // A second loss within a day is left to an operator.
-  if (!isSecondLoss) fleet.allow('timeline');
-  fleet.startAll();
-  await fleet.wait(10, 20);
-  if (isSecondLoss) {
-    fleet.allow('timeline');
-    return fleet.run({ workflow: 'adopt' });
-  }
-  await fleet.until(() => (members[0].model?.meta()?.lostHistory ? undefined : 'no timeline began after the loss'));
-  await fleet.settle();
-  if (site.random.chance(0.3)) await clusterFromCopies(fleet);
 };
 
 const volumesNotMounted: Episode = async (fleet) => {
@@ -169,7 +146,7 @@ const beginAnew: Episode = async (fleet) => {
 const faultyRouter: Episode = (fleet) => reportFalsely(fleet, fleet.site.random.pick([0, 1, 1_000]));
 
 /** Sends the heartbeats of a router that claims to be `aheadBy` entries ahead of the first router. */
-export async function reportFalsely(fleet: Fleet, aheadBy: number): Promise<void> {
+async function reportFalsely(fleet: Fleet, aheadBy: number): Promise<void> {
   const { bus } = fleet.site;
   const held = fleet.routers[0]?.position;
   if (held === null || held === undefined) return;
@@ -186,8 +163,7 @@ export async function reportFalsely(fleet: Fleet, aheadBy: number): Promise<void
     counters: {},
     report: { position, entitiesSha256: '0'.repeat(64) },
   };
-  // If most members run on copied directories, one router is enough evidence for a new timeline.
-  if (fleet.members.filter(({ facts }) => facts?.status.copied).length > 1) fleet.allow('timeline');
+  fleet.hasFaultyRouter = true;
   const connection = bus.connect({ owner: undefined, inbox: 'faulty' });
   const subject = subjectsOf(clusterName).routerRequest('faulty', 'heartbeat');
   for (let count = 0; count < 10; count += 1) {
@@ -200,7 +176,7 @@ export async function reportFalsely(fleet: Fleet, aheadBy: number): Promise<void
 /** One router stores a change wrongly. It must be reloaded alone, without a new timeline. */
 const routerDiffers: Episode = async (fleet) => {
   const router = fleet.site.random.pick(fleet.routers);
-  if (fleet.members.filter(({ facts }) => facts?.status.copied).length > 1) fleet.allow('timeline');
+  fleet.hasFaultyRouter = true;
   router.setFaulty(true);
   await fleet.clients.write();
   await fleet.wait(1, 2);
@@ -215,12 +191,15 @@ const restore: Episode = async (fleet) => {
   const name = `${randomUUID()}.snapshot`;
   const { sha256, sizeBytes } = await clients.api.request('snapshot.create', { name }, { node });
   const kept = new Map(clients.acknowledged);
-  await fleet.settle();
+  await clients.write();
+  await fleet.wait(1, 1);
   await clients.api.request('restore.take', { name }, { node });
   await fleet.until(async () => {
     const { state } = await clients.api.request('restore.stage', { sha256, sizeBytes });
     return state === 'ready' ? undefined : `the file is ${state}`;
   });
+  // The operator gives up the writes since the backup, but no write that was lost before.
+  for (const id of clients.acknowledged.keys()) if (!kept.has(id)) clients.written.delete(id);
   clients.acknowledged = kept;
   clients.forgotten = new Set(kept.keys());
   fleet.allow('timeline');
@@ -230,7 +209,7 @@ const restore: Episode = async (fleet) => {
 /**
  * Migrates to a standalone controller and back while clients write. The other machines rejoin under their removed ids.
  */
-const migration: Episode = async (fleet) => {
+export const migration: Episode = async (fleet) => {
   const [stays, ...others] = fleet.shuffled();
   fleet.clients.start();
   fleet.allow('timeline', 'timeline');
@@ -250,6 +229,11 @@ export const episodes: Readonly<Record<string, Episode>> = {
   'removed id joined again': rejoin,
   'wrong clock': wrongClock,
   'cluster from copies': clusterFromCopies,
+  'same copies twice': sameCopiesTwice,
+  'loss while routers are away': (fleet) =>
+    lossHiddenBy(fleet.site.random.pick([undefined, restore, migration]))(fleet),
+  'slow leader': slowLeader,
+  'routers change their scope': scopeChanges,
   'volumes not mounted': volumesNotMounted,
   'spare machines': sparesWait,
   'another cluster': impostor,

@@ -2,12 +2,14 @@
 import { entitiesSha256 } from '../../../../messaging/entity-hash.js';
 import { toQuorateError } from '../../../../messaging/errors.js';
 import type { ApiParams } from '../../../../messaging/schemas/api.js';
+import { openDivergences } from '../../../../node/model/index.js';
 import { Clients, patienceMs } from './clients.js';
+import { LossChecks } from './loss-checks.js';
 import { Machine } from './machine.js';
 import { SimulatedRouter } from './router.js';
 import type { Site } from './site.js';
 
-/** A new cluster or timeline, which only an operator or a real loss of history may cause. */
+/** A new cluster or timeline, which only an operator may cause. */
 export type Change = 'cluster' | 'timeline';
 
 /** A scenario that begins on a settled fleet. The fleet must settle again afterwards. */
@@ -26,6 +28,9 @@ export class Fleet {
   readonly wereAhead = new Set<string>();
   readonly routers: readonly SimulatedRouter[];
   readonly clients: Clients;
+  /** Set by an episode in which a router is faulty. The alarm about it stays until the fleet settles. */
+  hasFaultyRouter = false;
+  readonly #losses: LossChecks;
   readonly #seen: Readonly<Record<Change, Set<string>>> = { cluster: new Set(), timeline: new Set() };
   readonly #allowed: Record<Change, number> = { cluster: 0, timeline: 0 };
 
@@ -34,10 +39,12 @@ export class Fleet {
     this.members = [new Machine(site, 'n1'), new Machine(site, 'n2'), new Machine(site, 'n3')];
     this.spares = ['x1', 'x2', 'x3'].map((id) => new Machine(site, id));
     this.clients = new Clients(site);
+    this.#losses = new LossChecks(site, this.clients);
     const mustKeep = (id: string): boolean => this.clients.acknowledged.has(id);
     this.routers = Array.from(
       { length: site.random.between(1, 3) },
-      (_, place) => new SimulatedRouter(site, `r${place + 1}`, mustKeep),
+      (_, place) =>
+        new SimulatedRouter(site, `r${place + 1}`, mustKeep, (id) => this.#losses.dropped(`r${place + 1}`, id)),
     );
   }
 
@@ -57,12 +64,23 @@ export class Fleet {
   }
 
   #look(): void {
+    const open = this.#divergences();
+    this.#losses.checkAlarm(open.includes('lost'));
+    if (!this.hasFaultyRouter && open.some((kind) => kind !== 'lost'))
+      this.site.violate('alarm without a loss', `a sound router is recorded as ${open.join(', ')}`);
     for (const { id, model } of [...this.members, ...this.spares]) {
       const meta = model?.meta();
       if (meta === undefined) continue;
       this.#note('cluster', meta.clusterId, id);
       this.#note('timeline', meta.position.timeline.id, id);
     }
+  }
+
+  /** The kinds of the open records behind the alarms about routers. Reading them is cheaper than building a status. */
+  #divergences(): readonly string[] {
+    return this.members
+      .flatMap(({ model }) => (model === undefined ? [] : openDivergences(model)))
+      .map(({ kind }) => kind);
   }
 
   #note(change: Change, id: string, machine: string): void {
@@ -121,6 +139,7 @@ export class Fleet {
   /** Runs a workflow as soon as its checks pass. */
   async run(parameters: ApiParams<'operation.start'>): Promise<void> {
     const { api } = this.clients;
+    if (parameters.workflow === 'adopt') this.#losses.giveUp();
     let id = '';
     await this.until(async () => {
       try {
@@ -137,8 +156,24 @@ export class Fleet {
     });
   }
 
-  /** Ends all faults, and waits until every member and router holds every acknowledged write. */
+  /** Converges, and then acts as an operator who deals with the alarms about routers. */
   async settle(): Promise<void> {
+    await this.converge();
+    if (this.#losses.needsOperator || this.hasFaultyRouter) await this.wait(8, 8);
+    this.#losses.checkFiles();
+    if (this.#losses.needsOperator && !this.isAlarmed('history-lost'))
+      this.site.violate('status silent', 'routers have dropped lost writes, and no alarm says so');
+    if (this.#divergences().length > 0) {
+      this.allow('timeline');
+      await this.run({ workflow: 'adopt' });
+      await this.converge();
+    }
+    this.#losses.giveUp();
+    this.hasFaultyRouter = false;
+  }
+
+  /** Ends all faults, and waits until every member and router holds every acknowledged write. */
+  async converge(): Promise<void> {
     await this.clients.stop();
     for (const each of [...this.members, ...this.routers]) each.setConnected(true);
     this.startAll();

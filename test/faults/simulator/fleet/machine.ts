@@ -47,6 +47,7 @@ export class Machine {
   readonly #site: Site;
   #incarnation: Incarnation | undefined;
   #isConnected = true;
+  #syncMs: number | undefined;
 
   constructor(site: Site, id: string, host = id) {
     this.#site = site;
@@ -76,6 +77,7 @@ export class Machine {
     if (this.#incarnation !== undefined) return;
     const process = new SimulatedProcess((error) => this.#incarnation?.controller.failed(error));
     process.clockOffsetMs = this.clockOffsetMs;
+    process.syncMs = this.#syncMs;
     this.#incarnation = this.#site.time.within(process, () => this.#begin(process, this.#configOf(settings)));
     this.setConnected(this.#isConnected);
   }
@@ -102,6 +104,12 @@ export class Machine {
 
   pause(durationMs: number): void {
     if (this.#incarnation !== undefined) this.#incarnation.process.pausedUntil = this.#site.time.now + durationMs;
+  }
+
+  /** Slows down the disk of the log. With undefined, it is fast again. */
+  setSyncMs(syncMs: number | undefined): void {
+    this.#syncMs = syncMs;
+    if (this.#incarnation !== undefined) this.#incarnation.process.syncMs = syncMs;
   }
 
   setConnected(isConnected: boolean): void {
@@ -198,6 +206,7 @@ export class Machine {
         prepareHash: async (model) => prepareAtOnce(model),
       },
     });
+    delaySyncs(storage, process);
     const inbox = subjectsOf(clusterName).inbox('controller', this.id);
     const connect = (noEcho: boolean) => bus.connect({ owner: process, inbox, noEcho });
     const [control, bulk, service] = [connect(true), connect(false), connect(false)];
@@ -235,6 +244,15 @@ export class Machine {
     const started = controller.start(how).catch(onFatal);
     return { process, controller, storage, connections: [control, bulk, service], started };
   }
+}
+
+/** Makes the blocking writes of the log take the time of a slow disk, so that the member moves them to the background. */
+function delaySyncs({ raft }: DirectoryStorage, process: SimulatedProcess): void {
+  const persist = raft.persist.bind(raft);
+  raft.persist = (batch) => {
+    if (batch.entries?.length) process.blockedMs += process.syncMs ?? 0;
+    return persist(batch);
+  };
 }
 
 /** Opens a backup folder whose jobs run in this process. */

@@ -12,12 +12,14 @@ export class SimulatedRouter {
   readonly id: string;
   readonly #site: Site;
   readonly #mustKeep: (id: string) => boolean;
+  readonly #onDropped: (id: string) => void;
   #client: RouterClient | undefined;
   #connection: BusConnection | undefined;
   #last: Position | undefined;
 
   /** @param mustKeep whether an entity was acknowledged, and no operator has given it up */
-  constructor(site: Site, id: string, mustKeep: (id: string) => boolean) {
+  constructor(site: Site, id: string, mustKeep: (id: string) => boolean, onDropped: (id: string) => void) {
+    this.#onDropped = onDropped;
     this.#site = site;
     this.id = id;
     this.#mustKeep = mustKeep;
@@ -32,7 +34,7 @@ export class SimulatedRouter {
     return this.#client?.model.position ?? null;
   }
 
-  async start(): Promise<void> {
+  async start(scope?: 'own'): Promise<void> {
     if (this.#client !== undefined) return;
     const { time, bus, directory, trace, violate } = this.#site;
     const owner = new SimulatedProcess((error) => violate('router ends', `${this.id}: ${String(error)}`));
@@ -44,6 +46,7 @@ export class SimulatedRouter {
       connectRouterWith(open, {
         cluster: clusterName,
         id: this.id,
+        scope,
         servers: ['nats://localhost'],
         dataDirectory: join(directory, this.id),
         log: (level, message) => trace?.(`${this.id} ${level} ${message}`),
@@ -81,6 +84,7 @@ export class SimulatedRouter {
     const { violate } = this.#site;
     if (type === 'deleted' && this.#mustKeep(entity.id))
       violate('router drops an entity', `${this.id} dropped ${entity.id} at ${formatPosition(position)}`);
+    if (type === 'deleted') this.#onDropped(entity.id);
     const last = this.#last;
     if (source !== 'model' && last !== undefined && comparable(last, position) && position.index <= last.index)
       violate('router applies a change twice', `${this.id}: ${formatPosition(position)} after ${formatPosition(last)}`);

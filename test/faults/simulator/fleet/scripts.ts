@@ -4,8 +4,9 @@
  * bug back. `scripts.test.ts` checks that the script still finds it. The fleet need not settle after a script.
  */
 import type { Mutation } from '../mutations.js';
-import { reportFalsely } from './episodes.js';
+import { migration } from './episodes.js';
 import type { Episode } from './fleet.js';
+import { lossHiddenBy, sameCopiesTwice, scopeChanges, slowLeader } from './history-episodes.js';
 import { loseWritesUnnoticed } from './member-episodes.js';
 
 export interface Script {
@@ -39,22 +40,9 @@ const divergedBehindUncommitted: Episode = async (fleet) => {
     site.violate('status silent', `no alarm says that ${holder.id} holds other data`);
 };
 
-/** A faulty router appears after another router has reloaded, and before the leader has compared that router again. */
-const faultyDuringReload: Episode = async (fleet) => {
-  const [router] = fleet.routers;
-  if (router === undefined) throw new Error('the fleet has no router');
-  router.setFaulty(true);
-  await fleet.clients.write();
-  await fleet.wait(2, 2);
-  router.setFaulty(false);
-  const wrongHash = router.hash;
-  await fleet.killAll();
-  fleet.startAll();
-  await fleet.wait(5, 5);
-  await fleet.until(() => ([wrongHash, undefined].includes(router.hash) ? 'the router is not reloaded' : undefined), 1);
-  router.setConnected(false);
-  await reportFalsely(fleet, 1_000);
-};
+function settling(episode: Episode): Episode {
+  return (fleet) => episode(fleet).then(() => fleet.settle());
+}
 
 export const scripts: readonly Script[] = [
   {
@@ -70,15 +58,63 @@ export const scripts: readonly Script[] = [
     },
   },
   {
-    title: 'a router that was just reloaded does not count as a second report of lost changes',
-    play: faultyDuringReload,
-    check: 'timeline begun on a guess',
+    title: 'routers that are ahead of a slow leader raise no alarm',
+    play: settling(slowLeader),
+    check: 'alarm without a loss',
     bug: {
-      name: 'a reloaded router is a witness',
+      name: 'marks are judged without a read barrier',
       file: 'node/server/leader/lost-history.js',
-      find: '!this.#diverged.isReloading(id, now)',
-      replace: 'true',
-      why: 'A single faulty router makes all others reload.',
+      find: 'await readBarrier(replica);',
+      replace: ';',
+      why: 'A slow disk looks like a lost history.',
+    },
+  },
+  {
+    title: 'routers that restart with another scope raise no alarm',
+    play: settling(scopeChanges),
+    check: 'alarm without a loss',
+    bug: {
+      name: 'a report outlives its incarnation',
+      file: 'node/server/routers/presence.js',
+      find: 'if (isRestarted || isSetAside)',
+      replace: 'if (isSetAside)',
+      why: 'The hash of a whole model is compared with the part of a later process.',
+    },
+  },
+  {
+    title: 'a router keeps lost writes in a file, even if their indexes were used again',
+    play: settling(lossHiddenBy()),
+    check: 'last copy discarded',
+    bug: {
+      name: 'a lost model is not kept',
+      file: 'messaging/router/client.js',
+      find: 'this.#saver?.keep(dispute.doubt) !== true',
+      replace: 'false',
+      why: 'A reload discards the last copy of acknowledged writes.',
+    },
+  },
+  {
+    title: 'a migration does not hide a loss',
+    play: settling(lossHiddenBy(migration)),
+    check: 'last copy discarded',
+    bug: {
+      name: 'a sync request is answered whatever its mark',
+      file: 'node/server/routers/mark-check.js',
+      find: 'history === undefined ||',
+      replace: 'true ||',
+      why: 'A router follows the new timeline as if nothing was lost.',
+    },
+  },
+  {
+    title: 'a second start from the same copies does not end the alarm',
+    play: settling(sameCopiesTwice),
+    check: 'status silent',
+    bug: {
+      name: 'a restarted router forgets its kept files',
+      file: 'messaging/router/kept-models.js',
+      find: '.flatMap(reportOf)',
+      replace: '.slice(0, 0)',
+      why: 'Nothing tells the operator about the only copy of lost writes.',
     },
   },
 ];

@@ -18,6 +18,10 @@ export class SimulatedProcess {
   pausedUntil = 0;
   /** The offset of the process's wall clock. */
   clockOffsetMs = 0;
+  /** The duration of a background sync, if the disk is slow. */
+  syncMs: number | undefined;
+  /** The time for which blocking calls have held up the process, as its monotonic clock shows it. */
+  blockedMs = 0;
   readonly onUncaught: (error: unknown) => void;
 
   constructor(onUncaught: (error: unknown) => void) {
@@ -103,10 +107,16 @@ export class VirtualTime {
       [globalThis, this.#timerFunctions()],
       [timers, { setImmediate: () => this.sleep(this.yieldMs), setTimeout: (delayMs: number) => this.sleep(delayMs) }],
       [Date, { now: () => beganAt + Math.floor(this.now) + (this.#processes.getStore()?.clockOffsetMs ?? 0) }],
-      [performance, { now: () => this.now }],
+      [performance, { now: () => this.now + (this.#processes.getStore()?.blockedMs ?? 0) }],
       [Math, { random: () => this.#random.next() }],
       [crypto, { randomUUID: () => this.#uuid() }],
-      [fs, { fdatasync: (_file: number, done: (error: null) => void) => this.after(syncMs, () => done(null)) }],
+      [
+        fs,
+        {
+          fdatasync: (_file: number, done: (error: null) => void) =>
+            this.after(this.#processes.getStore()?.syncMs ?? syncMs, () => done(null)),
+        },
+      ],
       [fs.promises, { ...this.#refusedFileCalls(), ...blockingFileCalls }],
       [workerThreads, { Worker: SchemaThread }],
     ];
