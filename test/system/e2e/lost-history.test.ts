@@ -90,7 +90,7 @@ test('a router keeps the lost changes and reloads, and the alarm stays until an 
 
   const [file = ''] = site.lostFiles('edge');
   t.regex((await site.quorate('diff', '-f', file)).stdout, /service.*lost/);
-  const imported = await site.quorate('import', file, '--merge');
+  const imported = await site.quorate('import', file, '--yes');
   t.is(imported.code, 0, imported.stdout + imported.stderr);
   await site.confirm('routers', 'adopt');
   await Promise.all([holds(edge, 'a,b,c,kept,lost'), holds(diskless, 'a,b,c,kept,lost')]);

@@ -100,8 +100,8 @@ export const scripts: readonly Script[] = [
     bug: {
       name: 'a sync request is answered whatever its mark',
       file: 'node/server/routers/mark-check.js',
-      find: 'history === undefined ||',
-      replace: 'true ||',
+      find: '|| model.judge(history)',
+      replace: '|| true || model.judge(history)',
       why: 'A router follows the new timeline as if nothing was lost.',
     },
   },
