@@ -5,7 +5,7 @@
  * reloads, and no other router is affected. A router without a mark is never reloaded. Each finding is recorded in the
  * model, and its alarm stays until it is settled (`node/model/divergences.ts`).
  */
-import { type HistoryMark, keptReportedMax } from '../../../messaging/history-mark.js';
+import type { HistoryMark } from '../../../messaging/history-mark.js';
 import { comparable } from '../../../messaging/position.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import { readBarrier } from '../../member/callers/requests.js';
@@ -23,6 +23,7 @@ import { divergenceOfFile, recordDivergences } from '../operations/divergence-ac
 import {
   type Claim,
   isBeyond,
+  mayReload,
   type Objection,
   type RouterModelReader,
   type RouterService,
@@ -189,9 +190,4 @@ export class LostHistory {
     });
     this.#diverged.reload(reloads);
   }
-}
-
-/** Whether a router keeps its model before a reload. The limit stops a faulty router from filling its disk. */
-function mayReload({ history, kept }: Claim): boolean {
-  return history !== undefined && kept !== undefined && kept.length < keptReportedMax;
 }

@@ -9,7 +9,7 @@ import { initialConfiguration } from '../../raft/index.js';
 import type { ModeChange } from '../../storage/index.js';
 import type { Actions, RoutersArrived } from '../../workflows/actions.js';
 import type { ModeFacts } from '../../workflows/facts.js';
-import { RouterArrival, readerOf } from '../routers/index.js';
+import { mayReload, RouterArrival, readerOf } from '../routers/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
 import type { WorkflowSources } from './sources.js';
 
@@ -48,9 +48,11 @@ export function createModeActions(sources: WorkflowSources): ModeWork {
   async function routersArrived(except: readonly string[]): Promise<RoutersArrived> {
     const seen = await arrival.look([...except, ...routersOfOtherClusters()]);
     // Reload routers that differ. A router keeps its model across the change of mode, even if that model was wrong.
-    for (const router of seen.different) {
-      if (!reloaded.has(router)) sources.routers()?.reload(router);
-      reloaded.add(router);
+    const due = new Set(seen.different.filter((router) => !reloaded.has(router)));
+    for (const claim of sources.routers()?.positions() ?? []) {
+      if (!due.has(claim.id) || !mayReload(claim)) continue;
+      sources.routers()?.reload(claim.id);
+      reloaded.add(claim.id);
     }
     if (seen.waitingFor.length === 0) arrival.end();
     return { ...seen, heardAll: mode.routersHeardForMs() >= sources.routerHeartbeatMs * heartbeatsToHearAll };

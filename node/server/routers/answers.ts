@@ -162,14 +162,14 @@ export class RouterAnswers {
     }
     await refuseLostMark(this.#options, history);
     // After a loss, two histories have the same positions, and a restore can make the marks of both known.
-    if (want.what === 'model' && want.from && history && this.#options.model.descendsFrom?.(history) === false) want.from = undefined;
+    if (want.what === 'model' && want.from && history && this.#options.model.descendsFrom?.(history) === false)
+      want.from = undefined;
     if (isPartRequest(message.subject)) return this.#whileWaiting(() => this.#partAnswer(router, want));
     if (want.what === 'changes') {
       this.#options.counters.changesAnswers += 1;
       return this.#pacer.paced(() => this.#changes.after(want.after));
     }
-    const difference =
-      want.from === undefined || want.cursor !== null ? null : this.#difference.from(want.from);
+    const difference = want.from === undefined || want.cursor !== null ? null : this.#difference.from(want.from);
     if (difference !== null) {
       this.#options.counters.changesAnswers += 1;
       return this.#pacer.paced(() => difference);

@@ -14,7 +14,8 @@ import type { RouterModelReader } from './model-reader.js';
 
 export interface ArrivalOptions {
   readonly routers: () =>
-    | (Pick<RouterService, 'routers' | 'askReports' | 'reportOf' | 'hasLeft' | 'generationOf'> & Partial<Pick<RouterService, 'reach'>>)
+    | (Pick<RouterService, 'routers' | 'askReports' | 'reportOf' | 'hasLeft' | 'generationOf'> &
+        Partial<Pick<RouterService, 'reach'>>)
     | undefined;
   readonly reader: RouterModelReader;
   /** A monotonic clock, in milliseconds. */

@@ -9,6 +9,7 @@ export type { RouterService, RouterServiceCounters, RouterServiceEvent, RouterSe
 export { type EndpointSource, endpointsOf, makeEndpointList } from './endpoint-list.js';
 export { knownRouters, knownRoutersFile } from './known.js';
 export { serviceLimits } from './limits.js';
+export { mayReload } from './mark-check.js';
 export { type RouterModelReader, readerOf } from './model-reader.js';
 export { isBeyond, type Objection } from './objections.js';
 export type { Claim, Progress, RouterStates } from './presence.js';

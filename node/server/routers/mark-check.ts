@@ -1,7 +1,8 @@
-/** Keeps a router from fetching anything on top of changes that the cluster does not have. */
+/** Keeps a router from overwriting changes that the cluster does not have. */
 import { QuorateError } from '../../../messaging/errors.js';
-import type { HistoryMark, MarkRefusal } from '../../../messaging/history-mark.js';
+import { type HistoryMark, keptReportedMax, type MarkRefusal } from '../../../messaging/history-mark.js';
 import type { RouterServiceOptions } from './contract.js';
+import type { Claim } from './presence.js';
 
 /**
  * Returns if the router has no mark, or if this model has applied that change.
@@ -23,4 +24,9 @@ export async function refuseLostMark(
     remedy: 'Keep the model in a file, and then ask for the whole model without `history`.',
     details: { history, verdict, timeline: position.timeline } satisfies MarkRefusal,
   });
+}
+
+/** Whether a router keeps its model before a reload. The limit stops a faulty router from filling its disk. */
+export function mayReload({ history, kept }: Claim): boolean {
+  return history !== undefined && kept !== undefined && kept.length < keptReportedMax;
 }

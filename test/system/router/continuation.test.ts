@@ -3,6 +3,8 @@ import test, { type ExecutionContext } from 'ava';
 import { entitiesSha256 } from '../../../messaging/entity-hash.js';
 import { featureGateNames } from '../../../messaging/feature-gates.js';
 import { connectRouter, type Position, type RouterChange, type RouterClient } from '../../../messaging/index.js';
+import type { Msg } from '../../../messaging/nats/connection.js';
+import type { EntityChangeEvent } from '../../../messaging/schemas/events.js';
 import { syncReplySchema } from '../../../messaging/schemas/router.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { differenceEntitiesMax } from '../../../node/model/transition.js';
@@ -10,8 +12,6 @@ import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { fileAt, stage } from '../restore/support.js';
-import { type Msg } from '../../../messaging/nats/connection.js';
-import { type EntityChangeEvent } from '../../../messaging/schemas/events.js';
 
 const patienceMs = 60_000;
 test.beforeEach((t) => t.timeout(3 * patienceMs));
@@ -86,7 +86,12 @@ test('a migration and a rollback emit no changes; a router that is behind, or se
 test('a router whose model was wrong before a migration is reloaded, and the migration succeeds', async (t) => {
   const cluster = await clusterFor(t, true);
   await cluster.waitUntil((all) => all.get('n1')?.gates.length === featureGateNames.length, 'the log to be at rest');
-  const published = new Promise<Msg>((resolve) => cluster.connection.subscribe(subjectsOf(cluster.name).event('entityChange.>'), { max: 1, callback: (_error, message) => resolve(message) }));
+  const published = new Promise<Msg>((resolve) =>
+    cluster.connection.subscribe(subjectsOf(cluster.name).event('entityChange.>'), {
+      max: 1,
+      callback: (_error, message) => resolve(message),
+    }),
+  );
   await cluster.connection.flush();
   const { entity, position } = await create(cluster, 'service', 'a');
   const { client } = await routerOn(t, cluster, 'edge');
