@@ -53,13 +53,7 @@ export type ExportHead = z.infer<typeof headSchema> & {
 };
 
 /** The top-level keys of an export, and of the model that a router saves. */
-export const exportKeys: readonly string[] = [
-  ...Object.keys(headSchema.shape),
-  'entities',
-  'positionSha256',
-  'history',
-  'kept',
-];
+export const exportKeys: readonly string[] = [...Object.keys(headSchema.shape), 'entities', 'positionSha256'];
 
 export interface ExportFile {
   readonly head: ExportHead;

@@ -29,7 +29,7 @@ export function lossHiddenBy(episode?: Episode): Episode {
     await fleet.stopRouters();
     fleet.startAll();
     for (let count = fleet.site.random.between(1, 4); count > 0; count -= 1) await fleet.clients.write();
-    await episode?.(fleet);
+    return episode?.(fleet);
   };
 }
 
