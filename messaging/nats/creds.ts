@@ -53,15 +53,31 @@ const holders = ['controller', 'router', 'admin', 'read-only'] as const;
  */
 export function holderOfCreds(
   file: string | undefined,
-): { readonly speaker: (typeof holders)[number]; readonly name: string } | null {
+): { readonly speaker: (typeof holders)[number]; readonly name: string; readonly scope?: 'own' } | null {
   try {
     // Read only regular files. A pipe can be read only once, and the connection still needs its contents.
     const claims = file !== undefined && statSync(file).isFile() ? userClaimsOf(readFileSync(file, 'utf8')) : null;
+    if (claims !== null && hasOwnScope(claims)) return { speaker: 'router', name: claims.name, scope: 'own' };
     const speaker = holders.find((each) => claims?.nats.tags?.includes(speakerTag(each)));
     return claims === null || speaker === undefined ? null : { speaker, name: claims.name };
   } catch {
     return null;
   }
+}
+
+/** Whether these credentials can read only a router's own part of the model. */
+export function isOwnScopeKey({
+  creds,
+  credsFile,
+}: {
+  readonly creds?: string | undefined;
+  readonly credsFile?: string | undefined;
+} = {}): boolean {
+  return creds === undefined ? holderOfCreds(credsFile)?.scope === 'own' : hasOwnScope(userClaimsOf(creds));
+}
+
+function hasOwnScope(claims: UserClaims | null): boolean {
+  return claims?.nats.tags?.includes(speakerTag('own-router')) === true;
 }
 
 /** Replaces a file that only its owner can read. */

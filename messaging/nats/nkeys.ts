@@ -4,7 +4,7 @@
  * implementation takes 10 to 20 ms for each operation, so one enrolment would block the leader for half an election
  * timeout.
  */
-import { createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
+import { createHmac, createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
 import { nkeys } from 'nats';
 
 export interface KeyPair {
@@ -21,6 +21,13 @@ export function createKeyPair(kind: 'user' | 'account' | 'operator' = 'user'): K
   const pair = { user: nkeys.createUser, account: nkeys.createAccount, operator: nkeys.createOperator }[kind]();
   const seed = new TextDecoder().decode(pair.getSeed());
   return { publicKey: derivePublicKey(seed), seed };
+}
+
+/** Derives another seed of the same kind for one purpose. The result reveals nothing about `seed`. */
+export function deriveSeed(seed: string, purpose: string): string {
+  const bytes = fromBase32(seed);
+  const key = createHmac('sha256', bytes.subarray(2, 34)).update(purpose).digest();
+  return withChecksum([...bytes.subarray(0, 2), ...key]);
 }
 
 /** Returns the public key for a seed, or null if the text is not a seed. */
@@ -87,16 +94,21 @@ function privateKeyOf(seed: string): KeyObject {
   return createPrivateKey({ key, format: 'der', type: 'pkcs8' });
 }
 
-/** A public key is base32 of one byte for its kind, the 32 bytes of the key, and their CRC-16 (XMODEM), low byte first. */
+/** A public key consists of one byte for its kind, and the 32 bytes of the key. */
 function derivePublicKey(seed: string): string {
   const raw = createPublicKey(privateKeyOf(seed)).export({ type: 'spki', format: 'der' }).subarray(-32);
-  const bytes = [base32.indexOf(seed.charAt(1)) << 3, ...raw];
+  return withChecksum([base32.indexOf(seed.charAt(1)) << 3, ...raw]);
+}
+
+/** Encodes bytes and their CRC-16 (XMODEM), low byte first, in base32. Zero bits fill the last digit. */
+function withChecksum(bytes: readonly number[]): string {
   let crc = 0;
   for (const byte of bytes) {
     crc ^= byte << 8;
     for (let bit = 0; bit < 8; bit += 1) crc = ((crc << 1) ^ (crc & 0x8000 ? 0x1021 : 0)) & 0xffff;
   }
-  return regroup([...bytes, crc & 0xff, crc >> 8], 8, 5)
+  return regroup([...bytes, crc & 0xff, crc >> 8, 0], 8, 5)
+    .slice(0, Math.ceil(((bytes.length + 2) * 8) / 5))
     .map((digit) => base32.charAt(digit))
     .join('');
 }

@@ -17,7 +17,7 @@ import {
 /** A client of NATS, with the names on which its permissions depend. */
 export type Principal =
   | { readonly role: 'operator'; readonly name: string; readonly access: OperatorAccess }
-  | { readonly role: Exclude<Role, 'operator'>; readonly name: string };
+  | { readonly role: Exclude<Role, 'operator'>; readonly name: string; readonly scope?: 'own' | undefined };
 
 /** Access level of an operator. `read-only` allows only the API verbs that change nothing. */
 export type OperatorAccess = (typeof operatorAccesses)[number];
@@ -37,8 +37,8 @@ interface Rule {
   readonly subscribe: Partial<Readonly<Record<Speaker, Side>>>;
 }
 
-/** Roles, with operators split by their access. */
-export type Speaker = Exclude<Role, 'operator'> | OperatorAccess;
+/** Roles, with operators split by their access. `own-router` is a router whose key has the scope `own`. */
+export type Speaker = Exclude<Role, 'operator'> | OperatorAccess | 'own-router';
 
 export type SubjectName = Exclude<keyof Subjects, 'cluster'>;
 
@@ -85,6 +85,8 @@ const watching = (pattern: (subjects: Subjects) => string): Rule['subscribe'] =>
   admin: (subjects) => [pattern(subjects)],
   'read-only': (subjects) => [pattern(subjects)],
 });
+
+const everyRouter = (side: Side): Rule['publish'] => ({ router: side, 'own-router': side });
 
 export const rules: Readonly<Record<SubjectName, Rule>> = {
   raft: {
@@ -143,6 +145,11 @@ export const rules: Readonly<Record<SubjectName, Rule>> = {
         subjects.routerRequest(name, 'hello', anyone),
         subjects.routerRequest(name, 'sync', anyone),
       ],
+      // Controllers of every version answer `sync` with the whole model, so this role has only `routerPart`.
+      'own-router': (subjects, name) => [
+        ...routerVerbs.filter((verb) => verb !== 'sync').map((verb) => subjects.routerRequest(name, verb)),
+        subjects.routerRequest(name, 'hello', anyone),
+      ],
     },
     subscribe: {},
   },
@@ -158,13 +165,14 @@ export const rules: Readonly<Record<SubjectName, Rule>> = {
   },
   endpoints: {
     publish: { controller: (subjects) => [subjects.endpoints()] },
-    subscribe: { router: (subjects) => [subjects.endpoints()] },
+    subscribe: everyRouter((subjects) => [subjects.endpoints()]),
   },
   routerDirect: {
     publish: { controller: (subjects) => [subjects.routerDirect(anyone)] },
-    subscribe: { router: (subjects, name) => [subjects.routerDirect(name)] },
+    subscribe: everyRouter((subjects, name) => [subjects.routerDirect(name)]),
   },
-  // Controllers may publish here by the rule for `routerDirect`.
+  // Controllers may publish here by the rule for `routerDirect`. A broadcast may except a router that it does not
+  // concern, so `own-router` must not read it.
   routerBroadcast: { publish: {}, subscribe: { router: (subjects) => [subjects.routerBroadcast()] } },
   // The rules for a hello to one controller cover these subjects.
   routerPart: { publish: {}, subscribe: {} },
@@ -182,6 +190,7 @@ export const rules: Readonly<Record<SubjectName, Rule>> = {
     },
     subscribe: {
       ...Object.fromEntries(roles.map((role) => [role, ownInbox(role)])),
+      'own-router': ownInbox('router'),
       admin: ownInbox('operator'),
       'read-only': ownInbox('operator'),
     },
@@ -202,7 +211,7 @@ const service: Rule = {
  */
 const signing: Rule = {
   publish: {
-    router: (subjects, name) => [subjects.enrolment(name)],
+    ...everyRouter((subjects, name) => [subjects.enrolment(name)]),
     controller: (subjects) => [`${subjects.inbox('enrolment', anyone)}.>`],
   },
   subscribe: { controller: (subjects) => [subjects.enrolment(anyone)] },
@@ -213,16 +222,20 @@ export type KeyMode = (typeof keyModes)[number];
 export const keyModes = ['static', 'operator'] as const;
 
 export function speakerOf(principal: Principal): Speaker {
+  if (principal.role === 'router' && principal.scope === 'own') return 'own-router';
   return principal.role === 'operator' ? principal.access : principal.role;
 }
 
 /** The permissions that `principal` needs in `cluster`, and no others; sorted, each once. */
 export function permissionsOf(cluster: string, principal: Principal, mode: KeyMode = 'static'): Permissions {
+  return permissionsOfSpeaker(cluster, speakerOf(principal), principal.name, mode);
+}
+
+function permissionsOfSpeaker(cluster: string, speaker: Speaker, name: string, mode: KeyMode): Permissions {
   const subjects = subjectPatternsOf(cluster);
-  const speaker = speakerOf(principal);
   const gather = (side: 'publish' | 'subscribe'): readonly string[] => {
     const found = [...Object.values(rules), service, ...(mode === 'operator' ? [signing] : [])].flatMap(
-      (rule) => rule[side][speaker]?.(subjects, principal.name) ?? [],
+      (rule) => rule[side][speaker]?.(subjects, name) ?? [],
     );
     return [...new Set(found)].sort((a, b) => (a < b ? -1 : 1));
   };
@@ -236,12 +249,7 @@ export function permissionsOf(cluster: string, principal: Principal, mode: KeyMo
 export function templateOf(cluster: string, speaker: Speaker): Permissions {
   // A placeholder name that occurs nowhere else in a subject, so it must differ from the name of the cluster.
   const name = cluster === 'NAME' ? 'NAME2' : 'NAME';
-  const isOperator = speaker === 'admin' || speaker === 'read-only';
-  const { publish, subscribe } = permissionsOf(
-    cluster,
-    isOperator ? { role: 'operator', name, access: speaker } : { role: speaker, name },
-    'operator',
-  );
+  const { publish, subscribe } = permissionsOfSpeaker(cluster, speaker, name, 'operator');
   const general = (permission: string): string =>
     (permission.split(' ')[0] ?? '')
       .split('.')

@@ -47,6 +47,7 @@ export function signScopedUser(
 const holdersBySpeaker: Readonly<Record<string, Partial<KeyEntry>>> = {
   controller: { role: 'controller' },
   router: { role: 'router', enrolled: true },
+  'own-router': { role: 'router', enrolled: true, scope: 'own' },
   admin: { role: 'operator', access: 'admin' },
   'read-only': { role: 'operator', access: 'read-only' },
 } satisfies Partial<Record<Speaker, Partial<KeyEntry>>>;

@@ -33,6 +33,7 @@ import { type ModelFinding, readModelFile } from './model-file.js';
 import { ModelSaver } from './model-saver.js';
 import { type ModelView, type RouterChange, RouterModel } from './model-view.js';
 import { type Origin, readOrigin } from './origin.js';
+import { requiringDirected, withScopeOfKey } from './own-key.js';
 import { partOf } from './part.js';
 import { copyingView, copyOf, copyOfChange } from './program-copies.js';
 import { type Dispute, disputeInAnswer, disputeInRequest } from './reload.js';
@@ -66,7 +67,8 @@ export function connectRouter(options: RouterOptions): Promise<RouterClient> {
 }
 
 /** Like {@link connectRouter}, but opens connections with `open`. The simulator passes its own function. */
-export async function connectRouterWith(open: typeof openConnection, options: RouterOptions): Promise<RouterClient> {
+export async function connectRouterWith(open: typeof openConnection, given: RouterOptions): Promise<RouterClient> {
+  const options = withScopeOfKey(given);
   checkOptions(options);
   const path = join(options.dataDirectory, endpointFileName);
   const endpoints = await readEndpointFile(path, options.cluster);
@@ -502,6 +504,7 @@ class NatsRouterClient implements RouterClient {
   /** The fields with which a heartbeat says how the router receives changes. */
   #delivery(): Pick<HelloRequest, 'directed' | 'broadcasts'> {
     const { follow, session } = this.#state;
+    if (this.#link.hasOwnKey) return { directed: follow.directed };
     const unheard = follow.directed !== undefined && (session === null || !follow.directed) ? 'untested' : undefined;
     return { directed: follow.directed, broadcasts: this.#link.hearsBroadcasts ? 'heard' : unheard };
   }
@@ -513,13 +516,14 @@ class NatsRouterClient implements RouterClient {
       entities: this.#model.size,
       applied: this.#reporter.report(),
     };
-    const reply = await this.#link.request(
+    const answer = await this.#link.request(
       'hello',
       wantsDirected(this.#state.settings) ? { ...body, ...this.#delivery(), directed: true } : body,
       helloReplySchema,
       limits.helloTimeoutMs,
       controller ?? undefined,
     );
+    const reply = this.#link.hasOwnKey ? requiringDirected(answer) : answer;
     const { follow, hello: newest } = this.#state;
     if (reply?.ok && request === newest.request && follow.directed === (reply.directed !== true)) {
       this.#setDirected(!follow.directed);

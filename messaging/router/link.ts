@@ -10,6 +10,7 @@ import {
   openConnection,
   type Subscription,
 } from '../nats/connection.js';
+import { isOwnScopeKey } from '../nats/creds.js';
 import type { Position } from '../position.js';
 import { protocolVersion } from '../protocol.js';
 import { broadcastSchema, partMessageSchema } from '../schemas/directed.js';
@@ -56,6 +57,8 @@ export interface LinkHandlers {
 const nowhere: Position = { timeline: { id: 'none', epoch: 1 }, indexType: 'raft', index: 0 };
 
 export class RouterLink {
+  /** Whether the router's key has the scope `own`. */
+  readonly hasOwnKey: boolean;
   readonly #options: LinkOptions;
   readonly #subjects;
   #connection: NatsConnection | null = null;
@@ -71,6 +74,7 @@ export class RouterLink {
 
   constructor(options: LinkOptions) {
     this.#options = options;
+    this.hasOwnKey = isOwnScopeKey(options.connection);
     this.#subjects = subjectsOf(options.cluster);
     this.#broadcasts = new Broadcasts(options.router);
   }
@@ -287,6 +291,7 @@ export class RouterLink {
   }
 
   #subscribeToChanges(connection: NatsConnection): void {
+    if (this.hasOwnKey) return;
     this.#changes = this.#isDirected
       ? this.#listen(connection, this.#subjects.routerBroadcast(), (message) => this.#onBroadcast(message))
       : this.#listen(connection, this.#subjects.event('entityChange.>'), (message) => this.#onEvent(message));

@@ -11,6 +11,7 @@ import {
   NatsEvents,
   openConnection,
 } from '../../../messaging/nats/connection.js';
+import { isOwnScopeKey } from '../../../messaging/nats/creds.js';
 import { expiriesOf } from '../../../messaging/nats/expiry.js';
 import { denialOf } from '../../../messaging/nats/failure.js';
 import { isLoopback } from '../../../messaging/nats/security.js';
@@ -85,7 +86,7 @@ async function tryServer(facts: ServerFacts, options: GatherOptions): Promise<Se
   let connection: NatsConnection | undefined;
   try {
     connection = await openConnection(connectionOptions);
-    const tried = subjectsTriedOf(options.role, options.cluster, options.name);
+    const tried = subjectsTriedOf(options.role, options.cluster, options.name, isOwnScopeKey(connectionOptions));
     const denied = await tryPermissions(connection, tried);
     const roundTripMs = await roundTripOf(connection);
     const limits = await tryLimits(connection, connectionOptions, options.role);

@@ -28,8 +28,11 @@ export function principalOf(role: Role, name: string): Principal {
   }
 }
 
-export function subjectsTriedOf(role: Role, cluster: string, name: string): Tried {
-  const needed = permissionsOf(cluster, principalOf(role, name));
+export function subjectsTriedOf(role: Role, cluster: string, name: string, hasOwnScope = false): Tried {
+  const needed = permissionsOf(
+    cluster,
+    role === 'router' && hasOwnScope ? { role, name, scope: 'own' } : principalOf(role, name),
+  );
   // A router works without the broadcasts, which the permissions of earlier releases do not allow.
   const subscribed = needed.subscribe.filter((each) => each !== subjectsOf(cluster).routerBroadcast());
   return { ...publishingTried(needed), subscribe: subscribed.map(subscriptionOf) };

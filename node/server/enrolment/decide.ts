@@ -39,7 +39,10 @@ export function decideKey(
   const by = held.find((each) => each.publicKey === request.by);
   const recorded = held.find((each) => each.publicKey === publicKey);
   const earlier = held.filter((each) => isValidKey(each) && each !== recorded);
-  const patch = entity === null || entity.tags[keyTag] === publicKey ? null : patchOf(entity, publicKey, earlier, by);
+  // A key with a scope stays out of the tags. An older controller that found it there would sign it without the scope.
+  const shown = (recorded ?? by)?.scope === undefined ? publicKey : null;
+  const isShown = shown === null ? by?.kind !== 'token' : entity?.tags[keyTag] === shown;
+  const patch = entity === null || isShown ? null : patchOf(entity, shown, earlier, by);
   if (recorded?.enrolled === true && isCurrent(recorded)) return { key: recorded, used: null, patch };
   if (by === undefined || !isCurrent(by) || (by.kind === 'key' && by.enrolled !== true)) {
     const why =
@@ -76,7 +79,7 @@ export function decideKey(
 /** A token also enables a router that only its revocation had disabled. */
 function patchOf(
   entity: Pick<Entity, 'tags'>,
-  publicKey: string,
+  publicKey: string | null,
   earlier: readonly KeyEntry[],
   by: KeyEntry | undefined,
 ): EntityPatch {

@@ -11,6 +11,7 @@ import { entryIdOf, mergeEntries } from '../../../messaging/key-register.js';
 import type { Msg } from '../../../messaging/nats/connection.js';
 import { readSigningSeed } from '../../../messaging/nats/credential-files.js';
 import { isPublicUserKey, isSignedBy, publicKeyOf } from '../../../messaging/nats/nkeys.js';
+import { ownScopeSigningSeed } from '../../../messaging/nats/own-scope.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import { entriesInTags } from '../../../messaging/revocation.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
@@ -85,7 +86,8 @@ async function issue(
   if (proof === undefined || !isPublicUserKey(publicKey))
     throw new QuorateError('invalid-request', 'the enrolment needs a public user NKey and a proof');
   const { entryOfJwt, signScopedUser } = await import('../../../messaging/nats/user-jwt.js');
-  const signer = { account: register.account(), seed: readSigningSeed(signingKeyFile) };
+  const seed = readSigningSeed(signingKeyFile);
+  const seeds = { router: seed, 'own-router': ownScopeSigningSeed(seed) };
   const asked: RequestContext = { requestId: newRequestId(), from: 'registrar', origin: null };
   // Call the handler only for its read barrier. The function that it returns, which would do the read, is not used.
   await model['model.get']({ kind: 'router', id: router, stale: false }, asked);
@@ -94,7 +96,10 @@ async function issue(
   const stored = register.heldBy({ role: 'router', name: router });
   // A cluster that was started from a backup has entries before it has raised its gates.
   if (!isEnabled && stored.length > 0) throw new QuorateError('behind', 'the register of keys is not enabled yet');
-  const shown = entryOfJwt(earlierJwt, [{ key: publicKeyOf(signer.seed) ?? '', role: 'router' }]);
+  const shown = entryOfJwt(
+    earlierJwt,
+    Object.entries(seeds).map(([role, each]) => ({ key: publicKeyOf(each) ?? '', role })),
+  );
   const isLost = isEnabled && shown?.name === router && !stored.some((each) => each.publicKey === shown.publicKey);
   const lost = isLost ? [shown] : [];
   const held = mergeEntries(stored, isEnabled || entity === null ? lost : entriesInTags([entity], stored));
@@ -104,7 +109,9 @@ async function issue(
   const text = provenText(cluster, router, publicKey);
   if (!isSignedBy(proof.by, text, proof.signature) || !isSignedBy(publicKey, text, proof.possession))
     throw new QuorateError('enrolment-refused', 'the signatures of the enrolment are not valid');
-  const jwt = await signScopedUser({ name: router, publicKey, speaker: 'router', order: key }, signer);
+  const speaker = key.scope === 'own' ? 'own-router' : 'router';
+  const signer = { account: register.account(), seed: seeds[speaker] };
+  const jwt = await signScopedUser({ name: router, publicKey, speaker, order: key }, signer);
   if (isEnabled && used !== null) await register.record([...lost, used, key], entryIdOf(used));
   if (patch !== null)
     await model['model.update']({ kind: 'router', id: router, version: entity?.version, patch }, asked);

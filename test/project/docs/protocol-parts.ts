@@ -167,6 +167,7 @@ export const protocolParts: Readonly<Record<string, () => string>> = {
     const principals: readonly (readonly [string, Principal])[] = [
       ['controller `N`', { role: 'controller', name: 'N' }],
       ['router `R`', { role: 'router', name: 'R' }],
+      ['router `R` whose key has the scope `own`', { role: 'router', name: 'R', scope: 'own' }],
       ['operator `O`', { role: 'operator', name: 'O', access: 'admin' }],
       ['read-only operator `O`', { role: 'operator', name: 'O', access: 'read-only' }],
       ['registrar', { role: 'registrar', name: 'registrar' }],

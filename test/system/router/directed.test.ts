@@ -1,6 +1,9 @@
 /** Directed delivery between real router clients and the real router service, on a real NATS server. */
 import test, { type ExecutionContext } from 'ava';
 import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
+import { formatCreds } from '../../../messaging/nats/creds.js';
+import { createKeyPair } from '../../../messaging/nats/nkeys.js';
+import { signScopedUser } from '../../../messaging/nats/user-jwt.js';
 import { connectRouterWith, type RouterClient } from '../../../messaging/router/client.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { bySpecification, differenceOf } from '../../support/parts.js';
@@ -9,7 +12,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { clusterName, type FakeCluster, type FakeClusterOptions } from './support/fake-cluster.js';
 import { randomChange, routerIds } from './support/random-changes.js';
-import { clusterFor } from './support/watched.js';
+import { clusterFor, router as startRouter } from './support/watched.js';
 
 const subjects = subjectsOf(clusterName);
 
@@ -180,6 +183,18 @@ test('a router follows the events of all entities while any controller is older,
     await eventually(() => (views()[0]?.directed === true) === (max === 9), { what: 'the leader to show it' });
   }
   t.is(first.client.counters.resyncs, 1);
+});
+
+test('a router whose key has the scope own does not fall back, and says why', async (t) => {
+  const cluster = await clusterFor(t, { protocol: { min: 1, max: 8 } });
+  const [{ publicKey, seed }, signer] = [createKeyPair(), createKeyPair('account')];
+  const jwt = await signScopedUser(
+    { name: 'r1', publicKey, speaker: 'own-router' },
+    { account: createKeyPair('account').publicKey, seed: signer.seed },
+  );
+  const { client, alarms } = await startRouter(t, cluster, { credentials: { creds: formatCreds({ jwt, seed }) } });
+  await eventually(() => client.phase === 'refused', { what: 'the refusal' });
+  t.regex(alarms.at(-1)?.message ?? '', /a controller is too old/);
 });
 
 test('no request for a part is answered with anything outside that part', async (t) => {

@@ -29,6 +29,7 @@ const principals = {
   'controller ctrl2': { role: 'controller', name: 'ctrl2' },
   'router edge-1': { role: 'router', name: 'edge-1' },
   'router edge-2': { role: 'router', name: 'edge-2' },
+  'router edge-1 with the scope own': { role: 'router', name: 'edge-1', scope: 'own' },
   'admin alice': { role: 'operator', name: 'alice', access: 'admin' },
   'read-only bob': { role: 'operator', name: 'bob', access: 'read-only' },
   registrar: { role: 'registrar', name: 'registrar' },
@@ -207,9 +208,13 @@ const furtherSubscribing: readonly (readonly [string, readonly Who[]])[] = [
 
 const isOther = (who: string): boolean => who === 'controller of another cluster';
 
+const hasOwnScope = (who: string): boolean => who === 'router edge-1 with the scope own';
+
 const secured = startSecuredServer({
   cluster: 'demo',
-  identities: Object.entries(principals).flatMap(([who, principal]) => (isOther(who) ? [] : [principal])),
+  identities: Object.entries(principals).flatMap(([who, principal]) =>
+    isOther(who) || hasOwnScope(who) ? [] : [principal],
+  ),
   beside: { cluster: 'other', identities: [principals['controller of another cluster']] },
 });
 
@@ -232,7 +237,16 @@ const inOperatorMode: Readonly<Record<string, readonly Who[]>> = {
   [`subscribe ${s.apiTo('any')} others`]: controllers,
 };
 
+/** What a router may not do if its key has the scope `own`. */
+const beyondOwnPart: readonly string[] = [
+  `publish ${s.routerRequest('edge-1', 'sync')}`,
+  `publish ${s.routerRequest('edge-1', 'sync', 'ctrl2')}`,
+  `subscribe ${s.event('entityChange.>')}`,
+  `subscribe ${s.routerBroadcast()}`,
+];
+
 function mayUse(who: Who, mode: KeyMode, use: string, allowed: readonly Who[]): boolean {
+  if (hasOwnScope(who)) return !beyondOwnPart.includes(use) && mayUse('router edge-1', mode, use, allowed);
   return allowed.includes(who) || (mode === 'operator' && inOperatorMode[use]?.includes(who) === true);
 }
 
@@ -275,9 +289,11 @@ const rows = (table: typeof publishing, further: typeof furtherPublishing) => [
   ...further,
 ];
 
-// In operator mode, a server trusts only one deployment, so there is no other cluster to test.
+// In operator mode, a server trusts only one deployment, so there is no other cluster to test. Static keys have no scope.
 const cases = keyModes.flatMap((mode) =>
-  (Object.keys(principals) as Who[]).filter((who) => mode === 'static' || !isOther(who)).map((who) => ({ who, mode })),
+  (Object.keys(principals) as Who[])
+    .filter((who) => !(mode === 'static' ? hasOwnScope(who) : isOther(who)))
+    .map((who) => ({ who, mode })),
 );
 
 for (const { who, mode } of cases) {

@@ -22,8 +22,8 @@ export const auth = (folder: AuthStore, line: string) =>
 export const credsIn = (folder: AuthStore, name: string): string =>
   readFileSync(folder.credsFile({ role: 'operator', name }), 'utf8');
 
-export async function startRegisterWorld(count: number) {
-  const servers = await startOperatorServers('demo', count, process.env['QUORATE_TEST_NATS_SERVER']);
+export async function startRegisterWorld(count: number, binary = process.env['QUORATE_TEST_NATS_SERVER']) {
+  const servers = await startOperatorServers('demo', count, binary);
   const { store, urls } = servers;
   const adminFile = await addIdentity(store, { role: 'operator', name: 'admin', access: 'admin' }, Date.now());
   const ownFile = await addIdentity(store, { role: 'controller', name: 'ctrl1' }, Date.now());

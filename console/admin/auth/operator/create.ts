@@ -17,6 +17,7 @@ import { plainHost } from '../host.js';
 import type { AuthStore } from '../store.js';
 import { accountName, beforeAnyPush, clientConnections, scopeOf, signAccount } from './account.js';
 import { addIdentity } from './identities.js';
+import { withOwnScopeRole } from './own-scope.js';
 import { createSigningKey, signingSeed, speakers } from './signing-keys.js';
 
 export interface NewOperatorDeployment {
@@ -74,7 +75,11 @@ async function createTrust(store: AuthStore, cluster: string): Promise<Omit<Trus
   const account = identity('account', 'account').publicKey;
   const claims = { signing_keys: [createSigningKey(store, 'operator')], system_account: system };
   const operatorSeed = signingSeed(store, 'operator');
-  const scopes = speakers.map((speaker) => scopeOf(cluster, speaker, createSigningKey(store, speaker)));
+  const scopes = withOwnScopeRole(
+    store,
+    cluster,
+    speakers.map((speaker) => scopeOf(cluster, speaker, createSigningKey(store, speaker))),
+  );
   return {
     operatorJwt: await encodeOperator(accountName(cluster), operator.seed, claims),
     systemAccount: system,

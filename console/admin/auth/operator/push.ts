@@ -14,6 +14,7 @@ import { type Deployment, inOperatorMode, trustOf } from '../deployment.js';
 import type { Applied, ServerEffect } from '../effect.js';
 import { entriesOf, withEntries } from '../key-entries.js';
 import { accountName, includesAll, mergeAccounts, readAccount, signAccount, withPresentScopes } from './account.js';
+import { withOwnScopeRole } from './own-scope.js';
 import { deliver } from './register.js';
 import { type Lookup, type Resolvers, withResolvers } from './resolvers.js';
 import {
@@ -114,7 +115,9 @@ async function settle({ access: { store }, resolvers, seed, wanted, probe, now }
     const known = mergeAccounts([readAccount(held.trust.accountJwt), ...resolvers.seen()]);
     const state = {
       signingKeys:
-        wanted.renewsScopes === true ? withPresentScopes(held.cluster, known.signingKeys) : known.signingKeys,
+        wanted.renewsScopes === true
+          ? withOwnScopeRole(store, held.cluster, withPresentScopes(held.cluster, known.signingKeys))
+          : known.signingKeys,
       revocations: mergeRevocations([known.revocations, revocationsOf(entriesOf(held)), probe], found.time),
       // A server that was not read may hold later revocations. Its JWT must then stay the newer one.
       issuedAt: Math.max(

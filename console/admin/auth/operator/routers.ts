@@ -16,6 +16,7 @@ import { entriesOf } from '../key-entries.js';
 import type { IssuedToken, NewToken } from '../key-manager.js';
 import { allOfKind, routerEntity } from '../model-mark.js';
 import { readAccount } from './account.js';
+import { requireOwnScopeRole } from './own-scope.js';
 import { knownEntries, save, whyUnreached } from './register.js';
 import { signingSeed } from './signing-keys.js';
 
@@ -58,7 +59,8 @@ export async function issueToken(
       'gate-closed',
       `a key with a scope needs the register: ${whyUnreached(access, registerError)}`,
     );
-  const { account, revocations } = readAccount(trustOf(access.deployment).accountJwt);
+  const { account, revocations, signingKeys } = readAccount(trustOf(access.deployment).accountJwt);
+  if (scope !== undefined) requireOwnScopeRole(signingKeys);
   const { publicKey, seed } = createKeyPair();
   const issued = await withControllers(access, async (client) => {
     const found = await findRouter(client, entries, router);
@@ -85,8 +87,9 @@ export async function issueToken(
       await client.request('key.record', { entries: [token] });
       await save(store, [token], now);
     }
-    const tags = { [tokenTag]: formatTokenTag({ publicKey, expiresAt }) };
-    const patch = { tags: { ...tags, [keyTag]: null, [replacedKeysTag]: null } };
+    // An older controller would accept a token in the tags, and sign a key without the scope.
+    const tags: Entity['tags'] = scope === undefined ? { [tokenTag]: formatTokenTag({ publicKey, expiresAt }) } : {};
+    const patch = { tags: { [tokenTag]: null, ...tags, [keyTag]: null, [replacedKeysTag]: null } };
     if (entity === null) await client.request('model.create', { kind, id, name: id, tags });
     else await client.request('model.update', { kind, id, version: entity.version, patch });
     return { router: id, seed, jwt, told: nothingToApply.reload };

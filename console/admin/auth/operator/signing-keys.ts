@@ -2,10 +2,12 @@
 import { join } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { createKeyPair, publicKeyOf } from '../../../../messaging/nats/nkeys.js';
+import { ownScopeSigningSeed } from '../../../../messaging/nats/own-scope.js';
 import type { Speaker } from '../../../../messaging/nats/permissions.js';
 import { readTextFile } from '../../../../messaging/util/text-file.js';
 import type { AuthStore } from '../store.js';
 
+/** The roles whose signing keys are stored. That of `own-router` is derived. */
 export const speakers = [
   'controller',
   'router',
@@ -31,6 +33,7 @@ export function createSigningKey(store: AuthStore, name: SigningKeyName): string
 
 /** @throws QuorateError `invalid-config` */
 export function signingSeed(store: AuthStore, name: SigningKeyName): string {
+  if (name === 'own-router') return ownScopeSigningSeed(signingSeed(store, 'router'));
   const remedy = `Restore it from a backup of ${store.directory}.`;
   const seed = readTextFile(signingKeyFile(store, name), { what: 'the signing key', remedy }).trim();
   if (/^S[AO]/.test(seed) && publicKeyOf(seed) !== null) return seed;

@@ -45,6 +45,13 @@ export const authEnrolCommand = defineFolderCommand({
       defaultText: formatDuration(validDefaultMs),
       schema: durationMs(validMinMs, validMaxMs).default(validDefaultMs),
     }),
+    scope: setting({
+      flag: 'scope',
+      placeholder: 'whole|own',
+      group: 'Options',
+      describe: "What the key can read: the whole model, or only the router's own part",
+      schema: choice(['whole', 'own']).default('whole'),
+    }),
     routerServers: setting({
       flag: 'router-nats',
       placeholder: 'URL,...',
@@ -58,12 +65,17 @@ export const authEnrolCommand = defineFolderCommand({
   },
   examples: [
     { comment: 'A token that is valid for ten minutes', line: 'quorate auth enrol router edge-7 --valid 10m' },
+    {
+      comment: 'A key that cannot read the configs of other routers',
+      line: 'quorate auth enrol router edge-7 --scope own',
+    },
   ],
   async run({ out }, given) {
     const { keys, access } = await openFolder(out, given, 'use');
     const { store, deployment } = access;
     const expiresAt = Date.now() + given.valid;
-    const issuing = keys.issueToken(access, { router: given.name, expiresAt }, Date.now());
+    const scope = given.scope === 'own' ? 'own' : undefined;
+    const issuing = keys.issueToken(access, { router: given.name, expiresAt, scope }, Date.now());
     const { router, told, ...key } = await out.during('Recording the token', issuing);
     const leaves = (deployment.leaves ?? []).filter(({ routers }) => routers.includes(router));
     const ofLeaves = leaves.flatMap(({ host, port }) => serversOf({ hosts: [host], port }));
@@ -85,6 +97,7 @@ export const authEnrolCommand = defineFolderCommand({
     }
     out.print(token);
     out.note(`It works once, until ${new Date(expiresAt).toISOString()}; ${told.sentence}.`);
+    if (scope === 'own') out.note('Its key will be able to read only its own part of the model.');
     if (router !== given.name) out.note(`The router ${given.name} has the id ${router}, under which it will connect.`);
     out.note(`The router will connect to ${servers.join(', ')}. To use other addresses, give --router-nats.`);
     if (isCopiedByHand(access))

@@ -5,6 +5,7 @@ import { type OperatorAccess, operatorAccesses } from '../../../../messaging/nat
 import { keyPathOf, withControllers } from '../../../admin/auth/access.js';
 import { type Identity, known } from '../../../admin/auth/deployment.js';
 import { appliedJson } from '../../../admin/auth/effect.js';
+import { entriesOf } from '../../../admin/auth/key-entries.js';
 import type { OpenKeys } from '../../../admin/auth/keys.js';
 import { modeOf } from '../../../admin/auth/mode.js';
 import { markEnrolled } from '../../../admin/auth/model-mark.js';
@@ -131,11 +132,12 @@ export const authListCommand = defineFolderCommand({
 
 async function identitiesIn(out: Output, { keys, access }: OpenKeys): Promise<Shown> {
   const { cluster, hosts, identities, revoked, enrolments, leaves = [], register } = await keys.list(access);
+  const scopes = new Map(entriesOf(access.store.read()).map(({ publicKey, scope }) => [publicKey, scope]));
   const waiting = enrolments.map(({ router, expiresAt }) => ({ router, expiresAt }));
   const rows: readonly Row[] = [
     ...identities.map((each) => ({
       ...each,
-      access: each.access ?? '',
+      access: each.access ?? scopes.get(each.publicKey) ?? '',
       state: stateOf(each),
       since: each.createdAt,
     })),
@@ -150,7 +152,7 @@ async function identitiesIn(out: Output, { keys, access }: OpenKeys): Promise<Sh
     ...enrolments.map(({ router, expiresAt, publicKey }) => ({
       role: 'router',
       name: router,
-      access: '',
+      access: scopes.get(publicKey) ?? '',
       publicKey,
       state: expiresAt > Date.now() ? 'token given out' : 'token expired',
       since: expiresAt,

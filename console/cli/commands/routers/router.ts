@@ -2,6 +2,7 @@
 
 import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../../messaging/health/expiry-watch.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
+import { isOwnScopeKey } from '../../../../messaging/nats/creds.js';
 import { spokenVersions } from '../../../../messaging/protocol.js';
 import { type LogFields, type LogLevel, logLevels, logLine } from '../../../../messaging/util/log-line.js';
 import { makeDirectory } from '../../../../messaging/util/make-directory.js';
@@ -44,7 +45,8 @@ export const routerCommand = defineCommand({
       key: 'router.scope',
       placeholder: 'whole|own',
       group: 'Options',
-      describe: 'Entities to keep: the whole model, or only those that concern this router',
+      describe:
+        'Entities to keep: the whole model, or only those that concern this router. A key with the scope own implies own',
       schema: choice(['whole', 'own']).default('whole'),
     }),
     modelAgeMaxMs: setting({
@@ -99,7 +101,7 @@ export const routerCommand = defineCommand({
         dataDirectory: given.dataDirectory,
         version: softwareVersion,
         protocol: spokenVersions(context.env),
-        scope: given.scope,
+        scope: isOwnScopeKey(credentials) ? 'own' : given.scope,
         modelAgeMaxMs: given.modelAgeMaxMs,
         signal: daemon.stop,
         log,

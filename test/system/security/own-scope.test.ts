@@ -1,0 +1,209 @@
+/**
+ * Keys with the scope `own`, on real servers. The deployment begins with the permissions of release 0.3.0, and has a leaf
+ * node with a link of that release. It runs on the oldest supported nats-server, if that is installed.
+ */
+import { readFileSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { encodeUser } from '@nats-io/jwt';
+import ava, { type ExecutionContext } from 'ava';
+import { accessTo } from '../../../console/admin/auth/access.js';
+import { trustOf } from '../../../console/admin/auth/deployment.js';
+import { accountName, readAccount, signAccount } from '../../../console/admin/auth/operator/account.js';
+import { withResolvers } from '../../../console/admin/auth/operator/resolvers.js';
+import { signingSeed } from '../../../console/admin/auth/operator/signing-keys.js';
+import type { AuthStore } from '../../../console/admin/auth/store.js';
+import { createApiClient } from '../../../messaging/api-client.js';
+import { connectRouter } from '../../../messaging/index.js';
+import { openConnection } from '../../../messaging/nats/connection.js';
+import { formatCreds, userClaimsOf } from '../../../messaging/nats/creds.js';
+import { createKeyPair } from '../../../messaging/nats/nkeys.js';
+import { linkPermissionsOf } from '../../../messaging/nats/permissions.js';
+import { subjectsOf } from '../../../messaging/subjects.js';
+import { findTool } from '../../support/checkout.js';
+import { callQuorate } from '../../support/cli.js';
+import { startFromFolder } from '../../support/operator-mode.js';
+import { reservePort } from '../../support/ports.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+import { enrol } from './operator-world.js';
+import { auth, startRegisterWorld } from './register-world.js';
+
+const test = ava.serial;
+test.beforeEach((t) => t.timeout(240_000));
+const subjects = subjectsOf('demo');
+const binary = process.env['QUORATE_TEST_NATS_SERVER'] ?? findTool('nats-server-2.9');
+const withoutBroadcasts = <T>(value: T): T =>
+  JSON.parse(JSON.stringify(value).replaceAll(`"${subjects.routerBroadcast()}",`, ''));
+
+async function pushReleasedAccount(store: AuthStore): Promise<void> {
+  const held = readAccount(trustOf(store.read()).accountJwt);
+  const signingKeys = withoutBroadcasts(
+    held.signingKeys.filter((key) => typeof key === 'string' || key.role !== 'own-router'),
+  );
+  const state = { ...held, signingKeys, issuedAt: held.issuedAt + 1 };
+  const accountJwt = signAccount(
+    { name: accountName('demo'), publicKey: held.account },
+    state,
+    signingSeed(store, 'operator'),
+  );
+  await withResolvers(accessTo(store, undefined), (resolvers) => resolvers.send(accountJwt));
+  await store.change(Date.now(), (latest) => ({ ...latest, trust: { ...trustOf(latest), accountJwt } }));
+}
+
+async function startReleasedLeaf(store: AuthStore, routers: readonly string[]): Promise<string> {
+  const [folder, port] = [path.join(store.directory, 'leaves', 'site'), await reservePort()];
+  await auth(
+    store,
+    `leaf site --host 127.0.0.1 --port ${port} --nats-folder ${folder} --state-folder ${folder} --routers ${routers}`,
+  );
+  const { publish, subscribe } = withoutBroadcasts(linkPermissionsOf('demo', routers));
+  const { publicKey, seed } = createKeyPair();
+  const user = { pub: { allow: [...publish] }, sub: { allow: [...subscribe] } };
+  const jwt = await encodeUser('link', publicKey, trustOf(store.read()).account, user, {
+    signer: signingSeed(store, 'leaf'),
+  });
+  writeFileSync(path.join(folder, 'link.creds'), formatCreds({ jwt, seed }));
+  await startFromFolder(folder, binary);
+  return `tls://127.0.0.1:${port}`;
+}
+
+async function startWorld() {
+  const begun = await startRegisterWorld(1, binary);
+  const { store, urls } = begun;
+  await pushReleasedAccount(store);
+  const leaf = await startReleasedLeaf(store, ['old', 'far']);
+  const tls = { caFile: store.authorityFile };
+  const credsFile = store.credsFile({ role: 'operator', name: 'admin' });
+  const connection = await openConnection({
+    servers: urls,
+    name: 'test',
+    credsFile,
+    tls,
+    inbox: subjects.inbox('operator', 'admin'),
+  });
+  const api = createApiClient({ connection, cluster: 'demo', from: 'admin', timeoutMs: 60_000 });
+  const create = (kind: string, id: string, spec: Record<string, unknown>) =>
+    api.request('model.create', { kind, id, name: id, spec });
+  // Together, these configs need several pages.
+  const configs = ['c1', 'c2', 'c3', 'c4', 'c5', 'c6'];
+  for (const id of [...configs, 'secret']) {
+    await create('configType', id, { schema: { type: 'object' } });
+    await create('config', id, { type: id, data: { text: 'x'.repeat(60_000) } });
+  }
+  for (const id of ['old', 'near', 'far']) await create('router', id, { configs });
+  return { ...begun, api, tls, serversOf: (id: string) => (id === 'old' || id === 'far' ? [leaf] : urls) };
+}
+let started: ReturnType<typeof startWorld> | undefined;
+const world = () => (started ??= startWorld());
+const keys = new Map<string, Awaited<ReturnType<typeof enrol>>>();
+
+async function enrolled(id: string, flags = '') {
+  const token = await auth((await world()).store, `enrol router ${id}${flags}`);
+  const result = await enrol(token.stdout.trim());
+  if (result.code !== 0) throw new Error(token.stderr + result.stderr);
+  keys.set(id, result);
+  return result;
+}
+
+async function optionsOf(id: string) {
+  const { serversOf, tls } = await world();
+  const credentials = { credsFile: keys.get(id)?.creds, tls };
+  return { cluster: 'demo', id, servers: serversOf(id), credentials, dataDirectory: temporaryDirectory(id) };
+}
+
+/** Checks that the router gets its part and a later change by directed delivery. */
+async function follows(t: ExecutionContext, id: string, scope?: 'own'): Promise<void> {
+  const { api } = await world();
+  const client = await connectRouter({ ...(await optionsOf(id)), scope });
+  await client.whenLive(60_000);
+  const { entity } = await api.request('model.update', {
+    kind: 'config',
+    id: 'c1',
+    patch: { tags: { by: t.title + id } },
+  });
+  await eventually(() => client.model.get('config', 'c1')?.version === entity.version, { what: 'the change' });
+  t.is(client.model.size, 13);
+  t.true((await api.request('routers.list', {})).routers.find((each) => each.id === id)?.directed);
+  await client.close();
+}
+
+/** The ways in which the router's key can read a config outside its part. */
+async function accessOf(id: string): Promise<readonly string[]> {
+  const { servers, credentials } = await optionsOf(id);
+  const connection = await openConnection({ servers, ...credentials, name: id, inbox: subjects.inbox('router', id) });
+  const events = connection.subscribe(subjects.event('entityChange.>'), { callback: () => {} });
+  await connection.flush();
+  const { position } = await (await world()).api.request('model.update', {
+    kind: 'config',
+    id: 'secret',
+    patch: { tags: { at: `${Date.now()}` } },
+  });
+  const body = JSON.stringify({
+    v: 1,
+    router: id,
+    want: { what: 'changes', after: { ...position, index: position.index - 1 } },
+  });
+  const ways = events.isClosed() ? [] : ['events'];
+  for (const [way, subject] of Object.entries({
+    sync: subjects.routerRequest(id, 'sync'),
+    part: subjects.routerPart(id),
+  })) {
+    const answer = await connection
+      .request(subject, body, { timeout: 30_000 })
+      .then((message) => message.string(), String);
+    if (answer.includes('secret')) ways.push(way);
+    else if (!/Permissions Violation|"changes":\[\]/i.test(answer)) throw new Error(answer);
+  }
+  await connection.close();
+  return ways;
+}
+
+test('directed delivery works with the permissions and the leaf node of release 0.3.0', async (t) => {
+  await enrolled('old');
+  await follows(t, 'old', 'own');
+});
+
+test('a push adds the role, and earlier keys keep their access', async (t) => {
+  const { store } = await world();
+  t.regex((await auth(store, 'enrol router near --scope own')).stderr, /no role.*quorate auth push/s);
+  const { code, stdout, stderr } = await auth(store, 'push');
+  t.is(code, 0, stdout + stderr);
+  await follows(t, 'old', 'own');
+  t.deepEqual(await accessOf('old'), ['events', 'sync']);
+});
+
+test('such a key reads its own part and nothing else, also behind a leaf node', async (t) => {
+  for (const id of ['near', 'far']) {
+    await enrolled(id, ' --scope own');
+    await follows(t, id);
+    t.deepEqual(await accessOf(id), []);
+  }
+  await t.throwsAsync(connectRouter({ ...(await optionsOf('near')), scope: 'whole' }), { code: 'invalid-config' });
+  const { store, as } = await world();
+  t.regex((await auth(store, 'list')).stdout, /near +own /);
+  const checked = await as(keys.get('near')?.creds ?? '', 'check nats');
+  t.is(checked.code, 0, checked.stdout);
+});
+
+test('the scope survives a rotation, also in a cluster from a backup that predates the key', async (t) => {
+  const { api, killController, startController } = await world();
+  const backup = await api.request('snapshot.create', { name: 'early.snapshot' }, { node: 'ctrl1' });
+  const { config, creds } = await enrolled('late', ' --scope own');
+  const keyOf = () => userClaimsOf(readFileSync(creds, 'utf8'))?.sub;
+  const rotates = async (): Promise<void> => {
+    const before = keyOf();
+    const { stderr } = await callQuorate(['router', 'rotate', '--config', config]);
+    t.not(keyOf(), before, stderr);
+    t.deepEqual(await accessOf('late'), []);
+  };
+  await rotates();
+  const { changes } = await api.request('model.history', { kind: 'router', ref: 'late' });
+  t.deepEqual(
+    changes.flatMap(({ entity }) => Object.keys(entity.tags)),
+    [],
+    'an older controller finds no key to sign',
+  );
+  await killController();
+  await startController(backup.path);
+  await rotates();
+});
