@@ -38,11 +38,6 @@ export interface Subjects {
   /** Changes that concern all directed routers. */
   routerBroadcast(): string;
   /**
-   * A router's sync requests for its own part, to any controller or to one of them. They lie below `hello`, which all
-   * deployed permissions and links of leaf nodes allow, and where no older controller answers with the whole model.
-   */
-  routerPart(router: string, node?: string): string;
-  /**
    * Enrolment requests: a router with a one-time token sends the public key that it created, and the registrar answers.
    */
   enrolment(router: string): string;
@@ -110,7 +105,6 @@ function makeSubjects(cluster: string, token: (text: string) => string): Subject
     endpoints: () => `${root}.endpoints`,
     routerDirect: (router) => `${root}.to-router.${token(router)}`,
     routerBroadcast: () => `${root}.to-router.$all`,
-    routerPart: (router, node) => `${root}.router.${token(router)}.hello.${partToken(node && token(node))}`,
     enrolment: (router) => `${root}.enrolment.${token(router)}`,
     inbox: (role, name) => `${root}.inbox.${role}.${token(name)}`,
     serviceInbox: () => `${root}.inbox.operator.$SRV`,
@@ -137,15 +131,6 @@ export function isOwnInbox(
  */
 export function isServiceInbox(subjects: Subjects, reply: string | undefined): reply is string {
   return reply !== undefined && [publicInbox, `${subjects.serviceInbox()}.`].some((inbox) => reply.startsWith(inbox));
-}
-
-/** The last token of {@link Subjects.routerPart}. It is not a valid id of a controller. */
-export function partToken(node?: string): string {
-  return node === undefined ? '$part' : `$part-${node}`;
-}
-
-export function isPartRequest(subject: string): boolean {
-  return subjectToken(subject, 3).startsWith(partToken());
 }
 
 /** The token at `position` of a subject, counted from the cluster's root (0 is the first after `quorate.<cluster>.`). */

@@ -145,7 +145,7 @@ export const rules: Readonly<Record<SubjectName, Rule>> = {
         subjects.routerRequest(name, 'hello', anyone),
         subjects.routerRequest(name, 'sync', anyone),
       ],
-      // Controllers of every version answer `sync` with the whole model, so this role has only `routerPart`.
+      // Controllers of every version answer `sync` with the whole model, so this role syncs only on `hello`.
       'own-router': (subjects, name) => [
         ...routerVerbs.filter((verb) => verb !== 'sync').map((verb) => subjects.routerRequest(name, verb)),
         subjects.routerRequest(name, 'hello', anyone),
@@ -174,8 +174,6 @@ export const rules: Readonly<Record<SubjectName, Rule>> = {
   // Controllers may publish here by the rule for `routerDirect`. A broadcast may except a router that it does not
   // concern, so `own-router` must not read it.
   routerBroadcast: { publish: {}, subscribe: { router: (subjects) => [subjects.routerBroadcast()] } },
-  // The rules for a hello to one controller cover these subjects.
-  routerPart: { publish: {}, subscribe: {} },
   enrolment: {
     publish: { enrolment: (subjects, name) => [subjects.enrolment(name)] },
     subscribe: { registrar: (subjects) => [subjects.enrolment(anyone)] },

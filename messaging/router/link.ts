@@ -94,9 +94,8 @@ export class RouterLink {
 
   #subjectOf(verb: RouterVerb, controller?: string): string {
     const { router } = this.#options;
-    return verb === 'sync' && this.#isDirected
-      ? this.#subjects.routerPart(router, controller)
-      : this.#subjects.routerRequest(router, verb, controller);
+    if (verb === 'sync' && this.#isDirected) return this.#subjects.routerRequest(router, 'hello');
+    return this.#subjects.routerRequest(router, verb, controller);
   }
 
   start(): void {
@@ -116,7 +115,7 @@ export class RouterLink {
   /** Sends a request. Resolves to null if no answer arrives, or if the answer does not match the schema. */
   async request<Schema extends z.ZodType>(
     verb: RouterVerb,
-    body: unknown,
+    body: object,
     schema: Schema,
     timeoutMs: number,
     controller?: string,
@@ -125,7 +124,8 @@ export class RouterLink {
     const connection = this.#connection;
     if (connection === null) return null;
     try {
-      const message = await this.#answerTo(connection, subject, JSON.stringify(body), timeoutMs);
+      const text = JSON.stringify(verb === 'sync' && this.#isDirected ? { ...body, controller } : body);
+      const message = await this.#answerTo(connection, subject, text, timeoutMs);
       if (message === null) return null;
       const parsed = schema.safeParse(parseJson(message));
       if (parsed.success) return parsed.data;

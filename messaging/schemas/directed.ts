@@ -2,10 +2,11 @@
 import { hash } from 'node:crypto';
 import * as z from 'zod';
 import { historyMarkSchema } from '../history-mark.js';
+import { identifierSchema } from '../identifiers.js';
 import { positionSchema } from '../position.js';
 import { messageVersionSchema, type VersionRange } from '../protocol.js';
 import { entitySchema } from './model.js';
-import { syncReplySchema } from './router.js';
+import { syncReplySchema, syncRequestSchema } from './router.js';
 
 /** The protocol version that introduced directed delivery. */
 const directedSince = 9;
@@ -61,6 +62,16 @@ export type Broadcast = z.infer<typeof broadcastSchema>;
 export function digestOfRouter(id: string): string {
   return hash('sha256', id).slice(0, 16);
 }
+
+/**
+ * A sync request for a router's own part. It is sent on the subject of hellos, because no older controller answers there
+ * with the whole model, and because the permissions and leaf-node links of every release carry that subject.
+ */
+export const partRequestSchema = z.object({
+  ...syncRequestSchema.shape,
+  /** The controller that has to answer. It is not in the subject, because a leaf node of NATS 2.9 would not pass that. */
+  controller: identifierSchema.optional(),
+});
 
 const [changesReply, modelReply, differenceReply, refusedReply] = syncReplySchema.options;
 

@@ -4,14 +4,15 @@ import { parseJson } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
 import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
+import { partRequestSchema } from '../../../messaging/schemas/directed.js';
 import { type HelloRequest, type SyncRequest, syncRequestSchema } from '../../../messaging/schemas/router.js';
-import { anyControllerQueue, isPartRequest, partToken } from '../../../messaging/subjects.js';
+import { anyControllerQueue, subjectToken } from '../../../messaging/subjects.js';
 import type { OwnCounters, RouterServiceOptions } from './contract.js';
 import type { DirectedDelivery } from './directed/index.js';
 import { answerHello, type HelloFacts, refusalByModel } from './hello.js';
 import { serviceLimits as limits } from './limits.js';
 import { refuseLostMark } from './mark-check.js';
-import { overloaded, type RouterMessages } from './messages.js';
+import { kindOfHello, overloaded, type RouterMessages } from './messages.js';
 import { isOtherCluster } from './objections.js';
 import { SharedChanges } from './shared-changes.js';
 import { SharedDifference } from './shared-difference.js';
@@ -30,6 +31,8 @@ export interface RouterAnswersOptions
   readonly helloIn: (message: Msg) => HelloRequest;
   readonly facts: (hello: HelloRequest) => HelloFacts;
 }
+
+const addressSchema = partRequestSchema.pick({ controller: true });
 
 export class RouterAnswers {
   readonly #options: RouterAnswersOptions;
@@ -81,20 +84,16 @@ export class RouterAnswers {
     return { modelsBuilt: this.#model.built, partsBuilt: this.#model.partsBuilt };
   }
 
+  /** Answers a request for a part if it names this controller. Every member receives such a request. */
+  answerIfAddressed(message: Msg): void {
+    const named = addressSchema.safeParse(parseJson(message)).data?.controller;
+    if (named === this.#options.nodeId && this.#answering.length > 0) void this.#answerSync(message);
+  }
+
   #start(): void {
     const { subjects, nodeId } = this.#options;
     const queue = anyControllerQueue;
-    // NATS 2.9 does not pass a narrower subscription over the link of a leaf node.
-    const answerParts = (token: string, group?: string): Subscription =>
-      this.#messages.subscribe(
-        subjects.routerRequests('hello', '*'),
-        (message) => void this.#answerSync(message),
-        group,
-        (subject) => subject.endsWith(`.${token}`),
-      );
     this.#answering = [
-      answerParts(partToken(), queue),
-      answerParts(partToken(nodeId)),
       this.#messages.subscribe(subjects.routerRequests('hello'), (message) => this.#answerHello(message), queue),
       this.#messages.subscribe(subjects.routerRequests('hello', nodeId), (message) => this.#answerHello(message)),
       this.#messages.subscribe(subjects.routerRequests('sync'), (message) => void this.#answerSync(message), queue),
@@ -108,6 +107,9 @@ export class RouterAnswers {
   }
 
   #answerHello(message: Msg): void {
+    const kind = kindOfHello(message);
+    if (kind === 'part') void this.#answerSync(message);
+    if (kind !== 'hello') return;
     let answer: string;
     try {
       this.#messages.checkLimit(message);
@@ -164,7 +166,7 @@ export class RouterAnswers {
     // After a loss, two histories have the same positions, and a restore can make the marks of both known.
     if (want.what === 'model' && want.from && history && this.#options.model.descendsFrom?.(history) === false)
       want.from = undefined;
-    if (isPartRequest(message.subject)) return this.#whileWaiting(() => this.#partAnswer(router, want));
+    if (subjectToken(message.subject, 2) !== 'sync') return this.#whileWaiting(() => this.#partAnswer(router, want));
     if (want.what === 'changes') {
       this.#options.counters.changesAnswers += 1;
       return this.#pacer.paced(() => this.#changes.after(want.after));

@@ -56,17 +56,11 @@ export class RouterMessages {
     });
   }
 
-  /** @param accepts if given, messages on other subjects are dropped before they are queued */
-  subscribe(
-    subject: string,
-    handle: (message: Msg) => void,
-    queue?: string,
-    accepts?: (subject: string) => boolean,
-  ): Subscription {
+  subscribe(subject: string, handle: (message: Msg) => void, queue?: string): Subscription {
     return this.#options.connection.subscribe(subject, {
       queue,
       callback: (error, message) => {
-        if (error !== null || this.#stopped || accepts?.(message.subject) === false) return;
+        if (error !== null || this.#stopped) return;
         // If the queue is full, drop the message. The router sends it again.
         const read = (): void => handle(message);
         if (!this.#said.push({ bytes: message.data.length, read })) this.#options.counters.overloaded += 1;
@@ -139,6 +133,17 @@ export class RouterMessages {
     this.#stopped = true;
     this.#said.clear();
   }
+}
+
+/**
+ * Whether a message on the subject of hellos is a request for a part, and if so, whether it names a controller. The two
+ * have different rate limits, so they are told apart before they are parsed. Quotes within JSON strings are escaped, so
+ * only keys can match.
+ */
+export function kindOfHello(message: Msg): 'hello' | 'part' | 'addressed part' {
+  const text = message.data.length > limits.messageBytesMax ? '' : message.string();
+  if (!/"want"\s*:/.test(text)) return 'hello';
+  return /"controller"\s*:\s*"/.test(text) ? 'addressed part' : 'part';
 }
 
 export function overloaded(retryAfterMs: number): QuorateError {

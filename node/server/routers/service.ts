@@ -23,7 +23,6 @@ import {
   type RouterView,
   routerAlertSchema,
 } from '../../../messaging/schemas/router.js';
-import { isPartRequest } from '../../../messaging/subjects.js';
 import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import { compiled } from '../../../messaging/util/compiled-schema.js';
 import { RouterAnswers } from './answers.js';
@@ -32,7 +31,7 @@ import { DirectedDelivery } from './directed/index.js';
 import type { ContentsReport } from './expected-contents.js';
 import { type HelloFacts, namesOthers, offersDirected, refusalByModel, refusalOf } from './hello.js';
 import { serviceLimits as limits } from './limits.js';
-import { RouterMessages } from './messages.js';
+import { kindOfHello, RouterMessages } from './messages.js';
 import { type Objection, objectionOf } from './objections.js';
 import { type Claim, Presence, type RouterStates, type Standing } from './presence.js';
 import { RouterReports } from './reports.js';
@@ -215,15 +214,8 @@ class NatsRouterService implements RouterService {
   #subscribeAll(): void {
     const { subjects } = this.#options;
     this.#listening.push(
-      this.#messages.subscribe(subjects.routerRequests('hello'), (message) =>
-        this.#messages.observe(message, () => this.#observeHello(this.#helloIn(message))),
-      ),
-      this.#messages.subscribe(
-        subjects.routerRequests('hello', '*'),
-        (message) => this.#messages.observe(message, () => this.#observeHello(this.#helloIn(message))),
-        undefined,
-        (subject) => !isPartRequest(subject),
-      ),
+      this.#messages.subscribe(subjects.routerRequests('hello'), (message) => this.#onHello(message)),
+      this.#messages.subscribe(subjects.routerRequests('hello', '*'), (message) => this.#onHello(message)),
       this.#messages.subscribe(subjects.routerRequests('heartbeat'), (message) =>
         this.#messages.observe(message, () => this.#onHeartbeat(message)),
       ),
@@ -244,6 +236,12 @@ class NatsRouterService implements RouterService {
     const isPresence =
       event.success && (event.data.event_type === 'router-online' || event.data.event_type === 'router-offline');
     if (isPresence) this.#presence.published(event.data.router_id, event.data.router_online);
+  }
+
+  #onHello(message: Msg): void {
+    const kind = kindOfHello(message);
+    if (kind === 'hello') this.#messages.observe(message, () => this.#observeHello(this.#helloIn(message)));
+    else if (kind === 'addressed part') this.#answers.answerIfAddressed(message);
   }
 
   #observeHello(hello: HelloRequest): void {

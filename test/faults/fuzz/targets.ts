@@ -106,14 +106,6 @@ const targets: Readonly<Record<Exclude<keyof Subjects, 'cluster'>, Draw | null>>
     subject: world.subjects.routerBroadcast(),
     honest: { v: 1, position, except: [] },
   }),
-  routerPart: (random, world) => {
-    const router = someRouter(random, world);
-    const want = random.pick([
-      { what: 'changes', after: position },
-      { what: 'model', cursor: null, from: position },
-    ]);
-    return { subject: world.subjects.routerPart(router), honest: { v: 1, router, want } };
-  },
   enrolment: (random, world) => ({
     subject: world.subjects.enrolment(someRouter(random, world)),
     honest: { v: 1, publicKey: `U${'A'.repeat(55)}` },

@@ -207,16 +207,20 @@ test('no request for a part is answered with anything outside that part', async 
   cluster.put('router', 'own');
   const connection = await openConnection({ servers: [cluster.url], name: 'own' });
   t.teardown(() => connection.close());
-  const ask = async (want: object, subject = subjects.routerPart('own'), router = 'own'): Promise<string> =>
+  const ask = async (want: object, subject = subjects.routerRequest('own', 'hello'), router = 'own'): Promise<string> =>
     (await connection.request(subject, JSON.stringify({ v: 1, router, want }), { timeout: 30_000 })).string();
   const firstPage = { what: 'model', cursor: null };
   t.regex(await ask(firstPage), /"entities":\[\{"kind":"router","id":"own"[^[]*\]/);
-  for (const subject of [subjects.routerPart('other'), subjects.routerRequest('other', 'sync')]) {
+  for (const subject of [subjects.routerRequest('other', 'hello'), subjects.routerRequest('other', 'sync')]) {
     const next = { what: 'model', cursor: JSON.parse(await ask(firstPage, subject, 'other')).cursor };
     t.regex(await ask(next, subject, 'other'), /secret/);
     t.regex(await ask(next), /^\{"v":1,"what":"refused"/);
   }
   t.regex(await ask({ ...firstPage, scope: 'whole' }), /invalid-request/);
-  t.regex(await ask(firstPage, subjects.routerPart('own'), 'other'), /invalid-request/);
-  t.notRegex(await ask({ what: 'changes', after: from }), /secret|other|refused/);
+  t.regex(await ask(firstPage, subjects.routerRequest('own', 'hello'), 'other'), /invalid-request/);
+  for (const node of [undefined, 'n1'])
+    t.notRegex(
+      await ask({ what: 'changes', after: from }, subjects.routerRequest('own', 'hello', node)),
+      /secret|other|refused/,
+    );
 });

@@ -115,6 +115,7 @@ async function optionsOf(id: string) {
 async function follows(t: ExecutionContext, id: string, scope?: 'own'): Promise<void> {
   const { api } = await world();
   const client = await connectRouter({ ...(await optionsOf(id)), scope });
+  t.teardown(() => client.close());
   await client.whenLive(60_000);
   const { entity } = await api.request('model.update', {
     kind: 'config',
@@ -146,7 +147,7 @@ async function accessOf(id: string): Promise<readonly string[]> {
   const ways = events.isClosed() ? [] : ['events'];
   for (const [way, subject] of Object.entries({
     sync: subjects.routerRequest(id, 'sync'),
-    part: subjects.routerPart(id),
+    part: subjects.routerRequest(id, 'hello'),
   })) {
     const answer = await connection
       .request(subject, body, { timeout: 30_000 })
@@ -180,7 +181,7 @@ test('such a key reads its own part and nothing else, also behind a leaf node', 
   }
   await t.throwsAsync(connectRouter({ ...(await optionsOf('near')), scope: 'whole' }), { code: 'invalid-config' });
   const { store, as } = await world();
-  t.regex((await auth(store, 'list')).stdout, /near +own /);
+  t.regex((await auth(store, 'list')).stdout, /near\s+own\s/);
   const checked = await as(keys.get('near')?.creds ?? '', 'check nats');
   t.is(checked.code, 0, checked.stdout);
 });

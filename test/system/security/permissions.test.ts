@@ -98,10 +98,6 @@ const publishing: Readonly<Record<Exclude<keyof Subjects, 'cluster'>, readonly (
     routerRequests: [],
     endpoints: [[s.endpoints(), controllers]],
     routerBroadcast: [[s.routerBroadcast(), controllers]],
-    routerPart: [
-      [s.routerPart('edge-1'), ['router edge-1']],
-      [s.routerPart('edge-1', 'ctrl2'), ['router edge-1']],
-    ],
     routerDirect: [[s.routerDirect('edge-1'), controllers]],
     enrolment: [
       [s.enrolment('edge-3'), ['token of edge-3']],
@@ -174,7 +170,6 @@ const subscribing: Readonly<
   ],
   endpoints: [[s.endpoints(), ['router edge-1', 'router edge-2']]],
   routerBroadcast: [[s.routerBroadcast(), ['router edge-1', 'router edge-2']]],
-  routerPart: [[s.routerPart('edge-1'), controllers]],
   routerDirect: [
     [s.routerDirect('edge-1'), ['router edge-1']],
     [p.routerDirect('*'), []],
