@@ -51,6 +51,8 @@ function crumbOf(state: State, place: Place): string {
   switch (place.screen) {
     case 'member':
       return place.node;
+    case 'log':
+      return `Log of ${place.node}`;
     case 'router':
       return place.router;
     case 'entity':

@@ -16,7 +16,9 @@ export function Log({ pane, facts, log }: { readonly pane: Pane; readonly facts:
   const title = `Log of ${log.node}`;
   if (log.error !== null && log.rows.length === 0) {
     const heading = headingSpans({ title, info: [{ text: 'cannot be read', tone: 'warn' }], width });
-    const elsewhere = `The whole log is on its machine${howTo([placeOf(facts, log.node)], 'log')}.`;
+    const place = placeOf(facts, log.node);
+    const where = howTo([place], 'log') || (place === null ? '' : `, ${place.name}`);
+    const elsewhere = `The whole log is on its machine${where}.`;
     return (
       <TextScreen
         lines={[heading, ...errorLines(log.error, width), ...sentenceLines(' ', elsewhere, width, 'plain')]}

@@ -2,6 +2,7 @@
 
 import { type HostRow, hostsOf } from '../../../messaging/health/hosts.js';
 import { keepersOf, membersOf } from '../../../messaging/health/members.js';
+import { natsServersOf } from '../../../messaging/health/nats-servers.js';
 import { wallTime } from '../../../messaging/util/steady-time.js';
 import { backupState } from '../../presentation/columns/backups.js';
 import { pickColumns } from '../../presentation/columns/column.js';
@@ -97,7 +98,10 @@ function badgesOf(state: State): Partial<Record<MainScreen, Badge | null>> {
     members: worstOf(membersOf(state).map((row) => memberState(row).tone)),
     routers: badge('bad', failing) ?? badge('warn', views.length - online),
     operations: badge('warn', withCode('operation-failed')) ?? badge('info', withCode('operation-running')),
-    hosts: worstOf(hostsOf(state).map((row) => hostLevel(state, row))),
+    // A NATS server counts even if it runs on a host without a controller.
+    hosts:
+      badge('bad', natsServersOf(state).filter((server) => server.state !== 'up').length) ??
+      worstOf(hostsOf(state).map((row) => hostLevel(state, row))),
     backups: worstOf(keepersOf(state).map((row) => backupState(row, wallTime(state)).tone)),
   };
 }

@@ -18,6 +18,7 @@ export const readsRunningMax: ReadonlyMap<string, number> = new Map<ApiVerb, num
   ['operation.get', 32],
   ['operation.list', 32],
   ['metrics.recent', 32],
+  ['log.tail', 32],
   ['snapshot.read', 32],
   ['history.list', 8],
   ['routers.rollout', 8],

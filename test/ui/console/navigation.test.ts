@@ -3,6 +3,7 @@ import test from 'ava';
 import { remapped } from '../../../console/tui/key-bindings-file.js';
 import { mainScreens } from '../../../console/tui/state/input/navigation.js';
 import { foldedEvents } from '../../../console/tui/state/lists/elections.js';
+import { reduceAll } from '../../../console/tui/state/reduce.js';
 import { placeOf, type State } from '../../../console/tui/state/state.js';
 import { tabsOf, tabWidth } from '../../../console/tui/state/tabs.js';
 import { clusterEvent, degradedState, healthyState, keys, routerOf, stateAfter, typing } from './fixtures.js';
@@ -63,6 +64,14 @@ test('an election is one row, which enter expands and folds again', (t) => {
   );
 });
 
+test('a file of the events on the overview has every event of an election once, folded or not', (t) => {
+  const state = afterElection(small);
+  for (const pressed of [keys('shift-tab', 'w'), keys('shift-tab', 'enter', 'w')]) {
+    const [, [save]] = reduceAll(state, pressed);
+    t.is(save?.type === 'save' && save.text.trim().split('\n').length, state.events.rows.length);
+  }
+});
+
 test('a quorum that is lost right after an election is not hidden in it', (t) => {
   const events = [clusterEvent('quorum.lost', 0, { term: 6, event_src_id: 'n2' })];
   t.is(foldedEvents(stateAfter(afterElection(small), { type: 'events', events }))[0]?.type, 'quorum.lost');
@@ -86,10 +95,13 @@ test('every kind opens by its plural', (t) => {
 
 test('the fix for a dead controller of a deployment names its host and its replacement, not its removal', (t) => {
   const state = degradedState();
+  const hostOf = (id: string): string => id.replace('n', '10.0.0.');
+  const reachedAt = (id: string) => ({ addresses: [`tls://${hostOf(id)}:4222`] });
   const nodes = new Map(
     [...state.nodes].map(([id, record]) => {
-      const host = { name: id.replace('n', '10.0.0.'), platform: 'systemd' } as const;
-      return [id, { ...record, status: { ...record.status, host } }];
+      const host = { name: hostOf(id), platform: 'systemd' } as const;
+      const members = record.status.members.map((member) => ({ ...member, ...reachedAt(member.id) }));
+      return [id, { ...record, status: { ...record.status, ...reachedAt(id), host, members } }];
     }),
   );
   const frame = frameOf(stateAfter({ ...state, nodes }, ...keys('m', '1')));

@@ -84,6 +84,7 @@ function commandFor(state: State, { code, node, operation, resumable, change, sh
       return `migrate ${node}`;
     case 'routers-not-following':
       return 'adopt';
+    case 'few-nats-servers':
     case 'nats-server-missing':
     case 'certificate-expires':
     case 'authority-expires':

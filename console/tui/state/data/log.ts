@@ -1,3 +1,4 @@
+import type { WireError } from '../../../../messaging/errors.js';
 import { type ApiResult, sinceOf } from '../../../../messaging/schemas/api.js';
 import { type Cell, type Column, none, stateCell } from '../../../presentation/columns/column.js';
 import { formatTime, plural } from '../../../presentation/format.js';
@@ -28,8 +29,15 @@ export function pollLog(state: State): Step<State> {
 export function takeLog(state: State, { request, outcome }: Extract<Answer, { verb: 'log.tail' }>): State {
   const { log, now } = state;
   if (request.node !== log.node) return state;
-  if (!outcome.ok) return { ...state, log: failed(log, now, outcome.error, pauseAfter(outcome.error)) };
+  if (!outcome.ok)
+    return { ...state, log: failed(log, now, explained(outcome.error, log.node), pauseAfter(outcome.error)) };
   return { ...state, log: answered(withLines({ ...log, level: outcome.value.level }, outcome.value), now, logPollMs) };
+}
+
+/** The general text for a missing answer is about the whole cluster, but only this controller was asked. */
+function explained(error: WireError, node: string): WireError {
+  if (error.code !== 'no-responders' && error.code !== 'timeout') return error;
+  return { ...error, message: `${node} does not answer`, remedy: 'Its new lines appear here as soon as it does.' };
 }
 
 function withLines(log: LogData, { run, lines }: ApiResult<'log.tail'>): LogData {

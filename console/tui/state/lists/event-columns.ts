@@ -30,7 +30,6 @@ const happenedColumns: readonly Column<HistoryRow>[] = [
   {
     key: 'source',
     title: 'From',
-    names: true,
     width: 8,
     widthMax: 20,
     dropOrder: 3,

@@ -10,6 +10,7 @@ import { marksMax, savedRowsMax } from '../limits.js';
 import type { Step } from '../messages.js';
 import type { ListName, State } from '../state.js';
 import { withView } from '../state.js';
+import type { FoldedRow } from './elections.js';
 import { cursorOf, selectedRow, shownRows, tableOf, withCursor } from './rows.js';
 
 export function toggleMark(state: State, list: ListName, height: number): Step<State> {
@@ -32,9 +33,16 @@ export function markedValues(state: State, list: ListName): readonly unknown[] {
   const marks = new Set(state.view.lists[list].marks);
   if (marks.size === 0) return [];
   const table = tableOf<ListName>(list);
-  return shownRows<ListName>(state, list)
-    .rows.filter((row) => marks.has(table.id(row)))
-    .map(saidBy);
+  return valuesOf(shownRows<ListName>(state, list).rows.filter((row) => marks.has(table.id(row))));
+}
+
+/** An election stands for all of its events, each of which is taken once even if it is listed as well. */
+function valuesOf(rows: readonly unknown[]): readonly unknown[] {
+  return [...new Set(rows.flatMap((row) => (isElection(row) ? row.parts.map(saidBy) : [saidBy(row)])))];
+}
+
+function isElection(row: unknown): row is Required<FoldedRow> {
+  return typeof row === 'object' && row !== null && 'parts' in row;
 }
 
 /** The controllers' original data, without the fields that the console added to the row. */
@@ -51,7 +59,7 @@ export function saidBy(row: unknown): unknown {
 /** Writes a new file with one JSON document per line. */
 export function saveRows(state: State, list: ListName): Step<State> {
   const marked = markedValues(state, list);
-  const values = marked.length > 0 ? marked : shownRows<ListName>(state, list).rows.slice(0, savedRowsMax).map(saidBy);
+  const values = marked.length > 0 ? marked : valuesOf(shownRows<ListName>(state, list).rows.slice(0, savedRowsMax));
   if (values.length === 0) return flashed(state, 'info', 'There is no row to write to a file.');
   const name = list.replace('overview.', '');
   const fileName = `quorate-${state.cluster}-${name}-${clockStamp(wallTime(state))}.jsonl`;
