@@ -154,7 +154,7 @@ function allSilent(facts: ClusterFacts): Health {
     code: 'all-silent',
     level: 'bad',
     sentence: `${facts.nodes.size === 1 ? 'The controller' : `All ${plural(facts.nodes.size, 'controller')}`} stopped sending status, but this console is connected to NATS.`,
-    remedy: 'Check that the controllers are running and can reach this NATS server.',
+    remedy: `Check that the controllers are running${howToStart(facts, [...facts.nodes.keys()])} and can reach this NATS server.`,
     node: null,
   };
   return result(
