@@ -87,6 +87,7 @@ export function judgeHealth(remembered: ClusterFacts, commands = shellCommands):
     ...rivalReasons(facts, leader),
     ...memberReasons(facts, rows, leader, commands),
     ...insecureReasons(facts),
+    ...certificateReasons(facts),
     ...alarmReasons(facts),
     ...surroundingReasons(facts),
     ...configurationReasons(known.configuration, rows),

@@ -1,11 +1,10 @@
 /**
  * Findings about the cluster's environment that need the statuses of several controllers: clock skew, and the NATS
- * servers with their certificates.
+ * servers.
  */
 
 import { volatile } from '../util/phrase.js';
 import { formatDuration } from '../util/words.js';
-import { certificateReasons } from './certificates.js';
 import { clockOffsetMsMax } from './limits.js';
 import { type ClusterFacts, configurationOf, isFresh } from './members.js';
 import { missingServerReasons, natsServersOf } from './nats-servers.js';
@@ -13,7 +12,7 @@ import { type Reason, statementOf } from './reason.js';
 import { majority } from './voters.js';
 
 export function surroundingReasons(facts: ClusterFacts): readonly Reason[] {
-  return [...clockReasons(facts), ...missingServerReasons(facts), ...certificateReasons(facts), ...natsReasons(facts)];
+  return [...clockReasons(facts), ...missingServerReasons(facts), ...natsReasons(facts)];
 }
 
 /**

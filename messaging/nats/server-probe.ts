@@ -2,6 +2,7 @@
  * Reads what a nats-server reveals before login: its first line, and its certificate if it uses TLS. This needs a plain socket,
  * because the client library exposes neither.
  */
+import { finished } from 'node:stream/promises';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
@@ -111,7 +112,10 @@ async function probeSocket(url: string, tls: TlsGiven | undefined, timeoutMs: nu
     const roundTripMs = performance.now() - began;
     const speaksTls: boolean = info.tls_required || (info.tls_available && (tls !== undefined || protocol === 'tls:'));
     const examined = first ?? (speaksTls ? await secured() : null);
-    return { info, roundTripMs, tls: examined && tlsOf(examined) };
+    const found = examined && tlsOf(examined);
+    // Close in an orderly way, or the server misses the end of the handshake, and logs an error.
+    if (examined !== null) await finished(examined.resume().end()).catch(() => undefined);
+    return { info, roundTripMs, tls: found };
   } finally {
     clearTimeout(timer);
     // Destroy the TLS socket first, because Node crashes if the underlying socket is destroyed while the TLS socket is

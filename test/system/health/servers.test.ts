@@ -1,4 +1,5 @@
 /** Real NATS servers: their failures in the status, and the renewal of their certificate authority. */
+import { ServerInspector } from '../../../messaging/nats/server-inspector.js';
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -193,3 +194,12 @@ test.serial(
     });
   },
 );
+
+test.serial('probes leave no errors in the log of a server that demands TLS and a login', async (t) => {
+  const authority = makeAuthority(name, Date.now());
+  const nats = await startNatsServer({ config: `${servedBy(authority)}\nauthorization { token: secret, timeout: 10 }` });
+  const inspector = new ServerInspector({ caFile: written(authority.certificate) });
+  for (let probes = 0; probes < 10; probes += 1) t.is((await inspector.inspect(nats.url)).status.state, 'up');
+  await nats.stop();
+  t.notRegex(nats.logs(), /\[ERR\]/);
+});
