@@ -4,7 +4,7 @@
  */
 
 import { worstFirst } from '../../messaging/health/judge.js';
-import { awaitedRestart } from '../../messaging/health/operator-wait.js';
+import { awaitedRestart, restarterOf } from '../../messaging/health/operator-wait.js';
 import type { Reason } from '../../messaging/health/reasons.js';
 import { isResumable, type OperationView } from '../../messaging/schemas/operations.js';
 import { capital } from './format.js';
@@ -34,7 +34,7 @@ function reasonOf(operation: OperationView, now: number): Reason | null {
     const sentence =
       node === null
         ? `${title}, requested by ${requestedBy}, is running.`
-        : `${title} is waiting for ${requestedBy} to restart ${node}.`;
+        : `${title} is waiting for ${restarterOf(operation)} to restart ${node}.`;
     // Show what the operation is waiting for, because it may be waiting for the operator.
     const activity = activityOf(operation);
     const remedy = activity === null ? 'Watch it.' : `Current step: ${activity}`;

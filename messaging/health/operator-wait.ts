@@ -7,3 +7,15 @@ export function awaitedRestart({ parameters, state, steps }: OperationView): str
     ? parameters.node
     : null;
 }
+
+/** The ids of the operations that `quorate deploy` drives begin with this. */
+export const deployOperationPrefix = 'deploy-';
+
+export const isDrivenByDeploy = ({ id }: OperationView): boolean => id.startsWith(deployOperationPrefix);
+
+/** Who is to restart the member. */
+export function restarterOf(operation: OperationView): string {
+  return isDrivenByDeploy(operation)
+    ? `the \`quorate deploy\` command of ${operation.requestedBy}`
+    : operation.requestedBy;
+}

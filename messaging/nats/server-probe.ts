@@ -2,10 +2,11 @@
  * Reads what a nats-server reveals before login: its first line, and its certificate if it uses TLS. This needs a plain socket,
  * because the client library exposes neither.
  */
-import { finished } from 'node:stream/promises';
+
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, isIP, type Socket } from 'node:net';
+import { finished } from 'node:stream/promises';
 import { type DetailedPeerCertificate, type SecureContext, connect as secure, TLSSocket } from 'node:tls';
 import * as z from 'zod';
 import { QuorateError } from '../errors.js';

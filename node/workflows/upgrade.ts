@@ -3,6 +3,9 @@
  * operation waits until the member is back, has caught up, and reports its new version. The workflow itself stops no
  * process. While it is under way, no other operation begins, and no feature gate is raised.
  */
+
+import { placeAmong } from '../../messaging/health/places.js';
+import { howTo } from '../../messaging/health/remedies.js';
 import type { WorkflowParameters } from '../../messaging/index.js';
 import type { OperationParameters } from '../../messaging/schemas/operations.js';
 import { formatCount } from '../../messaging/util/words.js';
@@ -31,6 +34,14 @@ function heard({ actions, target }: Work) {
   return found === undefined || found.ageMs > statusFreshMs ? undefined : found.status;
 }
 
+/** A member of an earlier release does not report its host, but the leader knows it. */
+function placeOfTarget({ actions, target }: Work) {
+  return placeAmong(
+    [target, actions.leadership().leader ?? target].flatMap((id) => actions.status(id)?.status ?? []),
+    target,
+  );
+}
+
 const restart: Step = {
   name: 'restart',
   title: (target, parameters) =>
@@ -40,19 +51,26 @@ const restart: Step = {
   run: async (work) => {
     const { target } = work;
     const from = before(work);
+    const place = placeOfTarget(work);
     await waitUntil(work, {
       forMs: restartMaxMs,
       until: () => {
         const status = heard(work);
         const hasRestarted = status !== undefined && (from === null || status.incarnation > from.incarnation);
         if (!hasRestarted && isRestartOnly(work.parameters)) return `${target} has not restarted yet`;
-        if (status === undefined) return `${target} is stopped; start it with the new version`;
+        if (status === undefined)
+          return `${target} is stopped; start it with the new version${howTo([place], 'start')}`;
+        if (!hasRestarted && place?.platform === 'systemd')
+          return `install the new version, and restart ${target}${howTo([place], 'restart')}; it still runs ${status.version}`;
         if (!hasRestarted)
           return `stop ${target}, install the new version, and start it with the same command; it still runs ${status.version}`;
         return status.state === 'member' || `${target} is back and reports the state ${status.state}`;
       },
       otherwise: (last) =>
-        failed(`it did not restart within ${restartMaxMs / 60_000} minutes: ${last}`, `Read the log of ${target}.`),
+        failed(
+          `it did not restart within ${restartMaxMs / 60_000} minutes: ${last}`,
+          `Read the log of ${target}${howTo([place], 'log')}.`,
+        ),
     });
     const status = heard(work);
     return `it runs version ${status?.version ?? 'unknown'}, protocol up to ${status?.protocol.max ?? 'unknown'}`;

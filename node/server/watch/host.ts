@@ -37,8 +37,9 @@ export class HostWatch {
     const inspector = new ServerInspector(config.nats.tls);
     this.#list = new NatsServerList(async (server) => {
       const { info } = connection;
-      // Without TLS, the connection itself says everything about its server.
-      const isPlain = info !== undefined && info.tls_required !== true && info.tls_available !== true;
+      // The connection itself says everything about a server that has neither TLS nor peers.
+      const isPlain =
+        info !== undefined && info.cluster === undefined && info.tls_required !== true && info.tls_available !== true;
       const connected = this.#connected();
       return isPlain && connected?.status.address === addressOf(server) ? connected : inspector.inspect(server);
     });

@@ -1,5 +1,5 @@
 /** Checks of the cluster's current state, which run before every change of membership or leadership. */
-import { awaitedRestart } from '../../../messaging/health/operator-wait.js';
+import { awaitedRestart, isDrivenByDeploy, restarterOf } from '../../../messaging/health/operator-wait.js';
 import { howTo } from '../../../messaging/health/remedies.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
@@ -46,7 +46,7 @@ export const noOperationRunning: Check = {
   answer: (facts) => {
     const { running } = facts;
     if (running === null) return ok('no operation is running');
-    const { parameters, requestedBy, runner } = running;
+    const { parameters, runner } = running;
     const [name, id] = [`the operation ${running.id} (${parameters.workflow})`, shellOperands(running.id)];
     const node = awaitedRestart(running);
     if (node === null)
@@ -54,12 +54,12 @@ export const noOperationRunning: Check = {
         `${name} is running on ${runner}`,
         `Wait until it ends, or watch it: \`quorate operations watch ${id}\`.`,
       );
-    const place = placeIn(facts, node);
-    const repeat =
-      place?.platform === 'systemd' ? ' If `quorate deploy` began it and was interrupted, repeat that command.' : '';
+    const advice = isDrivenByDeploy(running)
+      ? 'If that command was interrupted, repeat it'
+      : `It does not continue by itself. Install the new version and restart ${node}${howTo([placeIn(facts, node)], 'restart')}`;
     return fail(
-      `${name} is waiting for ${requestedBy} to restart ${node}`,
-      `It does not continue by itself. Finish the installation and restart ${node}${howTo([place], 'restart')}, or cancel the operation: \`quorate operations cancel ${id}\`.${repeat}`,
+      `${name} is waiting for ${restarterOf(running)} to restart ${node}`,
+      `${advice}, or cancel the operation: \`quorate operations cancel ${id}\`.`,
     );
   },
 };

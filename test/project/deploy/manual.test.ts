@@ -152,7 +152,7 @@ chapter('a lost host is replaced, and its key is revoked', async (t) => {
   await machines.lose('10.0.0.3');
   const first = await host(1);
   const before = await starts(first);
-  await sees('quorate status', /2 of 3/);
+  await sees('quorate status', /2 of 3.*on 10\.0\.0\.3: `systemctl start.*--replaces ctrl3.*NATS server 10\.0\.0\.3/s);
   await operator.succeed('cp -a quorate-auth stale-auth');
   const costsQuorum = /stopping ctrl1 would cost the cluster its quorum, because ctrl3 is not healthy/;
   await refuses(t, first, 'touch /etc/quorate/quorate.yaml; quorate deploy install ctrl1.bundle', costsQuorum);

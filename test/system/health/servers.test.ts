@@ -1,5 +1,5 @@
 /** Real NATS servers: their failures in the status, and the renewal of their certificate authority. */
-import { ServerInspector } from '../../../messaging/nats/server-inspector.js';
+
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,6 +15,7 @@ import { dayMs } from '../../../messaging/health/limits.js';
 import { isRenewalOf } from '../../../messaging/nats/authority-renewal.js';
 import { expiryOf } from '../../../messaging/nats/certificates.js';
 import { connect, openConnection } from '../../../messaging/nats/connection.js';
+import { ServerInspector } from '../../../messaging/nats/server-inspector.js';
 import { connectRouter } from '../../../messaging/router/client.js';
 import { callQuorate } from '../../support/cli.js';
 import { startNatsServer } from '../../support/nats.js';
@@ -197,7 +198,9 @@ test.serial(
 
 test.serial('probes leave no errors in the log of a server that demands TLS and a login', async (t) => {
   const authority = makeAuthority(name, Date.now());
-  const nats = await startNatsServer({ config: `${servedBy(authority)}\nauthorization { token: secret, timeout: 10 }` });
+  const nats = await startNatsServer({
+    config: `${servedBy(authority)}\nauthorization { token: secret, timeout: 10 }`,
+  });
   const inspector = new ServerInspector({ caFile: written(authority.certificate) });
   for (let probes = 0; probes < 10; probes += 1) t.is((await inspector.inspect(nats.url)).status.state, 'up');
   await nats.stop();

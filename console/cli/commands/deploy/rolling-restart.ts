@@ -1,7 +1,9 @@
 /** Restarts one member inside an `upgrade` operation, and waits for evidence that the cluster has recovered. */
+
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { natsServersOf } from '../../../../messaging/health/nats-servers.js';
+import { deployOperationPrefix, isDrivenByDeploy } from '../../../../messaging/health/operator-wait.js';
 import { inabilityOf } from '../../../../messaging/health/voters.js';
 import { newRequestId } from '../../../../messaging/identifiers.js';
 import { hostOf } from '../../../../messaging/nats/security.js';
@@ -34,8 +36,6 @@ export interface Members {
   readonly sentence: string;
 }
 
-/** Distinguishes the operations of these commands from those in which a person restarts the member. */
-const operationPrefix = 'deploy-';
 const lookEveryMs = 200;
 /** How long a check may fail for a transient reason, such as an election or a late answer. */
 const settleMaxMs = 5_000;
@@ -82,7 +82,7 @@ export function planRestart({ client, signal }: Watch, node: string, restartOnly
 /** Finds the operation of an interrupted command. That command has ended, because this one has locked its host. */
 export async function abandonedOperation({ client }: Watch, locked: readonly string[]): Promise<string | undefined> {
   const { operations } = await client.request('operation.list', {});
-  const running = operations.find((each) => !isFinished(each) && each.id.startsWith(operationPrefix));
+  const running = operations.find((each) => !isFinished(each) && isDrivenByDeploy(each));
   if (running === undefined || !('node' in running.parameters)) return undefined;
   return locked.includes(String(running.parameters.node)) ? running.id : undefined;
 }
@@ -114,7 +114,7 @@ export async function inOperation(
   restart: () => Promise<void>,
 ): Promise<void> {
   const { client, signal } = watch;
-  const id = `${operationPrefix}${newRequestId()}`;
+  const id = `${deployOperationPrefix}${newRequestId()}`;
   try {
     await retryWhile(
       () => client.request('operation.start', parameters, { requestId: id, signal }),
