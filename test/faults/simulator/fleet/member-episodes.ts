@@ -14,11 +14,12 @@ export const emptiedMember: Episode = async (fleet) => {
   await fleet.wait(0, 3);
 };
 
-/** Kills `absent`, writes to the two remaining members, and then kills those too. */
-async function writeWithout(fleet: Fleet, absent: Machine): Promise<void> {
+/** Kills `absent`, writes to the two remaining members, and kills those too after `restMs`. */
+async function writeWithout(fleet: Fleet, absent: Machine, restMs = 0): Promise<void> {
   await absent.kill();
   await fleet.wait(1, 2);
   for (let count = 0; count < 5; count += 1) await fleet.clients.write();
+  if (restMs > 0) await fleet.site.time.sleep(restMs);
   await fleet.killAll();
 }
 
@@ -39,14 +40,19 @@ export const memberFromCopy: Episode = async (fleet) => {
 };
 
 /** Leaves two members running, both without some acknowledged writes. The third member holds them, and is stopped. */
-export async function loseWritesUnnoticed(fleet: Fleet, rolledBack: Machine, behind: Machine): Promise<void> {
+export async function loseWritesUnnoticed(
+  fleet: Fleet,
+  rolledBack: Machine,
+  behind: Machine,
+  restMs = 0,
+): Promise<void> {
   const kept = new Map(fleet.clients.acknowledged);
   // Stop the routers, because they would reveal the loss if they held the lost writes.
   await fleet.stopRouters();
   await fleet.killAll([rolledBack, behind]);
   rolledBack.copy();
   rolledBack.start();
-  await writeWithout(fleet, behind);
+  await writeWithout(fleet, behind, restMs);
   rolledBack.rollBack();
   fleet.clients.acknowledged = kept;
   fleet.startAll([rolledBack, behind]);

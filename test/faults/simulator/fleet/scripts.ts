@@ -21,7 +21,8 @@ export interface Script {
 const divergedBehindUncommitted: Episode = async (fleet) => {
   const { clients, site } = fleet;
   const [holder, rolledBack, behind] = fleet.shuffled();
-  await loseWritesUnnoticed(fleet, rolledBack, behind);
+  // The holder needs time to store that the writes are committed. Otherwise, the next leader just overwrites them.
+  await loseWritesUnnoticed(fleet, rolledBack, behind, 1_000);
   await clients.write();
   // The rolled-back member may have voted twice in one term. After another election, the terms of the logs differ.
   await fleet.killAll();
