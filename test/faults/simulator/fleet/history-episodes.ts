@@ -29,6 +29,8 @@ export function lossHiddenBy(episode?: Episode): Episode {
     await fleet.stopRouters();
     fleet.startAll();
     for (let count = fleet.site.random.between(1, 4); count > 0; count -= 1) await fleet.clients.write();
+    // An episode expects every member to have applied these writes.
+    await fleet.wait(1, 1);
     return episode?.(fleet);
   };
 }
