@@ -18,6 +18,7 @@ import { frameOf } from './frame.js';
 
 const unheard: Readonly<Record<string, State>> = {
   'NATS is down': cutOffState(),
+  'NATS has just gone down': stateAfter(healthyState(), { type: 'connection', up: false }),
   'no controller has answered yet': freshState(),
   'all controllers have fallen silent': stateAfter(healthyState(), tick(startAt + 60_000)),
 };
