@@ -3,10 +3,13 @@
  * the predecessors follow this cluster. But a backup does not record what happened after it was written: its cluster may
  * have reached a higher epoch, or may have been restored once before. The leader adopts such routers when it hears them.
  */
+
 import { randomUUID } from 'node:crypto';
+import type { Operation } from '../../../messaging/schemas/operations.js';
 import type { Replica } from '../../member/replica.js';
 import { isGateRaised } from '../../model/index.js';
 import { type ClusterLineage, readLineage } from '../../storage/lineage.js';
+import { fileOfThisCluster } from '../../workflows/checks/restore.js';
 import type { Context } from '../context/index.js';
 import { adoptRouters } from '../operations/adoption-actions.js';
 import type { RouterService } from '../routers/index.js';
@@ -21,7 +24,7 @@ export interface SuccessionParts {
 
 /** Long enough to hear a running cluster to which the routers belong before the first decision. */
 const lookEveryMs = 3_000;
-/** For this long after a cluster was created from a backup, any related cluster is taken to be an earlier one. */
+/** For this long after the backup of another cluster was restored, any related cluster is taken to be an earlier one. */
 const justRestoredMs = 600_000;
 /** Each adoption makes all routers reload, so faulty routers must not be able to cause any number of them. */
 const adoptionsMax = 3;
@@ -76,11 +79,17 @@ export class Succession {
       .records('operation')
       .map(({ value }) => value.operation)
       .some(
-        ({ parameters, startedAt }) =>
-          parameters.workflow === 'new-cluster' && Math.abs(clock.now() - startedAt) < justRestoredMs,
+        (operation) => restoresOtherCluster(operation) && Math.abs(clock.now() - operation.startedAt) < justRestoredMs,
       );
     return objections.filter((router) => isInherited(router, own, isJustRestored));
   }
+}
+
+function restoresOtherCluster({ parameters, state, findings }: Operation): boolean {
+  if (parameters.workflow === 'new-cluster') return true;
+  return (
+    state === 'done' && findings.some(({ check, outcome }) => check === fileOfThisCluster.name && outcome === 'warn')
+  );
 }
 
 /** Whether an operator's restore or adoption covers this router, although the router does not follow by itself. */
