@@ -187,7 +187,9 @@ const routerDiffers: Episode = async (fleet) => {
 
 const restore: Episode = async (fleet) => {
   const { clients } = fleet;
-  const [{ id: node }] = fleet.shuffled();
+  const [{ id: node, model }] = fleet.shuffled();
+  // A follower's snapshot contains only the writes that it has applied.
+  await fleet.until(() => [...clients.acknowledged.keys()].find((id) => model?.get('service', id) === undefined));
   const name = `${randomUUID()}.snapshot`;
   const { sha256, sizeBytes } = await clients.api.request('snapshot.create', { name }, { node });
   const kept = new Map(clients.acknowledged);
