@@ -7,7 +7,7 @@
 import type { HistoryMark } from '../history-mark.js';
 import { comparable, type Position, type Timeline } from '../position.js';
 import { protocolVersion } from '../protocol.js';
-import type { Heartbeat } from '../schemas/router.js';
+import { type Heartbeat, predecessorsMax } from '../schemas/router.js';
 import { answered, type NewAlarm, noAlerts } from './alerts.js';
 import type { EndpointFinding } from './endpoint-file.js';
 import * as following from './follow.js';
@@ -266,6 +266,7 @@ function reportSoon(turn: Turn, kind: ReportKind): void {
 function beat(turn: Turn): void {
   const { session, settings, follow: followed, endpoints, reportDue } = turn.state;
   if (session === null) return;
+  const succeeds = endpoints?.succeeds ?? [];
   const heartbeat: Omit<Heartbeat, 'counters' | 'report'> = {
     v: protocolVersion,
     router: settings.router,
@@ -273,6 +274,7 @@ function beat(turn: Turn): void {
     position: followed.held,
     endpoints: endpoints?.position ?? null,
     clusterId: endpoints?.clusterId,
+    ...(succeeds.length > 0 && succeeds.length <= predecessorsMax && { succeeds }),
     controller: session.controller,
     protocolVersion: session.protocolVersion,
     version: settings.version,

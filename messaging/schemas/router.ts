@@ -146,6 +146,8 @@ export const heartbeatSchema = z.object({
   ...heldEntities,
   ...keptModels,
   ...appliedByProgram,
+  /** As in the hello, which a new cluster has not heard. Absent if the list is empty. */
+  succeeds: helloRequestSchema.shape.succeeds,
   /** The controller that answered the router's hello. */
   controller: z.string(),
   protocolVersion: z.int(),

@@ -311,6 +311,7 @@ export class Presence {
       hearsAll: heartbeat.broadcasts === 'heard',
       endpoints: heartbeat.endpoints,
       clusterId: heartbeat.clusterId ?? null,
+      succeeds: heartbeat.succeeds ?? seen.succeeds,
       entities: heartbeat.entities ?? null,
       counters: heartbeat.counters,
       indexTypes: heartbeat.indexTypes ?? seen.indexTypes,
