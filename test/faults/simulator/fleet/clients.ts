@@ -26,6 +26,8 @@ export class Clients {
   /** Entities whose request ids the cluster has forgotten because of a restore. */
   forgotten = new Set<string>();
   requests = 0;
+  /** Further work of each round, between `start` and `stop`. */
+  alsoWrite: (timeoutMs: number) => Promise<void> = async () => {};
   readonly api: ApiClient;
   readonly #site: Site;
   #isWorking = false;
@@ -42,7 +44,7 @@ export class Clients {
     this.#isWorking = true;
     this.#work = (async () => {
       while (this.#isWorking) {
-        await Promise.allSettled([this.write(5_000), this.checkOne(5_000)]);
+        await Promise.allSettled([this.alsoWrite(5_000), this.write(5_000), this.checkOne(5_000)]);
         await this.#site.time.sleep(this.#site.random.next() * pauseMaxMs);
       }
     })();

@@ -2,11 +2,13 @@
 import { entitiesSha256 } from '../../../../messaging/entity-hash.js';
 import { toQuorateError } from '../../../../messaging/errors.js';
 import type { ApiParams } from '../../../../messaging/schemas/api.js';
+import type { Entity } from '../../../../messaging/schemas/model.js';
 import { openDivergences } from '../../../../node/model/index.js';
 import { Clients, patienceMs } from './clients.js';
 import { LossChecks } from './loss-checks.js';
 import { Machine } from './machine.js';
-import { SimulatedRouter } from './router.js';
+import { differenceAmong, PartRouters } from './part-routers.js';
+import { type RouterKind, SimulatedRouter } from './router.js';
 import type { Site } from './site.js';
 
 /** A new cluster or timeline, which only an operator may cause. */
@@ -30,6 +32,7 @@ export class Fleet {
   readonly clients: Clients;
   /** Set by an episode in which a router is faulty. The alarm about it stays until the fleet settles. */
   hasFaultyRouter = false;
+  readonly #parts: PartRouters;
   readonly #losses: LossChecks;
   readonly #seen: Readonly<Record<Change, Set<string>>> = { cluster: new Set(), timeline: new Set() };
   readonly #allowed: Record<Change, number> = { cluster: 0, timeline: 0 };
@@ -41,11 +44,12 @@ export class Fleet {
     this.clients = new Clients(site);
     this.#losses = new LossChecks(site, this.clients);
     const mustKeep = (id: string): boolean => this.clients.acknowledged.has(id);
-    this.routers = Array.from(
-      { length: site.random.between(1, 3) },
-      (_, place) =>
-        new SimulatedRouter(site, `r${place + 1}`, mustKeep, (id) => this.#losses.dropped(`r${place + 1}`, id)),
-    );
+    const create = (id: string, kind?: RouterKind): SimulatedRouter =>
+      new SimulatedRouter(site, id, mustKeep, (dropped) => this.#losses.dropped(id, dropped), kind);
+    const whole = Array.from({ length: site.random.between(1, 2) }, (_, place) => create(`r${place + 1}`));
+    this.#parts = new PartRouters(site, this.clients, create);
+    this.routers = [...whole, ...this.#parts.routers];
+    this.clients.alsoWrite = (timeoutMs) => this.#parts.change(timeoutMs);
   }
 
   /**
@@ -180,6 +184,9 @@ export class Fleet {
     await Promise.all(this.routers.map((router) => router.start()));
     await this.clients.write();
     await this.until(() => this.#difference());
+    await this.#parts.prepare((kind, id) => this.members[0].model?.get(kind, id) !== undefined);
+    await this.#parts.change();
+    await this.until(() => this.#difference() ?? differenceAmong(this.routers, entitiesOf(this.members[0])));
     await this.clients.checkOne(patienceMs);
     // Drop unused allowances, so that they cannot hide an unjustified cluster or timeline in the next episode.
     this.#look();
@@ -187,14 +194,18 @@ export class Fleet {
   }
 
   #difference(): string | undefined {
-    const hashes = new Map<string, string | undefined>(this.routers.map(({ id, hash }) => [id, hash]));
+    const hashes = new Map<string, string>();
     for (const { id, model, facts } of this.members) {
       const missing = [...this.clients.acknowledged.keys()].find((key) => model?.get('service', key) === undefined);
       if (missing !== undefined) return `${id} lacks ${missing}`;
       if (facts?.status.alarms.some(({ code }) => code === 'past-lost')) return `${id} may not vote`;
-      hashes.set(id, entitiesSha256(model?.list('service', everything) ?? []));
+      hashes.set(id, entitiesSha256(entitiesOf({ model })));
     }
-    const shown = [...hashes].map(([id, hash]) => `${id} ${hash?.slice(0, 6)}`).join(', ');
+    const shown = [...hashes].map(([id, hash]) => `${id} ${hash.slice(0, 6)}`).join(', ');
     return new Set(hashes.values()).size === 1 ? undefined : `the models differ: ${shown}`;
   }
+}
+
+function entitiesOf({ model }: Pick<Machine, 'model'>): readonly Entity[] {
+  return Object.keys(model?.countsByKind() ?? {}).flatMap((kind) => model?.list(kind, everything) ?? []);
 }

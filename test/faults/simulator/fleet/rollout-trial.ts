@@ -84,7 +84,8 @@ export class RolloutTrial {
       return gates.includes('staged-rollouts') ? undefined : 'stages are not enabled';
     });
     const { entities } = await api.request('model.list', { kind: 'configType' });
-    if (entities.length === 0) await create('configType', configType, { schema: { type: 'object' } });
+    if (!entities.some(({ id }) => id === configType))
+      await create('configType', configType, { schema: { type: 'object' } });
     for (const id of this.#configs) await create('config', id, { type: configType, data: { revision: 'old' } });
     for (const { id, config } of this.routers) await create('router', id, { configs: [config] });
     await this.#recoverRouters();

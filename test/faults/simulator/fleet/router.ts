@@ -2,13 +2,18 @@
 import { join } from 'node:path';
 import { entitiesSha256 } from '../../../../messaging/entity-hash.js';
 import { comparable, formatPosition, type Position } from '../../../../messaging/position.js';
-import { connectRouterWith, type RouterClient } from '../../../../messaging/router/client.js';
-import type { RouterChange } from '../../../../messaging/router/model-view.js';
+import { connectRouterWith, type RouterClient, type RouterOptions } from '../../../../messaging/router/client.js';
+import type { ModelView, RouterChange } from '../../../../messaging/router/model-view.js';
 import type { BusConnection } from './bus.js';
 import { clusterName, type Site } from './site.js';
 import { SimulatedProcess } from './virtual-time.js';
 
+export type RouterKind = Pick<RouterOptions, 'scope' | 'protocol'>;
+
 export class SimulatedRouter {
+  /** The scope with which the router was last started. */
+  scope: RouterKind['scope'];
+  readonly #kind: RouterKind;
   readonly id: string;
   readonly #site: Site;
   readonly #mustKeep: (id: string) => boolean;
@@ -16,9 +21,18 @@ export class SimulatedRouter {
   #client: RouterClient | undefined;
   #connection: BusConnection | undefined;
   #last: Position | undefined;
+  /** The entities that have changed at that position. One change can move several into a part, or out of it. */
+  readonly #changedAtLast = new Set<string>();
 
   /** @param mustKeep whether an entity was acknowledged, and no operator has given it up */
-  constructor(site: Site, id: string, mustKeep: (id: string) => boolean, onDropped: (id: string) => void) {
+  constructor(
+    site: Site,
+    id: string,
+    mustKeep: (id: string) => boolean,
+    onDropped: (id: string) => void,
+    kind: RouterKind = {},
+  ) {
+    this.#kind = kind;
     this.#onDropped = onDropped;
     this.#site = site;
     this.id = id;
@@ -30,12 +44,17 @@ export class SimulatedRouter {
     return this.#client?.phase === 'live' ? entitiesSha256(this.#client.model.list('service')) : undefined;
   }
 
+  get liveModel(): ModelView | undefined {
+    return this.#client?.phase === 'live' ? this.#client.model : undefined;
+  }
+
   get position(): Position | null {
     return this.#client?.model.position ?? null;
   }
 
-  async start(scope?: 'own'): Promise<void> {
+  async start(scope = this.#kind.scope): Promise<void> {
     if (this.#client !== undefined) return;
+    this.scope = scope;
     const { time, bus, directory, trace, violate } = this.#site;
     const owner = new SimulatedProcess((error) => violate('router ends', `${this.id}: ${String(error)}`));
     const open: Parameters<typeof connectRouterWith>[0] = async ({ inbox = '' }) => {
@@ -47,6 +66,7 @@ export class SimulatedRouter {
         cluster: clusterName,
         id: this.id,
         scope,
+        protocol: this.#kind.protocol,
         servers: ['nats://localhost'],
         dataDirectory: join(directory, this.id),
         log: (level, message) => trace?.(`${this.id} ${level} ${message}`),
@@ -86,7 +106,16 @@ export class SimulatedRouter {
       violate('router drops an entity', `${this.id} dropped ${entity.id} at ${formatPosition(position)}`);
     if (type === 'deleted') this.#onDropped(entity.id);
     const last = this.#last;
-    if (source !== 'model' && last !== undefined && comparable(last, position) && position.index <= last.index)
+    if (position.index !== last?.index) this.#changedAtLast.clear();
+    const isNew = this.scope === 'own' && position.index === last?.index && !this.#changedAtLast.has(entity.id);
+    this.#changedAtLast.add(entity.id);
+    if (
+      source !== 'model' &&
+      !isNew &&
+      last !== undefined &&
+      comparable(last, position) &&
+      position.index <= last.index
+    )
       violate('router applies a change twice', `${this.id}: ${formatPosition(position)} after ${formatPosition(last)}`);
     this.#last = position;
     // Act like a careless program that modifies the entity in place. This must not change the client's model.
