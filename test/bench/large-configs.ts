@@ -99,7 +99,9 @@ async function fillJournal(cluster: TestCluster): Promise<Figures> {
 }
 
 async function readFor(seconds: number, readers: readonly Reader[], read: (typeof reads)[string]): Promise<Figures> {
-  const signal = AbortSignal.timeout(seconds * 1_000);
+  const ending = new AbortController();
+  const { signal } = ending;
+  setTimeout(() => ending.abort(), seconds * 1_000);
   const beganAt = performance.now();
   let [pages, timeouts, lastAt] = [0, 0, beganAt];
   const keepReading = async (reader: Reader): Promise<void> => {
@@ -147,7 +149,12 @@ function heldByClients(): Figures {
       applier.reached(change.position);
     }),
     consoleMiB: mostHeld((index) => {
-      state = takeEvents(state, [largeEvent(index)]);
+      // The console takes the events of one frame together.
+      if (index % 50 === 0)
+        state = takeEvents(
+          state,
+          times(50, (back) => largeEvent(index - back)),
+        );
     }),
   };
 }

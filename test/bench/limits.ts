@@ -19,7 +19,7 @@ const given = readOptions(
       'Bytes of an entity on disk, latency of a write by the number of members, the largest entity and its event.',
     examples: [
       ['', '10,000 and 100,000 entities; 3, 5, 7 and 9 members'],
-      ['--large --seconds 3', 'many readers and large configs, in under two minutes'],
+      ['--large --seconds 2', 'many readers and large configs'],
       ['--entities 10000 --members 3,5 --seconds 2 --rounds 1', 'a short look'],
       ['--entities "" --rounds 7 --json', 'the members alone, on a machine that does nothing else'],
     ],

@@ -31,7 +31,8 @@ export const readsRunningMax: ReadonlyMap<string, number> = new Map<ApiVerb, num
 export const readWaitMsMax = 1_000;
 /** Number of attempts that share one read. It is limited because each gets a copy of the answer. */
 export const attemptsMax = 8;
-const retryAfterMs = 250;
+const retryAfterMinMs = 100;
+const retryAfterMaxMs = 3_000;
 
 /** Limits of the queue of each verb. */
 const queueLimits = {
@@ -83,9 +84,6 @@ export class Reads<Message> {
   readonly #refuse: (message: Message, error: QuorateError) => void;
   readonly #groups = new Map<string, Group<Message>>();
   readonly #unanswered = new Map<string, Read<Message>>();
-  readonly #overloaded = new QuorateError('overloaded', 'the controller has more reads than it can answer in time', {
-    details: { retryAfterMs },
-  });
   #waiting = 0;
 
   constructor(clock: Clock, refuse: (message: Message, error: QuorateError) => void) {
@@ -106,9 +104,9 @@ export class Reads<Message> {
     const read: Read<Message> = { key, request, group, attempts: [request], state: 'waiting' };
     this.#unanswered.set(key, read);
     this.#waiting += 1;
-    if (!group.queue.push(read)) this.#fail(read, this.#overloaded);
+    if (!group.queue.push(read)) this.#fail(read, overloaded(group.queue.depth));
     if (read.state === 'waiting')
-      read.cancelTimer = this.#clock.after(readWaitMsMax, () => this.#fail(read, this.#overloaded));
+      read.cancelTimer = this.#clock.after(readWaitMsMax, () => this.#fail(read, overloaded(group.queue.depth)));
   }
 
   /** Refuses the reads that have not begun. */
@@ -175,4 +173,11 @@ export class Reads<Message> {
     const now = this.#clock.monotonicMs();
     return attempts.filter(({ deadlineMs }) => now < deadlineMs);
   }
+}
+
+/** The delay grows by a millisecond for each queued read, so that refusing many clients does not displace the answers. */
+function overloaded(queued: number): QuorateError {
+  return new QuorateError('overloaded', 'the controller has more reads than it can answer in time', {
+    details: { retryAfterMs: Math.min(retryAfterMaxMs, retryAfterMinMs + queued) },
+  });
 }
