@@ -100,6 +100,8 @@ function leafWith(valid: readonly KeyEntry[], leaf: Leaf): readonly Leaf[] {
 function revocationOf(keys: readonly KeyEntry[]): readonly Revocation[] {
   const [newest] = keys;
   if (newest === undefined || keys.some(isValidKey)) return [];
+  // The key has a successor that only the tags of a cluster without the register show.
+  if (newest.replacedAt !== undefined && newest.identityRevokedAt === undefined) return [];
   const { role, name, publicKey, refusedAt = 0, revokedAt = refusedAt } = newest;
   return role === 'registrar' || role === 'system' || role === 'unknown' ? [] : [{ role, name, publicKey, revokedAt }];
 }
