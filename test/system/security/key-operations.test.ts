@@ -75,7 +75,10 @@ test('no controller key is rotated or revoked while another operation runs, unle
   const { id } = await client.request('operation.start', { workflow: 'upgrade', node: 'ctrl3' });
   t.teardown(() => client.request('operation.cancel', { id }).then(() => undefined));
   for (const verb of ['rotate', 'revoke'])
-    t.regex((await auth(verb, 'controller', 'spare', '--yes')).stderr, /\(upgrade\) is (running|waiting)[\s\S]*check-failed/);
+    t.regex(
+      (await auth(verb, 'controller', 'spare', '--yes')).stderr,
+      /\(upgrade\) is (running|waiting)[\s\S]*check-failed/,
+    );
   t.deepEqual(await trials(key), accepted);
   const forced = await auth('revoke', 'controller', 'spare', '--yes', '--i-understand', 'spare');
   t.regex(forced.stderr, /does not run as an operation: the check no-operation-running is overridden/);

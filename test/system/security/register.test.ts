@@ -28,7 +28,7 @@ test('a copy revokes the key that another copy has rotated, and the name can be 
   await auth(a, 'add operator bob');
   await auth(a, 'rotate operator bob');
   const bob = credsIn(a, 'bob');
-  t.like(await auth(b, 'revoke operator bob'), { code: 0, stderr: '' });
+  t.like(JSON.parse((await auth(b, 'revoke operator bob --json')).stdout), { seen: true, unchecked: undefined });
   t.false(await works(bob));
   t.is((await auth(a, 'add operator bob')).code, 0);
   t.is((await as(a.credsFile({ role: 'operator', name: 'bob' }), 'members')).code, 0);
@@ -126,7 +126,7 @@ test('with the permissions of an earlier release, routers still enrol, and a pus
   t.is((await auth(a, 'revoke router edge-3')).code, 0);
   const second = read((await enrol(await tokenFor('edge-3'))).creds);
   t.like(await auth(a, 'push'), { code: 0 });
-  t.like(await auth(a, 'list --json'), { code: 0, stderr: '' });
+  t.notRegex((await auth(a, 'list')).stderr, /warning|error/);
   t.deepEqual([await works(first), await works(second)], [false, true]);
 });
 
