@@ -89,16 +89,20 @@ export interface FuzzCluster {
   readonly heapDirectory: string;
 }
 
-/** Starts three controllers with a small heap limit, and a router. */
+/** Starts three controllers with a small heap limit, a router with the whole model, and a directed router. */
 export async function startFuzzCluster(nodeArguments: readonly string[] = []): Promise<FuzzCluster> {
   const heapDirectory = temporaryDirectory('heap');
   const cluster = await startCluster({
     controllers: 3,
-    routers: 1,
+    routers: 2,
     env: environment(heapDirectory),
     nodeArguments,
     natsConfig: 'http: "127.0.0.1:-1"',
   });
+  await cluster.restart('r2', { env: { ...environment(heapDirectory), QUORATE_ROUTER_SCOPE: 'own' } });
+  const isDirected = async () =>
+    (await cluster.api.request('routers.list', {})).routers.some(({ directed }) => directed);
+  await eventually(isDirected, { what: 'the directed router' });
   return { cluster, heapDirectory };
 }
 
@@ -112,7 +116,7 @@ export async function runFuzz(
   const recorder = new Recorder(attacker, cluster.name);
   const watchers = await startWatchers(cluster, environment(heapDirectory));
   const ids = [...cluster.statuses().keys()];
-  const world: World = { subjects: subjectsOf(cluster.name), controllers: ids, routers: ['r1'] };
+  const world: World = { subjects: subjectsOf(cluster.name), controllers: ids, routers: ['r1', 'r2'] };
   const processes = [...processesOf(cluster, ids), ...watchers.processes];
   const samples = new Map(processes.map(({ name, pid }) => [name, [residentBytes(pid)]]));
   const retained = new Map(processes.map(({ name }) => [name, [] as number[]]));
@@ -274,10 +278,11 @@ interface Watched {
 }
 
 function processesOf(cluster: TestCluster, ids: readonly string[]): readonly Watched[] {
-  return [...ids.map((id) => cluster.node(id)), cluster.router('r1')].flatMap(({ id, process }) =>
-    process === undefined
-      ? []
-      : [{ name: id, pid: process.pid, ended: () => !process.isRunning(), log: () => wholeLines(process.stderr()) }],
+  return [...ids.map((id) => cluster.node(id)), cluster.router('r1'), cluster.router('r2')].flatMap(
+    ({ id, process }) =>
+      process === undefined
+        ? []
+        : [{ name: id, pid: process.pid, ended: () => !process.isRunning(), log: () => wholeLines(process.stderr()) }],
   );
 }
 
