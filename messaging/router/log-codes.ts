@@ -24,7 +24,7 @@ export const routerLogCodes = {
   'router.authority.unsaved': {
     meaning:
       'The file of the certificate authority could not be updated. The router keeps a renewed authority in memory.',
-    remedy: 'Replace the file with `nats/ca.pem` from the folder of `quorate auth`, within a year of its expiry.',
+    remedy: 'Replace the file with `nats/ca.pem` from the key folder, within a year of its expiry.',
   },
   'router.handler.failed': {
     meaning: "A change handler of the router's program threw an error.",

@@ -194,9 +194,9 @@ test("every documented log code is used in the controller's source", (t) => {
 });
 
 test('every warning of the router client has a documented code, and every documented code is used', (t) => {
-  const sources = filesBelow(path.join(checkoutRoot, 'messaging', 'router')).filter(
-    (file) => !file.endsWith('log-codes.ts'),
-  );
+  const sources = ['messaging/router', 'console/agent']
+    .flatMap((folder) => filesBelow(path.join(checkoutRoot, folder)))
+    .filter((file) => !file.endsWith('log-codes.ts'));
   const all = sources.map((file) => readFileSync(file, 'utf8')).join('\n');
   const used = [...all.matchAll(/'(router\.[a-z]+\.[a-z]+)'/g)].map(([, code = '']) => code);
   t.deepEqual(inOrder(new Set(used)), inOrder(Object.keys(routerLogCodes)));

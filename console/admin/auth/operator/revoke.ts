@@ -4,6 +4,7 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { heldBy, isValidKey } from '../../../../messaging/key-register.js';
 import { isPublicUserKey } from '../../../../messaging/nats/nkeys.js';
 import type { KeyEntry, KeyHolder } from '../../../../messaging/schemas/keys.js';
+import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { type Access, flagsOf, withControllers } from '../access.js';
 import { type Applied, isConfirmed } from '../effect.js';
 import { notInFolder } from '../folder-flags.js';
@@ -136,7 +137,7 @@ async function revokeIdentity(
   if (unexplained !== undefined)
     return doubted(
       result,
-      `another copy of the folder has revoked its newest known key, and may have issued a new one. Run \`quorate auth push\` with that copy while the cluster has a quorum. If you know that there is no new key, confirm it with \`quorate auth revoke key ${unexplained.publicKey}${flagsOf(access).dirAndNats}\`.`,
+      `another copy of the folder has revoked its newest known key, and may have issued a new one. Run \`quorate auth push\` with that copy while the cluster has a quorum. If you know that there is no new key, confirm it with \`quorate auth revoke key ${shellOperands(unexplained.publicKey, flagsOf(access).dirAndNats)}\`.`,
     );
   if (strays.length === 0 || undelivered === undefined) return result;
   return doubted(
