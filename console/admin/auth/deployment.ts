@@ -54,6 +54,11 @@ const trustSchema = z.object({
   clusterPort: portSchema,
   leafPort: portSchema,
   /**
+   * Whether the servers open that port only while a leaf node has a valid key. Folders of 0.3.0 lack this field, because
+   * another copy of such a folder may have created a leaf node that no register knows.
+   */
+  leafPortOnDemand: z.boolean().optional(),
+  /**
    * The path at which each host's folder will be installed on that host. Null means the path at which the folder is
    * created. It is absent unless `quorate auth` keeps a folder for each host.
    */

@@ -200,7 +200,8 @@ chapter('an installation keeps a key that the controller has rotated, and the se
   const second = await host(2);
   const keys = 'sha256sum /etc/quorate/keys/controller.creds';
   const before = await second.succeed(keys);
-  await second.succeed('quorate deploy install ctrl2.bundle');
+  // This bundle was written for the leaf node, before the rotation.
+  await operator.succeed('ssh 10.0.0.2 quorate deploy install - <quorate-auth/bundles/ctrl2.bundle');
   t.is(await second.succeed(keys), before);
 
   const first = await host(1);

@@ -205,6 +205,40 @@ test.serial('suggested commands include --dir, and a leaf node keeps its configu
   t.regex(readFileSync(path.join(folder, 'leaves/site/nats-server.conf'), 'utf8'), /\/opt\/state.*\/opt\/leaf/s);
 });
 
+const newLeaf = `auth leaf site --host 127.0.0.1 --routers a --nats ${nowhere}`;
+
+test.serial('bundles open the port for leaf nodes only if one is planned, or the folder is from 0.3.0', async (t) => {
+  const { run, bundle, folder } = operator();
+  const isOpen = async (): Promise<boolean> => {
+    t.is((await run(three)).code, 0);
+    return bundle('ctrl1').natsFiles.some(({ text }) => text.includes('leafnodes {'));
+  };
+  t.false(await isOpen());
+  const file = path.join(folder, 'auth.json');
+  const present = readFileSync(file, 'utf8');
+  writeFileSync(
+    file,
+    JSON.stringify(JSON.parse(present), (key, value) => (key === 'leafPortOnDemand' ? undefined : value)),
+  );
+  t.true(await isOpen());
+  writeFileSync(file, present);
+  t.regex((await run(newLeaf)).stderr, /quorate deploy renew --ssh USER/);
+  t.true(await isOpen());
+});
+
+test.serial('the first leaf node adds its port to the folders of hosts, and keeps edits by hand', async (t) => {
+  const { run, folder } = operator();
+  t.is((await run('auth init --mode operator --cluster production --hosts 127.0.0.1')).code, 0);
+  const file = path.join(folder, 'hosts', '127.0.0.1', 'nats-server.conf');
+  const edited = `${readFileSync(file, 'utf8')}debug: true`;
+  t.notRegex(edited, /leafnodes/);
+  writeFileSync(file, edited);
+  for (const _ of [1, 2]) t.regex((await run(newLeaf)).stderr, /restart one server at a time/);
+  const text = readFileSync(file, 'utf8');
+  t.true(text.startsWith(`${edited}\n`));
+  t.is(text.match(/^leafnodes \{\n {2}listen: "127.0.0.1:7422"/gm)?.length, 1);
+});
+
 test.serial('auth init refuses a duplicate name, and creates no folder', async (t) => {
   const { run, folder } = operator();
   for (const ids of ['a,a', 'admin', 'registrar'])

@@ -26,6 +26,7 @@ export interface NewOperatorDeployment {
   readonly port?: number | undefined;
   /** Port for connections between the NATS servers. */
   readonly clusterPort?: number | undefined;
+  /** If it is given, the port is open even before the first leaf node is created. */
   readonly leafPort?: number | undefined;
   /** See `Trust`. */
   readonly natsFolder?: string | null;
@@ -44,7 +45,13 @@ export async function createOperatorDeployment(
       remedy: `Change one of the ports that are equal: clients ${port}, routes ${clusterPort}, leaf nodes ${leafPort}.`,
     });
   store.createAuthority(cluster, now);
-  const trust = { ...(await createTrust(store, cluster)), clusterPort, leafPort, natsFolder: given.natsFolder };
+  const trust = {
+    ...(await createTrust(store, cluster)),
+    clusterPort,
+    leafPort,
+    leafPortOnDemand: given.leafPort === undefined,
+    natsFolder: given.natsFolder,
+  };
   const empty: OperatorDeployment = {
     version: 2,
     cluster,

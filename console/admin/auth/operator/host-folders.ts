@@ -1,11 +1,13 @@
 /** The folders `hosts/HOST/` of `quorate auth init --mode operator`, for NATS servers that are set up by hand. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { readTextFile } from '../../../../messaging/util/text-file.js';
 import { inOperatorMode } from '../deployment.js';
+import { plainHost } from '../host.js';
 import { fileNames } from '../nats-config.js';
 import type { AuthStore } from '../store.js';
 import { leafFolder } from './leaf.js';
-import { certificateFiles, natsHostFiles, writeFiles } from './server-files.js';
+import { certificateFiles, leafPortLines, natsHostFiles, writeFiles } from './server-files.js';
 
 export function hostFolder(store: AuthStore, host: string): string {
   return join(store.directory, 'hosts', host);
@@ -35,4 +37,17 @@ export function renewCertificates(store: AuthStore, now: number): readonly strin
     return leafFolder(store, name);
   });
   return [...ofHosts, ...ofLeaves];
+}
+
+/** Adds the port for leaf nodes to each host's configuration that lacks it. Edits by hand stay. */
+export function addLeafPort(store: AuthStore): void {
+  const { hosts, trust } = inOperatorMode(store.read(), 'a leaf node');
+  for (const host of hosts) {
+    const here = hostFolder(store, host);
+    const file = join(here, fileNames.server);
+    if (!existsSync(file)) continue;
+    const text = readTextFile(file);
+    const lines = leafPortLines(trust, { host: plainHost(host), folder: trust.natsFolder ?? here });
+    if (!/^\s*leafnodes\b/m.test(text)) store.write(file, `${text}${lines.join('\n')}\n`);
+  }
 }

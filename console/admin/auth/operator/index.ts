@@ -5,7 +5,7 @@
  * account, which is pushed to them over NATS (`push.ts`).
  */
 export { createOperatorDeployment, type NewOperatorDeployment, setHosts } from './create.js';
-export { hostFolder, renewCertificates } from './host-folders.js';
+export { addLeafPort, hostFolder, renewCertificates } from './host-folders.js';
 export { addIdentity, controllerFiles, signIdentity } from './identities.js';
 export { createLeaf, knownLeaf, leafFolder, leafOf } from './leaf.js';
 export { operatorKeys, revokeAllBut } from './manager.js';

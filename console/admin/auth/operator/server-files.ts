@@ -2,6 +2,7 @@
  * The files of one NATS server in operator mode. They list no users, and list the other hosts only as initial routes.
  */
 import { join } from 'node:path';
+import { isValidKey } from '../../../../messaging/key-register.js';
 import { isLoopback } from '../../../../messaging/nats/security.js';
 import { makeServerCertificate } from '../certificate.js';
 import { inOperatorMode, type OperatorDeployment, type Trust } from '../deployment.js';
@@ -118,7 +119,8 @@ export function certificateFiles(
   ];
 }
 
-function hostConfiguration({ cluster, hosts, port, trust }: OperatorDeployment, server: NatsHost): string {
+function hostConfiguration(deployment: OperatorDeployment, server: NatsHost): string {
+  const { cluster, hosts, port, trust } = deployment;
   const { host, folder, stateFolder, pidFile = `${stateFolder}/${fileNames.pid}` } = server;
   const { advertise = hostAndPort(host, trust.clusterPort) } = server;
   // Client and leaf addresses are advertised explicitly, because by default the server advertises the addresses of all
@@ -148,16 +150,30 @@ function hostConfiguration({ cluster, hosts, port, trust }: OperatorDeployment, 
     ...hosts.map((each) => `    "nats-route://${hostAndPort(each, trust.clusterPort)}"`),
     '  ]',
     '}',
-    '',
-    '# Only the links that `quorate auth leaf` creates are accepted here.',
-    'leafnodes {',
-    `  ${listenLine(host, trust.leafPort)}`,
-    ...(isReachedAsHost ? [`  advertise: ${JSON.stringify(hostAndPort(host, trust.leafPort))}`] : []),
-    ...indented(tlsLines(folder)),
-    '}',
+    ...(opensLeafPort(deployment) ? leafPortLines(trust, server) : []),
     ...(server.extra ?? []),
     '',
   ].join('\n');
+}
+
+function opensLeafPort(deployment: OperatorDeployment): boolean {
+  if (deployment.trust.leafPortOnDemand !== true) return true;
+  return entriesOf(deployment).some((entry) => entry.role === 'leaf' && isValidKey(entry));
+}
+
+export function leafPortLines(
+  { leafPort }: Trust,
+  { host, folder, advertise }: Pick<NatsHost, 'host' | 'folder' | 'advertise'>,
+): readonly string[] {
+  return [
+    '',
+    '# Only the links that `quorate auth leaf` creates are accepted here.',
+    'leafnodes {',
+    `  ${listenLine(host, leafPort)}`,
+    ...(advertise === undefined ? [`  advertise: ${JSON.stringify(hostAndPort(host, leafPort))}`] : []),
+    ...indented(tlsLines(folder)),
+    '}',
+  ];
 }
 
 export function trustLines(trust: Trust, stateFolder: string, preloadAccount: boolean): readonly string[] {

@@ -11,6 +11,7 @@ import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { hostSchema } from '../../../admin/auth/host.js';
 import { operatorMode } from '../../../admin/auth/keys.js';
 import { fileNames } from '../../../admin/auth/nats-config.js';
+import { readPlan, stayingHosts } from '../../../deploy/plan.js';
 import { setting, yesSetting } from '../../config/common.js';
 import { integer, list, onOff, path, text } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
@@ -101,9 +102,9 @@ export const authLeafCommand = defineFolderCommand({
   async run({ out }, given) {
     const { name } = given;
     const { access } = await openFolder(out, given, given.dropOld ? 'revoke' : 'use');
-    inOperatorMode(access.deployment, 'a leaf node');
+    const { trust } = inOperatorMode(access.deployment, 'a leaf node');
     if (given.dropOld) return dropOldLinks(out, access, name);
-    const { createLeaf, leafFolder, leafOf } = await operatorMode();
+    const { addLeafPort, createLeaf, leafFolder, leafOf } = await operatorMode();
     const before = leafOf(access.deployment, name);
     const [host, routers] = [given.host ?? before?.host, given.routers ?? before?.routers];
     if (host === undefined || routers === undefined)
@@ -132,9 +133,25 @@ export const authLeafCommand = defineFolderCommand({
               ]),
         ].join('\n'),
       );
+    if (trust.leafPortOnDemand === true) {
+      addLeafPort(access.store);
+      out.warn(
+        `the NATS servers open port ${trust.leafPort} only for planned leaf nodes. Unless they have one already, ${howToOpenPort(access)}`,
+      );
+    }
     return 0;
   },
 });
+
+function howToOpenPort({ store }: Access): string {
+  const { dir } = folderFlags(store);
+  const plan = readPlan(store);
+  if (plan === null) return `copy hosts/HOST/${fileNames.server} to each host again, and restart one server at a time`;
+  if (plan.platform === 'kubernetes') return `run \`quorate deploy plan${dir}\`, and apply the manifests`;
+  return stayingHosts(plan).length < 3
+    ? `run \`quorate deploy plan${dir}\`, and install the new bundles`
+    : `run \`quorate deploy renew --ssh USER${dir}\``;
+}
 
 async function dropOldLinks(out: Output, access: Access, name: string): Promise<ExitCode> {
   const { knownLeaf, revokeAllBut } = await operatorMode();
