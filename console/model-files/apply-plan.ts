@@ -318,7 +318,7 @@ function withoutEmptyConfigs(spec: Spec): Spec {
 
 const remedies: Readonly<Record<string, string>> = {
   'version-mismatch':
-    'It was changed after the file was written. See the difference with `quorate diff`; then remove `version` from the file, or give --overwrite.',
+    'It was changed after the file was written, or the cluster has lost changes since. See the difference with `quorate diff`; then remove `version` from the file, or give --overwrite.',
   'reference-missing': 'Add that entity to the files, or correct the reference.',
   'already-exists':
     'That entity has another name. To rename it, give its `id` in the file; for a new entity, give another id.',

@@ -71,7 +71,7 @@ export class DivergedRouters {
       code: 'history-lost',
       severity: 'warning',
       message,
-      remedy: `Copy the file from the router's data directory, and see what differs: \`quorate diff -f FILE\`. Make the changes that you need again, and then end this alarm: \`quorate routers adopt\`. Or restore a backup that contains them, which discards all later changes: ${this.#restore}.`,
+      remedy: `Copy the file from the router's data directory, and see what differs: \`quorate diff -f FILE\`. Routers with the scope \`own\` hold only their parts, so copy the file of each: \`quorate routers --json\` lists them. Make the changes that you need again, and then end this alarm: \`quorate routers adopt\`. Or restore a backup that contains them, which discards all later changes: ${this.#restore}.`,
       summary: 'routers had changes that this cluster does not have',
       fields: { found: message, routers: lost[0]?.routers },
     });

@@ -120,3 +120,32 @@ test('a restore does not hide a loss, and ends the alarm only if its file contai
   await site.confirm('restore', complete);
   await site.alarmSays(/^nothing$/);
 });
+
+test('the remedies lead to the file of each scoped router, and those files bring back lost updates', async (t) => {
+  const site = await clusterWithCopy(t);
+  const ids = ['east', 'west'];
+  const createRouters = async () => {
+    for (const id of ids)
+      await site.cluster.api.request('model.create', { kind: 'router', id, name: id }, { timeoutMs });
+  };
+  const isTagged = (router: RouterClient) => router.model.get('router', router.id)?.tags['lost'] === 'yes';
+  await createRouters();
+  for (const id of ids) await site.quorate('model', 'update', 'router', id, '--tag', 'lost=yes');
+  const routers = await Promise.all(ids.map((id) => site.router(id, { scope: 'own' })));
+  await eventually(() => routers.every(isTagged), { what: 'the updates', timeoutMs });
+  await site.startFromCopy();
+  await createRouters();
+  await eventually(() => !routers.some(isTagged), { what: 'the reloads', timeoutMs });
+  await site.alarmSays(/^routers .*kept in/);
+  const said = async (...args: readonly string[]) => {
+    const { stdout, stderr } = await site.quorate(...args);
+    return (stdout + stderr).replace(/\s+/g, ' ');
+  };
+  t.regex(await said('status'), /scope `?own`? .* copy the file of each/);
+  t.regex(await said('routers', 'adopt', '--dry-run'), /offline .* may not raise it again/);
+  for (const file of ids.flatMap(site.lostFiles)) {
+    t.regex(await said('apply', '-f', file, '--yes'), /or the cluster has lost changes.*--overwrite/);
+    t.is((await site.quorate('apply', '-f', file, '--yes', '--overwrite')).code, 0);
+  }
+  await eventually(() => routers.every(isTagged), { what: 'the repeated updates', timeoutMs });
+});
