@@ -33,7 +33,7 @@ import { type ModelFinding, readModelFile } from './model-file.js';
 import { ModelSaver } from './model-saver.js';
 import { type ModelView, type RouterChange, RouterModel } from './model-view.js';
 import { type Origin, readOrigin } from './origin.js';
-import { requiringDirected, withScopeOfKey } from './own-key.js';
+import { requiringDirected, scopeAlarmOf, withScopeOfKey } from './own-key.js';
 import { partOf } from './part.js';
 import { copyingView, copyOf, copyOfChange } from './program-copies.js';
 import { type Dispute, disputeInAnswer, disputeInRequest } from './reload.js';
@@ -223,6 +223,8 @@ class NatsRouterClient implements RouterClient {
           this.#log('info', 'connected', { server });
           this.#authority.connected(server);
           this.#dispatch({ input: 'connected' });
+          const alarm = scopeAlarmOf(options);
+          if (alarm !== null) this.#raise(alarm);
         },
         disconnected: () => this.#dispatch({ input: 'disconnected' }),
         unreachable: (error) =>

@@ -26,6 +26,11 @@ export const routerLogCodes = {
       'The file of the certificate authority could not be updated. The router keeps a renewed authority in memory.',
     remedy: 'Replace the file with `nats/ca.pem` from the key folder, within a year of its expiry.',
   },
+  'router.scope.changed': {
+    meaning: 'The router holds the whole model, but its new key can read only its own part. It receives no changes.',
+    remedy:
+      'Restart the router. Then delete `model.ignored.json`, which holds the whole model, from its data directory.',
+  },
   'router.handler.failed': {
     meaning: "A change handler of the router's program threw an error.",
     remedy: 'Fix the program. The client continues, and does not report the change again.',

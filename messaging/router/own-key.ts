@@ -2,6 +2,7 @@
 import { QuorateError } from '../errors.js';
 import { isOwnScopeKey } from '../nats/creds.js';
 import type { HelloReply } from '../schemas/router.js';
+import type { NewAlarm } from './alerts.js';
 import type { RouterOptions } from './client-api.js';
 
 /** Such a key implies the scope `own`. @throws QuorateError `invalid-config` if the program asks for the whole model */
@@ -9,8 +10,20 @@ export function withScopeOfKey(options: RouterOptions): RouterOptions {
   if (!isOwnScopeKey(options.credentials)) return options;
   if (options.scope !== 'whole') return { ...options, scope: 'own' };
   throw new QuorateError('invalid-config', `the key of router ${options.id} can read only its own part of the model`, {
-    remedy: "Set the scope to 'own', or revoke the key and enrol the router without --scope.",
+    remedy: "Set the scope to 'own', or revoke the key and enrol the router with --scope whole.",
   });
+}
+
+/** The key is read at each connect, but the scope of the model is fixed at the start. Returns an alarm if they conflict. */
+export function scopeAlarmOf({ scope, credentials }: RouterOptions): NewAlarm | null {
+  if (scope === 'own' || !isOwnScopeKey(credentials)) return null;
+  return {
+    code: 'router.scope.changed',
+    kind: '',
+    severity: 'error',
+    message: 'the new key has the scope own; the router receives no changes until it is restarted',
+    details: [],
+  };
 }
 
 /** Turns a welcome without directed delivery into a refusal, so that the router keeps its model and says why. */

@@ -35,13 +35,15 @@ export interface NextKey {
   readonly publicKey?: string;
 }
 
-export interface NewToken extends Pick<KeyEntry, 'scope'> {
+export interface NewToken {
   /** The router's id or, in operator mode, the name of its entity. */
   readonly router: string;
   readonly expiresAt: number;
+  /** Default: the scope of the router's latest key or token, else `whole`. */
+  readonly scope?: 'whole' | 'own' | undefined;
 }
 
-export interface IssuedToken extends Pick<EnrolmentToken, 'router' | 'seed' | 'jwt'> {
+export interface IssuedToken extends Pick<EnrolmentToken, 'router' | 'seed' | 'jwt'>, Pick<KeyEntry, 'scope'> {
   readonly told: Reload;
 }
 

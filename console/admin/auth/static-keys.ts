@@ -57,7 +57,7 @@ export const staticKeys: KeyManager = {
   },
 
   async issueToken({ store }, { router, expiresAt, scope }, now) {
-    if (scope !== undefined) throw needsOperatorMode('a key with a scope');
+    if (scope === 'own') throw needsOperatorMode('a key with a scope');
     const { publicKey, seed } = createKeyPair();
     const changed = await store.change(now, (held) => withEnrolment(held, { router, publicKey, expiresAt }, now));
     return { router, seed, told: await reload(store, changed) };

@@ -186,6 +186,33 @@ test('such a key reads its own part and nothing else, also behind a leaf node', 
   t.is(checked.code, 0, checked.stdout);
 });
 
+test('a router that is enrolled again keeps its scope, unless another is given', async (t) => {
+  const { store } = await world();
+  for (const [flags, access] of [
+    ['', []],
+    [' --scope whole', ['events', 'sync']],
+    ['', ['events', 'sync']],
+  ] as const) {
+    await auth(store, 'revoke router near');
+    await enrolled('near', flags);
+    t.deepEqual(await accessOf('near'), access);
+  }
+});
+
+test('a running router that holds the whole model asks for a restart when it gets such a key', async (t) => {
+  const { store } = await world();
+  const { directory } = await enrolled('narrowed');
+  const client = await connectRouter(await optionsOf('narrowed'));
+  t.teardown(() => client.close());
+  const alarms: string[] = [];
+  client.on('alarm', ({ code }) => alarms.push(code));
+  await client.whenLive(60_000);
+  t.false(alarms.includes('router.scope.changed'));
+  await auth(store, 'revoke router narrowed');
+  await enrol((await auth(store, 'enrol router narrowed --scope own')).stdout.trim(), directory);
+  await eventually(() => alarms.includes('router.scope.changed'), { what: 'the alarm' });
+});
+
 test('the scope survives a rotation, also in a cluster from a backup that predates the key', async (t) => {
   const { api, killController, startController } = await world();
   const backup = await api.request('snapshot.create', { name: 'early.snapshot' }, { node: 'ctrl1' });

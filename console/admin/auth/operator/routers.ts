@@ -45,22 +45,22 @@ export async function findRouter(
   return named === null || isOrphan || !isIdentifier(named.id) ? { id, entity } : { id: named.id, entity: named };
 }
 
+/** Replacing a key or a token must not widen a router's access, unless the operator asks for that. */
+function nextScope(held: readonly KeyEntry[], wanted: NewToken['scope']): KeyEntry['scope'] {
+  if (wanted !== undefined) return wanted === 'own' ? wanted : undefined;
+  return held.toSorted((one, other) => one.generation - other.generation || one.serial - other.serial).at(-1)?.scope;
+}
+
 /** Creates a token, which replaces any earlier token of the router. Only a leader can record it, or accept it later. */
 export async function issueToken(
   access: Access,
-  { router, expiresAt, scope }: NewToken,
+  { router, expiresAt, scope: wanted }: NewToken,
   now: number,
 ): Promise<IssuedToken> {
   const { store, registerError } = access;
   const entries = await knownEntries(access);
   if (entries instanceof QuorateError) throw entries;
-  if (scope !== undefined && registerError !== undefined)
-    throw new QuorateError(
-      'gate-closed',
-      `a key with a scope needs the register: ${whyUnreached(access, registerError)}`,
-    );
   const { account, revocations, signingKeys } = readAccount(trustOf(access.deployment).accountJwt);
-  if (scope !== undefined) requireOwnScopeRole(signingKeys);
   const { publicKey, seed } = createKeyPair();
   const issued = await withControllers(access, async (client) => {
     const found = await findRouter(client, entries, router);
@@ -70,6 +70,13 @@ export async function issueToken(
     if (hasKey) throw routerHasKey(router);
     const { entity } = found;
     const [kind, id] = ['router', entity?.id ?? router] as const;
+    const scope = nextScope(heldBy(entries, { role: kind, name: id }), wanted);
+    if (scope !== undefined && registerError !== undefined)
+      throw new QuorateError(
+        'gate-closed',
+        `a key with a scope needs the register: ${whyUnreached(access, registerError)}`,
+      );
+    if (scope !== undefined) requireOwnScopeRole(signingKeys);
     const jwt = await signScopedUser(
       { name: id, publicKey, expiresAt },
       { account, seed: signingSeed(store, 'enrolment') },
@@ -92,7 +99,7 @@ export async function issueToken(
     const patch = { tags: { [tokenTag]: null, ...tags, [keyTag]: null, [replacedKeysTag]: null } };
     if (entity === null) await client.request('model.create', { kind, id, name: id, tags });
     else await client.request('model.update', { kind, id, version: entity.version, patch });
-    return { router: id, seed, jwt, told: nothingToApply.reload };
+    return { router: id, seed, jwt, scope, told: nothingToApply.reload };
   });
   if (issued instanceof QuorateError) throw issued;
   return issued;

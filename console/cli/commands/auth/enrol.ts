@@ -50,7 +50,8 @@ export const authEnrolCommand = defineFolderCommand({
       placeholder: 'whole|own',
       group: 'Options',
       describe: "What the key can read: the whole model, or only the router's own part",
-      schema: choice(['whole', 'own']).default('whole'),
+      defaultText: 'its previous scope, else whole',
+      schema: choice(['whole', 'own']).optional(),
     }),
     routerServers: setting({
       flag: 'router-nats',
@@ -74,9 +75,8 @@ export const authEnrolCommand = defineFolderCommand({
     const { keys, access } = await openFolder(out, given, 'use');
     const { store, deployment } = access;
     const expiresAt = Date.now() + given.valid;
-    const scope = given.scope === 'own' ? 'own' : undefined;
-    const issuing = keys.issueToken(access, { router: given.name, expiresAt, scope }, Date.now());
-    const { router, told, ...key } = await out.during('Recording the token', issuing);
+    const issuing = keys.issueToken(access, { router: given.name, expiresAt, scope: given.scope }, Date.now());
+    const { router, told, scope, ...key } = await out.during('Recording the token', issuing);
     const leaves = (deployment.leaves ?? []).filter(({ routers }) => routers.includes(router));
     const ofLeaves = leaves.flatMap(({ host, port }) => serversOf({ hosts: [host], port }));
     const servers = [...(given.routerServers ?? (ofLeaves.length > 0 ? ofLeaves : access.servers))];
