@@ -179,7 +179,7 @@ class NatsRouterClient implements RouterClient {
   #onSilent(silentMs: number): void {
     this.#isStale = true;
     if (this.#state.connected && this.phase !== 'refused')
-      this.#log('warn', 'no controller answers; the model may be outdated', {
+      this.#log('warn', 'no controller answers, so the model may be outdated', {
         code: 'router.controllers.silent' satisfies RouterLogCodeName,
         silentMs: Math.round(silentMs),
       });

@@ -3,6 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import { type ErrorCode, QuorateError } from '../../../messaging/errors.js';
 import { systemClock } from '../../../node/member/clock.js';
+import { LargeChanges } from '../../../node/model/large-changes.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
 import { LeaderDuties, type LeaderDutiesParts } from '../../../node/server/leader/duties.js';
 import { metaAt } from '../../core/storage/model-store-contract.js';
@@ -22,7 +23,10 @@ async function alarmsAfter(failure: ErrorCode, isDeposed = false): Promise<reado
   const context = fakeContext({
     nodeId: 'a',
     clock,
-    storage: { raft: { notes: () => ({}) }, model: { meta: () => meta, record: () => undefined, records: () => [] } },
+    storage: {
+      raft: { notes: () => ({}) },
+      model: { meta: () => meta, record: () => undefined, records: () => [], largeChanges: () => new LargeChanges() },
+    },
     events: { listen: never, publishedIndex: 0 },
     transport: { request: () => Promise.reject(new QuorateError(failure)) },
   });
