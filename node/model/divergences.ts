@@ -14,8 +14,9 @@ function hasMark({ kind }: Pick<Divergence, 'kind'>): boolean {
   return kind === 'lost' || kind === 'reloaded';
 }
 
-export function divergenceKey(divergence: Pick<Divergence, 'kind' | 'id' | 'routers'>): string {
-  const { kind, id, routers } = divergence;
+export function divergenceKey(divergence: Pick<Divergence, 'kind' | 'id' | 'routers' | 'isLate'>): string {
+  const { kind, id, routers, isLate } = divergence;
+  if (isLate) return `${kind}/${id}/${routers[0]}`;
   return `${kind}/${hasMark(divergence) ? id : routers[0]}`;
 }
 

@@ -106,6 +106,8 @@ export interface Divergence {
   /** Some of the routers. The first one has the change at `index`, and keeps it in `file`. */
   readonly routers: readonly string[];
   readonly file?: string;
+  /** Set for the part of one router that was reported only after the record of its history id was settled. */
+  readonly isLate?: true;
   /** An operator has dealt with the changes up to this index. */
   readonly settledThrough?: number;
 }

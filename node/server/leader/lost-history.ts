@@ -8,11 +8,12 @@
 import type { HistoryMark } from '../../../messaging/history-mark.js';
 import { comparable } from '../../../messaging/position.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
+import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import { readBarrier } from '../../member/callers/requests.js';
 import type { Replica } from '../../member/replica.js';
 import {
   type Divergence,
-  isSettled,
+  divergenceKey,
   judgeMark,
   type MarkVerdict,
   openDivergences,
@@ -41,6 +42,7 @@ export interface LostHistoryParts {
   readonly isAdopting: () => boolean;
 }
 
+const reportedMax = 100_000;
 const lookEveryMs = 500;
 /** A new leader first takes this time to hear from other controllers and their routers. */
 const firstLookMs = 5_000;
@@ -53,6 +55,8 @@ export class LostHistory {
   readonly #diverged: DivergedRouters;
   /** The routers that still had changes beyond the model after a read barrier, each with its `generation`. */
   #beyond = new Map<string, number>();
+  /** The kept files that were reported in time, by history id and router. A record names only a few routers. */
+  readonly #reported = new BoundedMap<string, true>(reportedMax);
   #stopLooking: (() => void) | undefined;
   #startedAtMs = 0;
   #looking = false;
@@ -156,15 +160,34 @@ export class LostHistory {
   /** Returns the kept files that still need an operator, and tells the routers to stop reporting the others. */
   #keptBy(claims: readonly Claim[], routers: RouterService): readonly Divergence[] {
     const open: Divergence[] = [];
-    for (const { id, kept = [] } of claims) {
+    for (const { id, scope, kept = [] } of claims) {
       for (const each of kept) {
-        const divergence = divergenceOfFile(id, each);
-        const isDone = isSettled(this.#context.storage.model, divergence.kind, each.history);
-        if (isDone || this.#isRestored(divergence)) routers.settle(id, each.file);
+        const found = divergenceOfFile(id, each);
+        if (!this.#isSettled(found)) this.#reported.set(`${found.id}/${id}`, true);
+        const divergence: Divergence = scope === 'own' && this.#isLate(id, found) ? { ...found, isLate: true } : found;
+        if (this.#isSettled(divergence) || this.#isRestored(divergence)) routers.settle(id, each.file);
         else open.push(divergence);
       }
     }
     return open;
+  }
+
+  #recordOf(divergence: Divergence): Divergence | undefined {
+    return this.#context.storage.model.record('divergence', divergenceKey(divergence));
+  }
+
+  #isSettled(divergence: Divergence): boolean {
+    return divergence.index <= (this.#recordOf(divergence)?.settledThrough ?? -1);
+  }
+
+  /**
+   * Whether the operator has dealt with the files of other routers, but not with this one. The part of a scoped router
+   * can hold a change that those files lack, even if their index is higher.
+   */
+  #isLate(router: string, found: Divergence): boolean {
+    const record = this.#recordOf(found);
+    if (found.kind !== 'lost' || record?.file === undefined) return false;
+    return !record.routers.includes(router) && !this.#reported.has(`${found.id}/${router}`);
   }
 
   /** Settles the records that an operator has resolved with a restore, or by repairing a router. */

@@ -143,6 +143,7 @@ export interface Claim {
   readonly isInherited: boolean;
   readonly history?: HistoryMark | undefined;
   readonly kept?: readonly KeptModel[] | undefined;
+  readonly scope?: 'whole' | 'own';
   /**
    * Changes when the router restarts, or sets its model aside to reload. A report or a verdict holds only for the
    * generation in which it was made.
@@ -668,9 +669,9 @@ function withShortReason<T extends { readonly reason?: string | undefined }>(giv
   return given.reason === undefined ? given : { ...given, reason: given.reason.slice(0, reasonCharactersMax) };
 }
 
-function claimOf({ id, online, position, first, history, kept, generation }: Seen): Claim | null {
+function claimOf({ id, online, position, first, history, kept, scope, generation }: Seen): Claim | null {
   if (!online || position === null) return null;
-  return { id, position, history, kept, generation, isInherited: first?.timeline.id === position.timeline.id };
+  return { id, position, history, kept, scope, generation, isInherited: first?.timeline.id === position.timeline.id };
 }
 
 function isStuck({ sessions }: Seen, listenedMs: number): boolean {

@@ -142,10 +142,29 @@ test('the remedies lead to the file of each scoped router, and those files bring
     return (stdout + stderr).replace(/\s+/g, ' ');
   };
   t.regex(await said('status'), /scope `?own`? .* copy the file of each/);
-  t.regex(await said('routers', 'adopt', '--dry-run'), /offline .* may not raise it again/);
+  t.regex(await said('routers', 'adopt', '--dry-run'), /offline .* raises the alarm again/);
   for (const file of ids.flatMap(site.lostFiles)) {
     t.regex(await said('apply', '-f', file, '--yes'), /or the cluster has lost changes.*--overwrite/);
     t.is((await site.quorate('apply', '-f', file, '--yes', '--overwrite')).code, 0);
   }
   await eventually(() => routers.every(isTagged), { what: 'the repeated updates', timeoutMs });
+});
+
+test('a scoped router that returns after the adoption raises the alarm again, although its index is lower', async (t) => {
+  const site = await clusterWithCopy(t);
+  const startWithOwnEntity = async (id: string) => {
+    await site.cluster.api.request('model.create', { kind: 'router', id, name: id }, { timeoutMs });
+    const router = await site.router(id, { scope: 'own' });
+    await eventually(() => router.model.get('router', id), { what: `the entity of ${id}`, timeoutMs });
+    return router;
+  };
+  await (await startWithOwnEntity('away')).close();
+  await startWithOwnEntity('present');
+  await site.startFromCopy();
+  for (const id of ['present', 'away']) {
+    if (id === 'away') await site.router(id, { scope: 'own' });
+    await site.alarmSays(new RegExp(`^router ${id} .*kept in`));
+    await site.confirm('routers', 'adopt');
+    await site.alarmSays(/^nothing$/);
+  }
 });
