@@ -37,7 +37,7 @@ export interface Expected {
 
 export function hostFinding(
   { planned: { id, address }, facts }: Pick<RemoteHost, 'planned' | 'facts'>,
-  { healthy, withoutNats }: { readonly healthy: readonly string[]; readonly withoutNats: readonly string[] },
+  { healthy, withoutNats, untrusted }: Readonly<Record<'healthy' | 'withoutNats' | 'untrusted', readonly string[]>>,
   expected: Expected,
 ): Finding {
   const check = 'host-ready';
@@ -57,6 +57,17 @@ export function hostFinding(
   const isHealthy = healthy.includes(id);
   if ((isHealthy && facts.isNatsActive && !withoutNats.includes(id)) || facts.isUnfinished || expected.isNamed)
     return ok(check, `${address} is reachable through ssh, and is the host of ${id}`);
+  if (untrusted.includes(id)) {
+    const sentence = `the NATS server on ${address} has no valid certificate`;
+    // A restarted server has no route to a second unusable one, so the cluster might not recover between the hosts.
+    return withoutNats.length === 1
+      ? ok(check, `${sentence}, and gets a new one first`)
+      : fail(
+          check,
+          `${sentence}, and another server is not usable either`,
+          'Run `quorate deploy plan`, and install each bundle with `quorate deploy install`, beginning with that host.',
+        );
+  }
   return fail(
     check,
     isHealthy ? `the NATS server on ${address} is not usable` : `${id} on ${address} is not a healthy member`,
@@ -87,11 +98,25 @@ export function gatesFinding(version: string, protocol: NodeStatus['protocol'], 
   );
 }
 
-/** Hosts that are down come first, because they cost no vote. The leader comes last, so that leadership moves once. */
+/**
+ * Hosts that are down come first, because they cost no vote, and then those whose restart costs no NATS server. Of the
+ * others, the leader comes last, so that leadership moves once.
+ */
 export function inRollingOrder<Host extends { readonly id: string }>(
   hosts: readonly Host[],
-  { healthy, leader }: { readonly healthy: readonly string[]; readonly leader: string | undefined },
+  {
+    healthy,
+    withoutNats,
+    leader,
+  }: {
+    readonly healthy: readonly string[];
+    readonly withoutNats: readonly string[];
+    readonly leader: string | undefined;
+  },
 ): readonly Host[] {
-  const rankOf = ({ id }: Host): number => Number(healthy.includes(id)) + Number(id === leader);
+  const rankOf = ({ id }: Host): number => {
+    if (!healthy.includes(id)) return 0;
+    return withoutNats.includes(id) ? 1 : 2 + Number(id === leader);
+  };
   return hosts.toSorted((one, other) => rankOf(one) - rankOf(other));
 }

@@ -243,7 +243,10 @@ chapter('the unit stops cleanly, starts again after SIGKILL, and does not retry 
 chapter('a host that was uninstalled returns as the same member', async (t) => {
   const first = await host(1);
   await first.succeed('quorate deploy uninstall --yes');
-  t.regex((await first.run('quorate doctor')).stdout, /It would start as a member/);
+  t.regex(
+    (await first.run('quorate doctor')).stdout,
+    /It would start as a member.*is not installed.*deploy install.*this host: 1 thing is wrong/s,
+  );
   t.regex(await first.succeed('quorate deploy install ctrl1.bundle'), /ctrl1 runs, and is a member/);
   await sees('quorate status', /Healthy: 3 of 3/);
 });

@@ -6,6 +6,7 @@ import test from 'ava';
 import { makeAuthority } from '../../../console/admin/auth/certificate.js';
 import { addIdentity, createOperatorDeployment } from '../../../console/admin/auth/operator/index.js';
 import { AuthStore } from '../../../console/admin/auth/store.js';
+import { retirementAdvice } from '../../../console/cli/commands/deploy/hosts.js';
 import { quorumFinding } from '../../../console/cli/commands/deploy/quorum-check.js';
 import { type Members, recoveryProblem } from '../../../console/cli/commands/deploy/rolling-restart.js';
 import { hostOperatorCreds } from '../../../console/deploy/host-operator.js';
@@ -57,7 +58,21 @@ test('a restart is refused only if it would cost a quorum that exists', (t) => {
 
 test('a host that is down comes first, and the leader last', (t) => {
   const hosts = [...'abc'].map((id) => ({ id }));
-  t.deepEqual(inRollingOrder(hosts, { healthy: ['a', 'b'], leader: 'a' }), hosts.toReversed());
+  t.deepEqual(inRollingOrder(hosts, { healthy: ['a', 'b'], withoutNats: [], leader: 'a' }), hosts.toReversed());
+});
+
+test('a host without a usable NATS server comes before the healthy ones, even if it leads', (t) => {
+  const hosts = [...'abc'].map((id) => ({ id }));
+  t.like(inRollingOrder(hosts, { healthy: [...'abc'], withoutNats: ['c'], leader: 'c' })[0], { id: 'c' });
+});
+
+test('the operator is not told to uninstall or wipe a host whose address another controller has', (t) => {
+  const plan = firstPlan(['a', 'b']);
+  t.regex(retirementAdvice(plan, 'ctrl2', '').join(), /deploy uninstall.*Wipe its disk/);
+  const hosts = [...plan.hosts, { id: 'ctrl3', address: 'b', founder: false }];
+  const advice = retirementAdvice({ ...plan, hosts }, 'ctrl2', '').join();
+  t.regex(advice, /b is the host of ctrl3/);
+  t.notRegex(advice, /deploy uninstall|Wipe its disk/);
 });
 
 test('the next host waits for the restarted member, its NATS server, and every member that was healthy', (t) => {
@@ -65,6 +80,7 @@ test('the next host waits for the restarted member, its NATS server, and every m
   const before = {
     healthy: [...'abc'],
     withoutNats: [],
+    untrusted: [],
     leader: 'b',
     statuses: run(1),
     takesWrites: true,
@@ -95,7 +111,7 @@ test('a host must match the folder, and may be down only if it was named or left
   const judged = (facts: Partial<HostFacts>, isHealthy = true, isNamed = false): string =>
     hostFinding(
       { planned, facts: { ...usual, ...facts } },
-      { healthy: isHealthy ? ['ctrl1'] : [], withoutNats: [] },
+      { healthy: isHealthy ? ['ctrl1'] : [], withoutNats: [], untrusted: [] },
       {
         account: 'A',
         authority,
@@ -114,6 +130,16 @@ test('a host must match the folder, and may be down only if it was named or left
     { folder: '/opt/checkout' },
   ])
     t.is(judged(wrong), 'fail', Object.keys(wrong).join());
+
+  const withServers = (withoutNats: string[], untrusted: string[]) =>
+    hostFinding(
+      { planned, facts: usual },
+      { healthy: ['ctrl1'], withoutNats, untrusted },
+      { account: 'A', authority, needsNpm: false, isNamed: false },
+    );
+  t.is(withServers(['ctrl1'], ['ctrl1']).outcome, 'ok', 'the new bundle replaces an expired certificate');
+  t.is(withServers(['ctrl1'], []).outcome, 'fail');
+  t.regex(withServers(['ctrl1', 'ctrl2'], ['ctrl1']).remedy, /quorate deploy plan/);
 });
 
 test('an ssh session that hangs is ended, even if it ignores SIGTERM and its input', async (t) => {

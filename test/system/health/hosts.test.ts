@@ -133,6 +133,11 @@ test('doctor fails on a host whose controller or NATS server is down, and warns 
   ]);
 });
 
+test('doctor names a way to replace an expired certificate that needs no connection', (t) => {
+  const findings = judgeHost(true, server(1, { state: 'untrusted', certificateExpiresAt: inDays(-1) }), startAt);
+  t.regex(findings.at(-1)?.remedy ?? '', /deploy renew.*deploy plan.*deploy install/);
+});
+
 test('an announced server is missed for a day, unless it has moved or has never answered', async (t) => {
   const running = new Map([
     ['a:1', 'a'],

@@ -1,4 +1,6 @@
 /** The checks of `quorate doctor` on a deployed host. They need no login, so they also work when the cluster is down. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { fail, ok, warn } from '../../../../messaging/finding.js';
 import { expiryInWords, isExpiring } from '../../../../messaging/health/certificates.js';
 import { serverProblemOf } from '../../../../messaging/health/nats-servers.js';
@@ -7,11 +9,18 @@ import { hostOf } from '../../../../messaging/nats/security.js';
 import { ServerInspector } from '../../../../messaging/nats/server-inspector.js';
 import type { NatsServerStatus } from '../../../../messaging/schemas/hosts.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
-import { authorityFile, hostConfigPaths, units } from '../../../deploy/layout.js';
+import { authorityFile, hostConfigPaths, unitFolder, units } from '../../../deploy/layout.js';
 import { unitState } from '../../../deploy/system.js';
 import { loadConfigFile } from '../../config/file.js';
 
+const withoutConnection =
+  'If that cannot connect, run `quorate deploy plan`, and install each bundle with `quorate deploy install`.';
+
 export async function hostFindings(): Promise<readonly Finding[]> {
+  if (!existsSync(join(unitFolder, units.controller))) {
+    const remedy = 'To bring the controller back, run `quorate deploy install` with its bundle.';
+    return [fail('controller-service', `${units.controller} is not installed.`, remedy)];
+  }
   const config = loadConfigFile(hostConfigPaths.controller, null);
   const [own = ''] = String(config.get('nats')).split(',');
   const inspector = new ServerInspector({ caFile: authorityFile, handshakeFirst: config.get('tls.first') === true });
@@ -26,7 +35,8 @@ export function judgeHost(isRunning: boolean, server: NatsServerStatus, now: num
     if (at === undefined) return [];
     const sentence = `${subject} ${expiryInWords(at, now)}.`;
     if (!isExpiring(at, now)) return [ok(what, sentence)];
-    return [(at < now ? fail : warn)(what, sentence, renewalRemedy(place.platform, what))];
+    const renewal = renewalRemedy(place.platform, what);
+    return [at < now ? fail(what, sentence, `${renewal} ${withoutConnection}`) : warn(what, sentence, renewal)];
   };
   return [
     isRunning

@@ -69,10 +69,11 @@ export async function examineStopped(
   const wrong = all.filter((finding) => finding.outcome === 'fail');
   if (out.json) out.printJson({ directory, contents, findings: all, start });
   else {
+    const subject = wrong.some((finding) => ofHost.includes(finding)) ? 'this host' : directory;
     const verdict =
       wrong.length === 0
         ? `${out.style('good', '✔')} ${directory}: nothing is wrong`
-        : `${out.style('bad', '✖')} ${directory}: ${plural(wrong.length, 'thing is', 'things are')} wrong`;
+        : `${out.style('bad', '✖')} ${subject}: ${plural(wrong.length, 'thing is', 'things are')} wrong`;
     out.print([...findingLines(out, all), '', verdict].join('\n'));
   }
   return wrong.length === 0 ? 0 : 1;

@@ -14,7 +14,14 @@ import { hostSchema } from '../../../admin/auth/host.js';
 import { openKeys, revokeKeys } from '../../../admin/auth/keys.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
 import { hasHostOperator, hostOperatorOf } from '../../../deploy/host-operator.js';
-import { type PlannedHost, plannedHost, readHostsPlan, withHost, withoutHost } from '../../../deploy/plan.js';
+import {
+  type HostsPlan,
+  type PlannedHost,
+  plannedHost,
+  readHostsPlan,
+  withHost,
+  withoutHost,
+} from '../../../deploy/plan.js';
 import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
 import { onOff, type SettingValues, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
@@ -256,7 +263,8 @@ async function retire(context: CommandContext, given: Given, store: AuthStore, i
     if (!isConfirmed(tested)) out.warn(`the read-only key ${who.name} may still work: ${testedSentence(tested)}`);
   }
   // The plan changes last, so that an interrupted command still finds the host when it is repeated.
-  await adoptPlan(store, withoutHost(readHostsPlan(store), id), Date.now());
+  const before = readHostsPlan(store);
+  await adoptPlan(store, withoutHost(before, id), Date.now());
   if (detour === undefined) keepContext(context, store, serversOf(store.read()));
   if (!isConfirmed(revoked))
     throw new QuorateError(
@@ -265,12 +273,24 @@ async function retire(context: CommandContext, given: Given, store: AuthStore, i
       { remedy: adviceLines(access, revoked, revokeCommand).join(' ') },
     );
   if (!out.json) out.print(done(out, `The key of ${id} is revoked (${testedSentence(revoked)})`));
-  out.note(`If the host of ${id} still runs, remove its services there: quorate deploy uninstall`);
-  out.note(
-    `To take its NATS server out of the settings of the other hosts: quorate deploy renew --ssh USER${folderFlags(store).dir}`,
-  );
-  out.note(remainingAccess);
+  for (const line of retirementAdvice(before, id, folderFlags(store).dir)) out.note(line);
   return 0;
+}
+
+/** What is left to do on the host of a retired controller. A member may run at the same address, and must be kept. */
+export function retirementAdvice({ hosts }: HostsPlan, id: string, dirFlag: string): readonly string[] {
+  const address = hosts.find((host) => host.id === id)?.address;
+  const other = hosts.find((host) => host.id !== id && host.address === address);
+  if (other !== undefined)
+    return [
+      `${other.address} is the host of ${other.id}, so leave it as it is.`,
+      `If ${id} had another disk, wipe that one: it holds the key that signs routers and the certificate of a NATS server, which cannot be revoked. If it was compromised, see "Replacing all keys" in docs/guides/security.md.`,
+    ];
+  return [
+    `If the host of ${id} still runs, remove its services there: quorate deploy uninstall`,
+    `To take its NATS server out of the settings of the other hosts: quorate deploy renew --ssh USER${dirFlag}`,
+    remainingAccess,
+  ];
 }
 
 export const deployRemoveCommand = defineFolderCommand({

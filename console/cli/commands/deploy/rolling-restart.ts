@@ -30,6 +30,8 @@ export interface Members {
   readonly healthy: readonly string[];
   /** The members on whose host the NATS server is reported as unusable. */
   readonly withoutNats: readonly string[];
+  /** Those of `withoutNats` whose server runs, but has no valid certificate. */
+  readonly untrusted: readonly string[];
   readonly leader: string | undefined;
   readonly statuses: ReadonlyMap<string, Pick<NodeStatus, 'incarnation' | 'version' | 'gates'>>;
   readonly takesWrites: boolean;
@@ -48,11 +50,14 @@ async function look({ client, cluster, hosts }: Watch): Promise<Members> {
     ({ record, progress, leads }) =>
       record?.status.state === 'member' && inabilityOf({ progress, leads, status: record.status }) === null,
   );
-  const unusable = natsServersOf(facts).flatMap(({ state, address }) =>
-    state === 'up' ? [] : [plainHost(hostOf(address))],
-  );
+  const unusable = natsServersOf(facts).filter(({ state }) => state !== 'up');
+  const membersAt = (servers: typeof unusable): readonly string[] =>
+    hosts
+      .filter((host) => servers.some(({ address }) => plainHost(hostOf(address)) === host.address))
+      .map(({ id }) => id);
   return {
-    withoutNats: hosts.filter(({ address }) => unusable.includes(address)).map(({ id }) => id),
+    withoutNats: membersAt(unusable),
+    untrusted: membersAt(unusable.filter(({ state }) => state === 'untrusted')),
     healthy: healthy.map(({ id }) => id),
     leader: rows.find(({ leads }) => leads)?.id,
     statuses: new Map([...facts.nodes].map(([id, { status }]) => [id, status])),
