@@ -66,7 +66,7 @@ test('a router skips and counts unknown messages, and keeps running', async (t) 
   const subjects = subjectsOf('test');
   for (const [type, event] of unknown) connection.publish(subjects.event(type), JSON.stringify(event));
   connection.publish(subjects.routerDirect('r1'), JSON.stringify({ v: 1, what: 'sing' }));
-  connection.publish(subjects.event('entityChange.services'), JSON.stringify({ ...change, v: 9 }));
+  connection.publish(subjects.event('entityChange.services'), JSON.stringify({ ...change, v: 99 }));
   connection.publish(subjects.endpoints(), JSON.stringify({ v: 99, cluster: 'test', controllers: [] }));
   await eventually(() => router.counters.undecodable === 4 && router.counters.endpointsRefused === 1, {
     what: 'all of it to be counted',
