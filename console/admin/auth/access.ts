@@ -7,6 +7,7 @@ import { subjectsOf } from '../../../messaging/subjects.js';
 import { type Deployment, type Identity, registrarName, serversOf } from './deployment.js';
 import { type FolderFlags, folderFlags } from './folder-flags.js';
 import { modeOf } from './mode.js';
+import type { Revocations } from './operator/revocations.js';
 import type { AuthStore } from './store.js';
 
 export interface Access {
@@ -22,6 +23,8 @@ export interface Access {
   readonly beforeRevoking?: () => Promise<void>;
   /** Why the register could not be reached when the command began. */
   readonly registerError?: QuorateError;
+  /** The revocations that the NATS servers had when the command began, if it read them. */
+  readonly serverRevocations?: Revocations;
   readonly warn?: (sentence: string) => void;
 }
 

@@ -59,7 +59,7 @@ export interface KeyManager {
   /** Brings the folder up to date. The other methods need the `Access` that this returns. */
   open(access: Access, purpose: Purpose, now: number): Promise<Access>;
   /** The record with all identities and tokens. */
-  list(access: Access): Promise<Deployment>;
+  list(access: Access, now: number): Promise<Deployment>;
   /** Adds an identity with `publicKey`, or with a new key. @throws QuorateError `already-exists` */
   add(access: Access, who: Who, publicKey: string | undefined, now: number): Promise<Applied>;
   addNext(access: Access, who: Who, next: NextKey, now: number): Promise<Applied>;

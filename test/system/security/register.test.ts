@@ -5,6 +5,7 @@ import ava from 'ava';
 import { accessTo } from '../../../console/admin/auth/access.js';
 import { systemUser, trustOf } from '../../../console/admin/auth/deployment.js';
 import { readAccount, signAccount } from '../../../console/admin/auth/operator/account.js';
+import { operatorKeys } from '../../../console/admin/auth/operator/manager.js';
 import { push } from '../../../console/admin/auth/operator/push.js';
 import { withResolvers } from '../../../console/admin/auth/operator/resolvers.js';
 import { natsHostFiles } from '../../../console/admin/auth/operator/server-files.js';
@@ -80,6 +81,54 @@ test('a push keeps a revocation that the servers held only between its lookups',
   t.false(await works(gina));
   const [file] = natsHostFiles(b, { host: '127.0.0.1', folder: '/a', stateFolder: '/b' }, Date.now()).state;
   t.true(readAccount(file?.text ?? '').issuedAt < readAccount(older).issuedAt, 'the files of a new host never win');
+});
+
+test('a command restores the revocations of servers that have returned to an older state', async (t) => {
+  t.timeout(120_000);
+  const { a, works } = await world();
+  await auth(a, 'add operator ida');
+  const ida = credsIn(a, 'ida');
+  const older = trustOf(a.read()).accountJwt;
+  await auth(a, 'revoke operator ida');
+  await withResolvers(accessTo(a, undefined), (resolvers) => resolvers.lookUp().then(() => resolvers.send(older)));
+  await eventually(() => works(ida), { what: 'the older state' });
+  t.regex((await auth(a, 'list')).stderr, /lacks the revocation of 1 key/);
+  t.false(await works(ida));
+  t.notRegex((await auth(a, 'list')).stderr, /warning/);
+});
+
+test('a rotation fails if another copy revokes the new key meanwhile', async (t) => {
+  t.timeout(120_000);
+  const { a, b } = await world();
+  await auth(a, 'add operator jan');
+  const beforeRevoking = async (): Promise<void> => {
+    await auth(b, `revoke key ${userClaimsOf(credsIn(a, 'jan'))?.sub}`);
+  };
+  const access = { ...accessTo(a, undefined), beforeRevoking };
+  const rotation = operatorKeys.addNext(access, { role: 'operator', name: 'jan' }, { kept: null }, Date.now());
+  await t.throwsAsync(rotation, { code: 'key-revoked' });
+  t.is((await auth(a, 'add operator jan')).code, 0);
+});
+
+test('a copy reports what another copy has revoked and added without a quorum', async (t) => {
+  t.timeout(240_000);
+  const { a, b, killController, startController } = await world();
+  await auth(a, 'add operator kim');
+  const key = userClaimsOf(credsIn(a, 'kim'))?.sub;
+  await auth(b, 'list');
+  await killController();
+  await auth(a, 'revoke operator kim');
+  const added = await auth(b, `add operator kai --public-key ${key}`);
+  await auth(a, 'add operator lea --access admin');
+  await auth(b, 'add operator lea');
+  await startController();
+  const before = await auth(b, 'list');
+  await auth(a, 'list');
+  const after = await auth(b, 'list');
+  t.deepEqual(
+    [added.code, /kim\t.*?\t(.*?)\t/.exec(before.stdout)?.[1], /lea\t(.*?)\t/.exec(after.stdout)?.[1]],
+    [1, 'revoked', 'admin,read-only'],
+  );
 });
 
 test('a router is enrolled by the name of its entity, and revoked by it after the entity was deleted', async (t) => {

@@ -67,6 +67,10 @@ export async function recordKey(
   return key;
 }
 
+export function keyWasRevoked(): QuorateError {
+  return new QuorateError('invalid-request', 'this key was revoked', { remedy: 'Create a new key.' });
+}
+
 /** @throws QuorateError `already-exists`, `invalid-request` */
 export function recordIdentity(store: AuthStore, who: Who, publicKey: string, now: number): Promise<RecordedKey> {
   if (who.role !== 'registrar')
@@ -77,7 +81,7 @@ export function recordIdentity(store: AuthStore, who: Who, publicKey: string, no
     const entries = entriesOf(held);
     const other = entries.find((each) => each.publicKey === publicKey);
     if (publicKey in readAccount(trustOf(held).accountJwt).revocations || (other !== undefined && isRevoked(other)))
-      throw new QuorateError('invalid-request', 'this key was revoked', { remedy: 'Create a new key.' });
+      throw keyWasRevoked();
     if (other !== undefined) throw keyIsTaken(other);
     // This call throws if the name is taken.
     withIdentity(held, { ...who, publicKey, createdAt: now });

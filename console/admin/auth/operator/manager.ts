@@ -4,18 +4,28 @@ import { heldBy, isCurrent, isRevoked, isValidKey } from '../../../../messaging/
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
 import type { KeyEntry, KeyHolder } from '../../../../messaging/schemas/keys.js';
 import { pollLast } from '../../../../messaging/util/poll.js';
+import { plural } from '../../../../messaging/util/words.js';
 import { type Access, flagsOf, withControllers } from '../access.js';
 import { type Deployment, known, trustOf } from '../deployment.js';
 import { type Applied, isConfirmed, nothingToApply, testedSentence } from '../effect.js';
 import { entriesOf, withEntries } from '../key-entries.js';
 import type { KeyManager, NextKey, Purpose, Pushed, Who } from '../key-manager.js';
-import { mergeAccounts, readAccount } from './account.js';
+import { type AccountState, mergeAccounts, readAccount } from './account.js';
 import { unknownKeys } from './connected-keys.js';
 import { createOperatorDeployment } from './create.js';
 import { renewCertificates } from './host-folders.js';
-import { addIdentity, recordIdentity, recordKey, writeKeyFile } from './identities.js';
+import { addIdentity, keyWasRevoked, recordIdentity, recordKey, writeKeyFile } from './identities.js';
 import { push } from './push.js';
-import { deliver, deliverNewKey, exchange, knownEntries, readRegister, save, whyUnreached } from './register.js';
+import {
+  deliver,
+  deliverNewKey,
+  exchange,
+  knownEntries,
+  readRegister,
+  refuseIfRevoked,
+  save,
+  whyUnreached,
+} from './register.js';
 import { withResolvers } from './resolvers.js';
 import { limitWarning, refusedIn, refuseOverLimit, revocationsOf } from './revocations.js';
 import { find, revoke } from './revoke.js';
@@ -31,6 +41,7 @@ export const operatorKeys: KeyManager = {
   list,
   async add(access, who, publicKey, now) {
     const pair = publicKey === undefined ? createKeyPair() : { publicKey };
+    if (pair.publicKey in (access.serverRevocations ?? {})) throw keyWasRevoked();
     await deliverNewKey(access, await recordIdentity(access.store, who, pair.publicKey, now), now);
     await writeKeyFile(access.store, who, pair);
     return nothingToApply;
@@ -55,19 +66,32 @@ async function open(folder: Access, purpose: Purpose, now: number): Promise<Acce
       : { ...folder, deployment: withEntries(deployment, remote) };
   }
   const access = { ...folder, registerError: await exchange(folder, now) };
-  if (purpose === 'use') await catchUp(access, now);
-  return { ...access, deployment: store.read() };
+  if (purpose === 'revoke') return { ...access, deployment: store.read() };
+  const accounts = access.registerError?.code === 'nats-unreachable' ? [] : await accountsOnServers(access);
+  await catchUp(access, accounts, now);
+  return { ...access, deployment: store.read(), serverRevocations: mergeAccounts(accounts).revocations };
 }
 
-/** A key that the folder has just delivered may belong to an identity that was revoked meanwhile. */
-async function catchUp(access: Access, now: number): Promise<void> {
+async function accountsOnServers(access: Access): Promise<readonly AccountState[]> {
+  return (await withResolvers(access, (resolvers) => resolvers.lookUp()))?.accounts ?? [];
+}
+
+/**
+ * Pushes missing revocations. A key that the folder has just delivered may belong to an identity that was revoked
+ * meanwhile, and the servers may have been restored from a backup.
+ */
+async function catchUp(access: Access, accounts: readonly AccountState[], now: number): Promise<void> {
   const { store, registerError, warn } = access;
   const mayLackKeys = entriesOf(store.read()).some((each) => each.restored === true && each.role === 'router');
   if (registerError === undefined && mayLackKeys) await recordConnected(access, now);
   const pushed = revocationsIn(store.read());
-  const isPending = (entry: KeyEntry): boolean =>
-    entry.kind === 'key' && isRevoked(entry) && !(entry.publicKey in pushed);
-  if (registerError === undefined && entriesOf(store.read()).some(isPending)) {
+  const revoked = entriesOf(store.read())
+    .filter((entry) => entry.kind === 'key' && isRevoked(entry))
+    .map(({ publicKey }) => publicKey);
+  const lost = revoked.filter((key) => key in pushed && accounts.some(({ revocations }) => !(key in revocations)));
+  if (lost.length > 0)
+    warn?.(`a NATS server lacks the revocation of ${plural(lost.length, 'key')}, so the revocations are pushed again`);
+  if (lost.length > 0 || (registerError === undefined && revoked.some((key) => !(key in pushed)))) {
     const { applied } = await push(access, {}, now);
     if (!isConfirmed(applied))
       warn?.(
@@ -88,13 +112,15 @@ async function recordConnected(access: Access, now: number): Promise<void> {
   await deliver(access, now);
 }
 
-async function list(access: Access): Promise<Deployment> {
+async function list(access: Access, now: number): Promise<Deployment> {
   const entries = await knownEntries(access);
   if (access.registerError !== undefined)
     access.warn?.(
       `this list may be incomplete, because the register could not be read: ${whyUnreached(access, access.registerError)}`,
     );
-  const all = withEntries(access.deployment, entries instanceof QuorateError ? [] : entries, true);
+  const recorded = entries instanceof QuorateError ? entriesOf(access.deployment) : entries;
+  const refused = refusedIn(access.serverRevocations ?? {}, recorded, now);
+  const all = withEntries(access.deployment, [...recorded, ...refused], true);
   const enrolments = entriesOf(all)
     .filter((entry) => entry.kind === 'token' && isCurrent(entry))
     .map(({ name, publicKey, expiresAt = 0 }) => ({ router: name, publicKey, expiresAt }));
@@ -107,8 +133,8 @@ async function addNext(access: Access, who: Who, { kept, publicKey }: NextKey, n
   const old = heldBy(entriesOf(store.read()), who).filter(isValidKey);
   const ended = old.filter((key) => key.publicKey !== kept).map((key) => ({ ...key, revokedAt: now }));
   // The servers may know of a revocation that has not reached the register or this folder.
-  const found = await withResolvers(access, (resolvers) => resolvers.lookUp());
-  const { revocations } = mergeAccounts([readAccount(trustOf(store.read()).accountJwt), ...(found?.accounts ?? [])]);
+  const accounts = await accountsOnServers(access);
+  const { revocations } = mergeAccounts([readAccount(trustOf(store.read()).accountJwt), ...accounts]);
   if (refusedIn(revocations, old, now).length === old.length)
     throw new QuorateError(
       'key-revoked',
@@ -124,9 +150,10 @@ async function addNext(access: Access, who: Who, { kept, publicKey }: NextKey, n
   if (publicKey === undefined) await writeKeyFile(store, identity, pair);
   const replaced = old.filter((each) => each.publicKey !== key.publicKey).map((each) => ({ ...each, replacedAt: now }));
   await save(store, replaced, now);
-  if (ended.length > 0) return revokeAllBut(access, who, [key.publicKey, kept], now);
+  const applied = ended.length > 0 ? await revokeAllBut(access, who, [key.publicKey, kept], now) : nothingToApply;
   await deliver(access, now, who);
-  return nothingToApply;
+  refuseIfRevoked(access, key);
+  return applied;
 }
 
 export async function revokeAllBut(

@@ -121,6 +121,17 @@ export async function deliverNewKey(access: Access, key: RecordedKey, now: numbe
     access.warn?.(
       `the new key is recorded only in this folder, because the register could not be updated: ${whyUnreached(access, failure)}. The next \`quorate auth\` command with this folder delivers the record.`,
     );
+  refuseIfRevoked(access, key);
+}
+
+/** @throws QuorateError `key-revoked` */
+export function refuseIfRevoked(access: Access, key: RecordedKey): void {
   if (entriesOf(access.store.read()).some((each) => each.publicKey === key.publicKey && isRevoked(each)))
-    throw new QuorateError('key-revoked', `${key.role} ${key.name} was just revoked by another command`);
+    throw new QuorateError(
+      'key-revoked',
+      `the new key of ${key.role} ${key.name} was just revoked by another command`,
+      {
+        remedy: `See \`quorate auth list${flagsOf(access).dirAndNats}\`. If ${key.name} has no valid key and needs one, add it again.`,
+      },
+    );
 }

@@ -1,7 +1,9 @@
 /** `quorate auth add` and `quorate auth list`: the identities that may connect. */
 
+import { heldBy, isValidKey } from '../../../../messaging/key-register.js';
 import { isPublicUserKey } from '../../../../messaging/nats/nkeys.js';
 import { type OperatorAccess, operatorAccesses } from '../../../../messaging/nats/permissions.js';
+import type { KeyEntry } from '../../../../messaging/schemas/keys.js';
 import { keyPathOf, withControllers } from '../../../admin/auth/access.js';
 import { type Identity, known } from '../../../admin/auth/deployment.js';
 import { appliedJson } from '../../../admin/auth/effect.js';
@@ -131,13 +133,21 @@ export const authListCommand = defineFolderCommand({
 });
 
 async function identitiesIn(out: Output, { keys, access }: OpenKeys): Promise<Shown> {
-  const { cluster, hosts, identities, revoked, enrolments, leaves = [], register } = await keys.list(access);
+  const {
+    cluster,
+    hosts,
+    identities,
+    revoked,
+    enrolments,
+    leaves = [],
+    register,
+  } = await keys.list(access, Date.now());
   const scopes = new Map(entriesOf(access.store.read()).map(({ publicKey, scope }) => [publicKey, scope]));
   const waiting = enrolments.map(({ router, expiresAt }) => ({ router, expiresAt }));
   const rows: readonly Row[] = [
     ...identities.map((each) => ({
       ...each,
-      access: each.access ?? scopes.get(each.publicKey) ?? '',
+      access: accessLevelsOf(each, register) ?? scopes.get(each.publicKey) ?? '',
       state: stateOf(each),
       since: each.createdAt,
     })),
@@ -162,6 +172,13 @@ async function identitiesIn(out: Output, { keys, access }: OpenKeys): Promise<Sh
   const mode = modeOf(access).name;
   const json = { cluster, mode, hosts, identities, revoked, enrolments: waiting, leaves, register };
   return { json, lines: tableLines(out, rows, columns) };
+}
+
+/** Without a quorum, two copies of the folder can add the same operator with different access. */
+function accessLevelsOf(identity: Identity, register: readonly KeyEntry[] = []): string | undefined {
+  if (identity.access === undefined) return undefined;
+  const keys = [identity, ...heldBy(register, identity).filter(isValidKey)];
+  return operatorAccesses.filter((level) => keys.some(({ access }) => access === level)).join();
 }
 
 function stateOf({ previousKey }: Pick<Identity, 'previousKey'>): string {
