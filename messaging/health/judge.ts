@@ -24,7 +24,7 @@ import {
   membersOf,
   withoutSilent,
 } from './members.js';
-import { missingServerReasons, spareNatsServers } from './nats-servers.js';
+import { missingServerReasons, missingServerReasons, spareNatsServers } from './nats-servers.js';
 import { placeOf } from './places.js';
 import { type Statement, statementOf } from './reason.js';
 import {
@@ -87,6 +87,7 @@ export function judgeHealth(remembered: ClusterFacts, commands = shellCommands):
     ...rivalReasons(facts, leader),
     ...memberReasons(facts, rows, leader, commands),
     ...insecureReasons(facts),
+    ...missingServerReasons(facts),
     ...certificateReasons(facts),
     ...alarmReasons(facts),
     ...surroundingReasons(facts),
@@ -172,6 +173,7 @@ function noCluster(facts: ClusterFacts, rows: readonly MemberRow[], commands: Re
     ...memberReasons(facts, rows, null, commands),
     ...insecureReasons(facts),
     ...alarmReasons(facts),
+    ...missingServerReasons(facts),
     ...missingServerReasons(facts),
     ...certificateReasons(facts),
   ].filter((reason) => reason.code !== 'waits-to-join');

@@ -7,12 +7,12 @@ import { volatile } from '../util/phrase.js';
 import { formatDuration } from '../util/words.js';
 import { clockOffsetMsMax } from './limits.js';
 import { type ClusterFacts, configurationOf, isFresh } from './members.js';
-import { missingServerReasons, natsServersOf } from './nats-servers.js';
+import { natsServersOf } from './nats-servers.js';
 import { type Reason, statementOf } from './reason.js';
 import { majority } from './voters.js';
 
 export function surroundingReasons(facts: ClusterFacts): readonly Reason[] {
-  return [...clockReasons(facts), ...missingServerReasons(facts), ...natsReasons(facts)];
+  return [...clockReasons(facts), ...natsReasons(facts)];
 }
 
 /**

@@ -305,7 +305,7 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
     'key.record': ({ entries }, { from }) => {
       if (from === 'registrar') return parts.keyRegister.record(entries);
       throw new QuorateError('invalid-request', 'only the registrar may change the register of keys', {
-        remedy: 'Use the commands of `quorate auth`.',
+        remedy: 'Run `quorate auth push` with the key folder, which delivers its records.',
       });
     },
     'key.start': async (parameters, context) => inWords(await operations().start(parameters, context)),

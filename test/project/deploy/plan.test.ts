@@ -228,7 +228,7 @@ test.serial('bundles open the port for leaf nodes only if one is planned, or the
 
 test.serial('the first leaf node adds its port to the folders of hosts, and keeps edits by hand', async (t) => {
   const { run, folder } = operator();
-  t.is((await run('auth init --mode operator --cluster production --hosts 127.0.0.1')).code, 0);
+  t.is((await run('auth init --mode operator --cluster production --nats-host 127.0.0.1')).code, 0);
   const file = path.join(folder, 'hosts', '127.0.0.1', 'nats-server.conf');
   const edited = `${readFileSync(file, 'utf8')}debug: true`;
   t.notRegex(edited, /leafnodes/);

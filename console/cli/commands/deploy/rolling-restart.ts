@@ -10,6 +10,7 @@ import { hostOf } from '../../../../messaging/nats/security.js';
 import type { OperationPlan, OperationView } from '../../../../messaging/schemas/operations.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { pollLast, retryWhile } from '../../../../messaging/util/poll.js';
+import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { inOrder } from '../../../../messaging/util/words.js';
 import { plainHost } from '../../../admin/auth/host.js';
 import type { PlannedHost } from '../../../deploy/plan.js';
@@ -144,7 +145,7 @@ function failureOf({ id, state, error, steps, verifications }: OperationView): Q
   const waiting = [...steps, ...verifications].find((step) => step.state === 'running');
   const cause = waiting === undefined ? `is ${state}` : `did not get past its step ${waiting.step} in time`;
   return new QuorateError('operation-failed', `the operation ${id} ${cause}`, {
-    remedy: `See its steps: \`quorate operations show ${id}\`.`,
+    remedy: `See its steps: \`quorate operations show ${shellOperands(id)}\`.`,
   });
 }
 
