@@ -24,7 +24,7 @@ import {
   membersOf,
   withoutSilent,
 } from './members.js';
-import { missingServerReasons, missingServerReasons, spareNatsServers } from './nats-servers.js';
+import { missingServerReasons, spareNatsServers } from './nats-servers.js';
 import { placeOf } from './places.js';
 import { type Statement, statementOf } from './reason.js';
 import {
