@@ -47,19 +47,19 @@ export const noOperationRunning: Check = {
     const { running } = facts;
     if (running === null) return ok('no operation is running');
     const { parameters, runner } = running;
-    const [name, id] = [`the operation ${running.id} (${parameters.workflow})`, shellOperands(running.id)];
+    const name = `the operation ${running.id} (${parameters.workflow})`;
     const node = awaitedRestart(running);
     if (node === null)
       return fail(
         `${name} is running on ${runner}`,
-        `Wait until it ends, or watch it: \`quorate operations watch ${id}\`.`,
+        `Wait until it ends, or watch it: \`quorate operations watch ${shellOperands(running.id)}\`.`,
       );
     const advice = isDrivenByDeploy(running)
       ? 'If that command was interrupted, repeat it'
       : `It does not continue by itself. Install the new version and restart ${node}${howTo([placeIn(facts, node)], 'restart')}`;
     return fail(
       `${name} is waiting for ${restarterOf(running)} to restart ${node}`,
-      `${advice}, or cancel the operation: \`quorate operations cancel ${id}\`.`,
+      `${advice}, or cancel the operation: \`quorate operations cancel ${shellOperands(running.id)}\`.`,
     );
   },
 };

@@ -21,6 +21,7 @@ function problemOf(line: string, isToBeRun = true): string | undefined {
   const words = line
     .replaceAll(/\$\{shellOption\('([\w-]+)'[^}]*\}/g, '--$1 word')
     .replaceAll(/\$\{shellOperands\(\[[^}]*\}/g, 'word word')
+    .replaceAll(/\$\{flagsOf\(\w+\)\.dirAndNats\}/g, ' --dir word --nats word')
     .replaceAll(/\$?\{[^}]*\}+/g, 'word')
     .trim()
     .split(/\s+/);
