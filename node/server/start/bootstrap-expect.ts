@@ -16,12 +16,14 @@
  * that instead: see `bootstrap-lock.ts`. Founders take the lock too, so that no controller starts a cluster alone at
  * the same time.
  */
+
 import { randomUUID } from 'node:crypto';
 import { encode } from '@msgpack/msgpack';
 import * as z from 'zod';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { knowsEarlierCluster } from '../../../messaging/health/members.js';
 import type { Member as MemberRecord, NodeStatus } from '../../../messaging/schemas/status.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { Member } from '../../member/member.js';
 import { createTimeline } from '../../member/start/timeline.js';
 import type { PeerVerb } from '../../member/transport/index.js';
@@ -153,6 +155,7 @@ export class Bootstrapper {
           'cluster-exists',
           `${there.node} belongs to the cluster ${there.clusterId} of this name`,
           {
+            remedy: `Start it without --bootstrap, then join it: quorate members join ${shellOperands(nodeId)}`,
             details: { isMember: there.members.some(({ id }) => id === nodeId) },
           },
         );
