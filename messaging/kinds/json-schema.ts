@@ -23,8 +23,16 @@ export interface SchemaProblem {
   readonly rule?: string;
 }
 
+/** Asks whether `data` fits `schema`. Without `data`, the schema itself is checked. */
+export interface SchemaQuestion {
+  readonly schema: JsonMap;
+  readonly data?: unknown;
+}
+
 const patternLengthMax = 1_024;
 const checkMsMax = 2_000;
+/** Checks that begin within this time of each other can share one time limit. */
+const sharedLimitMs = 10;
 const compiledMax = 64;
 
 const draft7 = 'json-schema.org/draft-07/schema';
@@ -75,12 +83,42 @@ export class SchemaChecker {
 
   /** Validates data against a schema that has passed {@link checkSchema}. Returns null if the data is valid. */
   checkData(schema: JsonMap, data: unknown): SchemaProblem | null {
-    return this.#bounded('data', () => {
-      const validate = this.#validatorOf(schema);
-      // Report the last error. For a failed `anyOf`, the errors of its alternatives come first, and none of them alone
-      // is the cause.
-      return validate(data) ? null : problemOf('data', validate.errors?.at(-1));
+    return this.#bounded('data', () => this.#validate(schema, data));
+  }
+
+  /**
+   * Yields the answers in order, in groups that shared one time limit. Node starts a thread for each limit, which costs
+   * far more than a typical check.
+   */
+  *checkAll(questions: readonly SchemaQuestion[]): Generator<readonly (SchemaProblem | null)[]> {
+    for (let rest = questions; rest[0] !== undefined; ) {
+      const answers = rest[0].data === undefined ? [this.checkSchema(rest[0].schema)] : this.#checkLeading(rest);
+      yield answers;
+      rest = rest.slice(answers.length);
+    }
+  }
+
+  /** Answers the first question, and as many further questions about data as begin within {@link sharedLimitMs}. */
+  #checkLeading(questions: readonly SchemaQuestion[]): readonly (SchemaProblem | null)[] {
+    const answers: (SchemaProblem | null)[] = [];
+    const untilMs = performance.now() + sharedLimitMs;
+    const failure = this.#bounded('data', () => {
+      for (const { schema, data } of questions) {
+        if (data === undefined) break;
+        answers.push(this.#validate(schema, data));
+        if (performance.now() > untilMs) break;
+      }
+      return null;
     });
+    // If a later check was interrupted, it is repeated as the first of the next group, with the whole time limit.
+    return answers.length > 0 ? answers : [failure];
+  }
+
+  #validate(schema: JsonMap, data: unknown): SchemaProblem | null {
+    const validate = this.#validatorOf(schema);
+    // Report the last error. For a failed `anyOf`, the errors of its alternatives come first, and none of them alone is
+    // the cause.
+    return validate(data) ? null : problemOf('data', validate.errors?.at(-1));
   }
 
   #validatorOf(schema: JsonMap): ValidateFunction {

@@ -13,8 +13,12 @@ import type { Entity } from '../../messaging/schemas/model.js';
 import { type EntityCommand, subjectOf } from './commands.js';
 import type { EntityStore } from './store.js';
 
+const hashes = new WeakMap<Entity, string>();
+
 export function schemaSha256Of(type: Entity): string {
-  return createHash('sha256').update(canonicalJson(type.spec['schema'])).digest('hex');
+  const hash = hashes.get(type) ?? createHash('sha256').update(canonicalJson(type.spec['schema'])).digest('hex');
+  hashes.set(type, hash);
+  return hash;
 }
 
 /**

@@ -1,22 +1,19 @@
 /**
  * Validates config types and configs on the leader, before they are proposed. A worker thread does the work, so that no
  * schema can delay a heartbeat or another write. The thread is started by the first check and exits when it is idle, so
- * it costs nothing while unused.
+ * it costs nothing while unused. Writes that arrive together are checked together, so that they also share one write of
+ * the log.
  */
 import { Worker } from 'node:worker_threads';
 import { QuorateError } from '../../../messaging/errors.js';
 import { typeOfConfig } from '../../../messaging/kinds/config.js';
 import { invalidData, invalidSchema } from '../../../messaging/kinds/config-refusal.js';
-import { isJsonMap, type JsonMap } from '../../../messaging/kinds/document.js';
-import type { SchemaProblem } from '../../../messaging/kinds/json-schema.js';
+import { isJsonMap } from '../../../messaging/kinds/document.js';
+import type { SchemaProblem, SchemaQuestion } from '../../../messaging/kinds/json-schema.js';
 import { type EntityCommand, type EntityStore, schemaSha256Of, subjectOf } from '../../model/index.js';
 
-/**
- * A request to the worker thread to validate `data` against `schema`. Without `data`, the schema itself is validated.
- */
-export interface SchemaQuestion {
-  readonly schema: JsonMap;
-  readonly data?: unknown;
+interface Check extends PromiseWithResolvers<SchemaProblem | null> {
+  readonly question: SchemaQuestion;
 }
 
 const waitingMax = 2_048;
@@ -32,7 +29,9 @@ export function needsSchemaCheck(command: EntityCommand): boolean {
 
 export class SchemaChecks {
   #worker: Worker | undefined;
-  #waiting: PromiseWithResolvers<SchemaProblem | null>[] = [];
+  readonly #unsent: Check[] = [];
+  /** The checks that the thread has yet to answer, each with whether it was sent in a message of its own. */
+  #waiting: (Check & { readonly isAlone: boolean })[] = [];
   #idle: NodeJS.Timeout | undefined;
 
   /**
@@ -56,38 +55,55 @@ export class SchemaChecks {
   }
 
   #ask(question: SchemaQuestion): Promise<SchemaProblem | null> {
-    if (this.#waiting.length >= waitingMax)
+    if (this.#unsent.length + this.#waiting.length >= waitingMax)
       throw new QuorateError('overloaded', `${waitingMax} configs are waiting to be checked`);
+    const check = { question, ...Promise.withResolvers<SchemaProblem | null>() };
+    if (this.#unsent.push(check) === 1) queueMicrotask(() => this.#send(this.#unsent.splice(0)));
+    return check.promise;
+  }
+
+  #send(checks: readonly Check[]): void {
+    try {
+      this.#worker ??= this.#start();
+      this.#worker.postMessage(checks.map(({ question }) => question));
+    } catch (error) {
+      for (const check of checks) check.reject(error);
+      return;
+    }
     clearTimeout(this.#idle);
-    this.#worker ??= this.#start();
     this.#worker.ref();
-    this.#worker.postMessage(question);
-    const answer = Promise.withResolvers<SchemaProblem | null>();
-    this.#waiting.push(answer);
-    return answer.promise;
+    for (const check of checks) this.#waiting.push({ ...check, isAlone: checks.length === 1 });
   }
 
   #start(): Worker {
     const worker = new Worker(new URL('./schema-check-thread.js', import.meta.url), {
       resourceLimits: { maxOldGenerationSizeMb: heapMebibytesMax, maxYoungGenerationSizeMb: 8 },
     });
-    worker.on('message', (problem: SchemaProblem | null) => {
-      this.#waiting.shift()?.resolve(problem);
+    worker.on('message', (problems: readonly (SchemaProblem | null)[]) => {
+      if (worker !== this.#worker) return;
+      for (const problem of problems) this.#waiting.shift()?.resolve(problem);
       if (this.#waiting.length > 0) return;
       worker.unref();
       this.#idle = setTimeout(() => this.#end(), idleMs).unref();
     });
     worker.on('error', (error: Error) => {
-      if (worker !== this.#worker) return;
-      // The first waiting check caused the failure. The others are refused as `overloaded`, so that they can be
-      // retried.
-      const [first, ...others] = this.#waiting;
-      first?.reject(new QuorateError('invalid-entity', `the schema could not be checked: ${error.message}`));
-      for (const other of others)
-        other.reject(new QuorateError('overloaded', 'the check of the config was interrupted'));
-      this.#end();
+      if (worker === this.#worker) this.#onFailure(error);
     });
     return worker;
+  }
+
+  /** A check can exhaust the memory of the thread. The checks of a group are repeated singly to find out which one did. */
+  #onFailure(error: Error): void {
+    const waiting = this.#waiting;
+    this.#end();
+    const [first, ...others] = waiting;
+    if (first?.isAlone !== true) {
+      for (const check of waiting) this.#send([check]);
+      return;
+    }
+    first.reject(new QuorateError('invalid-entity', `the schema could not be checked: ${error.message}`));
+    // Clients retry after `overloaded`.
+    for (const other of others) other.reject(new QuorateError('overloaded', 'the check of the config was interrupted'));
   }
 
   #end(): void {

@@ -3,10 +3,12 @@
  * `synchronous=NORMAL`, so it is synced only at a checkpoint of the write-ahead log, and by `makeDurable`. After a
  * crash it may therefore be behind raft.db, and the missing entries are applied again from the log.
  */
+
 import { promises as fs } from 'node:fs';
 import { dirname } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Entity, EntityPatch } from '../../../messaging/schemas/model.js';
+import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import type { HashedModel } from '../../model/hash.js';
 import { LargeChanges, smallChangeBytesMax } from '../../model/large-changes.js';
 import type {
@@ -34,6 +36,7 @@ const modelOptions = { synchronous: 'NORMAL' } as const;
 
 /** Number of journal rows after which the open SQLite transaction is committed automatically. */
 const gatheredRowsMax = 2_000;
+const cachedTypesMax = 64;
 
 interface JournalColumns {
   readonly idx: number;
@@ -77,6 +80,8 @@ export class SqliteModelStore implements SelfDurableModelStore {
   /** The entity that was written last, and its JSON. It is cached because the journal row needs the same JSON. */
   #lastEntity: Entity | undefined;
   #lastBody = '';
+  /** Config types by id. Each write of a config reads its type several times, and a schema can have 64 KiB. */
+  readonly #types = new BoundedMap<string, Entity>(cachedTypesMax);
   /** Whether each commit is synced. */
   #syncCommits = false;
   /** Whether the callback of `transaction` is running. */
@@ -109,6 +114,13 @@ export class SqliteModelStore implements SelfDurableModelStore {
   // -------------------------------------------------------------------------------------------------------- entities
 
   get(kind: string, id: string): Entity | undefined {
+    if (kind !== 'configType') return this.#stored(kind, id);
+    const type = this.#types.get(id) ?? this.#stored(kind, id);
+    if (type !== undefined && !this.#types.has(id)) this.#types.set(id, type);
+    return type;
+  }
+
+  #stored(kind: string, id: string): Entity | undefined {
     return this.#read(() => {
       const body = this.#statements.get.get(kind, id);
       return body === undefined ? undefined : parseEntity(body);
@@ -130,6 +142,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
   replace(entity: Entity, references: readonly EntityReference[]): void {
     const { kind, id, name } = entity;
     const body = this.#bodyOf(entity);
+    if (kind === 'configType') this.#types.delete(id);
     // Most changes keep the name. Updating only the body then leaves the indexes untouched.
     const kept = this.#statements.replaceBody.run(body, kind, id, name).changes;
     if (kept === 0 && this.#statements.replace.run(name, body, kind, id).changes === 0) {
@@ -141,6 +154,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
 
   delete(kind: string, id: string): void {
     if (this.#statements.delete.run(kind, id).changes !== 1) throw new Error(`there is no ${kind} ${id} to delete`);
+    if (kind === 'configType') this.#types.delete(id);
     this.#count(kind, -1);
     this.#dropReferences(kind, id);
   }
@@ -422,6 +436,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
   }
 
   #reload(): void {
+    this.#types.clear();
     this.#isMetaUnwritten = false;
     translate(this.#path, () => {
       // An installed snapshot still contains its manifest, which becomes outdated as soon as the model changes.

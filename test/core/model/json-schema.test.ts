@@ -106,6 +106,25 @@ test('neither a backtracking pattern nor nested references can stall validation'
   const levels = Array.from({ length: 61 }, (_, at) => [`d${at}`, at === 60 ? { type: 'object' } : twice(at)]);
   const schema = { definitions: Object.fromEntries(levels), $ref: '#/definitions/d0' };
   t.regex(inWords(new SchemaChecker(100).checkData(schema, {})), /takes more than 100 ms to check/);
+  const plain = { schema: { type: 'object' }, data: {} };
+  const answers = [...new SchemaChecker(2_000).checkAll([plain, { schema, data: {} }, plain])].flat();
+  t.regex(answers.map(inWords).join('|'), /^ok\|data: takes more than 2000 ms[^|]*\|ok$/);
+});
+
+test('questions that are asked together get the answers that each would get alone', (t) => {
+  const port = { required: ['port'] };
+  const questions = [
+    { schema: port, data: { port: 1 } },
+    { schema: port, data: {} },
+    { schema: { $ref: '#' }, data: {} },
+    { schema: { type: 'colour' } },
+    { schema: port },
+    { schema: port, data: { port: 2 } },
+  ];
+  t.deepEqual(
+    [...checker.checkAll(questions)].flat(),
+    questions.map(({ schema, data }) => (data ? checker.checkData(schema, data) : checker.checkSchema(schema))),
+  );
 });
 
 test('hashed JSON has the canonical form of RFC 8785', (t) => {

@@ -108,6 +108,27 @@ export function modelStoreContract(test: TestFn, name: string, makeSetting: () =
     }
   });
 
+  test(title('a config type is read as it stands after a change, a failed transaction and a deletion'), (t) => {
+    const setting = makeSetting();
+    let store = setting.store();
+    const type = (version: number) => entity('configType', 'site', 'site', version);
+    const version = () => store.get('configType', 'site')?.version;
+    store.transaction(() => store.insert(type(1), []));
+    t.is(version(), 1);
+    store.transaction(() => store.replace(type(2), []));
+    t.is(version(), 2);
+    store = setting.reopen?.() ?? store;
+    t.throws(() =>
+      store.transaction(() => {
+        store.replace(type(3), []);
+        throw new Error(`failed at version ${version()}`);
+      }),
+    );
+    t.is(version(), 2);
+    store.transaction(() => store.delete('configType', 'site'));
+    t.is(version(), undefined);
+  });
+
   test(title('ids and names are unique in their kind, and a name that is given up is free again'), (t) => {
     const setting = makeSetting();
     const store = setting.store();

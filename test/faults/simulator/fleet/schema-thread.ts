@@ -1,15 +1,14 @@
 /** Replaces the worker thread in which a leader validates configs, because a real thread would answer in real time. */
 import { EventEmitter } from 'node:events';
-import { SchemaChecker } from '../../../../messaging/kinds/json-schema.js';
-import type { SchemaQuestion } from '../../../../node/server/api/schema-checks.js';
+import { SchemaChecker, type SchemaQuestion } from '../../../../messaging/kinds/json-schema.js';
 
 const checkMs = 2;
 const checker = new SchemaChecker();
 
 export class SchemaThread extends EventEmitter {
-  postMessage({ schema, data }: SchemaQuestion): void {
-    const problem = data === undefined ? checker.checkSchema(schema) : checker.checkData(schema, data);
-    setTimeout(() => this.emit('message', problem), checkMs);
+  postMessage(questions: readonly SchemaQuestion[]): void {
+    const answers = [...checker.checkAll(questions)].flat();
+    setTimeout(() => this.emit('message', answers), checkMs);
   }
 
   ref(): void {}
