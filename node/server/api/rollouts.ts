@@ -144,13 +144,14 @@ function isPlain({ presence, position, applied, ended }: Progress, target: Posit
 }
 
 /** @param command null if the request is about the whole model, or if every router {@link isPlain} */
-function outcomeOf(router: Progress, target: Position, command: Command | null, { lost }: Params): Outcome {
+function outcomeOf(router: Progress, target: Position, command: Command | null, { lost, lostAfter }: Params): Outcome {
   const isOffline = router.presence === 'offline';
   if (command === null) return isOffline ? { state: 'offline' } : verdictOnModel(router, target);
   const present: Outcome = isOffline ? { state: 'offline' } : command.verdictOf(router);
   if (lost === undefined || (present.state === 'rejected' && present.final === true)) return present;
   for (const session of router.ended) {
     if (!hasReached(session.until, command.first)) continue;
+    if (lostAfter !== undefined && session.until !== null && hasReached(lostAfter, session.until)) continue;
     // A session that began after the write says nothing about a router that was online at the write.
     if (lost === 'unconfirmed' && hasReached(session.from, target)) continue;
     const { state } = command.verdictOf(router.lift?.(session) ?? session);

@@ -179,6 +179,8 @@ test.serial('another operator aborts a rollout, or completes it without the file
 
   await killedRollout(t, files(84, policy));
   t.is((await api.request('model.list', { kind: 'policy' })).entities.length, 0, 'a policy waits for the last stage');
+  await startRouter('edge-4');
+  await allReport();
   const promoted = await quorate('rollout', 'promote', '--yes');
   t.is(promoted.code, 0, promoted.stderr);
   t.deepEqual(running(84), ids);

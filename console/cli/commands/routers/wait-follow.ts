@@ -14,6 +14,8 @@ export interface FollowOptions {
   readonly routers?: readonly string[] | undefined;
   /** Which routers count as lost; see `routers.rollout`. If absent, a router that restarts is awaited. */
   readonly lost?: 'unconfirmed' | 'any' | undefined;
+  /** Ignores the routers that were lost up to this position. */
+  readonly lostAfter?: Position | undefined;
   /** The routers that were online before the write. Without it, only the leader's knowledge is used. */
   readonly baseline?: Baseline | undefined;
   readonly onProgress?: (rollout: Rollout) => void;
@@ -40,7 +42,7 @@ const unreportedRetryMs = 3_000;
 const compareEveryMs = 1_000;
 
 export async function followWrite(client: ApiClient, options: FollowOptions): Promise<WriteOutcome> {
-  const { timeoutMs, signal, lost, baseline } = options;
+  const { timeoutMs, signal, lost, lostAfter, baseline } = options;
   const routers = options.routers && [...options.routers];
   const startedAtMs = performance.now();
   const allRejections = options.position === null;
@@ -52,7 +54,7 @@ export async function followWrite(client: ApiClient, options: FollowOptions): Pr
     const prompt = performance.now() - startedAtMs >= promptAfterMs;
     let rollout = await client.request(
       'routers.rollout',
-      { position, allRejections, prompt, routers, lost },
+      { position, allRejections, prompt, routers, lost, lostAfter },
       { signal },
     );
     const elapsedMs = performance.now() - startedAtMs;

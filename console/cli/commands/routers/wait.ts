@@ -90,6 +90,7 @@ export async function prepareWait(client: ApiClient, given: WaitSettings): Promi
  * Waits until the outcome of the change is certain, and prints it. Returns undefined at once unless a flag asks for the
  * wait.
  * @param position of the command's last write; null if it wrote nothing, in which case the whole model is awaited
+ * @param lostAfter see `routers.rollout`
  * @throws QuorateError `change-rejected` or `timeout`, with `position`, `routers` and `undone` in its
  * details
  */
@@ -98,12 +99,13 @@ export async function waitForRouters(
   client: ApiClient,
   given: WaitSettings,
   position: Position | null,
+  lostAfter?: Position,
 ): Promise<Rollout | undefined> {
   if (!isWaiting(given)) return undefined;
   const timeoutMs = given.waitTimeoutMs ?? waitDefaultMs;
   const baseline = baselines.get(client);
   baselines.delete(client);
-  const following = () => follow(context, client, { position, timeoutMs, baseline, lost: 'unconfirmed' });
+  const following = () => follow(context, client, { position, timeoutMs, baseline, lost: 'unconfirmed', lostAfter });
   const { result, rollout: routers } = await (position === null
     ? following()
     : ifInterrupted(context, 'the change stays in the model, unconfirmed', takeBack(context, position), following));
