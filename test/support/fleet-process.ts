@@ -156,6 +156,9 @@ async function obey(order: FleetOrder): Promise<unknown> {
       return await start(order.settings, order.ids);
     case 'report':
       return report();
+    case 'start-reports':
+      for (const { client } of routers) client.onApply(() => {});
+      return null;
     case 'mark':
       stalledMs = 0;
       for (const watched of routers) Object.assign(watched, { changedAt: performance.now(), quietMs: 0 });

@@ -28,6 +28,7 @@ export interface FleetSettings {
 export type FleetOrder =
   | { readonly order: 'start'; readonly settings: FleetSettings; readonly ids: readonly string[] }
   | { readonly order: 'report' }
+  | { readonly order: 'start-reports' }
   | { readonly order: 'mark' }
   | { readonly order: 'pauses' }
   | { readonly order: 'hashes' }
@@ -95,6 +96,8 @@ export interface Fleet {
   /** Starts all routers in groups. Resolves when all are live. */
   start(timeoutMs: number): Promise<void>;
   report(): Promise<FleetReport>;
+  /** Has the effect of the option `reports` on the running routers. */
+  startReports(): Promise<void>;
   /** Sets the mark, which restarts the measurement of `stalledMs` and `quietMs`. */
   mark(): Promise<void>;
   /** For each router, the longest time since the last mark in which it got no change. */
@@ -167,6 +170,10 @@ class ForkedFleet implements Fleet {
   async report(): Promise<FleetReport> {
     const all = await Promise.all(this.#children.map((child) => child.ask<FleetReport>({ order: 'report' })));
     return all.filter((each) => each.routers > 0).reduce(together, nobody);
+  }
+
+  async startReports(): Promise<void> {
+    await Promise.all(this.#children.map((child) => child.ask({ order: 'start-reports' })));
   }
 
   async mark(): Promise<void> {

@@ -19,24 +19,31 @@ const given = readOptions(
     processes: { type: 'string', number: 'whole', default: '2', describe: 'in which the routers run' },
     rounds: { type: 'string', number: 'whole', default: '5', describe: 'of each measurement; the median counts' },
     'delivery-only': { type: 'boolean', default: false, describe: 'measure neither `quorate apply` nor the traffic' },
+    'election-timeout': { type: 'string', describe: 'of the controllers, such as 1s; that of etcd is 1s' },
     'no-etcd': { type: 'boolean', default: false, describe: 'Quorate alone' },
   },
 );
 
 const titles = {
   own: 'all own configs changed, until every router holds its own, ms',
+  ownReported: 'the same, if each router also reports that it has applied the change, ms',
   shared: 'one shared config changed, until 99 % of the routers hold it, ms',
+  sharedReported: 'the same, if each router also reports that it has applied the change, ms',
   apply: '`quorate apply --wait` of all own configs, ms',
   foreignBytes: 'bytes to a router in 10 s with 1,000 changes of another site',
   idleBytes: 'bytes to a router in 10 s without changes',
-  elections: 'elections',
+  connectElections: 'elections while the routers connect',
+  elections: 'elections afterwards',
 };
 
 const etcd = given['no-etcd'] ? undefined : findTool('etcd');
 const table = ['| routers | work | Quorate | etcd |', '| ---: | --- | ---: | ---: |'];
 for (const routers of given.routers.split(',').map(Number)) {
   const sizes = { routers, processes: Number(given.processes), rounds: Number(given.rounds) };
-  const ours = await measureQuorate(sizes, given['delivery-only']);
+  const ours = await measureQuorate(sizes, {
+    isDeliveryOnly: given['delivery-only'],
+    electionTimeout: given['election-timeout'],
+  });
   const theirs: Figures = etcd === undefined ? {} : await measureEtcd(etcd, sizes);
   for (const [figure, title] of Object.entries(titles))
     if (figure in ours)

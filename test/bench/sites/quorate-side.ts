@@ -41,7 +41,7 @@ function sideOf({ api }: TestCluster, fleet: Fleet): Side {
       const sentAt = machineMs();
       await write();
       // Wait before asking for the arrival times, because answering takes CPU time from the router processes.
-      await sleep(fleet.routers / 10);
+      await sleep(200 + fleet.routers / 10);
       return (await fleet.arrivals(round, patienceMs)).map((at) => at - sentAt);
     },
   };
@@ -78,11 +78,20 @@ async function bytesDuring({ nats }: TestCluster, sizes: Sizes, work: () => Prom
   return (await sent()) - before;
 }
 
-export async function measureQuorate(sizes: Sizes, isDeliveryOnly: boolean): Promise<Figures> {
+interface Settings {
+  readonly isDeliveryOnly: boolean;
+  readonly electionTimeout: string | undefined;
+}
+
+export async function measureQuorate(sizes: Sizes, { isDeliveryOnly, electionTimeout }: Settings): Promise<Figures> {
   const cluster = await startCluster({
     controllers: 3,
     natsConfig: 'http: "127.0.0.1:-1"',
-    nodeArguments: ['--requests-per-second', '10000000'],
+    nodeArguments: [
+      '--requests-per-second',
+      '10000000',
+      ...(electionTimeout ? ['--election-timeout', electionTimeout] : []),
+    ],
   });
   await createModel(cluster, sizes);
   const termOf = async (): Promise<number> => (await leaderStatus(cluster)).raft?.term ?? Number.NaN;
@@ -92,20 +101,24 @@ export async function measureQuorate(sizes: Sizes, isDeliveryOnly: boolean): Pro
     cluster: cluster.name,
     servers: [cluster.natsUrl],
     scope: 'own',
-    reports: true,
     execArgv: ['--max-semi-space-size=64'],
     onProgress: (what, { live }) => console.error(`Quorate: waiting for ${what}; ${live} are live`),
   });
   await fleet.start(patienceMs);
   const side = sideOf(cluster, fleet);
+  await rest(sizes);
+  const connectedTerm = await termOf();
   const figures = await measureDelivery(side, sizes);
+  await fleet.startReports();
+  for (const [name, ms] of Object.entries(await measureDelivery(side, sizes))) figures[`${name}Reported`] = ms;
   if (!isDeliveryOnly) {
     const changeForeign = () => forEachInFlight(keys(foreignChanges), (round) => side.write(foreignId, round));
     figures['apply'] = await applyMs(cluster, sizes);
     figures['foreignBytes'] = await bytesDuring(cluster, sizes, changeForeign);
     figures['idleBytes'] = await bytesDuring(cluster, sizes, async () => {});
   }
-  figures['elections'] = (await termOf()) - firstTerm;
+  figures['connectElections'] = connectedTerm - firstTerm;
+  figures['elections'] = (await termOf()) - connectedTerm;
   await fleet.end();
   await cluster.end();
   return figures;
