@@ -5,6 +5,7 @@ import * as z from 'zod';
 import { QuorateError, toQuorateError, validate } from '../errors.js';
 import { identifierSchema } from '../identifiers.js';
 import { openConnection } from '../nats/connection.js';
+import { isSamePosition, type Position } from '../position.js';
 import { protocolVersion, supportedVersions, versionRangeSchema } from '../protocol.js';
 import { partReplySchema } from '../schemas/directed.js';
 import {
@@ -189,7 +190,17 @@ class NatsRouterClient implements RouterClient {
   /** An accepted hello and an advance of the model both prove contact with the router's own cluster. */
   #noteContact(before: RouterState): void {
     const { session, follow } = this.#state;
-    if (session === null || (session === before.session && follow.held === before.follow.held)) return;
+    if (session !== null && (session !== before.session || follow.held !== before.follow.held)) this.#heard();
+  }
+
+  /** The position shows that the answer to a heartbeat is about this model, and comes from the router's own cluster. */
+  #onCurrent(position: Position): void {
+    const { held } = this.#state.follow;
+    if (this.#closing === null && this.phase === 'live' && held !== null && isSamePosition(held, position))
+      this.#heard();
+  }
+
+  #heard(): void {
     this.#contact.heard();
     if (this.phase !== 'live') return;
     this.#liveAt = this.#clock.wallMs();
@@ -229,11 +240,15 @@ class NatsRouterClient implements RouterClient {
         disconnected: () => this.#dispatch({ input: 'disconnected' }),
         unreachable: (error) =>
           this.#log('warn', error.message, { code: 'router.nats.unreachable' satisfies RouterLogCodeName }),
-        change: (change) => this.#dispatch({ input: 'change', change }),
+        change: (change) => {
+          if ('put' in change && change.reportAfterMs !== undefined) this.#reporter.hold(change.reportAfterMs);
+          this.#dispatch({ input: 'change', change });
+        },
         broadcastsHeard: (position) => this.#dispatch({ input: 'broadcasts-heard', position }),
         endpoints: (list) => this.#dispatch({ input: 'endpoints', list }),
         direct: (direct) => {
           if (direct.what === 'retry') this.#reporter.retry();
+          else if (direct.what === 'current') this.#onCurrent(direct.position);
           else if (direct.what === 'settled') this.#saver?.kept.settle(direct.file);
           else if (direct.what === 'reload') this.#giveUpModel(disputeInRequest(this.#state, direct));
           else this.#dispatch({ input: 'direct', direct });
@@ -456,6 +471,7 @@ class NatsRouterClient implements RouterClient {
           entities: this.#model.size,
           applied: this.#reporter.reportInHeartbeat(),
           counters: this.#counters,
+          quiet: this.#contact.isQuiet || undefined,
           report: effect.reports === 'sha256' ? this.#model.report() : undefined,
           sum: effect.reports === 'sum' ? this.#model.sum() : undefined,
         });

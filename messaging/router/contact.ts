@@ -1,6 +1,7 @@
 /**
  * Notices that the controllers have fallen silent. A working connection to NATS does not show that a controller is
- * behind it, and heartbeats are not answered. A router that hears nothing for a while therefore asks.
+ * behind it, and heartbeats are not normally answered. A router that hears nothing for a while therefore asks: first in
+ * a heartbeat, which is cheap but which only a current leader answers, and then with a hello.
  */
 import type { RouterClock } from './clock.js';
 import { routerLimits as limits } from './limits.js';
@@ -31,6 +32,11 @@ export class ContactWatch {
   heard(): void {
     this.#heardAtMs = this.#options.clock.now();
     if (!this.#isWaitingForQuiet) this.#waitForQuiet();
+  }
+
+  /** Whether heartbeats ask for an answer. They begin early enough for a regular one to precede the hello. */
+  get isQuiet(): boolean {
+    return this.#options.clock.now() - this.#heardAtMs >= 0.45 * this.#quietMs;
   }
 
   close(): void {

@@ -7,6 +7,7 @@ import * as z from 'zod';
 import { comparable, formatPosition, positionSchema, relateTimelines } from '../position.js';
 import { supportedVersions } from '../protocol.js';
 import { type EndpointList, endpointListSchema, endpointSchema } from '../schemas/router.js';
+import { compiled } from '../util/compiled-schema.js';
 import { firstProblem, plainWords } from '../util/schema-problem.js';
 import type { Origin } from './origin.js';
 
@@ -47,7 +48,7 @@ const addressPattern = /^(?:[a-z]+:\/\/)?[^\s/,]+$/i;
  * @param cluster the name of the cluster that the router belongs to
  */
 export function decideEndpoints(held: EndpointList | null, incoming: unknown, cluster: string): EndpointDecision {
-  const loose = looseListSchema.safeParse(incoming, plainWords);
+  const loose = compiled(looseListSchema).safeParse(incoming, plainWords);
   if (!loose.success) return undecodable(loose.error);
   const { v, controllers, position } = loose.data;
   if (v < supportedVersions.min || v > supportedVersions.max)
@@ -56,7 +57,7 @@ export function decideEndpoints(held: EndpointList | null, incoming: unknown, cl
     return refuse('other-cluster', `it belongs to the cluster ${loose.data.cluster}, not ${cluster}`);
   const broken = brokenEntry(controllers);
   if (broken !== null) return broken;
-  const strict = endpointListSchema.safeParse(incoming, plainWords);
+  const strict = compiled(endpointListSchema).safeParse(incoming, plainWords);
   if (!strict.success) return undecodable(strict.error);
   const list = asEndpointList(strict.data);
   if (list === null) return refuse('empty', 'it names no controller');

@@ -127,7 +127,7 @@ export class RouterLink {
       const text = JSON.stringify(verb === 'sync' && this.#isDirected ? { ...body, controller } : body);
       const message = await this.#answerTo(connection, subject, text, timeoutMs);
       if (message === null) return null;
-      const parsed = schema.safeParse(parseJson(message));
+      const parsed = compiled(schema).safeParse(parseJson(message));
       if (parsed.success) return parsed.data;
       this.#options.handlers.undecodable(subject);
     } catch {

@@ -6,8 +6,15 @@ import type { ModelView, RouterChange } from './model-view.js';
 
 const copies = new WeakMap<object, unknown>();
 
+/** Copies parsed JSON. Strings are shared, so this is much faster than `structuredClone` or a round trip through text. */
 function clone<Value>(value: Value): Value {
-  return JSON.parse(JSON.stringify(value));
+  if (typeof value !== 'object' || value === null) return value;
+  if (Array.isArray(value)) return value.map(clone) as Value;
+  // The spread also makes a key named `__proto__` an own property, so assigning to it does not change the prototype.
+  const copy = { ...value };
+  for (const key of Object.keys(copy) as (keyof typeof copy)[])
+    if (typeof copy[key] === 'object') copy[key] = clone(copy[key]);
+  return copy;
 }
 
 /** Each object is copied once, when it is first asked for, so the program can compare entities by identity. */

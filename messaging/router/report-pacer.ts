@@ -12,6 +12,7 @@ export class ReportPacer {
   #hasNews = false;
   #sentAtMs = Number.NEGATIVE_INFINITY;
   #pauseMs = 0;
+  #heldUntilMs = Number.NEGATIVE_INFINITY;
   #cancel: (() => void) | null = null;
 
   constructor(clock: Pick<RouterClock, 'now' | 'random' | 'after'>, send: () => void) {
@@ -25,7 +26,13 @@ export class ReportPacer {
     if (this.#cancel !== null) return;
     const quietMs = this.#clock.now() - this.#sentAtMs;
     if (quietMs >= Math.max(this.#pauseMs, limits.appliedQuietMs)) this.#pauseMs = 0;
-    this.#sendAfter(Math.max(0, this.#pauseMs - quietMs));
+    this.#sendAfter(Math.max(0, this.#pauseMs - quietMs, this.#heldUntilMs - this.#clock.now()));
+  }
+
+  /** Holds the next report back for one to two times `delayMs`, because many routers have received the same change. */
+  hold(delayMs: number): void {
+    const drawnMs = Math.min(delayMs, limits.appliedPauseMaxMs / 2) * (1 + this.#clock.random());
+    this.#heldUntilMs = this.#clock.now() + drawnMs;
   }
 
   /**

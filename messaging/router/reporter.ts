@@ -94,6 +94,11 @@ export class Reporter {
     this.#pacer.hurry();
   }
 
+  /** See {@link ReportPacer.hold}. */
+  hold(delayMs: number): void {
+    this.#pacer.hold(delayMs);
+  }
+
   close(): Promise<void> {
     this.#isClosed = true;
     this.#cancelWait?.();

@@ -35,6 +35,8 @@ export const partChangeSchema = z.object({
   ...partDeltaSchema.shape,
   /** If true, the lists are empty because too much has changed. Fetch the part, with `position` as `atLeast`. */
   fetch: z.boolean().optional(),
+  /** Present if many routers receive this change. Send its report after a random delay of one to two times this value. */
+  reportAfterMs: z.number().min(0).optional(),
 });
 export type PartChange = z.infer<typeof partChangeSchema>;
 

@@ -161,6 +161,8 @@ export const heartbeatSchema = z.object({
   report: modelReportSchema.optional(),
   /** A checksum that the router may send instead of `report`, if the `report` message has `sum` set to true. */
   sum: modelSumSchema.optional(),
+  /** True if the router has heard no controller for a while. The leader may answer with the message `current`. */
+  quiet: z.boolean().optional(),
   /** Set in the last heartbeat before the router stops. */
   leaving: z.boolean().optional(),
   /** Counters since the router started, such as `events`, `gaps`, `duplicates`, `resyncs`. */
@@ -283,6 +285,7 @@ export const routerAlertReplySchema = z.object({
  *   a file, fetches the whole model again, and uses its own until then.
  * - `settled` is sent when an operator has dealt with a kept model. The router stops reporting that file.
  * - `retry` is sent when an operator asks the router to try its rejected changes again, including the `final` ones.
+ * - `current` answers a heartbeat with `quiet`: a router at `position` has missed nothing, and need not send a hello.
  */
 export const routerDirectSchema = z.discriminatedUnion('what', [
   z.object({ v: messageVersionSchema, what: z.literal('hello-again'), reason: z.string() }),
@@ -300,6 +303,7 @@ export const routerDirectSchema = z.discriminatedUnion('what', [
   }),
   z.object({ v: messageVersionSchema, what: z.literal('retry') }),
   z.object({ v: messageVersionSchema, what: z.literal('settled'), file: z.string() }),
+  z.object({ v: messageVersionSchema, what: z.literal('current'), position: positionSchema }),
 ]);
 export type RouterDirect = z.infer<typeof routerDirectSchema>;
 

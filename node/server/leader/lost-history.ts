@@ -23,6 +23,7 @@ import type { Context } from '../context/index.js';
 import { divergenceOfFile, recordDivergences } from '../operations/divergence-actions.js';
 import {
   type Claim,
+  filterRouters,
   isBeyond,
   mayReload,
   type Objection,
@@ -44,6 +45,9 @@ export interface LostHistoryParts {
 
 const reportedMax = 100_000;
 const lookEveryMs = 500;
+/** A check reads the record of every router, so a large fleet is checked less often while nothing is amiss. */
+const restMsPerRouter = 0.5;
+const restMsMax = 5_000;
 /** A new leader first takes this time to hear from other controllers and their routers. */
 const firstLookMs = 5_000;
 
@@ -60,6 +64,7 @@ export class LostHistory {
   #stopLooking: (() => void) | undefined;
   #startedAtMs = 0;
   #looking = false;
+  #restsUntilMs = 0;
 
   constructor(context: Context, parts: LostHistoryParts) {
     this.#context = context;
@@ -77,7 +82,9 @@ export class LostHistory {
     this.#startedAtMs = clock.monotonicMs();
     this.#contents.start();
     this.#diverged.report(openDivergences(storage.model), []);
-    this.#stopLooking = clock.every(lookEveryMs, () => void this.look());
+    this.#stopLooking = clock.every(lookEveryMs, () => {
+      if (clock.monotonicMs() >= this.#restsUntilMs) void this.look();
+    });
   }
 
   stop(): void {
@@ -112,10 +119,15 @@ export class LostHistory {
     const { replica, mustWait, isAdopting } = this.#parts;
     const leadership = this.#stopLooking;
     const hasListened = clock.monotonicMs() - this.#startedAtMs >= firstLookMs;
-    const comparables = [...routers.positions()].filter(({ id }) => !this.#beyond.has(id));
-    await this.#contents.look(comparables, hasListened && !mustWait());
+    const comparables = Iterator.from(routers.positions()).filter(({ id }) => !this.#beyond.has(id));
+    const isComparing = await this.#contents.look(comparables, hasListened && !mustWait());
     // Read the claims before the barrier. A later claim may come from a follower that is ahead of this leader.
-    const [claims, objected] = [[...routers.positions()], routers.objections()];
+    let online = 0;
+    const claims = await filterRouters(routers.positions(), (claim) => {
+      online += 1;
+      return Boolean(claim.kept?.length) || this.#isBeyond(claim) || this.#contents.of(claim) === 'differs';
+    });
+    const objected = routers.objections();
     const suspects = claims.filter((claim) => this.#isBeyond(claim));
     if (suspects.length + objected.length > 0) await readBarrier(replica);
     if (this.#stopLooking !== leadership) return;
@@ -126,6 +138,8 @@ export class LostHistory {
     const own = claims.filter(({ id }) => !strangers.has(id));
     const disputed = own.filter((claim) => this.contentsOf(claim) === 'differs');
     const found = [...disputed.flatMap((claim) => this.#divergenceOf(claim) ?? []), ...this.#keptBy(own, routers)];
+    if (!isComparing && claims.length + objected.length === 0)
+      this.#restsUntilMs = clock.monotonicMs() + Math.min(restMsMax, online * restMsPerRouter);
     if (!mustWait()) this.#reload(disputed);
     // An adoption settles the records before the routers have left their models, and a migration copies the model.
     const mayRecord = !isAdopting() && storage.model.meta()?.writesPausedBy === undefined;

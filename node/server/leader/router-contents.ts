@@ -1,7 +1,7 @@
 /** Schedules the comparisons of the routers' hashes with the model, which find faults that marks cannot show. */
 import { comparable } from '../../../messaging/position.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
-import { type ArrivalOptions, type Claim, RouterArrival } from '../routers/index.js';
+import { type ArrivalOptions, type Claim, filterRouters, RouterArrival } from '../routers/index.js';
 
 /** Interval for comparing the contents of routers that are new or differed. */
 const compareEveryMs = 60_000;
@@ -44,21 +44,28 @@ export class RouterContents {
     return this.#arrival.verdictOf(router, timeline) === 'same';
   }
 
-  /** @param isQuiet whether routine comparisons may run now */
-  async look(claims: readonly Claim[], isQuiet: boolean): Promise<void> {
-    const isDue = (isQuiet && this.#isDue(claims)) || claims.some((claim) => this.of(claim) === 'checking');
-    if (!isDue || (await this.#arrival.look([])).waitingFor.length === 0) this.#arrival.end();
+  /**
+   * Resolves to whether reports of routers are still awaited.
+   * @param isQuiet whether routine comparisons may run now
+   */
+  async look(claims: Iterable<Claim>, isQuiet: boolean): Promise<boolean> {
+    const isRoutine = isQuiet && this.#isRoutineDue();
+    const due = await filterRouters(claims, (claim) =>
+      isRoutine ? this.#arrival.needsComparison(claim.id, claim.position.timeline.id) : this.of(claim) === 'checking',
+    );
+    const isWaiting = due.length > 0 && (await this.#arrival.look([])).waitingFor.length > 0;
+    if (!isWaiting) this.#arrival.end();
+    return isWaiting;
   }
 
-  #isDue(claims: readonly Claim[]): boolean {
+  #isRoutineDue(): boolean {
     const now = this.#options.now();
     // Compare immediately after a change of timeline, because a router carries any error in its model over to the new
     // one.
     const timeline = this.#options.reader.position()?.timeline.id;
     if (now - this.#comparedAtMs >= compareEveryMs || timeline !== this.#comparedTimeline) this.#begin(now);
     this.#comparedTimeline = timeline;
-    if (now - this.#comparedAtMs > compareForMs) return false;
-    return claims.some(({ id, position }) => this.#arrival.needsComparison(id, position.timeline.id));
+    return now - this.#comparedAtMs <= compareForMs;
   }
 
   #begin(now: number): void {

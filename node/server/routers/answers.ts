@@ -94,10 +94,10 @@ export class RouterAnswers {
     const { subjects, nodeId } = this.#options;
     const queue = anyControllerQueue;
     this.#answering = [
-      this.#messages.subscribe(subjects.routerRequests('hello'), (message) => this.#answerHello(message), queue),
-      this.#messages.subscribe(subjects.routerRequests('hello', nodeId), (message) => this.#answerHello(message)),
-      this.#messages.subscribe(subjects.routerRequests('sync'), (message) => void this.#answerSync(message), queue),
-      this.#messages.subscribe(subjects.routerRequests('sync', nodeId), (message) => void this.#answerSync(message)),
+      this.#messages.serve(subjects.routerRequests('hello'), (message) => this.#answerHello(message), queue),
+      this.#messages.serve(subjects.routerRequests('hello', nodeId), (message) => this.#answerHello(message)),
+      this.#messages.serve(subjects.routerRequests('sync'), (message) => void this.#answerSync(message), queue),
+      this.#messages.serve(subjects.routerRequests('sync', nodeId), (message) => void this.#answerSync(message)),
     ];
   }
 

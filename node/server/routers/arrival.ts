@@ -5,16 +5,17 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { comparable } from '../../../messaging/position.js';
-import type { RouterView } from '../../../messaging/schemas/router.js';
 import type { RouterService } from './contract.js';
 import { type ContentsReport, EntityDigests, ExpectedContents } from './expected-contents.js';
 import { serviceLimits as limits } from './limits.js';
 import { advanceCopy, copyModel, type ModelCopy } from './model-copy.js';
 import type { RouterModelReader } from './model-reader.js';
+import type { RouterSummary } from './presence.js';
+import { filterRouters } from './slices.js';
 
 export interface ArrivalOptions {
   readonly routers: () =>
-    | (Pick<RouterService, 'routers' | 'askReports' | 'reportOf' | 'hasLeft' | 'generationOf'> &
+    | (Pick<RouterService, 'summaries' | 'askReports' | 'reportOf' | 'hasLeft' | 'generationOf'> &
         Partial<Pick<RouterService, 'reach'>>)
     | undefined;
   readonly reader: RouterModelReader;
@@ -49,7 +50,7 @@ const hashedPositionsMax = 4;
 const routersInSlice = 20;
 
 interface Reported {
-  readonly router: RouterView;
+  readonly router: RouterSummary;
   readonly report: ContentsReport;
   readonly generation: number | undefined;
 }
@@ -140,10 +141,11 @@ export class RouterArrival {
     const position = reader.position();
     if (service === undefined || position === null)
       return { connected: 0, arrived: 0, verified: 0, waitingFor: [], different: [] };
-    const views = service.routers().filter(({ id }) => !except.has(id));
     if (this.#timeline !== position.timeline.id) this.#begin(position.timeline.id);
-    for (const { id } of views) this.#follow(id);
-    const connected = views.filter((router) => router.online || isMissed(service, router));
+    const connected = await filterRouters(service.summaries(), (router) => {
+      this.#follow(router.id);
+      return !except.has(router.id) && (router.online || isMissed(service, router));
+    });
     const arrived = connected.filter((router) => router.position !== null && comparable(router.position, position));
     const open = arrived.filter(({ id }) => !this.#verified.has(id));
     const reports = open.flatMap((router) => {
@@ -155,12 +157,16 @@ export class RouterArrival {
     });
     await this.#judge(reports);
     this.#ask(service, open);
+    const waitingFor = connected
+      .map(({ id }) => id)
+      .filter((id) => !this.#verified.has(id))
+      .sort();
     return {
       connected: connected.length,
       arrived: arrived.length,
-      verified: connected.filter(({ id }) => this.#verified.has(id)).length,
-      waitingFor: connected.filter(({ id }) => !this.#verified.has(id)).map(({ id }) => id),
-      different: connected.filter(({ id }) => this.#different.has(id)).map(({ id }) => id),
+      verified: connected.length - waitingFor.length,
+      waitingFor,
+      different: waitingFor.filter((id) => this.#different.has(id)),
     };
   }
 
@@ -170,7 +176,7 @@ export class RouterArrival {
     for (const known of [this.#verified, this.#expired, this.#different, this.#asked, this.#generations]) known.clear();
   }
 
-  #ask(service: Pick<RouterService, 'askReports' | 'reportOf'>, open: readonly RouterView[]): void {
+  #ask(service: Pick<RouterService, 'askReports' | 'reportOf'>, open: readonly RouterSummary[]): void {
     const now = this.#options.now();
     const due: string[] = [];
     for (const { id, online } of open) {
@@ -232,6 +238,6 @@ export class RouterArrival {
  * Whether an offline router may merely be busy, for example with reloading the whole model. An operation must wait for
  * such routers, or it could finish without having verified any router.
  */
-function isMissed(service: Pick<RouterService, 'hasLeft'>, { id, refused, lastContactMs }: RouterView): boolean {
+function isMissed(service: Pick<RouterService, 'hasLeft'>, { id, refused, lastContactMs }: RouterSummary): boolean {
   return refused === null && lastContactMs < silentMaxMs && !service.hasLeft(id);
 }

@@ -13,7 +13,7 @@ import type { ContentsReport } from './expected-contents.js';
 import type { KnownRouters } from './known.js';
 import type { RouterModelReader } from './model-reader.js';
 import type { Objection } from './objections.js';
-import type { Claim, RouterStates, Standing } from './presence.js';
+import type { Claim, RouterStates, RouterSummary, Standing } from './presence.js';
 import type { RouterReports } from './reports.js';
 import type { SharedModelOptions } from './shared-model.js';
 
@@ -94,6 +94,8 @@ export interface RouterService {
   readonly reports: RouterReports;
   /** Known routers with ids after `after`, ordered by id, at most `limit`. */
   routers(after?: string, limit?: number): readonly RouterView[];
+  /** A cheap subset of `routers`, in no particular order. */
+  summaries(): Iterable<RouterSummary>;
   /** Positions of the online routers. */
   positions(): Iterable<Claim>;
   /**

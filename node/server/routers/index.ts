@@ -16,3 +16,4 @@ export type { Claim, Progress, RouterStates } from './presence.js';
 export type { RouterReports } from './reports.js';
 export { createRouterService } from './service.js';
 export type { Report } from './sessions.js';
+export { filterRouters } from './slices.js';

@@ -20,6 +20,8 @@ export const serviceLimits = {
   modelsKeptMax: 3,
   /** Number of entities to read or encode before yielding to the event loop. */
   sliceEntities: 500,
+  /** Number of routers to check before yielding to the event loop. */
+  sliceRouters: 500,
   /** Number of entities that a search may skip before yielding to the event loop. */
   sliceSkipped: 10_000,
   /** Maximum attempts to build a model. An attempt fails if the timeline changes or the journal is pruned meanwhile. */
@@ -32,8 +34,12 @@ export const serviceLimits = {
   trackedSliceChanges: 200,
   /** Memory for the recent changes of the routers' parts. A router that is further behind fetches its part. */
   partLogBytesMax: 64 * 1024 * 1024,
-  /** Number of past changes whose effects a controller works out when it first hears of a directed router. */
-  rewoundChangesMax: 4_096,
+  /**
+   * Number of past changes whose effects a controller works out when it first hears of a directed router: so many for
+   * each router of the model, and at least the minimum.
+   */
+  rewoundChangesPerRouter: 4,
+  rewoundChangesMin: 4_096,
   /**
    * The routers fetch their parts if one change may move more entities than this into a part or out of it, or if that
    * number, multiplied by the number of routers, exceeds the second limit.
@@ -47,6 +53,10 @@ export const serviceLimits = {
   /** A change is published once if at least this many routers receive it that way, and few must ignore it. */
   broadcastRoutersMin: 4,
   broadcastExceptionsMax: 32,
+  /** A message to this many routers, or their answers to it, can delay other messages in the NATS server. */
+  largeFleetMin: 200,
+  /** The routers of a large fleet spread their reports of a shared change, so that these arrive at this rate. */
+  reportsPerSecond: 10_000,
   /** Maximum number of requests that may wait for the model to be built. */
   syncWaitingMax: 20_000,
   /** Bytes of models and changes to send per second, so that they do not delay the controllers' other messages. */
@@ -65,7 +75,9 @@ export const serviceLimits = {
   /** Maximum size of a message from a router. Valid messages are small, so larger ones are not parsed. */
   messageBytesMax: 64 * 1024,
   /** Time budget for messages from routers in one turn of the event loop. */
-  perTurnMsMax: 10,
+  perTurnMsMax: 3,
+  /** A heartbeat that has waited this long in the queue does not show that its router has missed a change. */
+  heartbeatStaleMs: 1_000,
   /**
    * Limits on the number and the total size of queued messages from routers. Further messages are dropped, and the
    * routers send them again.

@@ -18,6 +18,9 @@ export interface RouterMessagesOptions
 }
 
 interface Said {
+  /** Requests have their own line, because a router repeats one that has waited behind heartbeats for too long. */
+  readonly line: 'requests' | 'observed';
+  readonly atMs: number;
   readonly bytes: number;
   readonly read: () => void;
 }
@@ -32,6 +35,7 @@ export class RouterMessages {
    * at once when NATS comes back.
    */
   readonly #said: TurnQueue<Said>;
+  #waitedMs = 0;
   #stopped = false;
 
   constructor(options: RouterMessagesOptions) {
@@ -41,10 +45,13 @@ export class RouterMessages {
     this.#askLimits = new SenderLimits({ perSecondMax: limits.asksPerSecondMax, sendersMax, now });
     this.#tellLimits = new SenderLimits({ perSecondMax: limits.tellsPerSecondMax, sendersMax, now });
     this.#said = new TurnQueue({
-      handle: (said) => this.#handle(said),
-      // All routers share one FIFO queue. This is enough because each router is rate-limited, and sends a dropped
-      // message again.
-      senderOf: () => 'routers',
+      handle: ({ atMs, read }) => {
+        this.#waitedMs = now() - atMs;
+        this.handle(read);
+        return true;
+      },
+      // Routers need no line each, because each router is rate-limited, and sends a dropped message again.
+      senderOf: ({ line }) => line,
       bytesOf: ({ bytes }) => bytes,
       perTurnMax: Number.POSITIVE_INFINITY,
       perTurnBytesMax: Number.POSITIVE_INFINITY,
@@ -56,20 +63,35 @@ export class RouterMessages {
     });
   }
 
-  subscribe(subject: string, handle: (message: Msg) => void, queue?: string): Subscription {
+  /** How long the message that is being processed has waited in the queue. */
+  get waitedMs(): number {
+    return this.#waitedMs;
+  }
+
+  /** Subscribes to messages that every member observes. */
+  subscribe(subject: string, handle: (message: Msg) => void): Subscription {
+    return this.#subscribe('observed', subject, handle);
+  }
+
+  /** Subscribes to requests that this controller answers. */
+  serve(subject: string, handle: (message: Msg) => void, queue?: string): Subscription {
+    return this.#subscribe('requests', subject, handle, queue);
+  }
+
+  #subscribe(line: Said['line'], subject: string, handle: (message: Msg) => void, queue?: string): Subscription {
     return this.#options.connection.subscribe(subject, {
       queue,
       callback: (error, message) => {
         if (error !== null || this.#stopped) return;
         // If the queue is full, drop the message. The router sends it again.
-        const read = (): void => handle(message);
-        if (!this.#said.push({ bytes: message.data.length, read })) this.#options.counters.overloaded += 1;
+        const said = { line, atMs: this.#options.now(), bytes: message.data.length, read: () => handle(message) };
+        if (!this.#said.push(said)) this.#options.counters.overloaded += 1;
       },
     });
   }
 
-  /** Processes a message and catches its errors, because an invalid message must never crash the controller. */
-  #handle({ read }: Said): true {
+  /** Processes a message now, and catches its errors, because an invalid message must never crash the controller. */
+  handle(read: () => void): void {
     try {
       if (!this.#stopped) read();
     } catch (failure) {
@@ -80,17 +102,11 @@ export class RouterMessages {
         });
       else this.#options.counters.undecodable += 1;
     }
-    return true;
   }
 
-  /** Queues `read` behind the messages that have already arrived. Returns false if the queue is full. */
+  /** Queues `read` behind the observed messages that have already arrived. Returns false if the queue is full. */
   afterArrived(read: () => void): boolean {
-    return this.#said.push({ bytes: 0, read });
-  }
-
-  /** Runs `read` immediately, bypassing the queue. An error is counted or logged, as for a queued message. */
-  handle(read: () => void): void {
-    this.#handle({ bytes: 0, read });
+    return this.#said.push({ line: 'observed', atMs: this.#options.now(), bytes: 0, read });
   }
 
   /**

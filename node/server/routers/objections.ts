@@ -68,14 +68,14 @@ function isAbsurd(claimed: Timeline, held: Timeline): boolean {
  */
 export function objectionOf(holding: Holding, own: Lineage | null, held: Position): Objection | null {
   const { id, clusterId, succeeds, entities, history, endpoints } = holding;
-  const router = { id, clusterId, entities, history, ...(succeeds && { succeeds }) };
   const isListNewer = (endpoints?.timeline.epoch ?? 0) > (holding.position?.timeline.epoch ?? 0);
   const position = isListNewer ? endpoints : holding.position;
   if (position === null || isAbsurd(position.timeline, held.timeline)) return null;
-  if (isOtherCluster(clusterId, own)) return { ...router, position, reason: 'other-cluster' };
+  const isOther = isOtherCluster(clusterId, own);
   const isSameTimeline = position.timeline.id === held.timeline.id;
   // The index of a list of controllers is the index of a membership change. It can be higher than the index of the
   // newest entity change, so it does not prove that the router is ahead.
-  if (!isBeyond(position, held) || (isSameTimeline && isListNewer)) return null;
-  return { ...router, position, reason: isSameTimeline ? 'ahead' : 'other-timeline' };
+  if (!isOther && (!isBeyond(position, held) || (isSameTimeline && isListNewer))) return null;
+  const reason = isOther ? 'other-cluster' : isSameTimeline ? 'ahead' : 'other-timeline';
+  return { id, clusterId, entities, history, ...(succeeds && { succeeds }), position, reason };
 }

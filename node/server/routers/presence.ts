@@ -105,6 +105,12 @@ export type Recipient = Readonly<
   Pick<Seen, 'id' | 'online' | 'recalled' | 'refused' | 'directed' | 'hearsAll' | 'position'>
 >;
 
+/** `position` is the one that the router has reported, even if it is directed. */
+export type RouterSummary = Pick<
+  RouterView,
+  'id' | 'online' | 'position' | 'refused' | 'lastContactMs' | 'scope' | 'directed' | 'protocolVersion'
+>;
+
 /** A heartbeat is overdue after this many intervals. The margin allows for the 10% jitter that routers add. */
 const overdueHeartbeats = 1.3;
 
@@ -172,6 +178,8 @@ export class Presence {
   #ids: readonly string[] | null = null;
   /** Routers whose seen state differs from the published one. */
   readonly #differing = new Set<Seen>();
+  /** Routers that reject a change, are unhealthy or are pending, so that a status need not read every record. */
+  readonly #troubled = new Set<Seen>();
   /** The listening clock: the total time during which this member could receive messages. */
   #listenedMs = 0;
   /** All messages that were sent to this member before this time have been processed. */
@@ -266,6 +274,7 @@ export class Presence {
     if (seen === undefined) return;
     this.#routers.delete(router);
     this.#differing.delete(seen);
+    this.#troubled.delete(seen);
     this.#ids = null;
   }
 
@@ -431,9 +440,14 @@ export class Presence {
     return seen?.online === true ? seen.applied : undefined;
   }
 
-  /** The online routers whose programs report, in no particular order. */
-  *reporting(): Generator<{ readonly id: string; readonly applied: Applied; readonly stuck: boolean }> {
-    for (const seen of this.#routers.values()) {
+  /**
+   * The online routers whose programs report, in no particular order.
+   * @param among `troubled` leaves out the routers that are healthy, reject nothing and have applied everything
+   */
+  *reporting(
+    among: 'all' | 'troubled',
+  ): Generator<{ readonly id: string; readonly applied: Applied; readonly stuck: boolean }> {
+    for (const seen of among === 'all' ? this.#routers.values() : this.#troubled) {
       const { id, online, applied } = seen;
       if (online && applied !== undefined) yield { id, applied, stuck: isStuck(seen, this.#listenedMs) };
     }
@@ -504,6 +518,11 @@ export class Presence {
         ...(directed && { directed }),
         heardAt: Math.round(now - (nowMs - heardAt)),
       }));
+  }
+
+  *summaries(nowMs: number): Generator<RouterSummary> {
+    for (const { id, online, position, refused, heardAt, scope, directed, protocolVersion } of this.#routers.values())
+      yield { id, online, position, refused, lastContactMs: nowMs - heardAt, scope, directed, protocolVersion };
   }
 
   /** Yields the positions of the online routers, as of their last heartbeat. */
@@ -627,8 +646,11 @@ export class Presence {
   }
 
   #changed(seen: Seen): void {
-    const { online, incarnation, refused } = seen;
-    seen.sessions.observe({ online, incarnation, refused, ...this.#lifted(seen) }, this.#model, this.#listenedMs);
+    const { online, incarnation, refused, applied, sessions } = seen;
+    sessions.observe({ online, incarnation, refused, ...this.#lifted(seen) }, this.#model, this.#listenedMs);
+    const isTroubled = sessions.isPending || Boolean(applied?.rejectedCount) || applied?.health?.healthy === false;
+    if (online && isTroubled) this.#troubled.add(seen);
+    else this.#troubled.delete(seen);
     this.#compare(seen);
   }
 

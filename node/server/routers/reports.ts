@@ -69,7 +69,7 @@ export class RouterReports {
 
   /** The routers that reject an entity, are stuck or are unhealthy, for the leader's status. */
   troubles(): Pick<NodeStatus['routers'], 'rejecting' | 'stuck' | 'unhealthy'> {
-    const all = [...this.#options.presence.reporting()];
+    const all = [...this.#options.presence.reporting('troubled')];
     const rejecting = all.filter(({ applied }) => applied.rejectedCount > 0).length;
     const stuck = all.filter((each) => each.stuck).map(({ id }) => id);
     const unhealthy = unhealthyOf(all, namedInStatusMax);
@@ -83,7 +83,7 @@ export class RouterReports {
   /** Number of online routers with a health check, by its result. */
   health(): { readonly healthy: number; readonly unhealthy: number } {
     const counts = { healthy: 0, unhealthy: 0 };
-    for (const { applied } of this.#options.presence.reporting())
+    for (const { applied } of this.#options.presence.reporting('all'))
       if (applied.health !== undefined) counts[applied.health.healthy ? 'healthy' : 'unhealthy'] += 1;
     return counts;
   }

@@ -9,12 +9,14 @@ import { parseJson } from '../../../messaging/api-client.js';
 import { toQuorateError, validate, type WireError } from '../../../messaging/errors.js';
 import type { HistoryMark } from '../../../messaging/history-mark.js';
 import { type Msg, NatsEvents, type Subscription } from '../../../messaging/nats/connection.js';
-import type { Position } from '../../../messaging/position.js';
+import { isSamePosition, type Position } from '../../../messaging/position.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import { retiredTag } from '../../../messaging/revocation.js';
 import { routerEventSchema } from '../../../messaging/schemas/events.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import {
+  type EndpointList,
+  type Heartbeat,
   type HelloRequest,
   heartbeatSchema,
   helloRequestSchema,
@@ -33,7 +35,7 @@ import { type HelloFacts, namesOthers, offersDirected, refusalByModel, refusalOf
 import { serviceLimits as limits } from './limits.js';
 import { kindOfHello, RouterMessages } from './messages.js';
 import { type Objection, objectionOf } from './objections.js';
-import { type Claim, Presence, type RouterStates, type Standing } from './presence.js';
+import { type Claim, Presence, type RouterStates, type RouterSummary, type Standing } from './presence.js';
 import { RouterReports } from './reports.js';
 
 export function createRouterService(options: RouterServiceOptions): RouterService {
@@ -119,6 +121,10 @@ class NatsRouterService implements RouterService {
       .map((view) => (isGone(view.connectedTo) ? { ...view, connectedTo: null } : view));
   }
 
+  summaries(): Iterable<RouterSummary> {
+    return this.#presence.summaries(this.#now());
+  }
+
   positions(): Iterable<Claim> {
     return this.#presence.positions();
   }
@@ -126,7 +132,8 @@ class NatsRouterService implements RouterService {
   objections(): readonly Objection[] {
     const [held, own] = [this.#options.model.position(), this.#options.endpoints()];
     if (held === null) return [];
-    return [...this.#presence.holdings(this.#now())].flatMap((holding) => objectionOf(holding, own, held) ?? []);
+    const all = Array.from(this.#presence.holdings(this.#now()), (holding) => objectionOf(holding, own, held));
+    return all.filter((objection) => objection !== null);
   }
 
   reload(router: string, lost?: HistoryMark): void {
@@ -232,7 +239,7 @@ class NatsRouterService implements RouterService {
   }
 
   #onRouterEvent(message: Msg): void {
-    const event = routerEventSchema.safeParse(parseJson(message));
+    const event = compiled(routerEventSchema).safeParse(parseJson(message));
     const isPresence =
       event.success && (event.data.event_type === 'router-online' || event.data.event_type === 'router-offline');
     if (isPresence) this.#presence.published(event.data.router_id, event.data.router_online);
@@ -284,8 +291,19 @@ class NatsRouterService implements RouterService {
     if (!this.#options.isLeader()) return;
     this.#publishTransitions();
     this.reports.heard(heartbeat.router);
-    const reason = disabled?.message ?? nudge ?? (heartbeat.directed === false ? this.#offer() : null);
+    // A heartbeat that has waited long predates the changes that it lacks, and the hellos would lengthen the queue.
+    const missed = this.#messages.waitedMs < limits.heartbeatStaleMs ? nudge : null;
+    const reason = disabled?.message ?? missed ?? (heartbeat.directed === false ? this.#offer() : null);
     if (reason !== null) this.#nudge(heartbeat.router, reason);
+    else if (nudge === null && heartbeat.quiet === true) this.#confirm(heartbeat);
+  }
+
+  /** Answers a heartbeat if the answer to a hello would tell the router nothing new. */
+  #confirm({ router, position, directed }: Heartbeat): void {
+    const newest = this.#options.model.position();
+    if (position === null || newest === null || !this.#options.serves()) return;
+    const target = directed === true ? this.#directed.targetOf(router, position, newest) : newest;
+    if (isSamePosition(position, target)) this.#tell(router, { v: protocolVersion, what: 'current', position });
   }
 
   /**
@@ -429,15 +447,24 @@ class NatsRouterService implements RouterService {
 
   /**
    * Broadcasts the list of controllers when it has changed. A new leader also broadcasts it once, because the previous
-   * leader may have failed to.
+   * leader may have failed to, unless a large fleet has confirmed it. Waking every router delays the NATS server, which
+   * could cause the next election.
    */
   #broadcastEndpoints(): void {
     const list = this.#options.endpoints();
     if (list === null) return;
     const text = JSON.stringify(list);
     if (text === this.#broadcast) return;
+    const isRedundant = this.#broadcast === null && this.#isHeldByLargeFleet(list);
     this.#broadcast = text;
-    this.#options.connection.publish(this.#options.subjects.endpoints(), text);
+    if (!isRedundant) this.#options.connection.publish(this.#options.subjects.endpoints(), text);
+  }
+
+  #isHeldByLargeFleet({ position }: EndpointList): boolean {
+    const holdings = [...this.#presence.holdings(this.#now())];
+    // A router that has reported no list gets one in the answer to its hello.
+    const isHeld = holdings.every(({ endpoints }) => endpoints === null || isSamePosition(endpoints, position));
+    return isHeld && holdings.length >= limits.largeFleetMin;
   }
 
   async #watchConnection(): Promise<void> {
@@ -472,7 +499,7 @@ class NatsRouterService implements RouterService {
   }
 
   #helloIn(message: Msg): HelloRequest {
-    const hello = validate(helloRequestSchema, parseJson(message), 'invalid-request', 'the hello');
+    const hello = validate(compiled(helloRequestSchema), parseJson(message), 'invalid-request', 'the hello');
     this.#messages.checkSender(message, hello.router);
     return hello;
   }

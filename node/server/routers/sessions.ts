@@ -42,6 +42,10 @@ export class Sessions {
     return this.#ended;
   }
 
+  get isPending(): boolean {
+    return this.#awaited !== null;
+  }
+
   /** How long the router's program has been behind the model; 0 if it is not, or does not report. */
   pendingMs(nowMs: number): number {
     return this.#awaited === null ? 0 : nowMs - this.#awaited.sinceMs;

@@ -41,3 +41,16 @@ export async function runInSlices<Result>(work: Work<Result>): Promise<Result> {
     await nextTurn();
   }
 }
+
+/** Returns the routers that pass the test. */
+export function filterRouters<Router>(routers: Iterable<Router>, test: (router: Router) => boolean): Promise<Router[]> {
+  function* filter(): Work<Router[]> {
+    const passed: Router[] = [];
+    for (const router of routers) {
+      if (test(router)) passed.push(router);
+      yield limits.sliceSkipped / limits.sliceRouters;
+    }
+    return passed;
+  }
+  return runInSlices(filter());
+}

@@ -157,6 +157,20 @@ test('reports are prompt after a quiet time, rare under constant changes, and ab
   t.is(sent, before + 2);
 });
 
+test('the report of a change for many routers is held back, within a limit, unless a controller asks for it', (t) => {
+  const sentAtMs = (delayMs: number, isHurried = false): number[] => {
+    const clock = new ManualClock();
+    const times: number[] = [];
+    const pacer = new ReportPacer(clock, () => times.push(clock.now()));
+    pacer.hold(delayMs);
+    pacer.changed();
+    if (isHurried) pacer.hurry();
+    clock.advance(60_000);
+    return times;
+  };
+  t.deepEqual([sentAtMs(1_000), sentAtMs(1e9), sentAtMs(1_000, true)], [[1_525], [3_775], [25]]);
+});
+
 test('a router that sends no apply reports is shown as received, never as applied', (t) => {
   const applied = (index: number, rejectedCount = 0) => ({ position: at(index), rejected: [], rejectedCount });
   t.deepEqual(

@@ -44,7 +44,7 @@ function setting() {
   let now = 0;
   const arrival = new RouterArrival({
     routers: () => ({
-      routers: () => routers,
+      summaries: () => routers,
       askReports: (ids) => asked.push(...ids),
       reportOf: (id) => reports.get(id) ?? null,
       generationOf: (id) => generations.get(id),
@@ -231,11 +231,16 @@ test('a verdict ends when the router restarts, even in the middle of its compari
   const { source, routers, reports, generations, arrival, holds } = setting();
   routers.push(view('same', source), view('differs', source), view('restarts', source));
   holds('same');
-  for (const id of ['differs', 'restarts']) reports.set(id, { position: source.position, entitiesSha256: '0' });
+  reports.set('differs', { position: source.position, entitiesSha256: '0' });
   const verdicts = () => routers.map(({ id }) => arrival.verdictOf(id, 'new'));
-  const looking = arrival.look([]);
-  generations.set('restarts', 1);
-  await looking;
+  reports.set('restarts', {
+    position: source.position,
+    get entitiesSha256() {
+      generations.set('restarts', 1);
+      return '0';
+    },
+  });
+  await arrival.look([]);
   t.deepEqual(verdicts(), ['same', 'differs', 'open']);
   generations.set('same', 2).set('differs', 3);
   t.deepEqual(verdicts(), ['open', 'open', 'open']);

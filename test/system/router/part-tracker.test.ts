@@ -103,7 +103,9 @@ const at = (index: number) => ({ ...new ModelSource().position, index });
 test('the log drops old steps, and still knows that an idle router has missed nothing', (t) => {
   const log = new PartLog(at(0), 10_000);
   for (let index = 1; index <= 100; index += 1) {
-    log.add({ position: at(index), modelPreviousIndex: index - 1, delta: nothing }, [index === 2 ? 'idle' : 'busy']);
+    log.add({ position: at(index), routers: 1, modelPreviousIndex: index - 1, delta: nothing }, [
+      index === 2 ? 'idle' : 'busy',
+    ]);
     log.advance(at(index), 500);
   }
   t.true([...log.after('busy', 0)].length <= 10);
@@ -128,4 +130,15 @@ test('a router applies broadcasts only after the first one of its connection, an
       change: { position: at(index), previousIndex: 3, ...nothing },
     });
   t.deepEqual([take(7)?.previousIndex, take(9)?.previousIndex, take(11, [digestOfRouter('r')])], [7, 7, null]);
+});
+
+test('a controller that starts later knows more changes of a larger fleet', async (t) => {
+  const source = new ModelSource();
+  const ids = Array.from({ length: 2_000 }, (_, number) => `site${number}`);
+  for (const id of ids) source.put('router', id);
+  const held = source.position;
+  for (let number = 0; number < 3 * ids.length; number += 1) source.put('service', `web${number}`);
+  const { tracker, catchUp } = trackerOf(source);
+  await catchUp();
+  t.deepEqual(tracker.log?.reach('site0', held), source.position);
 });

@@ -1,8 +1,10 @@
 /** A router's program and its client share objects and a directory, and neither damages the data of the other. */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import type { Entity } from '../../../messaging/index.js';
+import { copyOf } from '../../../messaging/router/program-copies.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { clusterFor, liveRouter, router } from './support/watched.js';
@@ -41,3 +43,12 @@ for (const [text, when] of [
     t.is(readFileSync(path, 'utf8'), text);
     t.is((await router(t, cluster, { dataDirectory })).client.model.size, 1);
   });
+
+test('a copy shares no object with its original, and a key named __proto__ stays data', (t) => {
+  const text = '{"list":[[{"a":null}],1],"__proto__":{"admin":true}}';
+  const original = JSON.parse(text);
+  const copy = copyOf(original);
+  t.deepEqual([JSON.stringify(copy), copy.admin], [text, undefined]);
+  t.not(copy.list[0][0], original.list[0][0]);
+  t.not(Object.values(copy)[1], Object.values(original)[1]);
+});

@@ -54,7 +54,7 @@ class Cluster {
     positions: () => this.claims,
     objections: () =>
       this.claims.flatMap((each) => objectionOf({ ...holding(each.id, null), ...each }, own, this.position) ?? []),
-    routers: () => [],
+    summaries: () => [],
     askReports: () => undefined,
     generationOf: () => 1,
     reload: (id) => void this.told.push(`reload ${id}`),

@@ -22,7 +22,10 @@ export function planBroadcast(
   recipientOf: (router: string) => Recipient | undefined,
 ): BroadcastPlan | null {
   if (routers.length < graph.routers.size - limits.broadcastExceptionsMax) return null;
-  const hears = (id: string): boolean => recipientOf(id)?.online === true && recipientOf(id)?.hearsAll === true;
+  const hears = (id: string): boolean => {
+    const recipient = recipientOf(id);
+    return recipient?.online === true && recipient.hearsAll;
+  };
   const confirmedBy = (id: string): number => {
     const held = recipientOf(id)?.position;
     return held != null && comparable(held, position) && held.index < position.index ? held.index : 0;

@@ -31,12 +31,13 @@ export class StepEncoder {
   }
 
   #encode(step: Step): Encoded {
-    const { position, history, previousHistory, delta } = step;
+    const { position, history, previousHistory, routers, delta } = step;
     const isSent = delta !== null && fitsMessage(delta);
     const change: Omit<PartChange, 'previousIndex'> = {
       position,
       history,
       previousHistory,
+      reportAfterMs: reportAfterMs(routers),
       ...(isSent ? { put: delta.put, removed: delta.removed } : { put: [], removed: [], fetch: true }),
     };
     const rest = JSON.stringify(change).slice(1);
@@ -44,6 +45,11 @@ export class StepEncoder {
     this.#kept.set(step, encoded);
     return encoded;
   }
+}
+
+/** The reports of many routers would compete with the deliveries to the rest, and with the leader's heartbeats. */
+function reportAfterMs(routers: number): number | undefined {
+  return routers < limits.largeFleetMin ? undefined : Math.round((1_000 * routers) / limits.reportsPerSecond);
 }
 
 /** Stops at the limit, because a thousand large configs would take long to serialise. A single entity always fits. */

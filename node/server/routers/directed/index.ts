@@ -104,7 +104,7 @@ export class DirectedDelivery {
    * It is moved on from time to time, because a controller that restarts knows only the newest changes of the parts.
    */
   targetOf(router: string, held: Position | null, newest: Position): Position {
-    const isRecent = held !== null && newest.index - held.index < limits.rewoundChangesMax / 2;
+    const isRecent = held !== null && newest.index - held.index < this.#tracker.rewoundChanges / 2;
     return isRecent && isSamePosition(this.reach(router, held), newest) ? held : newest;
   }
 

@@ -10,6 +10,8 @@ export interface Step extends HistoryLink {
   readonly position: Position;
   /** Index of the previous change of the model, whichever routers it concerned. */
   readonly modelPreviousIndex: number;
+  /** Number of routers that share this step. */
+  readonly routers: number;
   /** Null if the routers have to fetch their parts. */
   readonly delta: PartDelta | null;
 }

@@ -62,6 +62,11 @@ export class PartTracker {
     return this.#tracked?.log;
   }
 
+  /** Number of past changes that a controller with this model knows after a restart. */
+  get rewoundChanges(): number {
+    return rewoundChangesOf(this.#tracked?.graph);
+  }
+
   /** Resolves when the changes that the model has now are in the log, or when that has failed. */
   catchUp(): Promise<void> {
     if (this.#isQueued) return this.#last;
@@ -115,7 +120,8 @@ export class PartTracker {
     while (!this.#isStopped) {
       const newest = model.position();
       if (newest === null || !comparable(newest, log.position) || newest.index < log.position.index) return false;
-      const changes = model.changesAfter(log.position.index, limits.trackedSliceChanges);
+      const isCurrent = newest.index === log.position.index;
+      const changes = isCurrent ? [] : model.changesAfter(log.position.index, limits.trackedSliceChanges);
       if (changes === 'snapshot-required') return false;
       await runInSlices(this.#apply(tracked, changes, hooks));
       if (changes.length === 0) log.advance(newest, 0);
@@ -135,7 +141,7 @@ export class PartTracker {
       const disables = isDisabledRouter(entity) && !isDisabledRouter(graph.get(entity.kind, entity.id));
       const steps = (yield* applyChange(graph, change)).map(({ routers, delta }) => {
         const isExact = delta?.put.every((each) => !this.#derived.has(each));
-        return { routers, step: { ...place, delta: isExact ? delta : null } };
+        return { routers, step: { ...place, routers: routers.length, delta: isExact ? delta : null } };
       });
       for (const { step, routers } of steps) log.add(step, routers);
       log.advance(position, steps.length === 0 ? 0 : JSON.stringify(entity).length);
@@ -162,12 +168,13 @@ export class PartTracker {
 
   /** Undoes the newest changes in the graph, and returns the index at which it then stands. */
   *#rewind(graph: ModelGraph, from: number): Work<number> {
+    const countMax = rewoundChangesOf(graph);
     let [index, count, bytes] = [from, 0, 0];
     for (const { entity, before, previousIndex } of this.#options.model.changesBack?.(from) ?? []) {
       const size = JSON.stringify(entity).length;
       count += 1;
       bytes += size;
-      if (before === undefined || count > limits.rewoundChangesMax || bytes > limits.partLogBytesMax / 4) break;
+      if (before === undefined || count > countMax || bytes > limits.partLogBytesMax / 4) break;
       const earlier = before === null ? undefined : { ...entity, ...before };
       if (earlier !== undefined) this.#derived.add(earlier);
       graph.replace(graph.get(entity.kind, entity.id), earlier);
@@ -199,6 +206,10 @@ function* crossOver({ graph, log }: Tracked, { to, changes }: TransitionRecord):
     log: new PartLog(to),
     earlier: { log, changed: new Set(changes.map(({ entity }) => entity)), deltas: restored },
   };
+}
+
+function rewoundChangesOf(graph: ModelGraph | undefined): number {
+  return Math.max(limits.rewoundChangesMin, limits.rewoundChangesPerRouter * (graph?.routers.size ?? 0));
 }
 
 function isDisabledRouter(entity: Entity | undefined): boolean {

@@ -27,6 +27,7 @@ export interface FakeClusterOptions {
   readonly heartbeatMs?: number;
   readonly heartbeatsMissedMax?: number;
   readonly protocol?: VersionRange;
+  readonly now?: () => number;
 }
 
 export const clusterName = 'test';
@@ -110,6 +111,7 @@ export class FakeCluster {
       // Generous, so that a busy machine does not cause a router to be marked offline.
       heartbeatsMissedMax: this.options.heartbeatsMissedMax ?? 40,
       protocol: this.options.protocol,
+      now: this.options.now,
       log: () => {},
     });
     this.controllers.set(id, controller);
@@ -128,7 +130,7 @@ export class FakeCluster {
     if (this.leader === id) this.leader = null;
   }
 
-  elect(id: string): void {
+  elect(id: string | null): void {
     this.leader = id;
     for (const controller of this.controllers.values()) controller.service?.refresh();
   }
