@@ -13,8 +13,9 @@ import type { ContentsReport } from './expected-contents.js';
 import type { KnownRouters } from './known.js';
 import type { RouterModelReader } from './model-reader.js';
 import type { Objection } from './objections.js';
-import type { Claim, RouterStates, RouterSummary, Standing } from './presence.js';
+import type { RouterSummary } from './presence.js';
 import type { RouterReports } from './reports.js';
+import type { Claim, RouterStates, Standing } from './router-record.js';
 import type { SharedModelOptions } from './shared-model.js';
 
 type Unstamped<Event> = Omit<Event, 'v' | 'event_src_id' | 'timestamp' | 'event_id'> & { readonly event_id?: string };

@@ -2,7 +2,7 @@
 import { QuorateError } from '../../../messaging/errors.js';
 import { type HistoryMark, keptReportedMax, type MarkRefusal } from '../../../messaging/history-mark.js';
 import type { RouterServiceOptions } from './contract.js';
-import type { Claim } from './presence.js';
+import type { Claim } from './router-record.js';
 
 /**
  * Returns if the router has no mark, or if this model has applied that change.

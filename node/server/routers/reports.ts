@@ -15,7 +15,8 @@ import type { ChangeSet } from './directed/part-log.js';
 import { serviceLimits as limits } from './limits.js';
 import type { RouterModelReader } from './model-reader.js';
 import { keyOf } from './part-index.js';
-import type { Presence, Progress, Standing } from './presence.js';
+import type { Presence, Progress } from './presence.js';
+import type { Standing } from './router-record.js';
 
 export interface RouterReportsOptions {
   readonly presence: Presence;

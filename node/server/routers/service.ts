@@ -6,7 +6,7 @@
  */
 
 import { parseJson } from '../../../messaging/api-client.js';
-import { toQuorateError, validate, type WireError } from '../../../messaging/errors.js';
+import { validate, type WireError } from '../../../messaging/errors.js';
 import type { HistoryMark } from '../../../messaging/history-mark.js';
 import { type Msg, NatsEvents, type Subscription } from '../../../messaging/nats/connection.js';
 import { isSamePosition, type Position } from '../../../messaging/position.js';
@@ -15,28 +15,28 @@ import { retiredTag } from '../../../messaging/revocation.js';
 import { routerEventSchema } from '../../../messaging/schemas/events.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import {
-  type EndpointList,
   type Heartbeat,
   type HelloRequest,
   heartbeatSchema,
   helloRequestSchema,
-  type RouterAlert,
   type RouterDirect,
   type RouterView,
-  routerAlertSchema,
 } from '../../../messaging/schemas/router.js';
 import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import { compiled } from '../../../messaging/util/compiled-schema.js';
+import { RouterAlerts } from './alerts.js';
 import { RouterAnswers } from './answers.js';
 import type { OwnCounters, RouterService, RouterServiceCounters, RouterServiceOptions } from './contract.js';
 import { DirectedDelivery } from './directed/index.js';
+import { EndpointBroadcast } from './endpoint-broadcast.js';
 import type { ContentsReport } from './expected-contents.js';
 import { type HelloFacts, namesOthers, offersDirected, refusalByModel, refusalOf } from './hello.js';
 import { serviceLimits as limits } from './limits.js';
 import { kindOfHello, RouterMessages } from './messages.js';
 import { type Objection, objectionOf } from './objections.js';
-import { type Claim, Presence, type RouterStates, type RouterSummary, type Standing } from './presence.js';
+import { Presence, type RouterSummary } from './presence.js';
 import { RouterReports } from './reports.js';
+import type { Claim, RouterStates, Standing } from './router-record.js';
 
 export function createRouterService(options: RouterServiceOptions): RouterService {
   return new NatsRouterService(options);
@@ -51,10 +51,11 @@ class NatsRouterService implements RouterService {
   readonly #directed: DirectedDelivery;
   readonly #messages: RouterMessages;
   readonly #answers: RouterAnswers;
+  readonly #alerts: RouterAlerts;
+  readonly #endpoints: EndpointBroadcast;
   readonly #listening: Subscription[] = [];
   readonly #stopTicking: () => void;
   readonly #refusedAt = new BoundedMap<string, number>(limits.routersMax);
-  readonly #alertsTaken = new BoundedMap<string, true>(limits.alertsRememberedMax);
   readonly #counters: OwnCounters = {
     hellos: 0,
     hellosRefused: 0,
@@ -68,7 +69,6 @@ class NatsRouterService implements RouterService {
     mismatched: 0,
     refused: 0,
   };
-  #broadcast: string | null = null;
   #isConnected = true;
   /** Set while a ping to the server has no answer yet. */
   #asking: { readonly atMs: number } | null = null;
@@ -103,6 +103,8 @@ class NatsRouterService implements RouterService {
       helloIn: (message) => this.#helloIn(message),
       facts: (hello) => this.#facts(hello),
     });
+    this.#alerts = new RouterAlerts({ ...shared, messages: this.#messages });
+    this.#endpoints = new EndpointBroadcast({ ...options, holdings: () => this.#presence.holdings(this.#now()) });
     this.#recallKnown();
     this.#subscribeAll();
     void this.#watchConnection();
@@ -227,7 +229,7 @@ class NatsRouterService implements RouterService {
         this.#messages.observe(message, () => this.#onHeartbeat(message)),
       ),
       this.#messages.subscribe(subjects.routerRequests('alert'), (message) =>
-        this.#messages.observe(message, () => this.#onAlert(message)),
+        this.#messages.observe(message, () => this.#alerts.receive(message)),
       ),
       // The leader's events bypass the queue, so that they stay in order and are not dropped when routers fill it.
       this.#options.connection.subscribe(subjects.event('router.>'), {
@@ -329,45 +331,6 @@ class NatsRouterService implements RouterService {
     this.#options.connection.publish(this.#options.subjects.routerDirect(router), JSON.stringify(direct));
   }
 
-  /**
-   * Handles an alert from a router. Only the leader accepts and answers alerts, and the router retries until it gets an
-   * answer.
-   */
-  #onAlert(message: Msg): void {
-    if (!this.#options.isLeader()) return;
-    try {
-      const alert = validate(routerAlertSchema, parseJson(message), 'invalid-request', 'the alert');
-      this.#messages.checkSender(message, alert.router);
-      // Alerts of a refused router are dropped. They are still answered, so that the router does not retry.
-      if (refusalByModel(alert.router, this.#options.model) === null) this.#publishAlert(alert);
-      else this.#counters.refused += 1;
-    } catch (error) {
-      this.#messages.respond(
-        message,
-        JSON.stringify({ v: protocolVersion, ok: false, error: toQuorateError(error).toWire() }),
-      );
-      throw error;
-    }
-    this.#messages.respond(message, JSON.stringify({ v: protocolVersion, ok: true }));
-  }
-
-  #publishAlert(alert: RouterAlert): void {
-    const eventId = `${alert.router}-${alert.id}`;
-    if (this.#alertsTaken.has(eventId)) return;
-    this.#alertsTaken.set(eventId, true);
-    this.#counters.alerts += 1;
-    this.#options.publishEvent({
-      namespace: 'alert',
-      event_id: eventId,
-      alert_source_type: 'router',
-      alert_source_id: alert.router,
-      severity: alert.severity,
-      message: alert.message,
-      details: [alert.code, ...alert.details],
-      related_entities: { router: alert.router },
-    });
-  }
-
   // ---- routers known from earlier runs
 
   #recallKnown(): void {
@@ -400,9 +363,9 @@ class NatsRouterService implements RouterService {
     this.#directed.tick();
     if (this.#options.isLeader()) {
       this.#publishTransitions();
-      if (this.#options.isCurrent()) this.#broadcastEndpoints();
+      if (this.#options.isCurrent()) this.#endpoints.send();
     } else {
-      this.#broadcast = null;
+      this.#endpoints.reset();
     }
   }
 
@@ -445,28 +408,6 @@ class NatsRouterService implements RouterService {
     }
   }
 
-  /**
-   * Broadcasts the list of controllers when it has changed. A new leader also broadcasts it once, because the previous
-   * leader may have failed to, unless a large fleet has confirmed it. Waking every router delays the NATS server, which
-   * could cause the next election.
-   */
-  #broadcastEndpoints(): void {
-    const list = this.#options.endpoints();
-    if (list === null) return;
-    const text = JSON.stringify(list);
-    if (text === this.#broadcast) return;
-    const isRedundant = this.#broadcast === null && this.#isHeldByLargeFleet(list);
-    this.#broadcast = text;
-    if (!isRedundant) this.#options.connection.publish(this.#options.subjects.endpoints(), text);
-  }
-
-  #isHeldByLargeFleet({ position }: EndpointList): boolean {
-    const holdings = [...this.#presence.holdings(this.#now())];
-    // A router that has reported no list gets one in the answer to its hello.
-    const isHeld = holdings.every(({ endpoints }) => endpoints === null || isSamePosition(endpoints, position));
-    return isHeld && holdings.length >= limits.largeFleetMin;
-  }
-
   async #watchConnection(): Promise<void> {
     for await (const status of this.#options.connection.status()) {
       if (status.type === NatsEvents.Disconnect) this.#isConnected = false;
@@ -476,7 +417,7 @@ class NatsRouterService implements RouterService {
         this.#presence.listenAgain();
         this.#directed.interrupted();
         // Routers may have missed a broadcast sent just before the connection broke.
-        this.#broadcast = null;
+        this.#endpoints.reset();
       }
     }
   }
