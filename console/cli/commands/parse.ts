@@ -43,8 +43,9 @@ export function splitLine(args: readonly string[], commands: readonly Command[])
   const settings = [...known.values()];
   const flagsOf = (wanted: (each: Setting<unknown>) => boolean): string[] =>
     settings.filter(wanted).map((each) => each.flag ?? '');
-  return Parser.detailed([...args], {
-    string: flagsOf((each) => each.placeholder !== undefined),
+  const valued = flagsOf((each) => each.placeholder !== undefined);
+  return Parser.detailed(withDashValues(args, valued), {
+    string: valued,
     boolean: [...flagsOf((each) => each.placeholder === undefined), 'help', 'version'],
     alias: {
       help: ['h'],
@@ -62,6 +63,14 @@ export function splitLine(args: readonly string[], commands: readonly Command[])
       'strip-aliased': true,
     },
   });
+}
+
+/** Rewrites `--file -` as `--file=-`, because the parser takes a lone dash for a value only after a short flag. */
+function withDashValues(args: readonly string[], valued: readonly string[]): string[] {
+  const end = args.includes('--') ? args.indexOf('--') : args.length;
+  const takesDash = (place: number): boolean =>
+    place < end && args[place + 1] === '-' && valued.some((flag) => args[place] === `--${flag}`);
+  return args.flatMap((word, place) => (takesDash(place - 1) ? [] : takesDash(place) ? `${word}=-` : word));
 }
 
 export function parseLine(args: readonly string[], root: Command, commands: readonly Command[]): ParsedLine {

@@ -33,6 +33,9 @@ test('flags may stand before, between and after the words of a command', (t) => 
 
 test('short flags, - as a file name and repeated flags are parsed, and numeric values stay text', (t) => {
   t.like(read('model create -f -'), { flags: { file: '-' } });
+  t.deepEqual(read('model create --file -'), read('model create -f -'));
+  t.like(read('router enrol --token-from - --json'), { flags: { 'token-from': '-', json: true } });
+  t.deepEqual(read('model get -- --file -').words, ['--file', '-']);
   t.like(read('status --cluster 007'), { flags: { cluster: '007' } });
   t.like(read('model create --name a --set x=1 --set y=2'), { flags: { set: ['x=1', 'y=2'] } });
 });
