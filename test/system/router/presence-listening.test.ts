@@ -6,7 +6,7 @@ import test from 'ava';
 import type { Heartbeat } from '../../../messaging/index.js';
 import type { Msg, NatsConnection } from '../../../messaging/nats/connection.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
-import { createRouterService, type RouterServiceEvent } from '../../../node/server/routers/index.js';
+import { createRouterService, type RouterServiceEvent, serviceLimits } from '../../../node/server/routers/index.js';
 
 const subjects = subjectsOf('test');
 const heartbeatMs = 5_000;
@@ -173,7 +173,7 @@ test('a busy controller marks no router offline while its heartbeats wait in the
 });
 
 test('a controller marks no router offline while it works through received heartbeats over several turns', async (t) => {
-  const controller = busyController(200, 1);
+  const controller = busyController(200, serviceLimits.perTurnMsMax / 12);
   await controller.runs(6_000);
   t.is(controller.service.presence().online, 200);
   await controller.stalls(14_000);
