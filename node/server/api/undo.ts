@@ -179,11 +179,15 @@ const keyOf = ({ kind, id }: { readonly kind: string; readonly id: string }): st
 /** The changes that are to be undone, newest first. */
 async function rowsOf(store: Store, { change, only }: Params): Promise<readonly ChangeRow[]> {
   const row = rowNamed(store, change);
-  if (only) return [whole(row, change)];
+  // A rollout writes a shared config once for each stage, and the config cannot return to one of those stages.
+  const followsStage = row.entity.kind === 'config' && row.replaced?.spec?.['next'] != null;
+  if (only && !followsStage) return [whole(row, change)];
+  const isWanted = ({ entity, index }: ChangeRow): boolean =>
+    !only || (index <= row.index && keyOf(entity) === keyOf(row.entity));
   const command = commandIdOf(row);
   const rows: ChangeRow[] = [];
   for await (const each of changesBack(store, { requestText: command }))
-    if (commandIdOf(each) === command) rows.push(whole(each, change));
+    if (commandIdOf(each) === command && isWanted(each)) rows.push(whole(each, change));
   if (isPartlyPruned(store, command, rows.at(-1) ?? row)) throw notKept(store, `the beginning of the change ${change}`);
   return rows;
 }

@@ -1,8 +1,10 @@
 /** Staged rollouts through the command line, with real controllers and router clients. */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
+import { formatPosition } from '../../../messaging/position.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { startQuorate } from '../../support/process.js';
@@ -185,6 +187,32 @@ test.serial('another operator aborts a rollout, or completes it without the file
   t.is(promoted.code, 0, promoted.stderr);
   t.deepEqual(running(84), ids);
   t.is((await quorate('diff', '-f', files(84, policy))).code, 0);
+});
+
+test.serial(
+  'the undo of only the last write of a rollout returns its config to the data before the stages',
+  async (t) => {
+    await allReport();
+    t.is(
+      (await quorate('apply', '-f', files(87, 'kind: service\nname: extra'), '--stages', '1,50%', '--bake', '0s')).code,
+      0,
+    );
+    const [last] = (await api.request('model.history', { kind: 'config', ref: 'web', limit: 1 })).changes;
+    const undone = await quorate('model', 'undo', last ? formatPosition(last.position) : '', '--only', '--yes');
+    t.is(undone.code, 0, undone.stderr);
+    t.deepEqual(await stored(), { type: 'web.v1', data: { port: 84 } });
+    t.is((await api.request('model.list', { kind: 'service' })).entities.length, 1);
+  },
+);
+
+test.serial('a change with which the first stage went offline is not completed by mistake', async (t) => {
+  await killedRollout(t, files(20, policy));
+  await routers.get('edge-1')?.close();
+  await eventually(async () => (await view()).progress?.state === 'failed', { what: 'the router to be lost' });
+  const { code, stderr } = await quorate('rollout', 'promote', '--yes');
+  t.regex(stderr, /edge-1.*offline.*nothing was changed/);
+  t.deepEqual([code, having(20), (await quorate('rollout', 'abort')).code], [1, ['edge-1'], 0]);
+  await startRouter('edge-1');
 });
 
 test.serial('a change that the first stage rejects is not completed by mistake', async (t) => {

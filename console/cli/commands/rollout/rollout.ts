@@ -71,7 +71,7 @@ const promoteCommand = defineCommand({
     waitTimeoutMs: waitSettings.waitTimeoutMs,
     ...clientSettings,
     yes: yesSetting,
-    understood: understoodSetting('CLUSTER', 'Complete it although a router rejects the change'),
+    understood: understoodSetting('CLUSTER', 'Complete it although a router rejects the change or was lost'),
   },
   examples: [{ comment: 'Give the change to all routers now', line: 'quorate rollout promote' }],
   async run(context, given) {
@@ -80,7 +80,8 @@ const promoteCommand = defineCommand({
       const { rollout: found, progress } = await unfinished(client);
       const { id, title, stage, stages } = found;
       refuseWrongName(given.understood, given.cluster);
-      if (progress !== null && progress.routers.counts.rejected > 0 && given.understood === undefined)
+      const { rejected = 0, lost = 0 } = progress?.routers.counts ?? {};
+      if (progress !== null && rejected + lost > 0 && given.understood === undefined)
         throw new QuorateError('check-failed', `${clean(failureOf(progress.routers))}; nothing was changed`, {
           remedy: `Undo the rollout with \`${rolloutCommand(context, 'abort')}\`. To give the change to all routers anyway, add ${shellOption('i-understand', given.cluster)}.`,
         });

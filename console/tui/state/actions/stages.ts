@@ -53,7 +53,10 @@ export function beginRolloutAction(state: State, type: 'resume' | 'promote' | 'a
   const [rollout, barred] = [rolloutHere(state), barredBy(state)];
   if (rollout === null) return flashed(state, 'info', 'There is no unfinished rollout here.');
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
-  if (type === 'promote' && (state.rollout.staged?.progress?.routers.counts.rejected ?? 0) > 0)
+  const { rejected = 0, lost = 0 } = state.rollout.staged?.progress?.routers.counts ?? {};
+  if (type === 'promote' && lost > 0)
+    return flashed(state, 'warn', 'A router was lost with this change. Bring it back, or abort the rollout.');
+  if (type === 'promote' && rejected > 0)
     return flashed(state, 'warn', 'A router rejects this change, so it is not given to all. Abort the rollout.');
   return [opening(state, { type, rollout }, { step: 'shown' })[0], []];
 }
