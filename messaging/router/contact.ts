@@ -34,9 +34,9 @@ export class ContactWatch {
     if (!this.#isWaitingForQuiet) this.#waitForQuiet();
   }
 
-  /** Whether heartbeats ask for an answer. They begin early enough for a regular one to precede the hello. */
+  /** Whether heartbeats ask for an answer. */
   get isQuiet(): boolean {
-    return this.#options.clock.now() - this.#heardAtMs >= 0.45 * this.#quietMs;
+    return this.#options.clock.now() - this.#heardAtMs >= limits.quietHeartbeatShare * this.#quietMs;
   }
 
   close(): void {

@@ -52,6 +52,8 @@ export const routerLimits = {
   /** A router that has heard no controller for this long sends a hello. `modelAgeMaxMs` can lower it to the minimum. */
   quietMs: 20_000,
   quietMinMs: 1_000,
+  /** After this share of that time, heartbeats ask for an answer, so that a regular one precedes the earliest hello. */
+  quietHeartbeatShare: 0.45,
   /** If no controller answers for this much longer, the router is no longer live. */
   unansweredMs: 10_000,
   /** An alert of the same kind is raised at most once in this time. */

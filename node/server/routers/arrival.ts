@@ -5,6 +5,7 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { comparable } from '../../../messaging/position.js';
+import { byCodeUnit } from '../../model/store.js';
 import type { RouterService } from './contract.js';
 import { type ContentsReport, EntityDigests, ExpectedContents } from './expected-contents.js';
 import { serviceLimits as limits } from './limits.js';
@@ -160,7 +161,7 @@ export class RouterArrival {
     const waitingFor = connected
       .map(({ id }) => id)
       .filter((id) => !this.#verified.has(id))
-      .sort();
+      .sort(byCodeUnit);
     return {
       connected: connected.length,
       arrived: arrived.length,

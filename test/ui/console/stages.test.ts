@@ -2,6 +2,7 @@
 import test from 'ava';
 import { parseStages } from '../../../console/rollout/stage-sizes.js';
 import { beginUpdate, changeOf } from '../../../console/tui/state/actions/change.js';
+import { beginRolloutAction } from '../../../console/tui/state/actions/stages.js';
 import { rolloutRows } from '../../../console/tui/state/lists/rollout-rows.js';
 import type { Message, PreparedEdit } from '../../../console/tui/state/messages.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
@@ -79,4 +80,15 @@ test('the undo key aborts a staged rollout, after the name of the cluster is typ
   t.regex(frameOf(asking), /Abort the rollout of config web-proxy[\s\S]*2 routers/u);
   const [, effects] = reduceAll(asking, [...typing(asking.cluster), ...keys('enter')]);
   t.like(effects[0], { request: { verb: 'rollout.end', params: { id: stagedRollout.id, as: 'undone' } } });
+});
+
+test('a rollout is not completed at once while a router rejects the change or is lost', (t) => {
+  const promoting = (given: { readonly rejected?: number; readonly lost?: number }): string => {
+    const view = structuredClone(stagedView);
+    Object.assign(view.progress?.routers.counts ?? {}, given);
+    return frameOf(beginRolloutAction(watching(view), 'promote')[0]);
+  };
+  t.regex(promoting({ lost: 1 }), /A router was lost with this change\. Bring it back, or abort the rollout\./u);
+  t.regex(promoting({ rejected: 1 }), /A router rejects this change/u);
+  t.notRegex(promoting({}), /A router (was lost|rejects)/u);
 });

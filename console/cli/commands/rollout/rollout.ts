@@ -90,16 +90,15 @@ const promoteCommand = defineCommand({
       const purpose = `give ${clean(title)} to ${plural(rest, 'more router')} at once${inTarget(context)}`;
       await confirm(out, { action: 'promote', word: given.cluster, purpose, yes: given.yes, signal });
       const waiting = { wait: true, undoOnReject: false, waitTimeoutMs: given.waitTimeoutMs };
-      await prepareWait(client, waiting);
       // A router that restarted while the rollout stood still was not lost to the remaining changes.
-      const before = await client.request('routers.rollout', { routers: [] });
+      const lostAfter = await prepareWait(client, waiting);
       const rollout = await client.request('rollout.end', { id, as: 'completed' });
       if (rollout.state !== 'completed')
         throw new QuorateError(
           'rollout-failed',
           `the rollout had already been stopped by ${rollout.endedBy}, and is undone`,
         );
-      const routers = await waitForRouters(context, client, waiting, rollout.position, before.position);
+      const routers = await waitForRouters(context, client, waiting, rollout.position, lostAfter);
       printCompleted(context, { rollout, routers });
     });
   },

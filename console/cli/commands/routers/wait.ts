@@ -57,12 +57,13 @@ export function isWaiting({ wait, waitTimeoutMs, undoOnReject }: WaitSettings): 
 
 /**
  * Checks that the command will be able to wait for the routers. Must be called before the first write.
+ * @returns the position of the model before that write, unless the command does not wait
  * @throws QuorateError if the leader is too old to report on routers, or if this request was already rejected and
  * undone.
  */
-export async function prepareWait(client: ApiClient, given: WaitSettings): Promise<void> {
-  if (!isWaiting(given)) return;
-  const { listed } = await client
+export async function prepareWait(client: ApiClient, given: WaitSettings): Promise<Position | undefined> {
+  if (!isWaiting(given)) return undefined;
+  const { listed, position } = await client
     .request('routers.rollout', { allRejections: true, list: 'online' })
     .catch((error: unknown) => {
       if (toQuorateError(error).code !== 'unknown-verb') throw error;
@@ -71,7 +72,7 @@ export async function prepareWait(client: ApiClient, given: WaitSettings): Promi
       });
     });
   baselines.set(client, await Baseline.read(client, listed));
-  if (given.requestId === undefined) return;
+  if (given.requestId === undefined) return position;
   // Fail if an earlier run with this request id was undone. The retry would get the first run's answer and find no
   // rejection, because the undo has cleared it.
   const change = undoIdOf(given.requestId);
@@ -84,6 +85,7 @@ export async function prepareWait(client: ApiClient, given: WaitSettings): Promi
       `the request ${given.requestId} was rejected by a router or made it fail, and was undone at ${formatPosition(undo.change.position)}`,
       { remedy: 'To try the change again, give another --request-id.' },
     );
+  return position;
 }
 
 /**
