@@ -75,8 +75,8 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   {
     name: 'programs share the entities of their clients',
     file: 'messaging/router/program-copies.js',
-    find: 'return JSON.parse(JSON.stringify(value));',
-    replace: 'return value;',
+    find: 'function clone(value) {',
+    replace: 'function clone(value) { return value;',
     why: "A router's program changes the client's model.",
   },
   {
