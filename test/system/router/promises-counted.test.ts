@@ -103,6 +103,11 @@ test('routers get every change exactly once through a leader kill, a nats-server
   t.deepEqual(offline, []);
   await python?.holdsTheModel();
 
+  // A member can tell what a restore does to the routers' parts only if it has followed them before.
+  await eventually(
+    async () => (await cluster.api.request('routers.list', {}, { node: killed })).routers.some((each) => each.directed),
+    { what: 'the restarted member to hear a directed router', timeoutMs: patienceMs },
+  );
   load.start();
   const leader = await cluster.leader();
   const { path } = await cluster.api.request('snapshot.create', { name: 'counted.snapshot' }, { node: leader });

@@ -1,5 +1,4 @@
 /** Staged rollouts through the command line, with real controllers and router clients. */
-
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test, { type ExecutionContext } from 'ava';
