@@ -1,14 +1,15 @@
 /**
  * A standalone controller, which runs without Raft and without a log. It applies a command to the model, and syncs that
  * transaction before it answers or publishes anything. Commands that arrive together share one sync. Each command gets
- * the next legacy index, and is applied by the same state machine as in a cluster.
+ * the next legacy index, and is applied by the same state machine as in a cluster. A restore replaces the model's file,
+ * which takes longer than a turn, so later commands wait for it.
  *
  * It needs a model store that can sync its commits. `decide-start.ts` decides whether a controller is standalone.
  */
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
-import { applyBatch } from '../model/index.js';
+import { applyBatch, judgeRestore, metaAfterRestore, type RestoreCommand, restoreIn } from '../model/index.js';
 import type { ConfChange, Entry, Index, Leadership, NodeId } from '../raft/index.js';
-import type { SelfDurableModelStore } from '../storage/index.js';
+import type { ControllerStorage } from '../storage/index.js';
 import type { Clock, Scheduler } from './clock.js';
 import { SyncWatch } from './disk/sync-watch.js';
 import { LatencyWindow } from './latency.js';
@@ -24,8 +25,8 @@ import {
 
 export interface StandaloneOptions {
   readonly nodeId: NodeId;
-  /** The model, which must not be blank and must use legacy indexes. */
-  readonly model: SelfDurableModelStore;
+  /** Its model must not be blank and must use legacy indexes. */
+  readonly storage: Pick<ControllerStorage, 'model' | 'restoreModel' | 'isInstallPending'>;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly listener: ReplicaListener;
@@ -55,11 +56,12 @@ export class Standalone implements Replica {
   readonly #syncWatch: SyncWatch;
   #waiting: Waiting[] = [];
   #turnScheduled = false;
+  #restoring = false;
   #stopped = false;
   #diskFull = false;
 
   constructor(options: StandaloneOptions) {
-    const indexType = options.model.meta()?.position.indexType;
+    const indexType = options.storage.model.meta()?.position.indexType;
     if (indexType !== 'legacy')
       throw new QuorateError(
         'ambiguous-state',
@@ -79,14 +81,14 @@ export class Standalone implements Replica {
   }
 
   start(): void {
-    this.#options.model.syncCommits(true);
+    this.#options.storage.model.syncCommits(true);
     this.#options.listener.leadership(this.leadership());
   }
 
   stop(): void {
     if (this.#stopped) return;
     this.#end();
-    this.#options.model.syncCommits(false);
+    this.#options.storage.model.syncCommits(false);
   }
 
   #end(): void {
@@ -147,7 +149,7 @@ export class Standalone implements Replica {
   }
 
   #wake(): void {
-    if (this.#turnScheduled || this.#stopped || this.#waiting.length === 0) return;
+    if (this.#turnScheduled || this.#restoring || this.#stopped || this.#waiting.length === 0) return;
     this.#turnScheduled = true;
     this.#options.scheduler.turn(() => {
       this.#turnScheduled = false;
@@ -157,9 +159,20 @@ export class Standalone implements Replica {
 
   #turn(): void {
     this.counters.turns += 1;
-    const batch = this.#waiting.splice(0, batchMax);
+    const entries = this.#nextEntries();
+    const batch = this.#waiting.splice(0, entries.length);
+    const [first] = entries;
+    const restore = first && restoreIn(first);
+    // A rejected restore is applied like any other entry.
+    if (first && restore && judgeRestore(this.#options.storage.model, this.#meta(), restore).ok)
+      this.#restore(batch, first, restore).catch((error: unknown) => this.#halt(error));
+    else this.#applyAll(batch, entries);
+  }
+
+  /** The entries of the next turn. A restore gets a turn of its own. */
+  #nextEntries(): readonly Entry[] {
     const { position, term } = this.#meta();
-    const entries = batch.map(
+    const entries = this.#waiting.slice(0, batchMax).map(
       ({ data }, place): Entry => ({
         type: 'normal',
         index: position.index + 1 + place,
@@ -167,6 +180,36 @@ export class Standalone implements Replica {
         data,
       }),
     );
+    const restoreAt = entries.findIndex((entry) => restoreIn(entry) !== undefined);
+    return restoreAt === -1 ? entries : entries.slice(0, Math.max(1, restoreAt));
+  }
+
+  /**
+   * Replaces the model with the staged file. After a crash before the commit point of the swap, the model is unchanged,
+   * and the resumed operation proposes the restore again.
+   */
+  async #restore(batch: readonly Waiting[], entry: Entry, command: RestoreCommand): Promise<void> {
+    const { storage } = this.#options;
+    const { index, term } = entry;
+    const meta = metaAfterRestore(this.#meta(), entry, command);
+    this.#restoring = true;
+    const failure = await storage.restoreModel({ sha256: command.sha256, meta }).then(() => null, toQuorateError);
+    this.#restoring = false;
+    const error = this.#stopped ? new QuorateError('stopping') : failure;
+    if (error === null) {
+      this.counters.committed += 1;
+      this.#settle(batch, [{ index, term, outcome: { type: 'restored', index, timeline: command.timeline } }]);
+    } else {
+      for (const { callback } of batch) callback({ ok: false, error });
+      if (this.#stopped) return;
+      // After the commit point, the next start completes the swap, which would discard any write accepted until then.
+      const isUnchanged = ['storage-full', 'snapshot-invalid'].includes(error.code) && !storage.isInstallPending();
+      if (!isUnchanged) throw error;
+    }
+    this.#wake();
+  }
+
+  #applyAll(batch: readonly Waiting[], entries: readonly Entry[]): void {
     let done = 0;
     try {
       for (const part of this.#watchers.partsOf(entries)) {
@@ -183,10 +226,10 @@ export class Standalone implements Replica {
 
   /** Applies and syncs the entries. If this throws, the model is unchanged. */
   #apply(entries: readonly Entry[]): readonly AppliedEntry[] {
-    const { model, clock } = this.#options;
-    const outcomes = applyBatch(model, entries);
+    const { storage, clock } = this.#options;
+    const outcomes = applyBatch(storage.model, entries);
     const began = clock.monotonicMs();
-    model.commit();
+    storage.model.commit();
     this.#setDiskFull(false);
     this.counters.syncs += 1;
     this.counters.committed += entries.length;
@@ -216,6 +259,10 @@ export class Standalone implements Replica {
     const error = toQuorateError(failure);
     for (const { callback } of batch) callback({ ok: false, error });
     if (error.code === 'storage-full') return this.#setDiskFull(true);
+    this.#halt(failure);
+  }
+
+  #halt(failure: unknown): void {
     this.#end();
     this.#options.listener.failed(failure);
   }
@@ -227,7 +274,7 @@ export class Standalone implements Replica {
   }
 
   #meta() {
-    const meta = this.#options.model.meta();
+    const meta = this.#options.storage.model.meta();
     if (meta === undefined) throw new Error('the model of a standalone controller is blank');
     return meta;
   }

@@ -5,7 +5,7 @@
  * timeline are discarded, so a retry after a restore is evaluated as a new request against the restored model.
  *
  * This file contains only the decisions, as pure functions. The storage layer replaces the data, outside of any batch
- * (`node/member/restore-switch.ts`).
+ * (`node/member/restore-switch.ts` and `standalone.ts`).
  */
 import type { Operation } from '../../messaging/index.js';
 import type { Entry } from '../raft/index.js';
@@ -57,8 +57,6 @@ export function judgeRestore(
   meta: ModelMeta,
   command: RestoreCommand,
 ): RestoreVerdict {
-  if (meta.position.indexType !== 'raft')
-    return { ok: false, code: 'standalone', message: 'a standalone controller has no log that a restore could be in' };
   const { epoch } = meta.position.timeline;
   if (command.timeline.epoch <= epoch) {
     const message = `a timeline of epoch ${command.timeline.epoch} cannot follow one of epoch ${epoch}`;

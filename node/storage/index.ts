@@ -244,6 +244,10 @@ class FileStorage implements DirectoryStorage {
     this.#noteOpen(modelFileName);
   }
 
+  isInstallPending(): boolean {
+    return this.raft.pendingInstall() !== undefined;
+  }
+
   watchDamage(listener: (error: QuorateError) => void): void {
     this.#model.onDamage = listener;
   }

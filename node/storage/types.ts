@@ -439,6 +439,8 @@ export interface ControllerStorage extends Storage {
    * instead.
    */
   watchDamage(listener: (error: QuorateError) => void): void;
+  /** Whether a swap of the model has passed its commit point, but is unfinished. Opening the directory finishes it. */
+  isInstallPending(): boolean;
   /** Begins the history of a standalone controller on a blank directory. As atomic as `install`. */
   initialiseStandalone(state: StandaloneState): Promise<void>;
   /**

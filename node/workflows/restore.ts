@@ -215,7 +215,10 @@ const compactLog: Step = {
   name: 'compact-log',
   title: () => 'Delete the old log, so that unreachable members receive the restored model as a snapshot',
   noReturn: restored,
-  run: async ({ actions }) => `the log begins at index ${formatCount(await actions.compactLog())}`,
+  run: async ({ actions }) =>
+    actions.position().indexType === 'legacy'
+      ? 'a standalone controller has no log'
+      : `the log begins at index ${formatCount(await actions.compactLog())}`,
 };
 
 const timelineEverywhere: Verification = {
@@ -274,6 +277,7 @@ export const restore: Workflow<ParametersOf<'restore'>> = {
   controller: () => null,
   chooseTarget: ({ cluster: name }) => name,
   needs: 'restore',
+  worksAlone: true,
   impact: (_parameters, facts) => impactNow(facts),
   entities: ({ restore: facts }) => {
     const differences = facts?.file.type === 'whole' ? facts.file.differences : [];

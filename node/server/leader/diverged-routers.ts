@@ -3,7 +3,6 @@ import type { HistoryMark } from '../../../messaging/history-mark.js';
 import { formatPosition } from '../../../messaging/position.js';
 import { formatCount } from '../../../messaging/util/words.js';
 import type { Divergence } from '../../model/index.js';
-import { restoreAdvice } from '../../workflows/restore-advice.js';
 import type { Context } from '../context/index.js';
 import { divergencesInWords } from '../operations/divergence-actions.js';
 import type { Claim, Objection, RouterService } from '../routers/index.js';
@@ -71,7 +70,7 @@ export class DivergedRouters {
       code: 'history-lost',
       severity: 'warning',
       message,
-      remedy: `Copy the file from the router's data directory, and see what differs: \`quorate diff -f FILE\`. Routers with the scope \`own\` hold only their parts, so copy the file of each: \`quorate routers --json\` lists them. Make the changes that you need again, and then end this alarm: \`quorate routers adopt\`. Or restore a backup that contains them, which discards all later changes: ${this.#restore}.`,
+      remedy: `Copy the file from the router's data directory, and see what differs: \`quorate diff -f FILE\`. Routers with the scope \`own\` hold only their parts, so copy the file of each: \`quorate routers --json\` lists them. Make the changes that you need again, and then end this alarm: \`quorate routers adopt\`. Or restore a backup that contains them, which discards all later changes: \`quorate restore FILE\`.`,
       summary: 'routers had changes that this cluster does not have',
       fields: { found: message, routers: lost[0]?.routers },
     });
@@ -97,12 +96,8 @@ export class DivergedRouters {
       code: 'routers-not-following',
       severity: 'warning',
       message,
-      remedy: `If that data still exists, start its controllers, or replace the whole model of this cluster with its newest backup (${this.#restore}). To make the routers discard their model and follow this cluster instead, or to end this alarm if they already follow: \`quorate routers adopt\`.`,
+      remedy: `If that data still exists, start its controllers, or replace the whole model of this cluster with its newest backup (\`quorate restore FILE\`). To make the routers discard their model and follow this cluster instead, or to end this alarm if they already follow: \`quorate routers adopt\`.`,
     });
-  }
-
-  get #restore(): string {
-    return restoreAdvice(this.#context.storage.model.meta()?.position.indexType === 'legacy');
   }
 }
 

@@ -96,7 +96,7 @@ export class LocalReplica {
     this.#watches.disk.replicaReplaced();
     const standalone = new Standalone({
       nodeId: config.nodeId,
-      model: storage.model,
+      storage,
       probeDisk: storage.raft.background?.probe,
       clock,
       scheduler: eventLoopScheduler,

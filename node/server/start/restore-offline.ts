@@ -98,7 +98,7 @@ function refuseUnlessBlank(facts: DirectoryFacts, { directory, cluster, nodeId, 
     'not-blank',
     `the data directory ${directory} already belongs to ${held.node} of the cluster ${held.cluster}`,
     {
-      remedy: `To restore into that cluster, start it, run \`quorate migrate\` if it is standalone, then \`quorate restore ${shellWord(file.path)} ${shellOption('cluster', held.cluster ?? 'CLUSTER')}\`. To begin a new one here, make the directory blank first: \`quorate reset --data-dir ${shellWord(directory)}\`.`,
+      remedy: `To restore into that cluster, start it, and run \`quorate restore ${shellWord(file.path)} ${shellOption('cluster', held.cluster ?? 'CLUSTER')}\`. To begin a new one here, make the directory blank first: \`quorate reset --data-dir ${shellWord(directory)}\`.`,
     },
   );
 }

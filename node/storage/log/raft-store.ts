@@ -401,13 +401,13 @@ export class SqliteRaftStore implements RaftStore {
     const { index, term } = pending;
     const held = this.term(index);
     invariant(
-      held === term && index <= this.#hardState.commit,
+      this.#standalone || (held === term && index <= this.#hardState.commit),
       () => `a model at ${index} of term ${term} does not fit the log, which has term ${held ?? 'none'} there`,
     );
     this.#write(() => {
       this.#state.put('install', pending);
       // Also store the commit index, because the entries that the new model contains must count as committed.
-      this.#state.put('hardState', this.#hardState);
+      if (!this.#standalone) this.#state.put('hardState', this.#hardState);
     });
     this.#commitUnwritten = false;
   }

@@ -21,7 +21,7 @@ export const adoptionUnderstood: Check = {
 export const whatRoutersLose: Check = {
   name: 'what-routers-lose',
   remedy:
-    'To keep those entities, start their controllers again, or first replace the whole model of this cluster with their backup: `quorate restore FILE`, on a standalone controller after `quorate migrate`.',
+    'To keep those entities, start their controllers again, or first replace the whole model of this cluster with their backup: `quorate restore FILE`.',
   answer: ({ adoption }) => {
     const routers = adoption?.routers ?? [];
     const givenUp = adoption?.diverged && `${adoption.diverged}. The alarm ends, and kept files stay on the routers`;

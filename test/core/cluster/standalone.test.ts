@@ -34,7 +34,7 @@ async function alone(): Promise<Alone> {
   const failures: unknown[] = [];
   const replica = new Standalone({
     nodeId: 'n1',
-    model: storage.model,
+    storage,
     clock: systemClock,
     scheduler: eventLoopScheduler,
     listener: {

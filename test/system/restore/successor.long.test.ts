@@ -78,8 +78,7 @@ test("a standalone controller's remedy brings back routers whose epoch is above 
   await edge.whenLive(timeoutMs);
   await lostToo.kill();
   await start('n1', 'empty', '--standalone');
-  await shows(/routers-not-following.*quorate migrate.*quorate restore FILE/s);
-  t.like(await confirmed('n1', 'migrate'), { code: 0 });
+  await shows(/routers-not-following.*quorate restore FILE/s);
   t.like(await confirmed('site', 'restore', path('backup')), { code: 0 });
   await create('after');
   await until('the router to follow', () => edge.model.size === 2);
