@@ -42,10 +42,15 @@ interface Palette {
    * legible background for all texts.
    */
   readonly selection: string | null;
+  /** The colour of plain text on the selected row. The terminal's own text colour may be illegible there. */
+  readonly onSelection: string | null;
   readonly chart: string;
 }
 
 function themeOf(palette: Palette): Theme {
+  const { selection, onSelection } = palette;
+  const selected: Looks =
+    selection === null || onSelection === null ? { inverse: true } : { color: onSelection, backgroundColor: selection };
   return {
     plain: {},
     strong: { bold: true },
@@ -58,9 +63,8 @@ function themeOf(palette: Palette): Theme {
     bad: { color: palette.bad, bold: true },
     accent: { color: palette.accent },
     key: { color: palette.accent, bold: true },
-    selected:
-      palette.selection === null ? { inverse: true, bold: true } : { backgroundColor: palette.selection, bold: true },
-    'selected-dim': palette.selection === null ? { inverse: true } : { backgroundColor: palette.selection },
+    selected: { ...selected, bold: true },
+    'selected-dim': selected,
     input: { bold: true },
     'badge-ok': { color: palette.onBadge, backgroundColor: palette.ok, bold: true },
     'badge-info': { color: palette.onBadge, backgroundColor: palette.info, bold: true },
@@ -87,6 +91,7 @@ const palettes: Readonly<Record<Coloured, Palette>> = {
     rule: '#4e4e4e',
     onBadge: '#121212',
     selection: '#262f45',
+    onSelection: '#eeeeee',
     chart: '#5fafd7',
   },
   light: {
@@ -99,6 +104,7 @@ const palettes: Readonly<Record<Coloured, Palette>> = {
     rule: '#b8b8b8',
     onBadge: '#ffffff',
     selection: '#e1ebfa',
+    onSelection: '#121212',
     chart: '#0f6fae',
   },
   /** Based on the colours of Okabe and Ito, for a dark background. */
@@ -112,6 +118,7 @@ const palettes: Readonly<Record<Coloured, Palette>> = {
     rule: '#4e4e4e',
     onBadge: '#121212',
     selection: '#262f45',
+    onSelection: '#eeeeee',
     chart: '#56b4e9',
   },
 };
@@ -131,6 +138,7 @@ const palettesOf16: Readonly<Record<Coloured, Palette>> = {
     rule: 'gray',
     onBadge: 'black',
     selection: null,
+    onSelection: null,
     chart: 'cyan',
   },
   light: {
@@ -143,6 +151,7 @@ const palettesOf16: Readonly<Record<Coloured, Palette>> = {
     rule: 'gray',
     onBadge: 'white',
     selection: null,
+    onSelection: null,
     chart: 'blue',
   },
   'colour-blind': {
@@ -155,6 +164,7 @@ const palettesOf16: Readonly<Record<Coloured, Palette>> = {
     rule: 'gray',
     onBadge: 'black',
     selection: null,
+    onSelection: null,
     chart: 'cyan',
   },
 };

@@ -1,6 +1,7 @@
 /** Themes, and the colours that each kind of terminal gets. */
 import test from 'ava';
 import { nearestIndexed } from '../../../console/tui/indexed-colors.js';
+import { paint } from '../../../console/tui/screens/components/paint.js';
 import { colorDepths, type Looks, themeFor, themeNames, themeOfTerminal } from '../../../console/tui/theme.js';
 
 const all = themeNames.flatMap((name) => colorDepths.map((depth) => ({ name, depth, theme: themeFor(name, depth) })));
@@ -44,6 +45,16 @@ test('the selection stands out in every theme, and a fault looks different from 
     if (depth !== 'none' && name !== 'none')
       t.is(new Set([theme.ok, theme.warn, theme.bad].map((looks) => looks.color)).size, 3, where);
   }
+});
+
+test('a tone that sets a background also sets the foreground, and keeps its colours on the selected row', (t) => {
+  for (const { name, depth, theme } of all) {
+    for (const [tone, { color, backgroundColor }] of Object.entries(theme))
+      t.true(backgroundColor === undefined || color !== undefined, `${tone} of ${name} at ${depth}`);
+  }
+  const dark = themeFor('dark', 'all');
+  t.regex(paint('x', dark, 'plain', true), /\[38;2;/u);
+  t.is(paint('x', dark, 'badge-bad', true), paint('x', dark, 'badge-bad'));
 });
 
 type Rgb = readonly number[];

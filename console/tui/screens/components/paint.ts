@@ -29,7 +29,7 @@ function sequencesFor(theme: Theme, tone: Tone, selected: boolean): Sequences {
 
 /** On an inverted row each colour would become a background, so the whole row uses one style. */
 function onSelection(theme: Theme, tone: Tone): Looks {
-  return theme.selected.inverse === true ? theme.selected : { ...theme[tone], ...theme.selected };
+  return theme.selected.inverse === true ? theme.selected : { ...theme.selected, ...theme[tone] };
 }
 
 type Code = readonly [on: string | number, off: number];
