@@ -40,15 +40,20 @@ export function remapped(given: unknown, path: string): Keymap {
   return keymapOf(changed);
 }
 
-/** Removes each binding marked with `yields` if another binding in the same context uses one of its keys. */
+/**
+ * Removes each binding marked with `yields` if another action has one of its keys in the same context, or if its default
+ * key would hide a key that the operator has assigned for every screen.
+ */
 function withoutTaken(all: readonly Binding[]): readonly Binding[] {
-  return all.filter(
-    ({ yields, context, action, keys }) =>
-      yields !== true ||
-      !all.some(
-        (other) => other.context === context && other.action !== action && other.keys.some((key) => keys.includes(key)),
-      ),
-  );
+  const competes = (later: Binding, other: Binding): boolean =>
+    other.context === later.context ||
+    (later.context === 'text' && other.context === 'everywhere' && bindings.includes(later));
+  const isTaken = (later: Binding): boolean =>
+    all.some(
+      (other) =>
+        competes(later, other) && other.action !== later.action && other.keys.some((key) => later.keys.includes(key)),
+    );
+  return all.filter((binding) => binding.yields !== true || !isTaken(binding));
 }
 
 function withKeys(

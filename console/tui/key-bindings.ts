@@ -68,6 +68,8 @@ export type Action =
   | 'previous'
   | 'actions'
   | 'filter'
+  | 'next-match'
+  | 'previous-match'
   | 'palette'
   | 'help'
   | 'sort'
@@ -173,6 +175,9 @@ export const bindings: readonly Binding[] = [
   bind('text', 'page-up', 'pageup ctrl-b', 'One page up'),
   bind('text', 'half-down', 'ctrl-d', 'Half a page down'),
   bind('text', 'half-up', 'ctrl-u', 'Half a page up'),
+  later(bind('text', 'filter', '/', 'Search the text', 'search')),
+  later(bind('text', 'next-match', 'n', 'Go to the next match')),
+  later(bind('text', 'previous-match', 'N', 'Go to the previous match')),
   bind('everywhere', 'palette', ':', 'Run a command', 'command'),
   bind('everywhere', 'help', '?', 'Keys on this screen', 'help'),
   bind('everywhere', 'mend', 'm', 'Show fixes', 'fixes'),

@@ -9,6 +9,10 @@ export interface RemedyCommands {
   readonly replace: (id: string, blank: string) => string;
   readonly migrate: (id: string) => string;
   readonly offlineRouters: string;
+  /** Commands for processes. They exist only for those that the caller itself can start. */
+  readonly start?: (id: string) => string | undefined;
+  readonly reset?: (id: string) => string | undefined;
+  readonly startRouter?: string | undefined;
 }
 
 /** The commands as they are typed in a shell. */

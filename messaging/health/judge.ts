@@ -25,17 +25,16 @@ import {
   withoutSilent,
 } from './members.js';
 import { missingServerReasons, spareNatsServers } from './nats-servers.js';
-import { placeOf } from './places.js';
 import { type Statement, statementOf } from './reason.js';
 import {
   alarmReasons,
   configurationReasons,
+  howToStart,
   memberReasons,
   type Reason,
   rivalReasons,
   routerReasons,
 } from './reasons.js';
-import { howTo } from './remedies.js';
 import { surroundingReasons } from './surroundings.js';
 import {
   awaitedMembers,
@@ -74,7 +73,7 @@ export function judgeHealth(remembered: ClusterFacts, commands = shellCommands):
   if (!remembered.connection.up) return cutOff(remembered);
   if (remembered.nodes.size === 0) return nobodyHeard(remembered);
   const facts = withoutSilent(remembered);
-  if (facts.nodes.size === 0) return allSilent(remembered);
+  if (facts.nodes.size === 0) return allSilent(remembered, commands);
   // The last status of a silent member is used only to calculate how long the member has been silent.
   const rows = membersOf(facts).map((row) => {
     const last = remembered.nodes.get(row.id);
@@ -95,8 +94,8 @@ export function judgeHealth(remembered: ClusterFacts, commands = shellCommands):
     ...routerReasons(leader, commands),
   ];
   return leader === null
-    ? withoutLeader(facts, known.configuration, rows, reasons)
-    : withLeader(facts, leader, reasons);
+    ? withoutLeader(facts, known.configuration, rows, reasons, commands)
+    : withLeader(facts, leader, reasons, commands);
 }
 
 export function worstFirst(reasons: readonly Reason[]): readonly Reason[] {
@@ -149,14 +148,14 @@ function nobodyHeard(facts: ClusterFacts): Health {
   return result('bad', sentence, [reason], null, noWrites);
 }
 
-function allSilent(facts: ClusterFacts): Health {
+function allSilent(facts: ClusterFacts, commands: RemedyCommands): Health {
   const heardLast = Math.max(...[...facts.nodes.values()].map((record) => record.heardAt));
   const silentFor = formatDuration(facts.now - heardLast);
   const reason: Reason = {
     code: 'all-silent',
     level: 'bad',
     sentence: `${facts.nodes.size === 1 ? 'The controller' : `All ${plural(facts.nodes.size, 'controller')}`} stopped sending status, but this console is connected to NATS.`,
-    remedy: `Check that the controllers are running${howToStart(facts, [...facts.nodes.keys()])} and can reach this NATS server.`,
+    remedy: `Check that the controllers are running${howToStart(facts, [...facts.nodes.keys()], commands)} and can reach this NATS server.`,
     node: null,
   };
   return result(
@@ -243,6 +242,7 @@ function withoutLeader(
   configuration: ConfigurationView,
   rows: readonly MemberRow[],
   reasons: readonly Reason[],
+  commands: RemedyCommands,
 ): Health {
   const heard = new Set(
     rows.filter((row) => !row.silent && row.record?.status.state === 'member').map((row) => row.id),
@@ -280,7 +280,7 @@ function withoutLeader(
       code: 'no-quorum',
       level: 'bad',
       sentence: 'No writes until a majority of the voters is back.',
-      remedy: `${away.length === 0 ? '' : `Start ${inOrder(away)}${howToStart(facts, away)}. `}If they are permanently lost, run \`quorate recover\` in a shell.`,
+      remedy: `${away.length === 0 ? '' : `Start ${inOrder(away)}${howToStart(facts, away, commands)}. `}If they are permanently lost, run \`quorate recover\` in a shell.`,
       node: away[0] ?? null,
     };
     return result(
@@ -303,7 +303,7 @@ function withoutLeader(
       code: 'no-quorum',
       level: 'bad',
       sentence: `${inOrder(recovering)} may lack log entries, and must not vote without an answer from ${inOrder(awaited)}.`,
-      remedy: `${callBackAdvice(awaited, running, (ids) => howToStart(facts, ids))} If that is permanently lost, run \`quorate recover\` in a shell.`,
+      remedy: `${callBackAdvice(awaited, running, (ids) => howToStart(facts, ids, commands))} If that is permanently lost, run \`quorate recover\` in a shell.`,
       node: awaited[0] ?? null,
     };
     const count = `${voters.filter(mayVote).length} of ${voters.length} voters may vote`;
@@ -336,7 +336,7 @@ function withoutLeader(
   );
 }
 
-function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reason[]): Health {
+function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reason[], commands: RemedyCommands): Health {
   const { record, raft } = leader;
   const id = record.status.node;
   const age = ageOf(facts, record);
@@ -354,6 +354,7 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
       remedy: `Start the unreachable voters${howToStart(
         facts,
         voters.filter((voter) => inabilities.get(voter) === 'away'),
+        commands,
       )}. If they are permanently lost, run \`quorate recover\` in a shell.`,
       node: id,
     };
@@ -413,13 +414,6 @@ function toleranceOf(facts: ClusterFacts, ofVoters: number): { readonly survived
     survived,
     survives: `survives ${plural(survived, 'failure')}${ofServers === 'uncounted' ? ' of a controller' : ''}`,
   };
-}
-
-function howToStart(facts: ClusterFacts, ids: readonly string[]): string {
-  return howTo(
-    ids.map((id) => placeOf(facts, id)),
-    'start',
-  );
 }
 
 function withSilentLeader(facts: ClusterFacts, { record }: Leader, reasons: readonly Reason[]): Health {

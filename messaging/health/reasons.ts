@@ -82,8 +82,15 @@ export function memberReasons(
   return rows.flatMap((row) =>
     row.membership === 'none'
       ? outsiderReasons(row, leader, commands)
-      : insiderReasons(facts, row, leader, retirementOf(row.id, placeOf(facts, row.id), blank, commands)),
+      : insiderReasons(facts, row, leader, retirementOf(row.id, placeOf(facts, row.id), blank, commands), commands),
   );
+}
+
+/** The commands that start these controllers, in parentheses. Empty if none is known. */
+export function howToStart(facts: ClusterFacts, ids: readonly string[], commands: RemedyCommands): string {
+  const own = ids.flatMap((id) => commands.start?.(id) ?? []);
+  const places = ids.map((id) => placeOf(facts, id));
+  return own.length > 0 ? ` (${own.join(', ')})` : howTo(places, 'start');
 }
 
 const keepDamaged =
@@ -125,6 +132,8 @@ function outsiderReasons(row: MemberRow, leader: Leader | null, commands: Remedy
   if (status === undefined || row.silent) return [];
   // The alarm of a replaced cluster already explains why its controllers are not members.
   if (status.supersededBy !== undefined) return [];
+  const resetCommand = commands.reset?.(row.id);
+  const reset = resetCommand === undefined ? '' : ` (${resetCommand})`;
   switch (status.state) {
     case 'blank':
       if (leader?.raft.configuration.removed?.includes(row.id) === true)
@@ -153,7 +162,7 @@ function outsiderReasons(row: MemberRow, leader: Leader | null, commands: Remedy
             ? 'Keep its data directory while there is no leader: it may have the newest data. Compare with `quorate recover --dry-run`.'
             : status.host?.platform === 'systemd'
               ? `Stop it${howTo([status.host], 'stop')}. If it is still in the plan: \`quorate deploy remove ${shellOperands(row.id)}\``
-              : 'Stop it, or reset its data directory and join it again.',
+              : `Stop it, or reset its data directory${reset} and join it again.`,
         ),
       ];
     case 'damaged':
@@ -164,7 +173,7 @@ function outsiderReasons(row: MemberRow, leader: Leader | null, commands: Remedy
           'damaged',
           'bad',
           'has a damaged data directory.',
-          leader === null ? keepDamaged : 'Reset its data directory and join it again as blank.',
+          leader === null ? keepDamaged : `Reset its data directory${reset} and join it again as blank.`,
         ),
       ];
     case 'member':
@@ -212,9 +221,13 @@ function insiderReasons(
   row: MemberRow,
   leader: Leader | null,
   retirement: Retirement,
+  commands: RemedyCommands,
 ): readonly Reason[] {
   if (hasLostFiles(row)) return [];
-  const found = [contactReason(row, leader, retirement), catchUpReason(row)];
+  const found = [
+    contactReason(row, leader, howToStart(facts, [row.id], commands), retirement.ifLost),
+    catchUpReason(row),
+  ];
   const { record } = row;
   if (record?.status.state === 'damaged') {
     found.push(
@@ -243,7 +256,7 @@ function insiderReasons(
 }
 
 /** Reports a member that this process or the leader cannot reach, or that answers too slowly. */
-function contactReason(row: MemberRow, leader: Leader | null, { place, ifLost }: Retirement): Reason | null {
+function contactReason(row: MemberRow, leader: Leader | null, start: string, ifLost: string): Reason | null {
   const { progress } = row;
   const grave: Level = row.membership === 'voter' ? 'bad' : 'warn';
   // If the leader cannot reach the member and its last status is old, that status does not prove that the member is running.
@@ -264,7 +277,7 @@ function contactReason(row: MemberRow, leader: Leader | null, { place, ifLost }:
           'member-silent',
           grave,
           joinPhrases([`(${row.membership}) `, how, '.']),
-          `Start it${howTo([place], 'start')}, or fix its network. ${leader === null ? 'It cannot be removed while there is no leader.' : ifLost}`,
+          `Start it${start}, or fix its network. ${leader === null ? 'It cannot be removed while there is no leader.' : ifLost}`,
         );
   }
   if (progress === null) return null;
@@ -413,12 +426,13 @@ export function routerReasons(leader: Leader | null, commands: RemedyCommands): 
   const { online, known } = leader?.record.status.routers ?? { online: 0, known: 0 };
   const away = known - online;
   if (away <= 0) return [];
+  const start = commands.startRouter === undefined ? '' : ` (${commands.startRouter})`;
   return [
     {
       code: 'routers-offline',
       level: 'info',
       sentence: `${formatCount(away)} of ${plural(known, 'router')} ${away === 1 ? 'is' : 'are'} not online.`,
-      remedy: `List them with ${commands.offlineRouters}. Check that they run and reach NATS.`,
+      remedy: `List them with ${commands.offlineRouters}. Check that they run${start} and reach NATS.`,
       node: null,
     },
   ];

@@ -5,7 +5,7 @@ export class SerialQueue {
   #last: Promise<void> = Promise.resolve();
 
   /** The running task counts towards `tasksMax`. */
-  constructor(tasksMax: number) {
+  constructor(tasksMax = Number.POSITIVE_INFINITY) {
     this.#tasksMax = tasksMax;
   }
 
@@ -17,6 +17,14 @@ export class SerialQueue {
       this.#tasks -= 1;
     });
     return true;
+  }
+
+  /** Returns the outcome of the task, whose failure does not affect later tasks. It is for queues without a limit. */
+  run<Result>(task: () => Result | Promise<Result>): Promise<Result> {
+    const outcome = this.#last.then(task);
+    const ignore = (): void => undefined;
+    this.#last = outcome.then(ignore, ignore);
+    return outcome;
   }
 
   /** Resolves when all tasks that were added so far have ended. */

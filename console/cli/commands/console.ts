@@ -3,6 +3,7 @@
 import { softwareVersion } from '../../../messaging/version.js';
 import type { StageSize } from '../../rollout/stage-sizes.js';
 import type { Clusters, Origin } from '../../tui/state/clusters.js';
+import type { ProcessControl } from '../../tui/state/processes.js';
 import { clientSettings, setting } from '../config/common.js';
 import { choice, onOff, path, type SettingTable } from '../config/setting.js';
 import { type CommandContext, defineCommand, usageError } from './command.js';
@@ -96,6 +97,7 @@ export interface ConsoleCluster extends Session {
   readonly operator: string;
   readonly origin?: Origin;
   readonly clusters?: Clusters;
+  readonly processControl?: ProcessControl;
 }
 
 export interface ConsoleLook {

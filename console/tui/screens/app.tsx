@@ -12,6 +12,7 @@ import { readHistory, saveFile, writeHistory } from '../files.js';
 import { defaultKeymap, type Keymap } from '../key-bindings.js';
 import type { Clusters, Origin } from '../state/clusters.js';
 import { firstFrameWaitMs } from '../state/limits.js';
+import type { ProcessControl } from '../state/processes.js';
 import { initialState, type StageDefaults } from '../state/state.js';
 import type { ColorDepth, ThemeName } from '../theme.js';
 import { type Shell, startShell } from './shell.js';
@@ -41,6 +42,8 @@ export interface ConsoleOptions {
   readonly keymap?: Keymap | undefined;
   /** Clusters that the operator can switch to. Default: none. */
   readonly clusters?: Clusters | undefined;
+  /** Processes that the operator can kill and start. Default: none. */
+  readonly processControl?: ProcessControl | undefined;
   /** Source of the cluster's name, and the cluster's label and colour. */
   readonly origin?: Origin | undefined;
   /** File for the palette's history. Default: the history is not saved. */
@@ -78,6 +81,7 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
       size: { columns: process.stdout.columns ?? 80, rows: process.stdout.rows ?? 24 },
     }),
     clusters: options.clusters ?? null,
+    processControl: options.processControl,
     leaveFor: (name) => {
       next = name;
       quit();

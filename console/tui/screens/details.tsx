@@ -21,7 +21,9 @@ import { formatAge, formatBytes, formatCount, formatTime, positionPhrase } from 
 import { retryInShell } from '../../presentation/rejections.js';
 import { glyphs, levelWords } from '../../presentation/tones.js';
 import { textLines, yamlLines } from '../../presentation/yaml.js';
+import { commandHint } from '../key-bindings.js';
 import { type SnapshotRow, snapshotRows } from '../state/data/snapshots.js';
+import { findProcess } from '../state/processes.js';
 import type { EntityData, Facts, RouterData, SnapshotData } from '../state/state.js';
 import { unheardText } from '../state/unknown.js';
 import { headingSpans } from './components/heading.js';
@@ -65,7 +67,7 @@ export function routerLines(viewport: Viewport, facts: Facts, routers: RouterDat
   return [
     headingSpans({ title: view.id, info: [{ text, tone }, ...age], width }),
     ...errorLines(view.refused, width),
-    ...(view.refused === null ? troubleLines(view, width) : []),
+    ...(view.refused === null ? troubleLines(viewport, facts, view) : []),
     ...rejectionLines(view, width),
     ...fieldLines(routerFields(facts, routers, view), width),
     [],
@@ -115,10 +117,12 @@ const routerTroubles = {
 } as const;
 
 /** Why a router does not have the newest model, and what to do. */
-function troubleLines(view: RouterView, width: number): readonly Spans[] {
+function troubleLines({ width, keyOf }: Viewport, { processes }: Facts, view: RouterView): readonly Spans[] {
   if (view.online && view.inSync) return [];
-  const [sentence, remedy] =
+  const [sentence, advice] =
     routerTroubles[view.online ? (view.contents ?? (view.stuck === true ? 'stuck' : 'behind')) : 'offline'];
+  const isStopped = findProcess(processes, view.id)?.isRunning === false;
+  const remedy = isStopped ? `Start it: ${commandHint(keyOf('palette'), `start ${view.id}`)}` : advice;
   return [...sentenceLines(glyphs.warn, sentence, width, 'warn'), ...remedyLines(remedy, width), []];
 }
 

@@ -5,7 +5,7 @@ import { useCallback, useEffect, useLayoutEffect, useSyncExternalStore } from 'r
 import { Screens } from './index.js';
 import { keysOf, mouseOf } from './ink-keys.js';
 import type { Shell } from './shell.js';
-import { TextDrawn } from './text.js';
+import { TextDrawn, type TextMessage } from './text.js';
 
 /** Effectively no limit, because the shell limits the frames. Ink's own limit would delay a frame after a key. */
 const framesPerSecondMax = 1_000;
@@ -121,8 +121,8 @@ function App({ shell, onReady, mouse }: AppProps) {
   });
   usePaste((text) => shell.act({ type: 'paste', text }));
   const textDrawn = useCallback(
-    (lastPageTop: number) => {
-      if (lastPageTop !== shell.state().lastPageTop) shell.act({ type: 'text-drawn', lastPageTop });
+    (message: TextMessage) => {
+      if (message.type !== 'text-drawn' || message.lastPageTop !== shell.state().lastPageTop) shell.act(message);
     },
     [shell],
   );

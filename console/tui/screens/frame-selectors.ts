@@ -4,13 +4,13 @@ import { judgeHealth } from '../../../messaging/health/judge.js';
 import { operationTitle } from '../../presentation/workflow-names.js';
 import { type Binding, keysIn } from '../key-bindings.js';
 import { quickFixCommands } from '../state/actions/quick-fixes.js';
+import { paletteCommands } from '../state/commands/palette.js';
 import { contextsOf, pressKey } from '../state/input/keys.js';
 import { listOf, screenTitles } from '../state/input/navigation.js';
-import { paletteCommands } from '../state/input/overlay-input.js';
 import { controllerHere } from '../state/input/selected-row.js';
 import { flashLines, headerRows } from '../state/layout.js';
 import { cursorOf, shownRows } from '../state/lists/rows.js';
-import { type Place, placeOf, type State, withView } from '../state/state.js';
+import { type ListName, type Place, placeOf, type State, withView } from '../state/state.js';
 import { tabsOf } from '../state/tabs.js';
 import type { FooterProps } from './components/footer.js';
 import type { HeaderProps } from './components/header.js';
@@ -38,13 +38,18 @@ export function footerOf(state: State): FooterProps {
         ? null
         : {
             input: prompt.input,
-            hasSelectors: ['model', 'routers'].includes(prompt.list),
+            forms: filterForms(prompt.list),
             applyKey: keysIn(state.keymap, ['line'], ['enter']),
             cancelKey: keysIn(state.keymap, ['line'], ['back']),
           },
     bindings: prompt === null ? footerBindings(state) : [],
     cursor: cursorShown(state),
   };
+}
+
+function filterForms(list: ListName | null): string {
+  if (list === null) return 'case is ignored';
+  return ['model', 'routers'].includes(list) ? '!word, tag=value, #attribute' : '!word excludes';
 }
 
 function crumbOf(state: State, place: Place): string {

@@ -10,9 +10,9 @@ import { glyphs } from '../../presentation/tones.js';
 import { keyFor } from '../key-bindings.js';
 import { barredBy, withheldBy } from '../state/actions/offers.js';
 import { quickFixesOf } from '../state/actions/quick-fixes.js';
+import { paletteCommands } from '../state/commands/palette.js';
 import { kindsOf } from '../state/data/model-data.js';
 import { contextsOf } from '../state/input/keys.js';
-import { paletteCommands } from '../state/input/overlay-input.js';
 import { isTooSmall } from '../state/layout.js';
 import { columnsMin, rowsMin } from '../state/limits.js';
 import { type Facts, placeOf, type State, withView } from '../state/state.js';
@@ -37,6 +37,7 @@ import { Metrics } from './metrics.js';
 import { NewController } from './new-controller.js';
 import { Help, Menu, Palette } from './overlays.js';
 import { Overview } from './overview.js';
+import { ProcessDialog } from './process.js';
 import { RolloutScreen } from './rollout.js';
 import { followedChange, menuOf, overviewOf, paneOf } from './selectors.js';
 import { Stages } from './stages.js';
@@ -73,8 +74,8 @@ function targetOf(state: State): Target {
   return { cluster, origin, withheld: withheldBy(state), barred: barredBy(state) };
 }
 
-function factsOf({ now, wallOffsetMs, startedAt, cluster, connection, nodes }: State): Facts {
-  return { now, wallOffsetMs, startedAt, cluster, connection, nodes };
+function factsOf({ now, wallOffsetMs, startedAt, cluster, connection, nodes, processes }: State): Facts {
+  return { now, wallOffsetMs, startedAt, cluster, connection, nodes, processes };
 }
 
 function recordsOf({ operations, connection, now, wallOffsetMs, cluster, origin }: State): Records {
@@ -98,6 +99,8 @@ function Body({ state }: { readonly state: State }) {
       return <Menu title={overlay.title} entries={menuOf(state, overlay.items)} cursor={overlay.index} />;
     case 'workflow':
       return <Workflow target={targetOf(state)} records={recordsOf(state)} dialog={overlay} />;
+    case 'process':
+      return <ProcessDialog target={targetOf(state)} dialog={overlay} />;
     case 'preparing':
       return <Preparing dialog={overlay} />;
     case 'change':

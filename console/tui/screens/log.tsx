@@ -3,6 +3,7 @@ import { howTo } from '../../../messaging/health/remedies.js';
 import { formatTime } from '../../presentation/format.js';
 import { glyphs } from '../../presentation/tones.js';
 import { levelCell } from '../state/data/log.js';
+import { findProcess } from '../state/processes.js';
 import type { Facts, LogData, LogRow } from '../state/state.js';
 import { headingSpans } from './components/heading.js';
 import type { Spans } from './components/line.js';
@@ -18,7 +19,8 @@ export function Log({ pane, facts, log }: { readonly pane: Pane; readonly facts:
     const heading = headingSpans({ title, info: [{ text: 'cannot be read', tone: 'warn' }], width });
     const place = placeOf(facts, log.node);
     const where = howTo([place], 'log') || (place === null ? '' : `, ${place.name}`);
-    const elsewhere = `The whole log is on its machine${where}.`;
+    const file = findProcess(facts.processes, log.node)?.logFile;
+    const elsewhere = `The whole log is ${file === undefined ? `on its machine${where}` : `in ${file}`}.`;
     return (
       <TextScreen
         lines={[heading, ...errorLines(log.error, width), ...sentenceLines(' ', elsewhere, width, 'plain')]}

@@ -24,8 +24,10 @@ import {
 } from '../../presentation/format.js';
 import { fitted } from '../../presentation/text.js';
 import { glyphs, type Tone } from '../../presentation/tones.js';
+import { commandHint } from '../key-bindings.js';
 import { newest, slots } from '../state/data/series.js';
 import { healthOf } from '../state/health.js';
+import { findProcess } from '../state/processes.js';
 import type { Facts } from '../state/state.js';
 import { headingSpans } from './components/heading.js';
 import type { Spans } from './components/line.js';
@@ -66,7 +68,7 @@ export function memberLines(viewport: Viewport, facts: Facts, row: MemberRow): r
   );
   const bringBack =
     row.membership !== 'none' && row.silent && facts.connection.up
-      ? [[], ...section('To start it again', width, fieldLines(bringBackFields(facts, row.id), width))]
+      ? [[], ...section('To start it again', width, fieldLines(bringBackFields(viewport, facts, row.id), width))]
       : [];
   if (record === null) return [title, ...attention, ...bringBack, ...fieldLines(hearsayFields(facts, row), width)];
   const { status } = record;
@@ -91,7 +93,13 @@ export function memberLines(viewport: Viewport, facts: Facts, row: MemberRow): r
 }
 
 /** The console cannot start a process on another machine, so it shows the command. */
-function bringBackFields(facts: Facts, id: string): readonly Field[] {
+function bringBackFields({ keyOf }: Viewport, facts: Facts, id: string): readonly Field[] {
+  const managed = findProcess(facts.processes, id);
+  if (managed !== undefined)
+    return [
+      { name: 'Start it', value: commandHint(keyOf('palette'), `start ${id}`) },
+      { name: 'Why it stopped', value: managed.logFile },
+    ];
   const place = placeOf(facts, id);
   const [start, replace] = [serviceCommand(place, 'restart'), replaceCommand(place, id)];
   return [

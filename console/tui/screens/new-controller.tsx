@@ -45,7 +45,16 @@ function stepLines(facts: Facts, replaces: string | null, { width, keyOf }: View
   const id = blank[0]?.id ?? 'ID';
   const text = (line: string): readonly Spans[] => sentenceLines(' ', line, width, 'plain');
   const command = (line: string): readonly Spans[] => sentenceLines('  ', line, width - 1, 'strong');
+  const reuse = ['remove', 'reset', 'join'].map((verb) => commandHint(keyOf('palette'), `${verb} ${replaces ?? 'ID'}`));
   return [
+    ...(facts.processes.length === 0
+      ? []
+      : [
+          ...text('To reuse a controller on this machine:'),
+          ...command(reuse.join(', then ')),
+          [],
+          ...text('For a new host:'),
+        ]),
     ...text('1. Where you ran `quorate deploy plan`, start this and leave it running:'),
     ...command(add),
     ...text('2. In a second terminal, copy the bundle that it names:'),

@@ -157,10 +157,11 @@ function paletteTitleWidth(columns: number): number {
 
 /** The title of a command, and at the right its typed form, or the reason why it is not available. */
 function commandSpans(command: Command, selected: boolean, titleWidth: number): Spans {
-  const { blocked } = command;
+  const { blocked, needs } = command;
+  const typed = needs === undefined ? command.id : `needs ${needs}`;
   return [
     { text: selected ? '▸ ' : '  ', tone: 'accent', isDecoration: true },
-    { text: fitted(shownTitle(command), titleWidth), tone: blocked === null ? 'plain' : 'dim' },
-    blocked === null ? { text: `  ${command.id}`, tone: 'dim' } : { text: `  ${glyphs.warn} ${blocked}`, tone: 'warn' },
+    { text: fitted(shownTitle(command), titleWidth), tone: blocked === null && needs === undefined ? 'plain' : 'dim' },
+    blocked === null ? { text: `  ${typed}`, tone: 'dim' } : { text: `  ${glyphs.warn} ${blocked}`, tone: 'warn' },
   ];
 }

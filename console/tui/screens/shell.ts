@@ -16,6 +16,7 @@ import { startRollout } from '../../rollout/start.js';
 import type { Clusters } from '../state/clusters.js';
 import { eventsMax, tickMs } from '../state/limits.js';
 import type { Answer, Effect, Message, Outcome, Request } from '../state/messages.js';
+import type { ProcessControl } from '../state/processes.js';
 import { reduceAll } from '../state/reduce.js';
 import type { State } from '../state/state.js';
 import { paceFrames } from './frames.js';
@@ -34,6 +35,7 @@ export interface ShellOptions {
   readonly clusters: Clusters | null;
   /** Closes the screens to switch to the cluster of this context. */
   readonly leaveFor: (name: string) => void;
+  readonly processControl?: ProcessControl | undefined;
   readonly initial: State;
   readonly client: ApiClient;
   readonly connection: NatsConnection;
@@ -170,6 +172,7 @@ function listen(options: ShellOptions, stepper: Stepper): () => void {
     client.watchStatus((status) => stepper.hear({ type: 'status', status })),
     client.watchEvents((event) => stepper.hearEvent(event)),
     client.watchOperations((operation) => stepper.hear({ type: 'operation', operation })),
+    options.processControl?.watch((processes) => stepper.hear({ type: 'processes', processes })),
   ];
   const ticking = setInterval(() => stepper.tick(), tickMs);
   // Load the names of the contexts now, so that they can be typed in the palette. Their health is checked only when
@@ -179,7 +182,7 @@ function listen(options: ShellOptions, stepper: Stepper): () => void {
   void followConnection(connection, stepper);
   return () => {
     clearInterval(ticking);
-    for (const stop of stops) stop();
+    for (const stop of stops) stop?.();
   };
 }
 
@@ -219,6 +222,11 @@ function perform(effect: Effect, options: ShellOptions, stepper: Stepper): void 
     case 'check-write':
       void outcomeOf(() => checkWrite(options.client, effect.write, stepper.signal)).then((outcome) =>
         stepper.act({ type: 'write-checked', number: effect.number, outcome }),
+      );
+      return;
+    case 'control-process':
+      void outcomeOf(async () => options.processControl?.run(effect)).then((outcome) =>
+        stepper.hear({ ...effect, type: 'process-controlled', outcome }),
       );
       return;
     case 'collect':

@@ -1,4 +1,5 @@
 /** Screens that consist of text. Functions produce the lines, which scroll together. */
+import { isDeepStrictEqual } from 'node:util';
 import { Box } from 'ink';
 import { createContext, useContext, useLayoutEffect } from 'react';
 import { phraseOf, type Reason } from '../../../messaging/health/reason.js';
@@ -7,12 +8,16 @@ import { formatCount } from '../../presentation/format.js';
 import { fitted, wrapPhrase } from '../../presentation/text.js';
 import { glyphs, type Tone } from '../../presentation/tones.js';
 import { countersInWords } from '../state/data/counters.js';
+import type { Message } from '../state/messages.js';
+import type { TextSearch } from '../state/state.js';
 import { Line, type Spans } from './components/line.js';
 import { Lines } from './components/lines.js';
-import { useViewport } from './components/viewport.js';
+import { useViewport, type Viewport } from './components/viewport.js';
+import { markMatches } from './text-matches.js';
 
-/** Receives the first line of a text's last page, which the reducer needs to scroll back from the end. */
-export const TextDrawn = createContext<(lastPageTop: number) => void>(() => undefined);
+/** Receives the facts about a text that the reducer needs, and that only the screen knows. */
+export const TextDrawn = createContext<(message: TextMessage) => void>(() => undefined);
+export type TextMessage = Extract<Message, { type: 'text-drawn' | 'text-searched' }>;
 
 interface TextScreenProps {
   readonly lines: readonly Spans[];
@@ -23,13 +28,20 @@ interface TextScreenProps {
 /** Draws scrollable lines. If they do not all fit, the last row shows which of them are visible. */
 export function TextScreen(props: TextScreenProps) {
   const viewport = useViewport();
-  const { lines, top = viewport.scroll, height = viewport.height } = props;
+  const { top = viewport.scroll, height = viewport.height } = props;
+  const { search } = viewport;
+  const { lines, matches } =
+    search === null ? { lines: props.lines, matches: [] } : markMatches(props.lines, search.text);
   const columns = viewport.width;
-  const scrolls = lines.length > height;
-  const room = height - (scrolls ? 1 : 0);
+  const hasStatus = lines.length > height || search !== null;
+  const room = height - (hasStatus ? 1 : 0);
   const lastPageTop = Math.max(0, lines.length - room);
   const report = useContext(TextDrawn);
-  useLayoutEffect(() => report(lastPageTop), [report, lastPageTop]);
+  useLayoutEffect(() => report({ type: 'text-drawn', lastPageTop }), [report, lastPageTop]);
+  useLayoutEffect(() => {
+    if (search !== null && !isDeepStrictEqual(search.lines, matches))
+      report({ type: 'text-searched', text: search.text, lines: matches });
+  });
   const from = Math.max(0, Math.min(top, lastPageTop));
   const where: Spans = [
     {
@@ -45,9 +57,21 @@ export function TextScreen(props: TextScreenProps) {
   return (
     <Box flexDirection="column">
       <Lines lines={lines} width={columns} height={room} top={from} />
-      {scrolls ? <Line spans={where} width={columns} /> : null}
+      {hasStatus ? (
+        <Line spans={search === null ? where : searchSpans(viewport, search, matches.length)} width={columns} />
+      ) : null}
     </Box>
   );
+}
+
+function searchSpans({ keysOf }: Viewport, { text, current }: TextSearch, count: number): Spans {
+  if (count === 0) return [{ text: ` no match for "${text}"`, tone: 'warn' }];
+  const keys = keysOf(['next-match', 'previous-match']);
+  return [
+    { text: ` match ${formatCount(current + 1)} of ${formatCount(count)} for "${text}"  `, tone: 'dim' },
+    { text: keys, tone: 'key' },
+    { text: keys === '' ? '' : ' next, previous', tone: 'dim' },
+  ];
 }
 
 export interface Field {

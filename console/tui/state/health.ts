@@ -1,17 +1,22 @@
 /** The health of the cluster, with remedies that name the commands of the palette. */
 import type { RemedyCommands } from '../../../messaging/health/commands.js';
 import { type Health, judgeHealth } from '../../../messaging/health/judge.js';
-import type { ClusterFacts } from '../../../messaging/health/members.js';
-
 import { commandHint } from '../key-bindings.js';
+import { findProcess, stoppedIds } from './processes.js';
+import type { Facts } from './state.js';
 
-export function healthOf(facts: ClusterFacts, paletteKey: string): Health {
+export function healthOf(facts: Facts, paletteKey: string): Health {
+  const processOf = (id: string) => findProcess(facts.processes, id);
+  const [router] = stoppedIds(facts.processes, 'router');
   const commands: RemedyCommands = {
     join: (id) => commandHint(paletteKey, `join ${id}`),
     remove: (id) => commandHint(paletteKey, `remove ${id}`),
     replace: (id, blank) => commandHint(paletteKey, `replace ${id} ${blank}`),
     migrate: (id) => commandHint(paletteKey, `migrate ${id}`),
     offlineRouters: commandHint(paletteKey, 'routers offline'),
+    start: (id) => (processOf(id)?.isRunning === false ? commandHint(paletteKey, `start ${id}`) : undefined),
+    reset: (id) => processOf(id) && commandHint(paletteKey, `reset ${id}`),
+    startRouter: router && commandHint(paletteKey, `start ${router}`),
   };
   return judgeHealth(facts, commands);
 }

@@ -17,6 +17,7 @@ import type { Edit } from '../../rollout/edit-plan.js';
 import type { StagePlan } from '../../rollout/stage-plan.js';
 import type { StageSize } from '../../rollout/stage-sizes.js';
 import type { ClusterLook, ContextView } from './clusters.js';
+import type { ManagedProcess, ProcessRequest } from './processes.js';
 
 /** The requests that the console makes. `number` distinguishes the awaited answer from late ones. */
 export type Request =
@@ -140,6 +141,10 @@ export type Message =
   | { readonly type: 'resize'; readonly columns: number; readonly rows: number }
   /** A text was drawn whose last page begins at this line. */
   | { readonly type: 'text-drawn'; readonly lastPageTop: number }
+  /** A text was drawn that matches the search in these lines. */
+  | { readonly type: 'text-searched'; readonly text: string; readonly lines: readonly number[] }
+  | { readonly type: 'processes'; readonly processes: readonly ManagedProcess[] }
+  | ({ readonly type: 'process-controlled'; readonly outcome: Outcome<void> } & ProcessRequest)
   | { readonly type: 'connection'; readonly up: boolean; readonly server?: string }
   /** Whether NATS refuses the operator's changes. */
   | { readonly type: 'access'; readonly readOnly: boolean }
@@ -187,6 +192,8 @@ export type Effect =
   | { readonly type: 'export'; readonly fileName: string }
   /** Saves the palette's history for later consoles. */
   | { readonly type: 'remember'; readonly history: readonly string[] }
+  /** Answered by `process-controlled`. */
+  | ({ readonly type: 'control-process' } & ProcessRequest)
   | { readonly type: 'quit' };
 
 /** Result of a step of the reducer: the next state, and the effects to carry out. */

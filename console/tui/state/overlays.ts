@@ -59,6 +59,13 @@ export type WorkflowPhase =
       readonly error: WireError | null;
     };
 
+export interface ProcessOverlay {
+  readonly kind: 'process';
+  readonly action: 'kill' | 'reset';
+  readonly id: string;
+  readonly input: TextInput;
+}
+
 export interface MenuItem {
   /** Id of the command. */
   readonly command: string;
@@ -71,6 +78,7 @@ export type Overlay =
   | StagesOverlay
   | UndoOverlay
   | PreparingOverlay
+  | ProcessOverlay
   | { readonly kind: 'help'; readonly top: number }
   | { readonly kind: 'palette'; readonly input: TextInput; readonly index: number; readonly recall: number }
   | { readonly kind: 'menu'; readonly title: string; readonly items: readonly MenuItem[]; readonly index: number }

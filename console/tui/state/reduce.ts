@@ -8,6 +8,7 @@ import { rebaseChange, takeChecked, takeEdited, takeWritten } from './actions/ch
 import { takeRolloutEnded, takeRolloutOutcome, takeRolloutStarted, takeStagesPlanned } from './actions/stages.js';
 import { takeUndone, takeUndoPlan } from './actions/undo.js';
 import { pollOperation, takeOperationRecord, takePlan, takeStarted } from './actions/workflow.js';
+import { takeProcessOutcome } from './commands/processes.js';
 import { takeSnapshotAnswer } from './commands/snapshots.js';
 import { pollContexts, takeContexts, takeLook, takeNotSwitched } from './data/contexts.js';
 import { pollHistory, takeHistory } from './data/history.js';
@@ -31,6 +32,7 @@ import { countSeconds, takeEvents, takeStatus } from './data/store.js';
 import { paste, pressKey } from './input/keys.js';
 import { pressMouse } from './input/mouse.js';
 import { flash, flashed } from './input/navigation.js';
+import { takeMatches } from './input/text-search.js';
 import { pollChanges, takeChanges } from './lists/change-list.js';
 import type { Answer, Effect, Message, Step } from './messages.js';
 import { type State, withView } from './state.js';
@@ -43,6 +45,12 @@ export function reduce(state: State, message: Message): Step<State> {
       return [{ ...state, size: { columns: message.columns, rows: message.rows } }, []];
     case 'text-drawn':
       return [{ ...state, lastPageTop: message.lastPageTop }, []];
+    case 'text-searched':
+      return [takeMatches(state, message), []];
+    case 'processes':
+      return [{ ...state, processes: message.processes }, []];
+    case 'process-controlled':
+      return [takeProcessOutcome(state, message), []];
     case 'connection':
       return connection(state, message.up, message.server);
     case 'access':

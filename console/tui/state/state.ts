@@ -28,6 +28,7 @@ import type { TextInput } from './input/text-input.js';
 import { scrollMax } from './limits.js';
 import type { Overlay } from './overlays.js';
 import { type Poll, unread } from './poll.js';
+import type { ManagedProcess } from './processes.js';
 
 /** The last status of a controller, and when this console received it. Ages use only the console's clock. */
 export interface NodeRecord extends HeardStatus {
@@ -36,7 +37,7 @@ export interface NodeRecord extends HeardStatus {
 }
 
 /** What the controllers have reported, and how recently. */
-export type Facts = Pick<State, keyof ClusterFacts>;
+export type Facts = Pick<State, keyof ClusterFacts | 'processes'>;
 
 export interface RouterData extends Poll {
   readonly views: readonly RouterView[];
@@ -259,6 +260,15 @@ export type Place =
   | { readonly screen: 'moment'; readonly row: HistoryRow };
 export type ScreenName = Place['screen'];
 
+/** A search in a text screen. */
+export interface TextSearch {
+  readonly text: string;
+  /** The lines in which a match begins. Only the screen knows its lines, so this is null until it has been drawn. */
+  readonly lines: readonly number[] | null;
+  /** Index of the current match in `lines`. */
+  readonly current: number;
+}
+
 export interface View {
   /** The path of open screens; the last one is shown. */
   readonly places: readonly [Place, ...Place[]];
@@ -267,9 +277,10 @@ export interface View {
   readonly lists: Readonly<Record<ListName, ListView>>;
   /** First visible line of a text screen. */
   readonly scroll: number;
+  readonly search: TextSearch | null;
   readonly overlay: Overlay | null;
-  /** The filter that is being typed. Esc restores the filter `before`. */
-  readonly prompt: { readonly list: ListName; readonly input: TextInput; readonly before: string } | null;
+  /** The filter that is being typed, or the search if `list` is null. Esc restores the text `before`. */
+  readonly prompt: { readonly list: ListName | null; readonly input: TextInput; readonly before: string } | null;
   readonly flash: {
     readonly level: Level;
     readonly sentence: string;
@@ -313,6 +324,7 @@ export interface State extends Moment {
   readonly lastPageTop: number;
   readonly connection: Connection;
   readonly nodes: ReadonlyMap<string, NodeRecord>;
+  readonly processes: readonly ManagedProcess[];
   readonly routers: RouterData;
   readonly routerEntities: RouterEntities;
   readonly rollout: RolloutData;
@@ -369,6 +381,7 @@ export function initialState({
     lastPageTop: scrollMax,
     connection: { up: true, since: given.now, lastHeardAt: null },
     nodes: new Map(),
+    processes: [],
     routers: { ...unread, views: [], pages: [] },
     routerEntities: { ...unread, entities: [], reading: null },
     rollout: { ...unread, of: null, value: null },
@@ -406,6 +419,7 @@ export function initialState({
       // The keys are exactly the names of the lists.
       lists: Object.fromEntries(listNames.map((name) => [name, untouchedList])) as View['lists'],
       scroll: 0,
+      search: null,
       overlay: null,
       prompt: null,
       flash: null,

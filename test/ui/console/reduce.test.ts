@@ -1,7 +1,7 @@
 import test from 'ava';
 import { confirm, dialogOf } from '../../../console/tui/state/actions/workflow.js';
+import { paletteCommands } from '../../../console/tui/state/commands/palette.js';
 import { slots } from '../../../console/tui/state/data/series.js';
-import { paletteCommands } from '../../../console/tui/state/input/overlay-input.js';
 import { inputOf } from '../../../console/tui/state/input/text-input.js';
 import { eventsMax, inputLengthMax, operationsMax, retryMs } from '../../../console/tui/state/limits.js';
 import { shownRows } from '../../../console/tui/state/lists/rows.js';

@@ -234,7 +234,7 @@ withTerminal('on a terminal: the console opens on the cluster as it comes up, an
   await terminal.waitForText(/1 of 1 voter/, startMaxMs);
   const started = () =>
     (JSON.parse(readFileSync(path.join(directory, 'demo.json'), 'utf8')) as { pids: readonly number[] }).pids;
-  const pids = await eventually(() => started().length === 3 && started(), { what: 'the router to be started too' });
+  const pids = await eventually(() => started().length === 4 && started(), { what: 'the router to be started too' });
   for (const pid of pids) endWithUs(pid);
   await terminal.sendKeys('q');
   t.is(await terminal.waitForExit(), 0);

@@ -9,7 +9,7 @@ import { integer, onOff, path, type SettingValues } from '../../config/setting.j
 import { type CommandContext, defineCommand, type ExitCode, usageError } from '../command.js';
 import { consoleSettings } from '../console.js';
 import { DemoDirectory } from './record.js';
-import { runDemo, stopDemo } from './run.js';
+import { defaultControllers, runDemo, stopDemo } from './run.js';
 
 const settings = {
   controllers: setting({
@@ -18,7 +18,7 @@ const settings = {
     group: 'Options',
     describe: 'How many controllers, 1 to 9',
     defaultText: '3',
-    schema: integer(1, 9).default(3),
+    schema: integer(1, 9).default(defaultControllers),
   }),
   routers: setting({
     flag: 'routers',
@@ -76,7 +76,7 @@ export const demoCommand = defineCommand({
   path: ['demo'],
   summary: 'Run a whole cluster on this machine, with the console',
   description:
-    'Starts a nats-server on a free loopback port, controllers and routers, each as a process with its own directory, and a small model that changes now and then. The routers are the example router, and each forwards a port on a loopback address. All of these processes stop when the demo exits, even if it is killed. Kill any of them, and watch what happens in the console.',
+    'Starts a nats-server on a free loopback port, controllers and routers, each as a process with its own directory, and a small model that changes now and then. The routers are the example router, and each forwards a port on a loopback address. All of these processes stop when the demo exits, even if it is killed. By default, the blank controller `spare` waits to be joined, and there is a snapshot to restore. In the console, `:kill ID`, `:start ID` and `:reset ID` act on the processes.',
   runsUntilStopped: true,
   settings,
   examples: [

@@ -92,6 +92,10 @@ export class DemoDirectory {
     return join(this.path, 'pids', id);
   }
 
+  hasFolder(name: string): boolean {
+    return existsSync(join(this.path, name));
+  }
+
   /** The folder for one of the processes. */
   folder(name: string): string {
     const path = join(this.path, name);

@@ -1,5 +1,6 @@
 /** Runs one demo from start to end. Whatever fails, all its processes are stopped, unless the demo is to be kept. */
 
+import { EventEmitter } from 'node:events';
 import { userInfo } from 'node:os';
 import { toIdentifier } from '../../../../messaging/identifiers.js';
 import { shellWord } from '../../../../messaging/util/shell-word.js';
@@ -7,12 +8,24 @@ import type { Output } from '../../output/output.js';
 import type { CommandContext } from '../command.js';
 import { showConsole, type themes } from '../console.js';
 import { aborted } from '../signals.js';
+import { controlOf } from './control.js';
 import { fleetFolder, planFleet } from './fleet.js';
 import { showHeadless } from './headless.js';
 import { type Child, stopPids } from './processes.js';
 import type { DemoDirectory } from './record.js';
 import type { RunningDemo } from './running-demo.js';
-import { type DemoPlan, demoCluster, fill, isAlone, launchOptions, startControllers, startServer } from './start.js';
+import {
+  type DemoPlan,
+  demoCluster,
+  fill,
+  isAlone,
+  launchOptions,
+  servingStatus,
+  startControllers,
+  startServer,
+} from './start.js';
+
+export const defaultControllers = 3;
 
 export interface DemoOptions {
   readonly directory: DemoDirectory;
@@ -49,10 +62,12 @@ export async function runDemo(context: CommandContext, options: DemoOptions): Pr
     directory: options.directory,
     natsProgram: options.natsProgram,
     controllers: numbered('ctrl', options.controllers),
+    spare: hasSpare(options) ? 'spare' : null,
     routers: numbered('router', options.routers),
     standalone: options.standalone,
     keep: options.mode === 'keep',
     signal: leaving.signal,
+    processEvents: new EventEmitter(),
     say,
   };
   const started = bringUp(plan, options.mode === 'console');
@@ -64,7 +79,8 @@ export async function runDemo(context: CommandContext, options: DemoOptions): Pr
       // From here on, print nothing and ignore failures, because the console shows them.
       quiet = true;
       filling.catch(() => undefined);
-      await showConsole(context, { ...up, cluster: demoCluster, operator: operatorName() }, options);
+      const processControl = controlOf(plan, up);
+      await showConsole(context, { ...up, processControl, cluster: demoCluster, operator: operatorName() }, options);
       return;
     }
     await Promise.race([filling, aborted(leaving.signal)]);
@@ -101,9 +117,9 @@ async function bringUp(plan: DemoPlan, withScreens: boolean): Promise<RunningDem
     const options = launchOptions(plan, operatorName(), controllers);
     const processes = new ClusterProcesses(demoCluster, nats.url, undefined, connection, options);
     await Promise.all([startControllers(plan, processes), withScreens && import('../../../tui/screens/app.js')]);
-    const [firstId = ''] = plan.controllers;
-    const status = processes.statuses().get(firstId);
-    plan.say(isAlone(status) ? `${firstId} is standalone until it is migrated` : `${status?.raft?.leader} leads`);
+    const status = servingStatus(processes);
+    if (status !== undefined)
+      plan.say(`${status.node} ${isAlone(status) ? 'is standalone until it is migrated' : 'leads'}`);
     const fleet = await planFleet(plan.routers, demoCluster, nats.url);
     return { nats, connection, client: processes.api, processes, controllers, fleet, routers: new Map() };
   } catch (error) {
@@ -172,6 +188,14 @@ function reportReady(
   ];
   const lines = commands.map(([title = '', command = '']) => `  ${title.padEnd(8)} ${out.style('bold', command)}`);
   out.print([`The demo is running in ${directory.path}.`, ...lines].join('\n'));
+}
+
+/**
+ * A script that chooses the number of controllers gets exactly that number, and a standalone demo has blank controllers
+ * anyway. The spare of an earlier run is always started, because it may have been joined.
+ */
+function hasSpare({ standalone, mode, controllers, directory }: DemoOptions): boolean {
+  return directory.hasFolder('spare') || (!standalone && (mode === 'console' || controllers === defaultControllers));
 }
 
 function numbered(prefix: string, count: number): readonly string[] {

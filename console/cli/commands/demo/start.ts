@@ -1,6 +1,7 @@
 /**
  * Starts the parts of a demo in the order in which they are useful: server, controllers, routers, model.
  */
+import type { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
@@ -11,7 +12,7 @@ import { seeLog } from '../../../../messaging/testing/process.js';
 import { eventually } from '../../../../messaging/testing/wait.js';
 import { program } from '../../../place.js';
 import { plural } from '../../../presentation/format.js';
-import { configDrafts } from './fleet.js';
+import { configDrafts, type DemoRouter } from './fleet.js';
 import { createModel, demoDrafts, trickle } from './model-data.js';
 import { type Child, type ChildOptions, startChild } from './processes.js';
 import type { DemoDirectory } from './record.js';
@@ -23,12 +24,16 @@ export interface DemoPlan {
   readonly directory: DemoDirectory;
   readonly natsProgram: string;
   readonly controllers: readonly string[];
+  /** A further controller that starts blank, and waits to be joined. */
+  readonly spare: string | null;
   readonly routers: readonly string[];
   /** Starts the first controller as standalone, and joins no others. */
   readonly standalone: boolean;
   readonly keep: boolean;
   /** After this is aborted, no further process is started. */
   readonly signal: AbortSignal;
+  /** Emits `change` when a controller or router has started or ended. */
+  readonly processEvents: EventEmitter<{ change: [] }>;
   readonly say: (sentence: string) => void;
 }
 
@@ -80,6 +85,12 @@ async function startRecorded(
   return child;
 }
 
+function track({ processEvents }: DemoPlan, children: Map<string, Child>, child: Child): void {
+  children.set(child.id, child);
+  processEvents.emit('change');
+  void child.exited.then(() => processEvents.emit('change'));
+}
+
 /**
  * Returns the options that make the launcher of `quorate/testing` start the controllers in the demo's directory. Each
  * started controller is added to `children`.
@@ -94,24 +105,31 @@ export function launchOptions(plan: DemoPlan, operator: string, children: Map<st
       plan.signal.throwIfAborted();
       const args = [program, ...given];
       const child = await startRecorded(plan, { id, name: `controller ${id}`, command: process.execPath, args });
-      children.set(id, child);
+      track(plan, children, child);
       return child;
     },
   };
 }
 
 /**
- * Starts the controllers. Resolves when the first controller knows a leader, or is serving as a standalone controller.
+ * Starts the controllers. Resolves when one of them leads, or is serving as a standalone controller.
  */
 export async function startControllers(
-  { controllers, standalone }: DemoPlan,
+  { controllers, spare, standalone }: DemoPlan,
   processes: ClusterProcesses,
 ): Promise<void> {
   const [first = ''] = controllers;
   if (standalone)
     for (const id of controllers) await processes.startController(id, id === first ? ['--standalone'] : []);
   else await processes.startFounders(controllers);
-  await processes.untilHeard(first, (status) => isAlone(status) || status.raft?.leader != null, 'find a leader');
+  // In the data of an earlier run, the spare may be a voter, and the first controller may be removed.
+  if (spare !== null) await processes.startController(spare, []);
+  await processes.untilHeard(first, () => servingStatus(processes) !== undefined, 'find a leader');
+}
+
+/** The status of the leader, or of the standalone controller. */
+export function servingStatus(processes: ClusterProcesses): NodeStatus | undefined {
+  return [...processes.statuses().values()].find((status) => isAlone(status) || status.raft?.role === 'leader');
 }
 
 /** Whether the controller is standalone, either because of the flag or because of its data directory. */
@@ -127,27 +145,47 @@ export async function fill(plan: DemoPlan, parts: RunningDemo, routersAfterMs: n
   const { signal, say } = plan;
   const { client, processes, routers, fleet } = parts;
   const configured = fleet.routers.filter(({ hasConfig }) => hasConfig).map(({ id }) => id);
+  const members = servingStatus(processes)?.raft?.configuration.voters ?? [];
   await Promise.all([
-    // Wait for the members only if no controller is standalone. A standalone controller must be migrated first, which
-    // is left to the operator.
-    [...processes.statuses().values()].some(isAlone) || processes.untilMembers(plan.controllers),
+    processes.untilMembers(plan.controllers.filter((id) => members.includes(id))),
+    plan.spare !== null && processes.untilHeard(plan.spare, ({ state }) => state !== 'starting', 'start'),
     createModel(client, [...configDrafts(fleet), ...demoDrafts(plan.routers, configured)], signal),
     startRouters(plan, parts, routersAfterMs),
   ]);
   if (signal.aborted) return;
   trickle(client, signal);
+  await createSnapshot(processes);
   await routersOnline(processes, routers.size, signal);
   if (routers.size > 0 && !signal.aborted)
     say(`${plural(routers.size, 'router')} ${routers.size === 1 ? 'holds' : 'hold'} the model`);
 }
 
-async function startRouters(plan: DemoPlan, { fleet, routers }: RunningDemo, afterMs: number): Promise<void> {
+const snapshotName = 'demo.snapshot';
+
+/**
+ * Writes a snapshot that the operator can restore, unless it is left from an earlier run. The last controller that has
+ * the model stores it, because the first one is usually the leader, and therefore the first to be killed.
+ */
+async function createSnapshot(processes: ClusterProcesses): Promise<void> {
+  const holder = [...processes.statuses().values()].findLast((status) => isAlone(status) || status.state === 'member');
+  if (holder === undefined) return;
+  const { node } = holder;
+  const { snapshots } = await processes.api.request('snapshot.list', {}, { node });
+  if (snapshots.some(({ name }) => name === snapshotName)) return;
+  if (!isAlone(holder)) await processes.settles();
+  await processes.api.request('snapshot.create', { name: snapshotName }, { node });
+}
+
+async function startRouters(plan: DemoPlan, demo: RunningDemo, afterMs: number): Promise<void> {
   await sleep(afterMs, undefined, { signal: plan.signal }).catch(() => undefined);
-  for (const { id, args: given } of fleet.routers) {
-    if (plan.signal.aborted) return;
-    const args = [...given, '--data-dir', plan.directory.folder(id)];
-    routers.set(id, await startRecorded(plan, { id, name: `router ${id}`, command: process.execPath, args }));
-  }
+  for (const router of demo.fleet.routers) await startRouter(plan, demo, router);
+}
+
+export async function startRouter(plan: DemoPlan, { routers }: RunningDemo, router: DemoRouter): Promise<void> {
+  if (plan.signal.aborted) return;
+  const { id } = router;
+  const args = [...router.args, '--data-dir', plan.directory.folder(id)];
+  track(plan, routers, await startRecorded(plan, { id, name: `router ${id}`, command: process.execPath, args }));
 }
 
 const routersMaxMs = 30_000;

@@ -16,8 +16,8 @@ interface Flash extends FlashLines {
 
 interface Filter {
   readonly input: TextInput;
-  /** Whether the list can be filtered by tag and attribute. */
-  readonly hasSelectors: boolean;
+  /** What can be typed besides plain words. */
+  readonly forms: string;
   /** The keys that end the input, as they are shown. */
   readonly applyKey: string;
   readonly cancelKey: string;
@@ -56,8 +56,7 @@ function flashSpans({ level, sentence, remedy }: Flash): readonly Spans[] {
   ];
 }
 
-function filterSpans({ input, hasSelectors, applyKey, cancelKey }: Filter): Spans {
-  const forms = hasSelectors ? '!word, tag=value, #attribute' : '!word excludes';
+function filterSpans({ input, forms, applyKey, cancelKey }: Filter): Spans {
   return [
     { text: ' /', tone: 'key' },
     ...inputSpans(input),

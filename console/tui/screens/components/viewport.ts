@@ -7,7 +7,7 @@ import type { Moment } from '../../../../messaging/util/steady-time.js';
 import { type Action, keysIn } from '../../key-bindings.js';
 import { contextsOf, keyHere } from '../../state/input/keys.js';
 import { bodyRows } from '../../state/layout.js';
-import type { State } from '../../state/state.js';
+import type { State, TextSearch } from '../../state/state.js';
 
 export interface Viewport extends Moment {
   readonly width: number;
@@ -15,6 +15,7 @@ export interface Viewport extends Moment {
   readonly height: number;
   /** First visible line of a text screen. */
   readonly scroll: number;
+  readonly search: TextSearch | null;
   /** The operator's key for an action. */
   readonly keyOf: (action: Action) => string;
   /** The keys for those of the given actions that are available on this screen. */
@@ -26,6 +27,7 @@ export function viewportOf(state: State): Viewport {
     width: state.size.columns,
     height: bodyRows(state),
     scroll: state.view.scroll,
+    search: state.view.overlay === null ? state.view.search : null,
     now: state.now,
     wallOffsetMs: state.wallOffsetMs,
     keyOf: (action) => keyHere(state, action),

@@ -112,7 +112,7 @@ function clusterOffers(state: State): readonly Offer[] {
   const title = 'Transfer leadership to an up-to-date voter';
   return [
     offer(null, 'transfer', title, 'leader move step down', { workflow: 'transfer', to: null }),
-    offer(null, 'rollback', 'Go back to one standalone controller', 'migrate undo', {
+    offer(null, 'rollback', 'Go back to one standalone controller', 'unmigrate', {
       workflow: 'rollback',
       node: null,
       leaveBehind: [],

@@ -8,6 +8,7 @@ import { retryInShell, withRouterReasons } from '../../../presentation/rejection
 import { commandHint, keyFor } from '../../key-bindings.js';
 import { healthOf } from '../health.js';
 import { operationsOf } from '../lists/tables.js';
+import { findProcess, stoppedIds } from '../processes.js';
 import type { State } from '../state.js';
 
 export interface QuickFix {
@@ -43,7 +44,7 @@ export function reasonsOf(state: State): readonly Reason[] {
 export function quickFixesOf(state: State): readonly QuickFix[] {
   const numbers = new Map<string, number>();
   return reasonsOf(state).map((reason) => {
-    const command = commandFor(state, reason);
+    const command = processCommandFor(state, reason) ?? commandFor(state, reason);
     if (command !== null && !numbers.has(command) && numbers.size < quickFixesMax)
       numbers.set(command, numbers.size + 1);
     return { reason, command, number: command === null ? null : (numbers.get(command) ?? null) };
@@ -56,6 +57,16 @@ export function quickFixCommands(state: State): readonly string[] {
     command === null || number === null ? [] : [command],
   );
   return [...new Set(commands)];
+}
+
+/** The fix for a process that the console can start or reset. */
+function processCommandFor({ processes }: State, { code, node }: Reason): string | undefined {
+  const start = ([id]: readonly string[]): string | undefined => id && `start ${id}`;
+  const stopped = stoppedIds(processes, 'controller');
+  if (code === 'member-silent') return start(stopped.filter((id) => id === node));
+  if (code === 'all-silent') return start(stopped);
+  if (code === 'routers-offline') return start(stoppedIds(processes, 'router'));
+  return code === 'removed-runs' ? findProcess(processes, node) && `reset ${node}` : undefined;
 }
 
 function commandFor(state: State, { code, node, operation, resumable, change, shellOnly }: Reason): string | null {

@@ -12,7 +12,14 @@ export interface Command {
   readonly changes: boolean;
   /** The reason why the command is not available; null if it is. */
   readonly blocked: string | null;
+  /** Set if the command only explains what is missing, such as `a snapshot`. */
+  readonly needs?: string;
   readonly run: (state: State) => Step<State>;
+}
+
+/** The first word of a command. */
+export function verbOf(id: string): string {
+  return id.split(' ', 1)[0] ?? '';
 }
 
 export function plain(id: string, title: string, words: string, run: Command['run']): Command {

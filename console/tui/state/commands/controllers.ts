@@ -8,6 +8,7 @@ import type { MenuItem } from '../overlays.js';
 import { placeOf, type State } from '../state.js';
 import { type Command, changing, plain } from './command.js';
 import { openMenu } from './menu.js';
+import { processMenuItems } from './processes.js';
 import { maySnapshot } from './snapshots.js';
 
 export function controllerCommands(state: State): readonly Command[] {
@@ -73,6 +74,6 @@ function menuOf(state: State, row: MemberRow): readonly MenuItem[] {
 export function openControllerActions(state: State, id: string): Step<State> {
   const row = membersOf(state).find((each) => each.id === id);
   if (row === undefined) return flashed(state, 'info', `${id} is no longer known.`);
-  const items = menuOf(state, row);
+  const items = [...menuOf(state, row), ...processMenuItems(state, id)];
   return items.length === 0 ? flashed(state, 'info', `There are no actions for ${id}.`) : openMenu(state, id, items);
 }

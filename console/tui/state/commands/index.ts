@@ -7,14 +7,18 @@ import { controllerCommands } from './controllers.js';
 import { modelCommands } from './model.js';
 import { operationCommands } from './operations.js';
 import { placeCommands } from './places.js';
+import { missingWorkflows } from './prerequisites.js';
+import { processCommands } from './processes.js';
 import { snapshotCommands } from './snapshots.js';
 import { tagColumnCommands } from './tag-columns.js';
 import { viewCommands } from './view.js';
 
 export function commandsOf(state: State): readonly Command[] {
+  const ofCluster = [...controllerCommands(state), ...snapshotCommands(state)];
   return [
-    ...controllerCommands(state),
-    ...snapshotCommands(state),
+    ...ofCluster,
+    ...missingWorkflows(state, ofCluster),
+    ...processCommands(state),
     ...operationCommands(state),
     ...placeCommands(state),
     ...modelCommands(state),

@@ -45,9 +45,10 @@ export function noSnapshotsText(state: State): string {
   return unansweredText(state, state.snapshots) ?? answer;
 }
 
-/** Asks each controller for its files, but only while the screen is open. */
+/** Asks each controller for its files, but only while their screen or the palette is open. */
 export function pollSnapshots(state: State): Step<State> {
-  if (placeOf(state).screen !== 'backups' || !mayAsk(state) || !isDue(state.snapshots, state.now)) return [state, []];
+  const isShown = placeOf(state).screen === 'backups' || state.view.overlay?.kind === 'palette';
+  if (!isShown || !mayAsk(state) || !isDue(state.snapshots, state.now)) return [state, []];
   const nodes = membersOf(state)
     .filter((row) => !row.silent && ['member', 'standalone'].includes(row.record?.status.state ?? ''))
     .map((row) => row.id);

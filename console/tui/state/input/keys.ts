@@ -19,6 +19,7 @@ import { back, backToLast, flash, flashed, goTo, listOf, mainScreens } from './n
 import { inOverlay, mayConfirm } from './overlay-input.js';
 import { openActions, openLog, openSelected } from './selected-row.js';
 import { emptyInput, inputOf, insert, type TextInput } from './text-input.js';
+import { moveToMatch, searchFor } from './text-search.js';
 
 /** Contexts in which keys are looked up, the innermost first. */
 export function contextsOf(state: State): readonly KeyContext[] {
@@ -92,6 +93,8 @@ function overlayContexts(overlay: Overlay): readonly KeyContext[] {
       return ['menu'];
     case 'workflow':
       return mayConfirm(overlay) ? ['confirm', 'line'] : ['progress'];
+    case 'process':
+      return ['confirm', 'line'];
     case 'preparing':
       return ['progress'];
     case 'change':
@@ -121,7 +124,7 @@ export function paste(state: State, text: string): Step<State> {
   if (overlay?.kind === 'palette')
     return [withView(state, { overlay: { ...overlay, input: insert(overlay.input, line), index: 0 } }), []];
   // The confirmation must be typed, because pasting a name from the plan would not prove that it was read.
-  if (overlay !== null && ['workflow', 'change', 'stages', 'undo'].includes(overlay.kind))
+  if (overlay !== null && ['workflow', 'process', 'change', 'stages', 'undo'].includes(overlay.kind))
     return flashed(state, 'info', 'Type the confirmation: pasting does not confirm.');
   return [state, []];
 }
@@ -187,7 +190,7 @@ function onScreen(state: State, action: Action | null): Step<State> {
 /** Esc first removes marks, then the filter, then leaves the screen. */
 function backOrClear(state: State): Step<State> {
   const list = listOf(state);
-  if (list === null) return back(state);
+  if (list === null) return state.view.search === null ? back(state) : [searchFor(state, ''), []];
   const view = state.view.lists[list];
   if (view.marks.length > 0)
     return [withView(state, { lists: { ...state.view.lists, [list]: { ...view, marks: [] } } }), []];
@@ -265,6 +268,12 @@ function inList(state: State, list: ListName, action: Action): Step<State> {
 }
 
 function inText(state: State, action: Action): Step<State> {
+  if (action === 'filter') {
+    const before = state.view.search?.text ?? '';
+    return [withView(state, { prompt: { list: null, input: emptyInput, before } }), []];
+  }
+  if (action === 'next-match') return [moveToMatch(state, 1), []];
+  if (action === 'previous-match') return [moveToMatch(state, -1), []];
   const by = stride(action, bodyRows(state) - 1);
   return by === null ? [state, []] : [withView(state, { scroll: scrolled(state, state.view.scroll, by) }), []];
 }
@@ -272,13 +281,17 @@ function inText(state: State, action: Action): Step<State> {
 type Prompt = NonNullable<View['prompt']>;
 
 function inPrompt(state: State, prompt: Prompt, action: Action | null, text: string): Step<State> {
-  if (action === 'enter') return applyFilter(withView(state, { prompt: null }), prompt.input.text);
-  if (action === 'back') return applyFilter(withView(state, { prompt: null }), prompt.before);
+  if (action === 'enter' || action === 'back') {
+    const closed = withView(state, { prompt: null });
+    const wanted = action === 'enter' ? prompt.input.text : prompt.before;
+    return prompt.list === null ? [searchFor(closed, wanted), []] : applyFilter(closed, wanted);
+  }
   const input = edited(prompt.input, action, text);
   return input === null ? [state, []] : typed(state, prompt, input);
 }
 
-/** Applies the filter while it is typed. */
+/** Applies the filter or the search while it is typed. */
 function typed(state: State, prompt: Prompt, input: TextInput): Step<State> {
-  return [setFilter(withView(state, { prompt: { ...prompt, input } }), input.text), []];
+  const apply = prompt.list === null ? searchFor : setFilter;
+  return [apply(withView(state, { prompt: { ...prompt, input } }), input.text), []];
 }

@@ -129,7 +129,7 @@ export function backToLast(state: State): Step<State> {
 }
 
 function arrive(state: State, places: View['places']): Step<State> {
-  const there = withView(closed(state), { places, last: state.view.places, scroll: 0 });
+  const there = withView(closed(state), { places, last: state.view.places, scroll: 0, search: null });
   return onArrival(there);
 }
 

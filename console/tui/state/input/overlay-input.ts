@@ -5,13 +5,13 @@ import { changeAgain, confirmChange, editAgain } from '../actions/change.js';
 import { beginRolloutAction, beginStages, confirmStages } from '../actions/stages.js';
 import { inUndo } from '../actions/undo.js';
 import { askAgain, confirm, withDialog } from '../actions/workflow.js';
-import type { Command } from '../commands/command.js';
-import { commandsOf, findCommand, runCommand } from '../commands/index.js';
+import { findCommand, runCommand } from '../commands/index.js';
 import { openOperationActions } from '../commands/operations.js';
+import { paletteCommands } from '../commands/palette.js';
+import { inProcessDialog } from '../commands/processes.js';
 import { prepareRestore } from '../data/snapshots.js';
 import { bodyRows } from '../layout.js';
 import { historyMax } from '../limits.js';
-import { rank } from '../lists/search.js';
 import type { Step } from '../messages.js';
 import type { ChangeOverlay, Overlay, PreparingOverlay, StagesOverlay } from '../overlays.js';
 import { paletteHint, type State, withView } from '../state.js';
@@ -34,6 +34,8 @@ export function inOverlay(state: State, overlay: Overlay, action: Action | null,
       return inMenu(state, overlay, action);
     case 'workflow':
       return inWorkflow(state, overlay, action, text);
+    case 'process':
+      return inProcessDialog(state, overlay, action, text);
     case 'preparing':
       return inPreparing(state, overlay, action);
     case 'change':
@@ -51,29 +53,6 @@ function inHelp(state: State, overlay: Extract<Overlay, { kind: 'help' }>, actio
   return by === null
     ? [state, []]
     : [withView(state, { overlay: { ...overlay, top: scrolled(state, overlay.top, by) } }), []];
-}
-
-/** The commands that match the typed text, best first. A command whose id is typed in full ranks highest. */
-export function paletteCommands(state: State, query: string): readonly Command[] {
-  const commands = commandsOf(state);
-  const typed = query.trim().toLowerCase();
-  const ranked = rank(query, commands, (command) => `${command.id} ${command.title} ${command.words}`);
-  if (typed === '') return ranked;
-  const closeness = ({ id, words, changes }: Command): number => {
-    if (id.toLowerCase() === typed) return 0;
-    // An operator who types only a name more likely wants its details than a change, so commands that change nothing
-    // rank first.
-    if (!changes && id.toLowerCase().endsWith(` ${typed}`)) return 1;
-    if (id.toLowerCase().startsWith(`${typed} `)) return 2;
-    if (words.split(' ').includes(typed)) return 3;
-    return id.toLowerCase().startsWith(typed) ? 4 : 5;
-  };
-  const blocked = ({ command }: { readonly command: Command }): number => (command.blocked === null ? 0 : 1);
-  const exact = commands.filter((command) => closeness(command) <= 3);
-  return [...new Set([...exact, ...ranked])]
-    .map((command, order) => ({ command, order, close: closeness(command) }))
-    .sort((a, b) => a.close - b.close || blocked(a) - blocked(b) || a.order - b.order)
-    .map(({ command }) => command);
 }
 
 function inPalette(
@@ -113,7 +92,7 @@ function inPalette(
 }
 
 function noCommand(state: State, text: string): string {
-  return /^\s*(edit|delete|changes)\b/iu.test(text)
+  return /^\s*changes\b/iu.test(text)
     ? `Select the entity first: ${paletteHint(state, 'model')} lists them.`
     : `There is no command "${text}".`;
 }

@@ -1,0 +1,48 @@
+/** Finds the commands for the text in the palette. */
+import { membersOf } from '../../../../messaging/health/members.js';
+import { rank } from '../lists/search.js';
+import type { State } from '../state.js';
+import { type Command, verbOf } from './command.js';
+import { commandsOf } from './index.js';
+import { prerequisiteCommand } from './prerequisites.js';
+
+/**
+ * The commands that match the typed text, best first. An exact name never selects something else: a verb that is typed
+ * in full selects only that verb, and the id of a controller selects only that controller.
+ */
+export function paletteCommands(state: State, query: string): readonly Command[] {
+  const commands = commandsOf(state);
+  const [verb = '', ...operands] = query.trim().toLowerCase().split(/\s+/u);
+  if (verb === '') return commands;
+  const found = ranked(commands, [verb, ...operands].join(' '));
+  const prerequisite = prerequisiteCommand(state, verb);
+  if (prerequisite === undefined && !commands.some(({ id }) => verbOf(id) === verb)) return found;
+  const named = membersOf(state)
+    .map(({ id }) => id.toLowerCase())
+    .filter((id) => operands.includes(id));
+  const meant = found.filter(
+    ({ id }) => verbOf(id) === verb && named.every((name) => id.toLowerCase().split(/[ /]/u).includes(name)),
+  );
+  return meant.length > 0 || prerequisite === undefined ? meant : [prerequisite];
+}
+
+/** A command whose id is typed in full ranks highest. */
+function ranked(commands: readonly Command[], typed: string): readonly Command[] {
+  const similar = rank(typed, commands, (command) => `${command.id} ${command.title} ${command.words}`);
+  const closeness = ({ id, words, changes }: Command): number => {
+    if (id.toLowerCase() === typed) return 0;
+    // An operator who types only a name more likely wants its details than a change, so commands that change nothing
+    // rank first.
+    if (!changes && id.toLowerCase().endsWith(` ${typed}`)) return 1;
+    if (id.toLowerCase().startsWith(`${typed} `)) return 2;
+    if (words.split(' ').includes(typed)) return 3;
+    return id.toLowerCase().startsWith(typed) ? 4 : 5;
+  };
+  const blocked = ({ command }: { readonly command: Command }): number =>
+    command.blocked === null && command.needs === undefined ? 0 : 1;
+  const exact = commands.filter((command) => closeness(command) <= 3);
+  return [...new Set([...exact, ...similar])]
+    .map((command, order) => ({ command, order, close: closeness(command) }))
+    .sort((a, b) => a.close - b.close || blocked(a) - blocked(b) || a.order - b.order)
+    .map(({ command }) => command);
+}

@@ -1,0 +1,169 @@
+/**
+ * What a command needs before it can run. A command that has no target now, such as a join without a blank controller,
+ * is replaced by an entry that says what is missing, and opens the screen where the operator can provide it.
+ */
+import { configurationOf, leaderOf } from '../../../../messaging/health/members.js';
+import type { OperationParameters } from '../../../../messaging/schemas/operations.js';
+import { ofName } from '../../../presentation/of-name.js';
+import { keyFor } from '../../key-bindings.js';
+import { flash, goTo, type MainScreen, open } from '../input/navigation.js';
+import { paletteHint, type State } from '../state.js';
+import { unheardText } from '../unknown.js';
+import { type Command, plain, verbOf } from './command.js';
+
+interface Prerequisite {
+  readonly title: string;
+  /** Completes the sentence "It needs …". */
+  readonly needs: string;
+  readonly remedy: string;
+  readonly screen?: MainScreen | 'new-controller';
+}
+
+function workflowPrerequisites(state: State): Readonly<Record<OperationParameters['workflow'], Prerequisite>> {
+  const hint = (command: string): string => paletteHint(state, command);
+  const isCluster = configurationOf(state) !== null;
+  const isStandalone = !isCluster && [...state.nodes.values()].some(({ status }) => status.state === 'standalone');
+  const ofMembers = (title: string, needs: string, remedy = 'This screen lists the controllers and their roles.') =>
+    ({
+      title,
+      screen: 'members',
+      ...(isStandalone
+        ? { needs: 'a cluster', remedy: `The controller is standalone. ${hint('migrate')} makes it a cluster.` }
+        : { needs, remedy: unheardText(state) ?? remedy }),
+    }) as const;
+  const inShell = (title: string, needs: string, command: string, screen: MainScreen): Prerequisite => ({
+    title,
+    needs,
+    remedy: `Run \`${command}\` in a shell.`,
+    screen,
+  });
+  return {
+    join: {
+      title: 'Join a controller to the cluster',
+      needs: 'a blank controller',
+      remedy: isStandalone ? `Run ${hint('migrate')} first. Then start one as shown here.` : 'Start one as shown here.',
+      screen: 'new-controller',
+    },
+    remove: ofMembers('Remove a controller from the cluster', 'a member'),
+    replace: ofMembers('Replace a controller', 'a member and a blank controller'),
+    promote: ofMembers('Make a learner a voter', 'a learner', `${hint('demote')} makes a voter a learner.`),
+    demote: ofMembers('Make a voter a learner', 'a voter'),
+    transfer: ofMembers('Transfer leadership', 'a leader and a running voter'),
+    upgrade: ofMembers('Upgrade a controller', 'a member'),
+    rollback: ofMembers('Go back to one standalone controller', 'a leader'),
+    restore: {
+      title: 'Restore the model',
+      needs: 'a snapshot',
+      remedy: `Select one here and press ${keyFor(state.keymap, 'actions')}; ${hint('snapshot')} creates one. For a file, run \`quorate restore FILE\` in a shell.`,
+      screen: 'backups',
+    },
+    migrate: {
+      title: 'Migrate to a cluster',
+      needs: 'a standalone controller',
+      remedy: isCluster
+        ? `This is a cluster already. ${hint('join')} adds a controller to it.`
+        : 'A standalone controller is started with `quorate node --standalone`.',
+      screen: 'members',
+    },
+    recover:
+      leaderOf(state) === null
+        ? ofMembers(
+            'Recover from a lost quorum',
+            'a shell',
+            'Start the missing voters if you can: nothing is lost then. Otherwise, `quorate recover --dry-run` shows what `quorate recover` would lose.',
+          )
+        : ofMembers(
+            'Recover from a lost quorum',
+            'a lost quorum',
+            `This cluster has a leader; ${hint('replace')} replaces a lost member. If most voters are lost for good, run \`quorate recover\` in a shell.`,
+          ),
+    adopt: {
+      title: 'Make all routers follow this cluster',
+      needs: 'routers that differ',
+      remedy: 'No controller reports such routers. `quorate routers adopt --dry-run` runs the checks in a shell.',
+      screen: 'routers',
+    },
+    'new-cluster': inShell(
+      'Start a new cluster from a snapshot',
+      'a blank data directory',
+      'quorate restore --from FILE --id ID --data-dir DIR',
+      'backups',
+    ),
+    'revoke-key': inShell(
+      "Revoke a controller's key",
+      'the key folder',
+      'quorate auth revoke controller ID',
+      'register',
+    ),
+    'rotate-key': inShell(
+      "Rotate a controller's key",
+      'the key folder',
+      'quorate auth rotate controller ID',
+      'register',
+    ),
+  };
+}
+
+/** The other commands that exist only in some states. The palette shows them only if their name is typed. */
+function otherPrerequisites(state: State): Readonly<Record<string, Prerequisite>> {
+  const hint = (command: string): string => paletteHint(state, command);
+  const entity = { needs: 'a selected entity', remedy: `${hint('model')} lists them.` };
+  const controller = { needs: 'a known controller', remedy: '', screen: 'members' } as const;
+  const operation = { remedy: 'This screen lists the operations.', screen: 'operations' } as const;
+  const process = {
+    needs: 'a local process',
+    remedy:
+      state.processes.length === 0
+        ? 'This console manages no processes. Use a shell on the machine concerned.'
+        : 'Type the command without a name to list the processes.',
+  };
+  return {
+    member: { title: 'Show a controller', ...controller },
+    log: { title: 'Follow a log', ...controller },
+    actions: { title: 'Show the actions for a controller', ...controller },
+    edit: { title: 'Edit an entity', ...entity },
+    delete: { title: 'Delete an entity', ...entity },
+    undo: { title: 'Undo a change', needs: 'a selected change', remedy: `${hint('changes')} lists the changes.` },
+    watch: { title: 'Watch an operation', needs: 'a running operation', ...operation },
+    cancel: { title: 'Cancel an operation', needs: 'a running operation', ...operation },
+    resume: { title: 'Resume an operation', needs: 'a failed operation', ...operation },
+    snapshot: { title: 'Take a snapshot', needs: 'a running member', remedy: '', screen: 'members' },
+    verify: {
+      title: 'Verify a snapshot',
+      needs: 'a snapshot',
+      remedy: `${hint('snapshot')} creates one.`,
+      screen: 'backups',
+    },
+    lock: { title: 'Lock the console', needs: 'an unlocked console', remedy: 'It is locked already.' },
+    unlock: { title: 'Unlock the console', needs: 'a locked console', remedy: 'It is not locked.' },
+    sort: { title: 'Sort the rows', needs: 'a column of a list', remedy: '' },
+    column: { title: 'Show a tag as a column', needs: 'a tag of the listed entities', remedy: '', screen: 'model' },
+    clear: { title: 'Clear the filter', needs: 'a filtered list', remedy: '' },
+    kill: { title: 'Kill a process', ...process },
+    start: { title: 'Start a process', ...process },
+    reset: { title: 'Reset a controller', ...process },
+  };
+}
+
+/** An entry for each workflow that none of the commands starts. */
+export function missingWorkflows(state: State, commands: readonly Command[]): readonly Command[] {
+  const verbs = new Set(commands.map(({ id }) => verbOf(id)));
+  return Object.entries(workflowPrerequisites(state))
+    .filter(([verb]) => !verbs.has(verb))
+    .map(([verb, prerequisite]) => explanation(verb, prerequisite));
+}
+
+/** The entry that says what the command with this verb needs; undefined if there is no such command. */
+export function prerequisiteCommand(state: State, verb: string): Command | undefined {
+  const prerequisite = ofName({ ...workflowPrerequisites(state), ...otherPrerequisites(state) }, verb);
+  return prerequisite && explanation(verb, prerequisite);
+}
+
+function explanation(verb: string, { title, needs, remedy, screen }: Prerequisite): Command {
+  const run: Command['run'] = (state) => {
+    const explained = flash(state, 'warn', `${paletteHint(state, verb)} needs ${needs}.`, remedy);
+    if (screen === undefined) return [explained, []];
+    return screen === 'new-controller' ? open(explained, { screen, replaces: null }) : goTo(explained, screen);
+  };
+  return { ...plain(verb, title, '', run), needs };
+}
