@@ -3,11 +3,17 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { compileAndPack } from './lib/build.mjs';
 import { setupVariable } from './lib/packages.mjs';
-import { root, step } from './lib/say.mjs';
+import { fail, root, step } from './lib/say.mjs';
 
 const exists = (file) => existsSync(path.join(root, file));
 const isBuilt = exists('dist/packed/quorate.js');
 const hasCompiler = exists('node_modules/typescript') && exists('node_modules/esbuild');
+
+// For a global install, npm omits the packages that the build needs, and would then install a package without a program.
+if (process.env.npm_config_global === 'true' && !isBuilt && !hasCompiler)
+  fail(
+    'npm cannot build Quorate during a global install. Pack it first: npm install --global "$(npm pack --silent SOURCE)"',
+  );
 
 if (process.env[setupVariable] === undefined && !isBuilt && hasCompiler)
   step('building the package', () => compileAndPack('scripts/tsconfig.package.json'));

@@ -1,7 +1,7 @@
-/** Types the README's tour into a terminal, verbatim. */
+/** Types the shell commands of the README's tour into a terminal, verbatim, and then those of the released tour. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import test from 'ava';
+import test, { type ExecutionContext } from 'ava';
 import { isAlive } from '../../../console/cli/commands/demo/processes.js';
 import { commandLineOf } from '../../../console/local/command-line.js';
 import { checkoutRoot, findTool } from '../../support/checkout.js';
@@ -68,9 +68,23 @@ function isWorthRepeating(expected: Expectation | undefined, status: number, sho
   return isRefusedByCheck(shown);
 }
 
-const runTour = findTool('tmux') === undefined ? test.skip : test;
+const runTour = findTool('tmux') === undefined ? test.serial.skip : test.serial;
 
 runTour("every command of the README's tour gives the expected output and exit code", async (t) => {
+  t.regex(tourLines().join('\n'), /^quorate apply/m);
+  await typeTour(t, tourLines());
+});
+
+runTour('the tour of release 0.4.0 still works with the demo', async (t) => {
+  const lines = readFileSync(path.join(checkoutRoot, 'test/project/docs/released-tour.txt'), 'utf8')
+    .trimEnd()
+    .split('\n');
+  t.true(expectations.every((expected) => lines.some((line) => expected.line.test(line))));
+  await typeTour(t, lines);
+  t.false(existsSync(path.join(checkoutRoot, 'ctrl4.log')));
+});
+
+async function typeTour(t: ExecutionContext, lines: readonly string[]): Promise<void> {
   t.timeout(400_000);
   const home = temporaryDirectory('home');
   const env = {
@@ -99,7 +113,7 @@ runTour("every command of the README's tour gives the expected output and exit c
   await terminal.sendKeys('Enter');
   await terminal.waitForText(/\(2:0\) tour>/);
   let number = 2;
-  for (const line of tourLines()) {
+  for (const line of lines) {
     const expected = expectations.find((each) => each.line.test(line));
     let { status, shown } = await typeLine(terminal, line, number, expected);
     const deadline = performance.now() + repeatMaxMs;
@@ -115,9 +129,7 @@ runTour("every command of the README's tour gives the expected output and exit c
     for (const [, pid] of line.endsWith('&') ? shown.matchAll(/^\[\d+\] (\d+)$/gm) : []) pids.push(Number(pid));
     for (const pid of pids) endWithUs(pid);
   }
-  t.true(number > expectations.length);
-  t.false(existsSync(path.join(checkoutRoot, 'ctrl4.log')));
-});
+}
 
 /**
  * Types a line, confirms or interrupts it as the reader would, and waits for the next prompt, which shows the exit

@@ -87,11 +87,30 @@ export type Npm = (args: readonly string[], folder: string) => Promise<string>;
 
 /** Returns a function that runs npm with the given Node. `environment` is the arguments of `env`. */
 export async function npmOf(node: string, environment: readonly string[]): Promise<Npm> {
+  const { npm, globalConfig } = await findNpm();
+  const settings = ['--no-audit', '--no-fund', '--globalconfig', globalConfig];
+  return (args, folder) => succeed('env', [...environment, node, npm, ...settings, ...args], installMaxMs, folder);
+}
+
+/** Runs a shell command that installs `quorate` globally, with an empty HOME and this process's Node. */
+export async function installWith(line: string): Promise<Installed> {
+  const [home, prefix] = [temporaryDirectory('home'), temporaryDirectory('prefix')];
+  const bin = path.join(prefix, 'bin');
+  const { npm, globalConfig } = await findNpm();
+  mkdirSync(bin);
+  symlinkSync(process.execPath, path.join(bin, 'node'));
+  symlinkSync(npm, path.join(bin, 'npm'));
+  const environment = ['-i', `HOME=${home}`, `PATH=${bin}:/usr/bin:/bin`, 'TERM=screen'];
+  const settings = [`npm_config_prefix=${prefix}`, `npm_config_globalconfig=${globalConfig}`];
+  await succeed('env', [...environment, ...settings, 'sh', '-c', line], installMaxMs, home);
+  return { prefix, ...commandsOf(environment, ['quorate'], home) };
+}
+
+async function findNpm(): Promise<{ readonly npm: string; readonly globalConfig: string }> {
   // Access to the registry is not under test, so npm is given this machine's global configuration.
   const globalConfig = (await succeed('env', [...outside(), 'npm', 'config', 'get', 'globalconfig'])).trim();
   const npm = (await succeed('sh', ['-c', 'readlink -f "$(command -v npm)"'])).trim();
-  const settings = ['--no-audit', '--no-fund', '--globalconfig', globalConfig];
-  return (args, folder) => succeed('env', [...environment, node, npm, ...settings, ...args], installMaxMs, folder);
+  return { npm, globalConfig };
 }
 
 /** Arguments of `env` that hide the checkout's Node, because npm would look for its configuration next to that Node. */

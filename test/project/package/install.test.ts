@@ -1,0 +1,18 @@
+/** The README's command installs a working `quorate`. It needs the npm registry. */
+import { readFileSync } from 'node:fs';
+import path from 'node:path';
+import test from 'ava';
+import { shellWord } from '../../../messaging/util/shell-word.js';
+import { checkoutRoot } from '../../support/checkout.js';
+import { installWith, pack } from './installed.js';
+import { firstSteps } from './journey.js';
+
+const [line = ''] = /^npm install --global .*/m.exec(readFileSync(path.join(checkoutRoot, 'README.md'), 'utf8')) ?? [];
+const sources = { 'a package': () => pack(), 'a git URL': async () => `git+file://${checkoutRoot}` };
+
+for (const [name, source] of Object.entries(sources))
+  test.serial(`the README's command installs quorate from ${name}`, async (t) => {
+    t.timeout(900_000);
+    const installed = await installWith(line.replace('SOURCE', shellWord(await source())));
+    await t.notThrowsAsync(firstSteps(installed));
+  });
