@@ -75,12 +75,14 @@ function describe(event: QuorateEvent): { readonly level: Level; readonly type: 
   }
 }
 
-const badTypes: ReadonlySet<string> = new Set(['quorum.lost', 'state.is_leaderless']);
+const badTypes: ReadonlySet<string> = new Set(['quorum.lost', 'state.is_leaderless', 'rollout.failed']);
 const warnTypes: ReadonlySet<string> = new Set([
   'leadership.lost',
   'peer.disconnected',
   'member.removed',
   'operation.refused',
+  'rollout.aborted',
+  'rollout.undone',
 ]);
 const okTypes: ReadonlySet<string> = new Set([
   'leadership.gained',
@@ -90,6 +92,7 @@ const okTypes: ReadonlySet<string> = new Set([
   'member.added',
   'peer.connected',
   'operation.finished',
+  'rollout.completed',
 ]);
 
 function clusterLevel({ eventType: type, operation }: Extract<QuorateEvent, { namespace: 'cluster' }>): Level {

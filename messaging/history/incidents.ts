@@ -186,8 +186,10 @@ function readClusterEvent(groups: Groups, event: ClusterEvent, at: number): void
       return;
     }
     case 'operation.finished':
-      if (hasFailed(event)) readFailure(groups, event, at);
+      if (hasFailed(event)) readFailure(groups, event, at, 'operation', `operation ${event.message ?? 'failed'}`);
       return;
+    case 'rollout.failed':
+      return readFailure(groups, event, at, 'rollout', event.message ?? 'rollout failed');
   }
 }
 
@@ -318,14 +320,14 @@ function hasFailed({ operation, message = '' }: ClusterEvent): boolean {
   return operation === undefined ? message.startsWith('failed:') : operation.state === 'failed';
 }
 
-function readFailure(groups: Groups, event: ClusterEvent, at: number): void {
-  const key = `operation ${event.operation?.id ?? eventKeyOf(event)}`;
+function readFailure(groups: Groups, event: ClusterEvent, at: number, what: string, cause: string): void {
+  const key = `${what} ${event.operation?.id ?? eventKeyOf(event)}`;
   groups.open(event, at, {
     key,
-    title: 'operation failed',
+    title: `${what} failed`,
     weight: 2,
     startedAt: at,
-    clauses: [[`operation ${event.message ?? 'failed'}`, 'message', at]],
+    clauses: [[cause, 'message', at]],
   });
   groups.close(event, at, key);
 }

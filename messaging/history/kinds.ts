@@ -13,6 +13,7 @@ const kindOfType: readonly (readonly [beginning: string, kind: HistoryKind])[] =
   ['operation.', 'operation'],
   ['snapshot.', 'operation'],
   ['model.restored', 'operation'],
+  ['rollout.', 'operation'],
   ['gate.', 'operation'],
   ['storage.', 'alert'],
   ['model.differs', 'alert'],

@@ -52,6 +52,12 @@ export const clusterEventTypes = [
   'operation.finished',
   'operation.refused',
   'gate.raised',
+  'rollout.started',
+  'rollout.stage',
+  'rollout.completed',
+  'rollout.failed',
+  'rollout.aborted',
+  'rollout.undone',
 ] as const;
 
 export const clusterEventSchema = z.object({
@@ -75,6 +81,8 @@ export const clusterEventSchema = z.object({
   downMs: z.number().optional(),
   /** In `operation.started` and `operation.finished`, the operation concerned. */
   operation: z.object({ id: z.string(), state: z.string() }).optional(),
+  /** In `rollout.*`, the staged rollout, its newest stage that has begun, and its number of stages. */
+  rollout: z.object({ id: z.string(), stage: z.int(), stages: z.int() }).optional(),
   peers: z
     .array(
       z.object({

@@ -125,3 +125,16 @@ export const rolloutSummarySchema = z.object({
   driven: z.boolean(),
 });
 export type RolloutSummary = z.infer<typeof rolloutSummarySchema>;
+
+/** The most recent rollout after it has ended, in the leader's status. */
+export const endedRolloutSchema = stagedRolloutSchema
+  .pick({ title: true, startedBy: true, startedAt: true, stages: true, stage: true })
+  .extend({
+    /** Position of the last write, including those of an undo. */
+    position: positionSchema.nullable(),
+    /** `completed`, `failed` or `aborted`. A rollout that was only partly undone has failed. */
+    outcome: z.string(),
+    /** The outcome and its cause, for operators. */
+    message: z.string(),
+  });
+export type EndedRollout = z.infer<typeof endedRolloutSchema>;

@@ -7,7 +7,7 @@ import { messageVersionSchema, versionRangeSchema } from '../protocol.js';
 import { hostStatusSchema, natsServerStatusSchema } from './hosts.js';
 import { orNewer } from './newer.js';
 import { unhealthyRoutersSchema } from './rollout.js';
-import { rolloutSummarySchema } from './stages.js';
+import { endedRolloutSchema, rolloutSummarySchema } from './stages.js';
 
 export const configurationSchema = z.object({
   voters: z.array(z.string()),
@@ -202,6 +202,8 @@ export const nodeStatusSchema = z.object({
   }),
   /** The unfinished staged rollout. Only the leader reports it. */
   rollout: rolloutSummarySchema.optional(),
+  /** The outcome of the last staged rollout, until the next one starts. Only the leader reports it. */
+  lastRollout: endedRolloutSchema.optional(),
   /** Counters since the controller started. Clients calculate rates from two statuses. */
   counters: z.record(z.string(), z.number()),
   /** Latencies over the last minute, in milliseconds. */

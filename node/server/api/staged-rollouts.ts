@@ -4,29 +4,23 @@
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Position } from '../../../messaging/position.js';
+import { endOfRollout, rolloutEventOf } from '../../../messaging/rollout-events.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import {
   isUnfinished,
   type RolloutPlan,
-  type RolloutSummary,
   type RolloutView,
   refuseLargePlan,
   type StagedRollout,
   type StageProgress,
 } from '../../../messaging/schemas/stages.js';
+import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { readBarrier, refusalOf } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
 import type { ProposalOutcome, Replica } from '../../member/replica.js';
-import {
-  encodeCommand,
-  lockKeyOf,
-  type ModelStore,
-  positionOfRow,
-  rolloutKey,
-  unfinishedRollout,
-  writerOf,
-} from '../../model/index.js';
+import { encodeCommand, lockKeyOf, type ModelStore, positionOfRow, rolloutKey, writerOf } from '../../model/index.js';
 import { lastChangeOf } from '../../model/transition.js';
+import type { EventPublisher } from '../publish/events.js';
 import type { RouterReports } from '../routers/index.js';
 import { changesBack, firstOf, metaOf } from './past-changes.js';
 import type { Rollouts } from './rollouts.js';
@@ -43,7 +37,14 @@ export interface Leading extends Omit<StageWriteParts, 'model'> {
   readonly by: string;
 }
 
+interface Parts {
+  readonly storage: { readonly model: ModelStore };
+  readonly clock: Clock;
+  readonly events: Pick<EventPublisher, 'cluster'>;
+}
+
 export class StagedRollouts {
+  readonly #events: Parts['events'];
   readonly #storage: { readonly model: ModelStore };
   readonly #clock: Clock;
   #watch: StageWatch | undefined;
@@ -51,16 +52,27 @@ export class StagedRollouts {
   /** Requests that change the rollout run one at a time, so that a retry does not compete with its first attempt. */
   #queue: Promise<unknown> = Promise.resolve();
 
-  constructor({ storage, clock }: { readonly storage: { readonly model: ModelStore }; readonly clock: Clock }) {
+  constructor({ storage, clock, events }: Parts) {
+    this.#events = events;
     this.#storage = storage;
     this.#clock = clock;
   }
 
-  summary(): RolloutSummary | undefined {
-    const rollout = unfinishedRollout(this.#storage.model);
-    if (rollout === null) return undefined;
+  summary(): Pick<NodeStatus, 'rollout' | 'lastRollout'> {
+    const rollout = this.#storage.model.record('rollout', rolloutKey);
+    if (rollout === undefined) return {};
+    if (!isUnfinished(rollout)) return { lastRollout: endOfRollout(rollout) };
     const { title, startedBy, state, stage, stages } = rollout;
-    return { title, startedBy, undoing: state === 'undoing', stage, stages: stages.length, driven: this.#isDriven() };
+    return {
+      rollout: {
+        title,
+        startedBy,
+        undoing: state === 'undoing',
+        stage,
+        stages: stages.length,
+        driven: this.#isDriven(),
+      },
+    };
   }
 
   start(leading: Leading, { plan, ...given }: ApiParsedParams<'rollout.start'>): Promise<StagedRollout> {
@@ -197,11 +209,20 @@ export class StagedRollouts {
   async #put({ replica }: Leading, rollout: StagedRollout, plan: RolloutPlan | null): Promise<StagedRollout> {
     // A migration fails if an entry is applied while it copies the model.
     if (this.#storage.model.meta()?.writesPausedBy !== undefined) throw new QuorateError('paused');
+    const before = this.#storage.model.record('rollout', rolloutKey);
     const data = encodeCommand({ type: 'rollout.put', rollout, plan });
     const proposed = await new Promise<ProposalOutcome>((resolve) => replica.propose(data, resolve));
     if (!proposed.ok) throw proposed.error;
     if (proposed.entry.outcome.type !== 'rollout') throw refusalOf(proposed.entry.outcome);
-    return this.#named(rollout.id);
+    const stored = this.#named(rollout.id);
+    const event = rolloutEventOf(before, stored);
+    if (event !== null)
+      this.#events.cluster(event.type, {
+        index: proposed.entry.index,
+        rollout: { id: stored.id, stage: stored.stage, stages: stored.stages.length },
+        message: event.message,
+      });
+    return stored;
   }
 }
 

@@ -91,12 +91,12 @@ export class Report {
       },
       sequence,
     );
-    const rollout = state.isLeading && state.hasModel ? this.#parts.stagedRollouts.summary() : undefined;
+    const rollouts = state.isLeading && state.hasModel ? this.#parts.stagedRollouts.summary() : undefined;
     return {
       ...status,
       ...this.#context.hostWatch?.status(),
       clusterId: state.clusterId(),
-      ...(rollout && { rollout }),
+      ...rollouts,
     };
   }
 
