@@ -43,3 +43,6 @@ export function newRequestId(): string {
   const time = Date.now().toString(16).padStart(12, '0');
   return `${time.slice(0, 8)}-${time.slice(8)}-7${randomUUID().slice(15)}`;
 }
+
+/** Begins the request id of an undo that reverts a stopped rollout, or a change that routers did not apply. */
+export const revertIdPrefix = 'undo_';

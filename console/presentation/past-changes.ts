@@ -1,7 +1,8 @@
 /** Past changes of the model in words, for the command line and the console. */
-import type { ChangeCount, Content, PastChange, UndoStep } from '../../messaging/schemas/changes.js';
+import type { ChangeCount, Content, PastChange, UndoPlan, UndoStep } from '../../messaging/schemas/changes.js';
 import { cutToDifference, type FieldChange, fieldChanges, inDetail } from './field-changes.js';
 import { plural } from './format.js';
+import { clean } from './text.js';
 
 /** Formats counts as `240 routers, 1 service`. */
 export function countText(counts: readonly ChangeCount[]): string {
@@ -68,4 +69,13 @@ export function fieldText({ field, before, after }: FieldChange): string {
 export function valueText(value: unknown): string {
   if (value === undefined) return '';
   return typeof value === 'string' ? value : JSON.stringify(value);
+}
+
+/** The warnings about failed changes that an undo would bring back. */
+export function undoWarnings({ failedBefore = [] }: UndoPlan): readonly string[] {
+  if (failedBefore.length === 0) return [];
+  return [
+    ...failedBefore.map(({ message }) => clean(message)),
+    'An undo has no stages: it reaches all routers at once.',
+  ];
 }

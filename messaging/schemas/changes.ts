@@ -69,6 +69,8 @@ export const undoPlanSchema = z.object({
   steps: z.array(undoStepSchema),
   /** The conflicts that prevent the undo, up to 20. */
   obstacles: z.array(undoObstacleSchema),
+  /** The failed changes that the undo would bring back, up to 20. Absent if none is known. They do not prevent it. */
+  failedBefore: z.array(z.object({ kind: z.string(), id: z.string(), message: z.string() })).optional(),
   /** Whether `model.undo` with the same parameters would be carried out. */
   mayRun: z.boolean(),
   /** Position of the model when the plan was made. */

@@ -2,6 +2,8 @@
  * The state machine's side of a staged rollout. It stores the record and the plan, allows one unfinished rollout at a
  * time, and decides which writes conflict with it. It never advances a rollout: an operator's command does.
  */
+
+import { revertIdPrefix } from '../../messaging/identifiers.js';
 import { configIdsOf } from '../../messaging/kinds/config.js';
 import { keyTags } from '../../messaging/revocation.js';
 import { isUnfinished, type PlannedWrite, type StagedRollout } from '../../messaging/schemas/stages.js';
@@ -32,7 +34,7 @@ export function lockKeyOf({ kind, id }: { readonly kind: string; readonly id: st
  * a stage cannot follow the undo.
  */
 export function writerOf({ id, state }: StagedRollout): string {
-  return state === 'undoing' ? `undo_${id}` : id;
+  return state === 'undoing' ? `${revertIdPrefix}${id}` : id;
 }
 
 /** Starts a rollout, or writes the next revision of its record. */

@@ -3,7 +3,14 @@ import type { PastChange, UndoObstacle, UndoPlan } from '../../../messaging/sche
 import { volatile } from '../../../messaging/util/phrase.js';
 import { wallTime } from '../../../messaging/util/steady-time.js';
 import { formatAge, formatCount, formatTime } from '../../presentation/format.js';
-import { changeText, countsText, fieldsOf, fieldsOfStep, undoPartsText } from '../../presentation/past-changes.js';
+import {
+  changeText,
+  countsText,
+  fieldsOf,
+  fieldsOfStep,
+  undoPartsText,
+  undoWarnings,
+} from '../../presentation/past-changes.js';
 import { glyphs } from '../../presentation/tones.js';
 import { mayOverwrite, mayTypeUndo, undoConfirmation } from '../state/actions/undo.js';
 import type { UndoOverlay } from '../state/overlays.js';
@@ -110,14 +117,12 @@ function undoLines(viewport: Viewport, dialog: UndoOverlay): readonly Spans[] {
 
 const verbs = { created: 'create', updated: 'update', deleted: 'delete' } as const;
 
-function planLines(
-  viewport: Viewport,
-  { change, counts, steps, obstacles }: UndoPlan,
-  overwritable = false,
-): readonly Spans[] {
+function planLines(viewport: Viewport, plan: UndoPlan, overwritable = false): readonly Spans[] {
   const { width } = viewport;
+  const { change, counts, steps, obstacles } = plan;
   const total = counts.reduce((sum, { count }) => sum + count, 0);
   return [
+    ...undoWarnings(plan).flatMap((warning) => sentenceLines(glyphs.warn, warning, width, 'warn')),
     ...sentenceLines(' ', `${changeText(change)}; by ${change.by}, ${formatTime(change.at)}`, width, 'dim'),
     [],
     ...obstacles.flatMap((each) => obstacleLines(each, width)),

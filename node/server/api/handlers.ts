@@ -45,6 +45,7 @@ import type { Recovery } from '../start/recovery.js';
 import type { Watches } from '../watch/index.js';
 import type { ApiHandlers } from './dispatch.js';
 import { EntityWrites, partOfStamp } from './entity-writes.js';
+import { failedBefore } from './failed-changes.js';
 import { Idempotency } from './idempotency.js';
 import { ModelHashes } from './model-hashes.js';
 import { answerHistory } from './past-changes.js';
@@ -277,7 +278,8 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
     },
     'model.plan-undo': async (params, context) => {
       await readBarrier(replica());
-      return (await planUndo(storage.model, params, stamp(context), writes.schemas)).plan;
+      const { plan, steps } = await planUndo(storage.model, params, stamp(context), writes.schemas);
+      return { ...plan, failedBefore: await failedBefore(storage.model, steps, routerService().reports.progress()) };
     },
     'model.undo': (params, context) =>
       // `overwrite` is not compared, because the command line derives it from the model's position, which differs on a

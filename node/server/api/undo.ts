@@ -63,6 +63,8 @@ const commandGapMax = 1_000;
 interface Undo {
   readonly plan: UndoPlan;
   readonly commands: readonly EntityCommand[];
+  /** The plan lists only the first of these. */
+  readonly steps: readonly UndoStep[];
 }
 
 export async function planUndo(
@@ -126,8 +128,7 @@ export async function planUndo(
       now === undefined ? null : contentOf(now),
       tried.ok ? contentOf(tried.entity) : net.before,
     ];
-    const step = { type, kind, id, before, after: type === 'deleted' ? null : after };
-    if (steps.length < stepsShownMax && room.takes(step)) steps.push(step);
+    steps.push({ type, kind, id, before, after: type === 'deleted' ? null : after });
   }
   const [newest] = rows;
   const changed = new Counts();
@@ -135,10 +136,11 @@ export async function planUndo(
   if (newest === undefined) throw new Error('a change that was found has gone');
   return {
     commands,
+    steps,
     plan: {
       change: pastChange(metaOf(store), newest, changed.all),
       counts: counts.all,
-      steps,
+      steps: steps.slice(0, stepsShownMax).filter((step) => room.takes(step)),
       obstacles,
       mayRun: obstacles.length === 0,
       position: later.seenThrough,

@@ -145,6 +145,8 @@ const writtenSchema = z.object({ entity: entitySchema, position: positionSchema 
 const historySchema = apiVerbs['model.history'].result.omit({ next: true });
 const undoneSchema = z.object({
   ...apiVerbs['model.undo'].result.shape,
+  /** The failed changes that the undo has brought back. Absent if none is known. */
+  failedBefore: undoPlanSchema.shape.failedBefore,
   /** With `--wait`, the outcome of the change on the routers. */
   routers: rolloutSchema.optional(),
 });

@@ -110,6 +110,21 @@ test.serial('a bad config reaches one router, and is undone', async (t) => {
   t.regex(stderr, /the rollout was stopped and undone; 4 routers never had the change \(rollout-failed\)/);
   t.deepEqual([having(badPort), running(80)], [['edge-1'], ids]);
   t.deepEqual(await stored(), { type: 'web.v1', data: { port: 80 } });
+
+  const { lastRollout } = await api.request('status.get', {}, { node: 'leader' });
+  t.like(lastRollout, { title: 'config web', outcome: 'failed', stage: 1 });
+  const undo = await quorate('model', 'undo', formatPosition(lastRollout?.position ?? null), '--dry-run');
+  t.regex(undo.stdout, /brings back a change of the config web whose rollout failed in stage 1 of 3: edge-1/);
+  const recorded = async () =>
+    JSON.stringify(await api.request('history.list', { kinds: ['operation'] })).match(/rollout\.\w+/g);
+  await eventually(async () => (await recorded())?.includes('rollout.undone') === true, { what: 'the last event' });
+  t.deepEqual([...((await recorded()) ?? [])].sort(), [
+    'rollout.failed',
+    'rollout.stage',
+    'rollout.started',
+    'rollout.undone',
+  ]);
+  t.regex((await quorate('incidents')).stdout, /rollout of config web failed/);
 });
 
 test.serial('a good config passes every stage with one write each, and one undo reverts it', async (t) => {

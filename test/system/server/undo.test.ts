@@ -4,6 +4,7 @@ import { QuorateError } from '../../../messaging/errors.js';
 import { nthRequestId } from '../../../messaging/identifiers.js';
 import type { ApiParsedParams, Entity } from '../../../messaging/index.js';
 import { type Command, type EntityCommand, journalIndexesMax, prepareImport } from '../../../node/model/index.js';
+import { bringsBack, failedBefore } from '../../../node/server/api/failed-changes.js';
 import { answerHistory } from '../../../node/server/api/past-changes.js';
 import { planUndo, runUndo } from '../../../node/server/api/undo.js';
 import { Model, stamp } from '../../core/model/support.js';
@@ -265,4 +266,32 @@ test('a deleted entity is found by its name, and the history is read page by pag
   );
   t.is(rest.next, null);
   await t.throwsAsync(answerHistory(model.store, { kind: 'service', ref: 'never', limit: 9 }), { code: 'not-found' });
+});
+
+test('a step brings a failed change back if it restores the values that the change set', (t) => {
+  const config = (port: number, workers = 1) => ({ name: 'web', tags: {}, spec: { data: { port, workers } } });
+  const [good, bad] = [config(80), config(99)];
+  for (const [title, failed, step, expected] of [
+    ['the same change', [good, bad], [good, bad], true],
+    ['other values have changed since', [good, bad], [config(81, 2), config(99, 2)], true],
+    ['a deleted entity returns with the value', [good, bad], [null, bad], true],
+    ['a failed creation', [null, bad], [null, bad], true],
+    ['a failed deletion', [good, null], [good, null], true],
+    ['the undo of the failed change', [good, bad], [bad, good], false],
+    ['another value', [good, bad], [good, config(81)], false],
+    ['the value is there already', [good, bad], [config(99, 2), bad], false],
+    ['a change without an effect', [good, good], [bad, good], false],
+  ] as const)
+    t.is(bringsBack({ before: step[0], after: step[1] }, { before: failed[0], after: failed[1] }), expected, title);
+});
+
+test('the undo of a correction names the router that rejected the earlier version', async (t) => {
+  const model = begun();
+  model.create('service', 'web', { roleAttributes: ['eu'] });
+  for (const role of ['bad', 'us']) model.update('service', 'web', { spec: { roleAttributes: [role] } });
+  const { steps } = await plan(model, at(model));
+  const replaced = [{ kind: 'service', id: 'web', version: 2, reason: 'no such role' }];
+  const reports = [{ id: 'edge-1', applied: { position: null, rejected: [], rejectedCount: 0, replaced } }];
+  t.regex((await failedBefore(model.store, steps, reports))?.[0]?.message ?? '', /failed on edge-1: no such role/);
+  t.is(await failedBefore(model.store, steps, []), undefined);
 });

@@ -6,7 +6,14 @@ import type { ApiResult } from '../../../../messaging/schemas/api.js';
 import { changeNameSchema, type UndoObstacle, type UndoPlan } from '../../../../messaging/schemas/changes.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { formatTime, plural } from '../../../presentation/format.js';
-import { changeText, countsText, fieldsOfStep, fieldText, undoPartsText } from '../../../presentation/past-changes.js';
+import {
+  changeText,
+  countsText,
+  fieldsOfStep,
+  fieldText,
+  undoPartsText,
+  undoWarnings,
+} from '../../../presentation/past-changes.js';
 import { clientSettings, dryRunSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { onOff, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
@@ -72,6 +79,7 @@ export const modelUndoCommand = defineCommand({
       }
       out.note(planLines(context, plan).join('\n'));
       if (!plan.mayRun) throw refusal(plan);
+      if (out.quiet) for (const warning of undoWarnings(plan)) out.warn(warning);
       await prepareWait(client, given);
       if (plan.steps.length > 0 && !yes) await refuseReadOnly(connection, given);
       if (plan.steps.length > 0)
@@ -86,7 +94,8 @@ export const modelUndoCommand = defineCommand({
       const done = await out.during('Undoing', undoing);
       if (!out.json) out.print(outcomeLine(context, done));
       const routers = await waitForRouters(context, client, given, done.counts.length === 0 ? null : done.position);
-      if (out.json) out.printJson({ counts: done.counts, position: done.position, routers });
+      if (out.json)
+        out.printJson({ counts: done.counts, position: done.position, routers, failedBefore: plan.failedBefore });
       return 0;
     });
   },
@@ -122,6 +131,7 @@ function planLines(context: CommandContext, plan: UndoPlan): readonly string[] {
       ? [`  ${out.style('dim', `in all: ${countsText(counts, verbs)}`)}`]
       : []),
     ...(total > 1 ? [out.style('dim', undoPartsText(total))] : []),
+    ...undoWarnings(plan).map((warning) => `${out.style('warn', '▲')} ${warning}`),
     ...obstacles.flatMap((each) => obstacleLines(context, each)),
     '',
   ];

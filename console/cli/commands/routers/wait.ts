@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { newRequestId } from '../../../../messaging/identifiers.js';
+import { newRequestId, revertIdPrefix } from '../../../../messaging/identifiers.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import { outcomeText, reasonsText } from '../../../../messaging/rollout.js';
 import type { Rollout } from '../../../../messaging/schemas/rollout.js';
@@ -217,7 +217,7 @@ export async function ifInterrupted<T>(
  * @throws QuorateError `version-mismatch` if a later change has modified the same fields
  */
 export async function undoWrite(client: ApiClient, given: WaitSettings, position: Position): Promise<Position> {
-  const requestId = given.requestId === undefined ? newRequestId() : undoIdOf(given.requestId);
+  const requestId = undoIdOf(given.requestId ?? newRequestId());
   const change = formatPosition(position);
   for (let [attempt, overwrite] = [1, 0]; ; attempt += 1) {
     try {
@@ -234,7 +234,7 @@ export async function undoWrite(client: ApiClient, given: WaitSettings, position
 }
 
 function undoIdOf(requestId: string): string {
-  return `undo_${createHash('sha256').update(requestId).digest('hex').slice(0, 32)}`;
+  return `${revertIdPrefix}${createHash('sha256').update(requestId).digest('hex').slice(0, 32)}`;
 }
 
 /** Follows a write with a progress line, and prints the last state. */
