@@ -5,6 +5,7 @@
 import { join } from 'node:path';
 import * as z from 'zod';
 import { homeFolder } from '../../local/user-folders.js';
+import { parseDuration } from '../../presentation/duration.js';
 
 export interface Setting<T> {
   /** Name of the flag without dashes. A secret has no flag, because every user of the machine can read command lines. */
@@ -88,19 +89,16 @@ export function integer(min: number, max: number): z.ZodType<number> {
   return z.preprocess(fromText, z.int({ error }).min(min, error).max(max, error));
 }
 
-const unitsMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
-
 /**
  * Parses a duration such as `500ms`, `5s`, `2m` or `1h` into milliseconds. A number without a unit is rejected, because
  * it is ambiguous.
  */
 export function durationMs(minMs: number, maxMs: number): z.ZodType<number> {
   return z.unknown().transform((raw, context) => {
-    const match = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(String(raw).trim());
-    const ms = Number(match?.[1]) * (unitsMs[match?.[2] ?? ''] ?? Number.NaN);
-    if (ms >= minMs && ms <= maxMs) return ms;
+    const ms = parseDuration(String(raw));
+    if (ms !== null && ms >= minMs && ms <= maxMs) return ms;
     const message =
-      match === null
+      ms === null
         ? 'must be a time with its unit, such as 500ms, 5s or 2m'
         : `must be from ${formatDuration(minMs)} to ${formatDuration(maxMs)}`;
     context.addIssue({ code: 'custom', message });
@@ -112,8 +110,8 @@ export function durationMs(minMs: number, maxMs: number): z.ZodType<number> {
 export function pastTime(now: () => number = Date.now): z.ZodType<number> {
   return z.unknown().transform((raw, context) => {
     const text = String(raw).trim();
-    const match = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text);
-    if (match !== null) return now() - Number(match[1]) * (unitsMs[match[2] ?? ''] ?? Number.NaN);
+    const agoMs = parseDuration(text);
+    if (agoMs !== null) return now() - agoMs;
     // Append a time to a bare date, because JavaScript parses a date without a time as UTC, and a date with a time as
     // local time.
     const at = /^\d{4}-\d\d-\d\d/.test(text)

@@ -1,6 +1,7 @@
 import { namesText } from '../../../messaging/rollout.js';
 import type { Reach } from '../../model-files/check-write.js';
 import { entityYaml } from '../../model-files/entity-document.js';
+import type { Conflict } from '../../model-files/merge-edit.js';
 import { type FieldChange, fieldChanges, inDetail } from '../../presentation/field-changes.js';
 import { formatCount, plural } from '../../presentation/format.js';
 import { glyphs } from '../../presentation/tones.js';
@@ -67,6 +68,19 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
         [],
         ...fieldLinesOf(dialog, width),
       ];
+    case 'conflict':
+      return [
+        title([{ text: `${plural(phase.conflicts.length, 'conflict')}; nothing is saved`, tone: 'bad' }]),
+        ...sentenceLines(
+          glyphs.bad,
+          'Somebody else has changed these values too. All others were merged.',
+          width,
+          'bad',
+        ),
+        keyLine(viewport.keyOf('edit'), 'edit the merged version, which has your values'),
+        keyLine(viewport.keyOf('overwrite'), 'overwrite their values with yours, after a confirmation'),
+        ...phase.conflicts.flatMap((conflict) => conflictLines(conflict, width)),
+      ];
     case 'writing':
       return [
         title([waitingSpan('saving it on the leader', viewport.now - phase.since)]),
@@ -84,6 +98,17 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
         ...retryLines(viewport, dialog, phase.requestId !== null),
       ];
   }
+}
+
+function conflictLines({ field, base, theirs, yours }: Conflict, width: number): readonly Spans[] {
+  const shown = (value: unknown): string => (value === undefined ? '(not set)' : JSON.stringify(value));
+  return [
+    [],
+    [{ text: `   ${field}`, tone: 'accent' }],
+    ...sentenceLines(' ', `before: ${shown(base)}`, width, 'dim'),
+    ...sentenceLines(' ', `theirs: ${shown(theirs)}`, width, 'warn'),
+    ...sentenceLines(' ', `yours: ${shown(yours)}`, width, 'plain'),
+  ];
 }
 
 function retryLines({ keyOf }: Viewport, { aim }: ChangeOverlay, mayBeSaved: boolean): readonly Spans[] {

@@ -30,7 +30,7 @@ import { headingSpans } from './components/heading.js';
 import type { Spans } from './components/line.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { section } from './member.js';
-import { ageSpans } from './overview.js';
+import { ageSpans, staleSpans } from './overview.js';
 import { counterLines, type Field, fieldLines, keyLine, remedyLines, sentenceLines, TextScreen } from './text.js';
 
 export function errorLines(error: WireError | null, width: number): readonly Spans[] {
@@ -209,6 +209,7 @@ export function EntityScreen({
     );
   }
   const info: Spans = [
+    ...staleSpans(data.staleFrom),
     { ...joinPhrases(['at ', positionPhrase(entity.position)]), tone: 'dim' },
     ...ageSpans(viewport, readAt ?? viewport.now, entityError?.message ?? null),
   ];

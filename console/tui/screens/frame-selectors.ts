@@ -4,6 +4,7 @@ import { judgeHealth } from '../../../messaging/health/judge.js';
 import { operationTitle } from '../../presentation/workflow-names.js';
 import { type Binding, keysIn } from '../key-bindings.js';
 import { quickFixCommands } from '../state/actions/quick-fixes.js';
+import { isRolloutTab, rolloutHere } from '../state/actions/stages.js';
 import { paletteCommands } from '../state/commands/palette.js';
 import { contextsOf, pressKey } from '../state/input/keys.js';
 import { listOf, screenTitles } from '../state/input/navigation.js';
@@ -88,6 +89,7 @@ function worksNow(state: State, { action, keys }: Binding): boolean {
   // In a dialog, some keys work only in certain phases, so try them on the present state.
   if (state.view.overlay !== null) return !['again', 'edit'].includes(action) || doesSomething(state, keys[0] ?? '');
   if (action === 'log') return controllerHere(state) !== undefined;
+  if (action === 'undo' && isRolloutTab(state)) return rolloutHere(state) !== null;
   if (action === 'mend') return quickFixCommands(state).length > 0;
   const list = listOf(state);
   if (list !== null && ['enter', 'mark', 'actions', 'edit'].includes(action))

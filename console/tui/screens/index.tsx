@@ -12,6 +12,7 @@ import { barredBy, withheldBy } from '../state/actions/offers.js';
 import { quickFixesOf } from '../state/actions/quick-fixes.js';
 import { paletteCommands } from '../state/commands/palette.js';
 import { kindsOf } from '../state/data/model-data.js';
+import { followsUndo, outcomeShown } from '../state/data/rollout.js';
 import { contextsOf } from '../state/input/keys.js';
 import { isTooSmall } from '../state/layout.js';
 import { columnsMin, rowsMin } from '../state/limits.js';
@@ -149,6 +150,8 @@ function Screen({ state }: { readonly state: State }) {
           pane={paneOf(state, 'rollout')}
           rollout={state.rollout}
           what={followedChange(state)}
+          ended={outcomeShown(state)}
+          isUndo={followsUndo(state)}
           routers={state.routers}
         />
       );

@@ -32,7 +32,7 @@ import { Line, type Span, type Spans } from './components/line.js';
 import { ListScreen, type Pane } from './components/list-screen.js';
 import { moreSpans, TableView, useRowsInSight } from './components/table.js';
 import { useViewport, type Viewport } from './components/viewport.js';
-import { ageSpans, routersInfo } from './overview.js';
+import { ageSpans, routersInfo, staleSpans } from './overview.js';
 
 /** Every screen here gets its list, and the data for its heading. */
 type Props<Data> = { readonly pane: Pane } & Readonly<Data>;
@@ -175,11 +175,12 @@ export function Model({ pane, model, kinds }: Props<{ model: ModelData; kinds: r
   );
 }
 
-function modelInfo(viewport: Viewport, { readAt, error, position, more, entities }: ModelData): Spans {
+function modelInfo(viewport: Viewport, { readAt, error, position, more, entities, staleFrom }: ModelData): Spans {
   if (readAt === null)
     return error === null ? [] : [{ text: `${glyphs.bad} ${error.message} ${error.remedy}`, tone: 'bad' }];
   const cut = `  ${glyphs.warn} only the first ${formatCount(entities.length)}; narrow with ${viewport.keyOf('filter')}`;
   return [
+    ...staleSpans(staleFrom),
     { ...joinPhrases(['at ', positionPhrase(position)]), tone: 'dim' },
     ...(more ? [{ text: cut, tone: 'warn' as const }] : []),
     ...ageSpans(viewport, readAt, error?.message ?? null),

@@ -250,6 +250,11 @@ export function ageSpans({ now }: { readonly now: number }, readAt: number, prob
   return [{ ...volatile(formatDuration(age), (time) => `  ${time} old${cause}`), tone: 'warn' }];
 }
 
+/** Marks a copy of the model that no leader has confirmed. */
+export function staleSpans(from: string | undefined): Spans {
+  return from === undefined ? [] : [{ text: `${glyphs.warn} stale: no leader, read from ${from}  `, tone: 'warn' }];
+}
+
 function eventsInfo({ rows }: EventData): Spans {
   return rows.length === 0 ? [] : [{ text: `newest first, ${formatCount(rows.length)} kept`, tone: 'dim' }];
 }

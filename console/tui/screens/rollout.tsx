@@ -1,21 +1,29 @@
-/** The progress of one change across all routers: a bar with the counts, and the state on each router. */
+/** The running rollout or the outcome of the last one, and the progress of one change across all routers. */
 
 import { Box, useIsScreenReaderEnabled } from 'ink';
 import type { WireError } from '../../../messaging/errors.js';
 import { isWithoutHistory } from '../../../messaging/history/read.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { Rollout } from '../../../messaging/schemas/rollout.js';
-import { isUnfinished, type RolloutView, type StagedRollout } from '../../../messaging/schemas/stages.js';
-import { formatCount, plural } from '../../presentation/format.js';
-import { causeText, sparedText, stageStateText, stageText, undoneText } from '../../presentation/stages.js';
+import {
+  type EndedRollout,
+  isUnfinished,
+  type RolloutView,
+  type StagedRollout,
+} from '../../../messaging/schemas/stages.js';
+import { formatCount, formatTime, plural } from '../../presentation/format.js';
+import { causeText, stageStateText, stageText } from '../../presentation/stages.js';
 import { glyphs } from '../../presentation/tones.js';
+import { outcomeRows } from '../state/layout.js';
 import { type RolloutState, rolloutLevels } from '../state/lists/rollout-rows.js';
 import type { RolloutData, RouterData } from '../state/state.js';
-import { Heading } from './components/heading.js';
+import { Heading, headingSpans } from './components/heading.js';
 import { Line, type Span, type Spans } from './components/line.js';
+import { Lines } from './components/lines.js';
 import { ListScreen, type Pane } from './components/list-screen.js';
 import { useViewport } from './components/viewport.js';
 import { ageSpans } from './overview.js';
+import { sentenceLines } from './text.js';
 
 interface RolloutProps {
   readonly pane: Pane;
@@ -23,9 +31,12 @@ interface RolloutProps {
   /** Description of the change; empty if the console does not know it. */
   readonly what: string;
   readonly routers: RouterData;
+  readonly ended: EndedRollout | null;
+  /** Whether the followed change is the undo of `ended`. */
+  readonly isUndo: boolean;
 }
 
-export function RolloutScreen({ pane, rollout, what, routers }: RolloutProps) {
+export function RolloutScreen({ pane, rollout, what, routers, ended, isUndo }: RolloutProps) {
   const viewport = useViewport();
   const { width } = viewport;
   // The bar and its legend mean nothing when they are read aloud.
@@ -36,53 +47,70 @@ export function RolloutScreen({ pane, rollout, what, routers }: RolloutProps) {
   const running = staged != null && isUnfinished(staged) ? staged : null;
   const info: Spans = [
     {
-      text: running === null ? (of === null && what === '' ? 'the newest change' : what) : `by ${running.startedBy}`,
+      text:
+        running === null
+          ? of === null && ended === null && what === ''
+            ? 'the newest change'
+            : what
+          : `by ${running.startedBy}`,
       tone: 'dim',
     },
     ...(readAt === null ? [] : ageSpans(viewport, readAt, error?.message ?? null)),
   ];
   const routersInfo = routers.readAt === null ? [] : ageSpans(viewport, routers.readAt, routers.error?.message ?? null);
-  const overall = value === null ? problemSpans(error) : spoken ? [] : barSpans(value, width - 2);
+  const overall = value === null ? problemSpans(error) : isUndo ? undoSpans : spoken ? [] : barSpans(value, width - 2);
+  const subject = running?.title ?? (position === null ? null : formatPosition(position));
+  const title =
+    ended === null
+      ? `Rollout${subject === null ? '' : ` of ${subject}`}`
+      : `${isUndo ? 'Its undo' : 'Newest change'} ${subject ?? ''}`;
   return (
     <Box flexDirection="column">
-      <Heading
-        title={
-          running === null && position === null ? 'Rollout' : `Rollout of ${running?.title ?? formatPosition(position)}`
-        }
-        info={info}
-        width={width}
-      />
+      {ended === null ? null : <Lines lines={outcomeLines(ended, width)} width={width} height={outcomeRows} />}
+      <Heading title={title} info={info} width={width} />
       <Line spans={running === null ? overall : stageSpans(running)} width={width} />
-      <Line spans={value === null ? [] : countSpans(value, spoken)} width={width} />
+      <Line spans={value === null ? [] : countSpans(value, !spoken && !isUndo, isUndo)} width={width} />
       <Line spans={rollout.staged === undefined ? [] : stateSpans(rollout.staged)} width={width} />
       <ListScreen pane={pane} title="Routers" info={routersInfo} />
     </Box>
   );
 }
 
-/** One item for each stage, such as `✔ 1 router  ▶ 49 routers  · 150 routers`. */
-function stageSpans({ stage, stages }: StagedRollout): Spans {
+const undoSpans: Spans = [
+  { text: ' The routers below show the progress of the undo, not of the change.', tone: 'dim' },
+];
+
+function outcomeLines(ended: EndedRollout, width: number): readonly Spans[] {
+  const { title, outcome, message, startedBy, startedAt } = ended;
+  const level = outcome === 'completed' ? 'ok' : outcome === 'failed' ? 'bad' : 'warn';
+  const info: Spans = [
+    { text: outcome, tone: level },
+    { text: `  started by ${startedBy}, ${formatTime(startedAt)}`, tone: 'dim' },
+  ];
+  return [
+    headingSpans({ title: `Rollout of ${title}`, info, width }),
+    stageSpans(ended, { text: glyphs[level], tone: level }),
+    ...sentenceLines(glyphs[level], message, width, level),
+  ].slice(0, outcomeRows);
+}
+
+/** One item for each stage, such as `✔ 1 router  ▶ 49 routers  · 150 routers`. `current` marks the newest stage. */
+function stageSpans(
+  { stage, stages }: Pick<StagedRollout, 'stage' | 'stages'>,
+  current: Span = { text: '▶', tone: 'strong' },
+): Spans {
   const items = stages.map((count, at): Span => {
-    const [mark, tone] =
-      at + 1 < stage
-        ? ([glyphs.ok, 'ok'] as const)
-        : at + 1 === stage
-          ? (['▶', 'strong'] as const)
-          : (['·', 'dim'] as const);
-    return { text: `  ${mark} ${plural(count, 'router')}`, tone };
+    const mark: Span =
+      at + 1 < stage ? { text: glyphs.ok, tone: 'ok' } : at + 1 === stage ? current : { text: '·', tone: 'dim' };
+    return { ...mark, text: `  ${mark.text} ${plural(count, 'router')}` };
   });
   return [{ text: ` ${stageText(stage, stages.length)}:` }, ...items];
 }
 
-/** What the rollout is doing, or how it has ended. */
+/** What the unfinished rollout is doing. */
 function stateSpans({ rollout, driven, progress }: RolloutView): Spans {
-  if (rollout === null) return [];
-  const line = (level: 'ok' | 'info' | 'warn', text: string): Spans => [
-    { text: ` ${glyphs[level]} ${text}`, tone: level },
-  ];
-  if (rollout.state === 'completed') return line('ok', `The rollout of ${rollout.title} was completed.`);
-  if (rollout.state === 'undone')
-    return line('warn', `Rollout ${undoneText(rollout)}, ${sparedText(rollout)}: ${causeText(rollout)}`);
+  if (rollout === null || !isUnfinished(rollout)) return [];
+  const line = (level: 'info' | 'warn', text: string): Spans => [{ text: ` ${glyphs[level]} ${text}`, tone: level }];
   if (rollout.state === 'undoing') return line('warn', `Being undone: ${causeText(rollout)}`);
   if (!driven) return line('warn', 'Standing still: no command is driving it. The palette can continue or abort it.');
   return line('info', progress === null ? 'writing' : stageStateText(progress));
@@ -100,6 +128,7 @@ function problemSpans(error: WireError | null): Spans {
 /** Each state has a character of its own, so that the bar can be read without colours. */
 const fills: readonly (readonly [RolloutState, string])[] = [
   ['applied', '█'],
+  ['undone', '-'],
   ['received', '▓'],
   ['superseded', '~'],
   ['rejected', '▒'],
@@ -123,13 +152,13 @@ function barSpans(rollout: Rollout, width: number): Spans {
   return [{ text: ' ' }, ...parts];
 }
 
-function countSpans(rollout: Rollout, spoken: boolean): Spans {
-  const counts = countsOf(rollout);
+function countSpans(rollout: Rollout, hasLegend: boolean, isUndo: boolean): Spans {
+  const counts = { ...countsOf(rollout), ...(isUndo && { applied: 0, undone: rollout.counts.applied }) };
   const present = fills.filter(([state]) => counts[state] > 0);
   const { unconcerned } = rollout.counts;
   if (present.length === 0 && unconcerned === undefined) return [{ text: ' There are no routers.', tone: 'dim' }];
   const spans = present.map(([state, fill]) => ({
-    text: ` ${spoken ? '' : `${fill} `}${formatCount(counts[state])} ${state} `,
+    text: ` ${hasLegend ? `${fill} ` : ''}${formatCount(counts[state])} ${state} `,
     tone: rolloutLevels[state],
   }));
   return unconcerned === undefined
@@ -138,5 +167,5 @@ function countSpans(rollout: Rollout, spoken: boolean): Spans {
 }
 
 function countsOf({ counts }: Rollout): Readonly<Record<RolloutState, number>> {
-  return { ...counts, superseded: counts.superseded ?? 0, lost: counts.lost ?? 0, waiting: 0 };
+  return { ...counts, superseded: counts.superseded ?? 0, lost: counts.lost ?? 0, waiting: 0, undone: 0 };
 }

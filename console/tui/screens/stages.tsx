@@ -4,12 +4,14 @@ import { plural } from '../../presentation/format.js';
 import { stageText } from '../../presentation/stages.js';
 import { glyphs } from '../../presentation/tones.js';
 import { planLines } from '../../rollout/plan-text.js';
+import { formOf } from '../state/actions/stage-form.js';
 import { stagesConfirmation } from '../state/actions/stages.js';
-import type { StagesOverlay } from '../state/overlays.js';
+import type { StageForm, StageSettings, StagesOverlay } from '../state/overlays.js';
 import { fieldLinesOf } from './change.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
 import { Dialog } from './components/dialog.js';
 import { headingSpans, waitingSpan } from './components/heading.js';
+import { inputSpans } from './components/input.js';
 import type { Spans } from './components/line.js';
 import { useViewport, type Viewport } from './components/viewport.js';
 import { errorLines } from './details.js';
@@ -20,7 +22,7 @@ const titles = { resume: 'Continue', promote: 'Complete', abort: 'Abort' } as co
 
 export function Stages({ dialog, target }: { readonly dialog: StagesOverlay; readonly target: Target }) {
   const viewport = useViewport();
-  const prompt = dialog.phase.step === 'shown' ? promptSpans(viewport, target, dialog) : null;
+  const prompt = dialog.phase.step === 'shown' && dialog.form === null ? promptSpans(viewport, target, dialog) : null;
   return <Dialog lines={dialogLines(viewport, dialog)} top={dialog.top} prompt={prompt} />;
 }
 
@@ -31,16 +33,20 @@ function promptSpans(viewport: Viewport, target: Target, dialog: StagesOverlay):
   return confirmationSpans(viewport, target, confirmation, `${verbs[dialog.aim.type]} the rollout`, dialog.input);
 }
 
-function dialogLines(viewport: Viewport, { aim, phase }: StagesOverlay): readonly Spans[] {
+function dialogLines(viewport: Viewport, { aim, phase, form }: StagesOverlay): readonly Spans[] {
   const { width } = viewport;
   const what =
     aim.type === 'start'
       ? `Roll out config ${aim.edit.base?.name}`
       : `${titles[aim.type]} the rollout of ${aim.rollout.title}`;
   const title = (info: Spans): Spans => headingSpans({ title: what, info, width });
+  if (form !== null) return [title([{ text: 'nothing is changed yet', tone: 'dim' }]), ...formLines(form, width)];
   const back =
     aim.type === 'start'
-      ? [keyLine(viewport.keyOf('back'), 'return to your edit, which you can save without stages')]
+      ? [
+          settingsLine(viewport, aim.settings),
+          keyLine(viewport.keyOf('back'), 'return to your edit, which you can save without stages'),
+        ]
       : [];
   switch (phase.step) {
     case 'planning':
@@ -62,6 +68,31 @@ function dialogLines(viewport: Viewport, { aim, phase }: StagesOverlay): readonl
         ...(aim.type === 'start' ? [[], ...fieldLinesOf(aim.edit, width)] : []),
       ];
   }
+}
+
+function settingsLine({ keyOf }: Viewport, settings: StageSettings): Spans {
+  const { stages, bake } = formOf(settings);
+  return keyLine(keyOf('next'), `change the stages (${stages.text}) or the bake time (${bake.text})`);
+}
+
+const fields = [
+  ['stages', 'Stages', 'Counts, percentages or selectors, such as 1,25%,100% or site=lab,50%'],
+  ['bake', 'Bake time', 'How long each stage must stay healthy, such as 30s or 5m'],
+] as const;
+
+function formLines(form: StageForm, width: number): readonly Spans[] {
+  return fields.flatMap(([field, label, hint]): readonly Spans[] => {
+    const isFocused = form.focus === field;
+    return [
+      [],
+      [
+        { text: ` ${isFocused ? '▸' : ' '} ${label}: `, tone: 'strong' },
+        ...(isFocused ? inputSpans(form[field]) : [{ text: form[field].text }]),
+      ],
+      ...sentenceLines(' ', hint, width, 'dim'),
+      ...(isFocused && form.problem !== null ? sentenceLines(glyphs.bad, form.problem, width, 'bad') : []),
+    ];
+  });
 }
 
 function sentencesOf(aim: StagesOverlay['aim']): readonly string[] {

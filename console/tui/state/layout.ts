@@ -7,6 +7,7 @@ import type { Reason } from '../../../messaging/health/reasons.js';
 import type { Phrase } from '../../../messaging/util/phrase.js';
 import { wrap, wrapPhrase } from '../../presentation/text.js';
 import { reasonsOf } from './actions/quick-fixes.js';
+import { outcomeShown } from './data/rollout.js';
 import { columnsMin, rowsMin } from './limits.js';
 import { shownRows } from './lists/rows.js';
 import type { ListName, State } from './state.js';
@@ -26,9 +27,9 @@ const roomyRowsMin = 30;
 /** The first row of the tab bar, below the path and the health. */
 export const tabsTop = 2;
 
-/** Below 120 columns, the tabs take two rows, because their titles would be unreadable in one. */
+/** Below 150 columns, the tabs take two rows, because their titles would be unreadable in one. */
 export function tabRows({ columns, rows }: Size): 1 | 2 {
-  return columns >= 60 && columns < 120 && rows >= 22 ? 2 : 1;
+  return columns >= 60 && columns < 150 && rows >= 22 ? 2 : 1;
 }
 
 /** The last row is the warning about an insecure connection, or a blank line if there is room for it. */
@@ -110,7 +111,13 @@ export function listRows(state: State, name: ListName): number {
 }
 
 /** Rows above the heading of a list: the tabs of the kinds, or the summary of a rollout. */
-export const rowsAbove: Readonly<Partial<Record<ListName, number>>> = { model: 2, rollout: 4 };
+export function rowsAbove(state: State, name: ListName): number {
+  if (name === 'rollout') return 4 + (outcomeShown(state) === null ? 0 : outcomeRows);
+  return name === 'model' ? 2 : 0;
+}
+
+/** Rows for the outcome of the last rollout: a heading, the stages, and the cause. */
+export const outcomeRows = 5;
 
 function roomOf(state: State, name: ListName): number {
   const body = bodyRows(state);
@@ -138,7 +145,7 @@ function roomOf(state: State, name: ListName): number {
     case 'hosts':
     case 'model':
     case 'rollout':
-      return Math.max(1, body - headed - (rowsAbove[name] ?? 0));
+      return Math.max(1, body - headed - rowsAbove(state, name));
   }
 }
 

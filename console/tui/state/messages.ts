@@ -41,8 +41,13 @@ export type Request =
     }
   | Changing<'operation.resume'>
   | Changing<'operation.cancel'>
-  | { readonly verb: 'model.list'; readonly params: ApiParams<'model.list'>; readonly number: number }
-  | { readonly verb: 'model.get'; readonly params: ApiParams<'model.get'> }
+  | {
+      readonly verb: 'model.list';
+      readonly params: ApiParams<'model.list'>;
+      readonly number: number;
+      readonly node?: string;
+    }
+  | { readonly verb: 'model.get'; readonly params: ApiParams<'model.get'>; readonly node?: string }
   | {
       readonly verb: 'snapshot.create';
       readonly params: ApiParams<'snapshot.create'>;

@@ -12,6 +12,8 @@ import type {
 import type { StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { Reach } from '../../model-files/check-write.js';
 import type { EntityDocument } from '../../model-files/entity-document.js';
+import type { Conflict } from '../../model-files/merge-edit.js';
+import type { StageSize } from '../../rollout/stage-sizes.js';
 import type { TextInput } from './input/text-input.js';
 import type { PreparedEdit } from './messages.js';
 
@@ -135,6 +137,8 @@ export type ChangePhase =
   | { readonly step: 'shown'; readonly reach: Reach }
   /** The entity is being read again, because it was changed concurrently. */
   | { readonly step: 'reading' }
+  /** Somebody else has changed the same values. The text holds the merged entity, with the operator's values. */
+  | { readonly step: 'conflict'; readonly conflicts: readonly Conflict[] }
   | { readonly step: 'writing'; readonly since: number; readonly requestId: string }
   /** `requestId` is set if the change may have been written. A repeated request with this id writes it only once. */
   | { readonly step: 'refused'; readonly error: WireError; readonly requestId: string | null };
@@ -173,12 +177,31 @@ export interface StagesOverlay {
   /** Distinguishes answers for this dialog from those for a closed one. */
   readonly number: number;
   readonly aim: /** `edit` is the dialog to return to. `prepared` is null until the stages are planned. */
-    | { readonly type: 'start'; readonly edit: ChangeOverlay; readonly prepared: PreparedEdit | null }
+    | {
+        readonly type: 'start';
+        readonly edit: ChangeOverlay;
+        readonly settings: StageSettings;
+        readonly prepared: PreparedEdit | null;
+      }
     | { readonly type: 'resume' | 'promote' | 'abort'; readonly rollout: StagedRollout };
+  /** Set while the operator changes the settings, during which the rollout cannot be confirmed. */
+  readonly form: StageForm | null;
   readonly input: TextInput;
   readonly top: number;
   readonly phase:
     | { readonly step: 'planning' | 'sending'; readonly since: number }
     | { readonly step: 'shown' }
     | { readonly step: 'refused'; readonly error: WireError };
+}
+
+export interface StageSettings {
+  readonly sizes: readonly StageSize[];
+  readonly bakeMs: number;
+}
+
+export interface StageForm {
+  readonly stages: TextInput;
+  readonly bake: TextInput;
+  readonly focus: 'stages' | 'bake';
+  readonly problem: string | null;
 }

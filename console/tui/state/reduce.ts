@@ -34,6 +34,7 @@ import { pressMouse } from './input/mouse.js';
 import { flash, flashed } from './input/navigation.js';
 import { takeMatches } from './input/text-search.js';
 import { pollChanges, takeChanges } from './lists/change-list.js';
+import { pinCursor } from './lists/rows.js';
 import type { Answer, Effect, Message, Step } from './messages.js';
 import { type State, withView } from './state.js';
 
@@ -153,7 +154,7 @@ function answer(state: State, message: Answer): Step<State> {
     case 'snapshot.create':
       return takeSnapshotAnswer(state, message);
     case 'model.history':
-      return takeChanges(state, message);
+      return takeChanges(pinCursor(state, 'changes'), message);
     case 'model.plan-undo':
       return [takeUndoPlan(state, message), []];
     case 'model.undo':

@@ -111,6 +111,8 @@ export interface OperationData extends Poll {
 }
 
 export interface ModelData extends Poll {
+  /** The member whose copy was read because there was no leader. */
+  readonly staleFrom?: string | undefined;
   readonly kind: string;
   /** The part of the filter that the controllers apply. */
   readonly filter: string;
@@ -126,6 +128,8 @@ export interface ModelData extends Poll {
 
 /** The entity that is shown in detail. */
 export interface EntityData extends Poll {
+  /** The member whose copy was read because there was no leader. */
+  readonly staleFrom?: string | undefined;
   readonly found: { readonly entity: Entity; readonly position: Position } | null;
 }
 
@@ -295,7 +299,7 @@ export interface View {
   readonly tagColumns: ReadonlyMap<string, readonly string[]>;
   /** The panel of the overview with the cursor. */
   readonly panel: 'members' | 'routers' | 'events';
-  /** Key of the election whose events the overview lists. */
+  /** Key of the folded row whose events the overview lists. */
   readonly expanded: string | null;
   /** Commands typed into the palette, newest last. */
   readonly history: readonly string[];

@@ -1,6 +1,7 @@
 /** A fleet in which one change is applied, received, rejected, pending and missed. */
 
 import type { State } from '../../../console/tui/state/state.js';
+import { endOfRollout } from '../../../messaging/rollout-events.js';
 import type { Rejections, Rollout } from '../../../messaging/schemas/rollout.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import type { RolloutView, StagedRollout } from '../../../messaging/schemas/stages.js';
@@ -94,6 +95,13 @@ export const stagedView: RolloutView = {
   },
   details: { stages: [['edge-1'], ['edge-2'], ['edge-3', 'edge-4', 'edge-7']], entities: ['config/web-proxy'] },
 };
+
+/** A cluster whose last rollout ended before the console saw it. */
+export function afterRollout(change: Partial<StagedRollout> = {}, given?: typeof size): State {
+  const lastRollout = endOfRollout({ ...stagedRollout, state: 'undone', reason: `edge-2: ${reason}`, ...change });
+  const state = healthyState(given, [statusOf('n1', { lastRollout }), statusOf('n2'), statusOf('n3')]);
+  return { ...state, routers: { ...state.routers, views: fleet.slice(0, 2) } };
+}
 
 /** The Rollout screen while a staged rollout runs. */
 export const watchingStages = (state: State, view = stagedView): State =>

@@ -92,7 +92,7 @@ test("a member that fell silent before the console started is shown with the lea
 
 test('copy and save act on the marked rows, and esc clears the marks before it leaves the screen', (t) => {
   const marked = stateAfter(degradedState(), ...keys('3', 'space', 'space'));
-  t.deepEqual(marked.view.lists.routers.marks, ['edge-ams-1', 'edge-fra-1']);
+  t.deepEqual(marked.view.lists.routers.marks, ['edge-fra-2', 'edge-ams-1']);
   const [, [copy]] = reduceAll(marked, keys('y'));
   const copied: unknown = JSON.parse(copy?.type === 'copy' ? copy.text : '[]');
   t.is(Array.isArray(copied) ? copied.length : 0, 2);

@@ -2,7 +2,7 @@
 import test from 'ava';
 import { remapped } from '../../../console/tui/key-bindings-file.js';
 import { mainScreens } from '../../../console/tui/state/input/navigation.js';
-import { foldedEvents } from '../../../console/tui/state/lists/elections.js';
+import { foldedEvents } from '../../../console/tui/state/lists/folded-events.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import { placeOf, type State } from '../../../console/tui/state/state.js';
 import { tabsOf, tabWidth } from '../../../console/tui/state/tabs.js';

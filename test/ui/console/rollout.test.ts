@@ -61,7 +61,6 @@ test('a rejected change needs attention until it is no longer reported, and its 
   t.like(quickFixesOf(state)[0], { command: 'undo r18190@1', reason: { code: 'change-rejected', level: 'warn' } });
   const plan = { verb: 'model.plan-undo', params: { change: 'r18190@1', only: false } };
   t.like(requests(state, ...keys('m', '1')), [plan]);
-  t.like(requests(following(state), ...keys('u')), [plan]);
   const cleared = stateAfter(state, { type: 'status', status: statusOf('n1', { sequence: 999 }) });
   t.false(quickFixesOf(cleared).some(({ reason }) => reason.code === 'change-rejected'));
   t.false(requests(cleared, tick(state.now + 2_500)).some(({ verb }) => verb === 'routers.rejections'));

@@ -38,7 +38,7 @@ import {
   validated,
   withModel,
 } from './fixtures.js';
-import { following, rejectingState, watchingStages } from './fleet-fixtures.js';
+import { afterRollout, following, rejectingState, stagedView, watchingStages } from './fleet-fixtures.js';
 
 type Size = typeof size;
 
@@ -421,6 +421,7 @@ export const scenes: Readonly<Record<string, (size: Size) => State>> = {
     stateAfter(withHistory(healthyState(size)), ...keys(':'), ...typing('incidents'), ...keys('enter')),
   rollout: (size) => following(rejectingState(size)),
   'rollout-staged': (size) => watchingStages(rejectingState(size)),
+  'rollout-failed': (size) => following(afterRollout({}, size), stagedView.progress?.routers),
   'overview-rejected': (size) => rejectingState(size),
   'router-rejecting': (size) => stateAfter(rejectingState(size), ...keys('3', 'G', 'enter')),
   'model-tag-column': (size) =>

@@ -8,8 +8,15 @@ import type { Message, PreparedEdit } from '../../../console/tui/state/messages.
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import { placeOf, type State } from '../../../console/tui/state/state.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
-import { healthyState, keys, stateAfter, typing, validAnswer, validated } from './fixtures.js';
-import { rejectingState, stagedRollout, stagedView, watchingStages } from './fleet-fixtures.js';
+import { answerOf, at, healthyState, keys, stateAfter, typing, validAnswer, validated } from './fixtures.js';
+import {
+  afterRollout,
+  following,
+  rejectingState,
+  stagedRollout,
+  stagedView,
+  watchingStages,
+} from './fleet-fixtures.js';
 import { frameOf } from './frame.js';
 
 const config: Entity = {
@@ -91,4 +98,62 @@ test('a rollout is not completed at once while a router rejects the change or is
   t.regex(promoting({ lost: 1 }), /A router was lost with this change\. Bring it back, or abort the rollout\./u);
   t.regex(promoting({ rejected: 1 }), /A router rejects this change/u);
   t.notRegex(promoting({}), /A router (was lost|rejects)/u);
+});
+
+test('the undo key does nothing on the Rollout tab once the rollout has ended', (t) => {
+  const ended = (['undone', 'completed'] as const).map((state) => afterRollout({ state }));
+  for (const state of [...ended, healthyState()]) {
+    const [after, effects] = reduceAll(following(state), keys('u'));
+    t.deepEqual([after.view.overlay, effects], [null, []]);
+    t.regex(frameOf(after), /no unfinished rollout[\s\S]*:changes/u);
+  }
+});
+
+test('a failed rollout keeps its badge and its cause, and its undo does not look like a success', (t) => {
+  t.regex(frameOf(afterRollout()), /f Rollout ✖1/u);
+  const undo = frameOf(following(afterRollout(), stagedView.progress?.routers));
+  t.regex(undo, /failed in stage 2 of 3: edge-2: port 8443 is in use[\s\S]*1 undone/u);
+  t.notRegex(undo, /█|applied/u);
+  t.regex(frameOf(following(afterRollout({ position: at(5) }))), /failed in stage 2[\s\S]*Newest change/u);
+  t.notRegex(frameOf(watchingStages(afterRollout())), /failed|Rollout ✖/u, 'the next rollout replaces it');
+  t.notRegex(frameOf(afterRollout({ state: 'completed' })), /Rollout ✖/u);
+});
+
+test('the stages and the bake time can be changed, and are planned again before the confirmation', (t) => {
+  const planning = stateAfter(validated(stateAfter(...editing(healthyState()))), ...keys('ctrl-t'));
+  const entered = (stages: string, bake: string) =>
+    reduceAll(planning, [
+      ...[stages, bake].flatMap((text) => [...keys('tab', 'ctrl-u'), ...typing(text)]),
+      ...keys('enter'),
+    ]);
+  t.like(entered('2,site=lab', '5m')[1], [
+    { type: 'plan-stages', sizes: [{ amount: 2 }, { type: 'selector' }], bakeMs: 300_000 },
+  ]);
+  for (const [stages, bake, problem] of [
+    ['5,2', '1s', /not larger/u],
+    ['none', '1s', /return to your edit/u],
+    ['1', '5', /needs a unit/u],
+    ['1', '2d', /at most 1d/u],
+  ] as const) {
+    const [state, effects] = entered(stages, bake);
+    t.deepEqual(effects, []);
+    t.regex(frameOf(state), problem);
+  }
+});
+
+test('an edit that is outdated when its stages are planned is merged, and a conflict needs a decision', (t) => {
+  const planning = stateAfter(validated(stateAfter(...editing(healthyState()))), ...keys('ctrl-t'));
+  const outcome = { ok: false, error: { code: 'version-mismatch', message: 'changed', remedy: '' } } as const;
+  const reading = stateAfter(planning, { type: 'stages-planned', number: planning.count, outcome }, ...keys('r'));
+  const merged = (data: object): State => {
+    const entity = { ...config, version: 4, spec: { ...config.spec, data } };
+    const request = { verb: 'model.get', params: { kind: 'config', id: 'web' } } as const;
+    return stateAfter(reading, answerOf('model.get', request, { entity, position: at(9) }));
+  };
+  t.like(changeOf(merged({ port: 80, workers: 4 }))?.document, { spec: { data: { port: 81, workers: 4 } } });
+  const conflict = merged({ port: 90, workers: 4 });
+  t.regex(frameOf(conflict), /spec\.data\.port\s+before: 80\s+theirs: 90\s+yours: 81/u);
+  t.deepEqual(reduceAll(conflict, keys('r'))[1], []);
+  const params = { version: 4, patch: { spec: { data: { port: 81, workers: 4 } } } };
+  t.like(reduceAll(conflict, keys('o'))[1], [{ type: 'check-write', write: { params } }]);
 });

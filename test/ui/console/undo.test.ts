@@ -3,7 +3,18 @@ import test from 'ava';
 import type { Request } from '../../../console/tui/state/messages.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import type { State } from '../../../console/tui/state/state.js';
-import { answerOf, at, keys, size, typing, undoPlan, undoPlanThatFails } from './fixtures.js';
+import {
+  answerOf,
+  at,
+  healthyState,
+  keys,
+  pastChanges,
+  size,
+  typing,
+  undoPlan,
+  undoPlanThatFails,
+} from './fixtures.js';
+import { frameOf } from './frame.js';
 import { scenes } from './scenes.js';
 
 function press(state: State, ...given: Parameters<typeof reduceAll>[1]): readonly [State, readonly Request[]] {
@@ -40,4 +51,21 @@ test('undoing a change that was overwritten since requires accepting the overwri
     more.map(({ verb }) => verb),
     ['model.history'],
   );
+});
+
+test('the undo key acts on the change that the operator saw, and warns of a change that failed before', (t) => {
+  const listing = (changes: typeof pastChanges) =>
+    answerOf(
+      'model.history',
+      { verb: 'model.history', params: {} },
+      { changes: [...changes], next: null, position: at(20_000), forgotten: at(0) },
+    );
+  const seen = { ...undoPlan.change, position: at(7) };
+  const [listed] = press(healthyState(), ...typing(':changes'), ...keys('enter'), listing([seen]));
+  const [asking, [asked]] = press(listed, listing([...pastChanges, seen]), ...keys('u'));
+  if (asked?.verb !== 'model.plan-undo') throw new Error('nothing was asked');
+  t.is(asked.params.change, 'r7@1');
+  const failedBefore = [{ kind: 'config', id: 'web', message: 'It failed on edge-1' }];
+  const [shown] = press(asking, answerOf('model.plan-undo', asked, { ...undoPlan, failedBefore }));
+  t.regex(frameOf(shown), /▲ It failed on edge-1\s+▲ An undo has no stages/u);
 });

@@ -5,9 +5,11 @@
  */
 
 import { isErrorCode, toQuorateError, type WireError } from '../../../../messaging/errors.js';
+import { patched } from '../../../../messaging/model/patch.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import type { EntityWrite } from '../../../model-files/check-write.js';
 import { entityYaml, parseDocuments, patchOf } from '../../../model-files/entity-document.js';
+import { mergeEdit } from '../../../model-files/merge-edit.js';
 import {
   type Confirmation,
   confirmationFor,
@@ -97,7 +99,7 @@ function editorFor({ number, entityKind, base, text }: ChangeOverlay): Effect {
 /** Opens the editor again with the last text. */
 export function editAgain(state: State, dialog: ChangeOverlay): Step<State> {
   const { step } = dialog.phase;
-  if (dialog.aim === 'delete' || !['invalid', 'shown', 'refused'].includes(step)) return [state, []];
+  if (dialog.aim === 'delete' || !['invalid', 'shown', 'refused', 'conflict'].includes(step)) return [state, []];
   return [withChange(state, dialog, { phase: { step: 'editing' }, input: emptyInput }), [editorFor(dialog)]];
 }
 
@@ -256,35 +258,27 @@ export function changeAgain(state: State, dialog: ChangeOverlay): Step<State> {
 }
 
 /**
- * Applies the operator's changes, field by field, to the newest version of the entity, and asks for a new confirmation.
- * Concurrent changes to other fields are kept.
+ * Applies the operator's changes, value by value, to the newest version of the entity, and asks for a new confirmation.
+ * Concurrent changes to other values are kept.
  */
 export function rebaseChange(state: State, answer: Extract<Answer, { verb: 'model.get' }>): Step<State> {
   const dialog = changeOf(state);
   if (dialog === null || dialog.phase.step !== 'reading' || dialog.base === null) return [state, []];
-  if (answer.request.params.id !== dialog.base.id) return [state, []];
+  if (answer.request.params.id !== dialog.base.id || answer.request.params.stale) return [state, []];
   if (!answer.outcome.ok) {
     const phase = { step: 'refused', error: answer.outcome.error, requestId: null } as const;
     return [withChange(state, dialog, { phase }), []];
   }
   const newest = answer.outcome.value.entity;
   if (dialog.document === null) return check(state, { ...dialog, base: newest });
-  const text = entityYaml(rebased(dialog.base, newest, dialog));
-  return judge(state, { ...dialog, base: newest, text, input: emptyInput, top: 0 });
+  const yours = patched(dialog.base, patchOf(dialog.base, dialog.document));
+  const { merged, conflicts } = mergeEdit(dialog.base, yours, newest);
+  const rebased = { ...dialog, base: newest, text: entityYaml({ ...newest, ...merged }), input: emptyInput, top: 0 };
+  if (conflicts.length === 0) return judge(state, rebased);
+  return [withChange(state, rebased, { phase: { step: 'conflict', conflicts } }), []];
 }
 
-function rebased(base: Entity, newest: Entity, { document }: ChangeOverlay): Entity {
-  const tags = new Map(Object.entries(newest.tags));
-  const spec = new Map(Object.entries(newest.spec));
-  let { name } = newest;
-  for (const { field, after } of document === null ? [] : fieldChanges(base, document)) {
-    const [part, ...rest] = field.split('.');
-    const key = rest.join('.');
-    if (part === 'name') name = String(after);
-    else if (part === 'tags' && after === undefined) tags.delete(key);
-    else if (part === 'tags') tags.set(key, String(after));
-    else if (after === undefined) spec.delete(key);
-    else spec.set(key, after);
-  }
-  return { ...newest, name, tags: Object.fromEntries(tags), spec: Object.fromEntries(spec) };
+/** Keeps the operator's values in all conflicts, and goes on to the confirmation. */
+export function overwriteConflicts(state: State, dialog: ChangeOverlay): Step<State> {
+  return dialog.phase.step === 'conflict' ? judge(state, { ...dialog, top: 0 }) : [state, []];
 }

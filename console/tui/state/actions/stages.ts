@@ -10,13 +10,16 @@ import {
 import { fieldChanges } from '../../../presentation/field-changes.js';
 import { causeText, sparedText, undoneText } from '../../../presentation/stages.js';
 import { defaultBakeMs, offeredStages } from '../../../rollout/stage-sizes.js';
-import { flash, flashed, open } from '../input/navigation.js';
+import type { Action } from '../../key-bindings.js';
+import { edited } from '../input/moves.js';
+import { flash, flashed, goTo } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
 import { undoTimeoutMs } from '../limits.js';
 import type { Answer, Effect, Message, Outcome, Step } from '../messages.js';
-import type { ChangeOverlay, StagesOverlay } from '../overlays.js';
-import { placeOf, type State, withView } from '../state.js';
+import type { ChangeOverlay, StageForm, StageSettings, StagesOverlay } from '../overlays.js';
+import { paletteHint, placeOf, type State, withView } from '../state.js';
 import { barredBy } from './offers.js';
+import { readForm } from './stage-form.js';
 
 /** Whether the edit changes the data of a config. */
 export function offersStages({ entityKind, base, document }: ChangeOverlay): boolean {
@@ -24,23 +27,51 @@ export function offersStages({ entityKind, base, document }: ChangeOverlay): boo
   return fieldChanges(base, document).some(({ field }) => field === 'spec.data');
 }
 
-export function beginStages(state: State, edit: ChangeOverlay): Step<State> {
+function defaultsOf({ stageDefaults }: State): StageSettings {
+  return { sizes: stageDefaults?.sizes ?? offeredStages, bakeMs: stageDefaults?.bakeMs ?? defaultBakeMs };
+}
+
+export function beginStages(state: State, edit: ChangeOverlay, settings = defaultsOf(state)): Step<State> {
   const { base, document } = edit;
   if (base === null || document === null || !offersStages(edit))
     return flashed(state, 'info', "Only a change of a config's data has stages.");
   const [opened, number] = opening(
     state,
-    { type: 'start', edit, prepared: null },
+    { type: 'start', edit, settings, prepared: null },
     { step: 'planning', since: state.now },
   );
   const effect: Effect = {
     type: 'plan-stages',
     number,
     edit: { kind: base.kind, id: base.id, version: base.version, patch: patchOf(base, document) },
-    sizes: state.stageDefaults?.sizes ?? offeredStages,
-    bakeMs: state.stageDefaults?.bakeMs ?? defaultBakeMs,
+    ...settings,
   };
   return [opened, [effect]];
+}
+
+/** Handles a key while the settings are being changed. Leaving the last field plans the stages again. */
+export function inStageForm(
+  state: State,
+  dialog: StagesOverlay,
+  form: StageForm,
+  action: Action | null,
+  text: string,
+): Step<State> {
+  const show = (next: StageForm | null): Step<State> => [put(state, dialog, { form: next }), []];
+  if (action === 'back' || dialog.aim.type !== 'start') return show(null);
+  if (action === 'next' && form.focus === 'stages') return show({ ...form, focus: 'bake' });
+  if (action === 'next' || action === 'enter') {
+    const read = readForm(form);
+    return 'problem' in read ? show(read) : beginStages(state, dialog.aim.edit, read);
+  }
+  const input = edited(form[form.focus], action, text);
+  return input === null ? [state, []] : show({ ...form, [form.focus]: input, problem: null });
+}
+
+/** Whether the Rollout screen is open without a change that the operator has chosen. */
+export function isRolloutTab(state: State): boolean {
+  const place = placeOf(state);
+  return place.screen === 'rollout' && place.of === null;
 }
 
 /** The unfinished rollout that the Rollout screen shows. */
@@ -51,7 +82,10 @@ export function rolloutHere(state: State): StagedRollout | null {
 
 export function beginRolloutAction(state: State, type: 'resume' | 'promote' | 'abort'): Step<State> {
   const [rollout, barred] = [rolloutHere(state), barredBy(state)];
-  if (rollout === null) return flashed(state, 'info', 'There is no unfinished rollout here.');
+  if (rollout === null) {
+    const remedy = `To undo a change, select it in ${paletteHint(state, 'changes')}.`;
+    return [flash(state, 'info', 'There is no unfinished rollout, so nothing was changed.', remedy), []];
+  }
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
   const { rejected = 0, lost = 0 } = state.rollout.staged?.progress?.routers.counts ?? {};
   if (type === 'promote' && lost > 0)
@@ -63,7 +97,7 @@ export function beginRolloutAction(state: State, type: 'resume' | 'promote' | 'a
 
 function opening(state: State, aim: StagesOverlay['aim'], phase: StagesOverlay['phase']): readonly [State, number] {
   const number = state.count + 1;
-  const overlay: StagesOverlay = { kind: 'stages', number, aim, phase, input: emptyInput, top: 0 };
+  const overlay: StagesOverlay = { kind: 'stages', number, aim, phase, form: null, input: emptyInput, top: 0 };
   return [withView({ ...state, count: number }, { overlay, prompt: null }), number];
 }
 
@@ -113,8 +147,7 @@ export function takeRolloutStarted(
 ): Step<State> {
   const dialog = dialogFor(state, number);
   if (!outcome.ok) return [refused(state, dialog, outcome), []];
-  const [shown, effects] =
-    dialog === null ? [state, []] : open(withView(state, { overlay: null }), { screen: 'rollout', of: null });
+  const [shown, effects] = dialog === null ? [state, []] : goTo(state, 'rollout');
   return [shown, [...effects, { type: 'drive-rollout', rollout: outcome.value }]];
 }
 

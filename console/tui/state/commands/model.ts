@@ -8,13 +8,13 @@ import { clockStamp } from '../../../presentation/format.js';
 import { changeText } from '../../../presentation/past-changes.js';
 import { beginCreate, beginDelete, beginUpdate } from '../actions/change.js';
 import { barredBy } from '../actions/offers.js';
-import { beginRolloutAction, rolloutHere } from '../actions/stages.js';
+import { beginRolloutAction, isRolloutTab, rolloutHere } from '../actions/stages.js';
 import { beginUndo } from '../actions/undo.js';
 import { kindsOf } from '../data/model-data.js';
-import { flash, flashed, open } from '../input/navigation.js';
+import { flash, flashed, goTo, open } from '../input/navigation.js';
 import { selectedRow } from '../lists/rows.js';
 import type { Step } from '../messages.js';
-import { type ChangesOf, placeOf, type State } from '../state.js';
+import { type ChangesOf, placeOf, type State, unreadChanges, withView } from '../state.js';
 import { type Command, changing, plain } from './command.js';
 
 /** The entity under the cursor, or the one whose screen is open. */
@@ -41,7 +41,13 @@ export function openChanges(state: State): Step<State> {
 function showChanges(state: State, of: ChangesOf): Step<State> {
   const place = placeOf(state);
   const isHere = place.screen === 'changes' && place.of?.id === of?.id;
-  return isHere ? [state, []] : open(state, { screen: 'changes', of });
+  return isHere ? [state, []] : open(atNewestChange(state), { screen: 'changes', of });
+}
+
+function atNewestChange(state: State): State {
+  const { lists } = state.view;
+  const changes = { ...lists.changes, id: null, index: 0, top: 0 };
+  return withView({ ...state, changes: unreadChanges }, { lists: { ...lists, changes } });
 }
 
 /** The change under the cursor, or the one whose screen is open. */
@@ -52,11 +58,11 @@ function pastChangeHere(state: State): PastChange | null {
 }
 
 /**
- * Opens the rollout of the change under the cursor or on the screen. Without such a change, it opens the rollout of the
- * newest change.
+ * Opens the rollout of the change under the cursor or on the screen. Without such a change, it opens the Rollout tab.
  */
 export function openRollout(state: State): Step<State> {
-  return open(state, { screen: 'rollout', of: pastChangeHere(state)?.position ?? null });
+  const change = pastChangeHere(state);
+  return change === null ? goTo(state, 'rollout') : open(state, { screen: 'rollout', of: change.position });
 }
 
 interface Undoable {
@@ -66,18 +72,19 @@ interface Undoable {
   readonly only: boolean;
 }
 
+/** The change that the operator has chosen. "The newest change" is never undone, because it may be an undo by now. */
 function undoableHere(state: State): Undoable | null {
-  if (rolloutHere(state) !== null) return null;
-  const followed = placeOf(state).screen === 'rollout' ? state.rollout.value?.position : undefined;
-  if (followed !== undefined)
-    return { position: followed, title: `the change ${formatPosition(followed)}`, only: false };
+  const place = placeOf(state);
+  const followed = place.screen === 'rollout' ? place.of : null;
+  if (followed !== null) return { position: followed, title: `the change ${formatPosition(followed)}`, only: false };
   const change = pastChangeHere(state);
   // In the list of one entity's changes, undo only that entity, because the rest of the command may have been correct.
   return change && { position: change.position, title: changeText(change), only: state.changes.of !== null };
 }
 
+/** The screen alone decides what the key does, and the state of the cluster only whether that is possible. */
 export function undoHere(state: State): Step<State> {
-  if (rolloutHere(state) !== null) return beginRolloutAction(state, 'abort');
+  if (isRolloutTab(state)) return beginRolloutAction(state, 'abort');
   const here = undoableHere(state);
   return here === null
     ? flashed(state, 'info', 'There is no change here.')
@@ -159,7 +166,6 @@ export function modelCommands(state: State): readonly Command[] {
           ),
         ];
   const past = [
-    plain('rollout', 'Follow a change through the fleet', 'routers applied rejected', openRollout),
     plain('changes', 'Changes of the model: who, what and when', 'history undo audit', (now) => showChanges(now, null)),
     ...(entity === null
       ? []

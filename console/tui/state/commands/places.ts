@@ -17,6 +17,7 @@ const screenWords: Partial<Record<MainScreen, string>> = {
   members: 'controllers',
   register: 'keys tokens credentials revoked',
   hosts: 'machines nats servers certificates disk',
+  rollout: 'follow change fleet stages applied rejected',
   history: 'past timeline happened',
 };
 

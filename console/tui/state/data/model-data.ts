@@ -2,10 +2,13 @@
  * Reads the model: either a paged list, which is polled while its screen is open, or one entity in detail. Events
  * update the list between polls.
  */
+
+import { membersOf } from '../../../../messaging/health/members.js';
 import type { EntityChangeEvent } from '../../../../messaging/schemas/events.js';
 import { type Entity, entityTypeOfKind } from '../../../../messaging/schemas/model.js';
 import { firstWithin } from '../../../../messaging/util/json-size.js';
 import { byText, formatCount } from '../../../presentation/format.js';
+import { servingStatus } from '../../../presentation/rejections.js';
 import { entitiesMax, entitiesPageLimit, entityBytesMax, modelPollMs, modelPollMsPerEntity } from '../limits.js';
 import { selected, splitFilter } from '../lists/search.js';
 import type { Answer, Step } from '../messages.js';
@@ -50,13 +53,22 @@ export function pollModel(state: State): Step<State> {
   return [state, []];
 }
 
+/** Addresses a read to the leader or, if there is none, to the member that has applied the most. */
+function addressed<Params>(state: State, params: Params): { readonly params: Params; readonly node?: string } {
+  if (servingStatus(state) !== undefined) return { params };
+  const [best] = membersOf(state)
+    .filter(({ silent, membership, record }) => !silent && membership !== 'none' && record?.status.state === 'member')
+    .sort((a, b) => (b.raft?.applied ?? 0) - (a.raft?.applied ?? 0));
+  return best === undefined ? { params } : { params: { ...params, stale: true }, node: best.id };
+}
+
 /** Starts reading the list of the chosen kind. Answers to an earlier read are ignored. */
 export function readModel(state: State): Step<State> {
   const number = state.count + 1;
   const { kind, filter } = state.model;
   const reading = withModel({ ...state, count: number }, { pending: 1, reading: { number, pages: [], read: 0 } });
   const params = { kind, limit: entitiesPageLimit, filter: filter === '' ? undefined : filter };
-  return [reading, [pollRequest({ verb: 'model.list', number, params })]];
+  return [reading, [pollRequest({ verb: 'model.list', number, ...addressed(state, params) })]];
 }
 
 /** Text of a kind's tab above the list of entities. */
@@ -105,7 +117,14 @@ export function takeModelPage(state: State, answer: Extract<Answer, { verb: 'mod
     return [withModel(state, { reading: { ...reading, pages, read } }), [pollRequest(request)]];
   }
   const sorted = oneEach(pages).toSorted(byName);
-  const model = { ...state.model, reading: null, entities: sorted, position, more: more || isCut };
+  const model = {
+    ...state.model,
+    reading: null,
+    entities: sorted,
+    position,
+    more: more || isCut,
+    staleFrom: answer.request.node,
+  };
   return [withModel(state, answered(model, state.now, Math.max(modelPollMs, read * modelPollMsPerEntity))), []];
 }
 
@@ -113,13 +132,13 @@ export function readEntity(state: State, kind: string, id: string): Step<State> 
   if (state.entity.pending > 0) return [state, []];
   return [
     { ...state, entity: { ...state.entity, pending: 1 } },
-    [pollRequest({ verb: 'model.get', params: { kind, id } })],
+    [pollRequest({ verb: 'model.get', ...addressed(state, { kind, id }) })],
   ];
 }
 
-export function takeEntity(state: State, { outcome }: Extract<Answer, { verb: 'model.get' }>): Step<State> {
+export function takeEntity(state: State, { request, outcome }: Extract<Answer, { verb: 'model.get' }>): Step<State> {
   const entity = outcome.ok
-    ? answered({ ...state.entity, found: outcome.value }, state.now, modelPollMs)
+    ? answered({ ...state.entity, found: outcome.value, staleFrom: request.node }, state.now, modelPollMs)
     : failed(state.entity, state.now, outcome.error, modelPollMs);
   return [{ ...state, entity }, []];
 }

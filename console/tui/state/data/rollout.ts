@@ -4,7 +4,8 @@
  */
 
 import { formatPosition, type Position } from '../../../../messaging/position.js';
-import { isUnfinished } from '../../../../messaging/schemas/stages.js';
+import { endOfRollout } from '../../../../messaging/rollout-events.js';
+import { type EndedRollout, isUnfinished } from '../../../../messaging/schemas/stages.js';
 import { rejectingRouters, servingStatus } from '../../../presentation/rejections.js';
 import { rejectionsPollMs, rolloutPollMs, rolloutSettledPollMs } from '../limits.js';
 import type { Answer, Step } from '../messages.js';
@@ -27,6 +28,29 @@ export function pollRollout(state: State): Step<State> {
     return [asking, [pollRequest({ verb: 'rollout.get', params: { details: rollout.staged?.details === undefined } })]];
   const params = { position: rollout.of ?? undefined, prompt: true, list: 'unconcerned' } as const;
   return [asking, [pollRequest({ verb: 'routers.rollout', params })]];
+}
+
+/** The outcome of the last staged rollout; null if none is known, or if the next one has started. */
+export function lastRolloutOf(state: State): EndedRollout | null {
+  const heard = [...state.nodes.values()].map(({ status }) => status);
+  const status = servingStatus(state) ?? heard.find(({ lastRollout }) => lastRollout !== undefined);
+  const reported = status?.lastRollout ?? null;
+  // The open screen sees the end before the next status does, and a leader before 0.5.0 does not report it.
+  const watched = placeOf(state).screen === 'rollout' ? state.rollout.staged?.rollout : null;
+  if (watched == null || (reported !== null && reported.startedAt > watched.startedAt)) return reported;
+  return endOfRollout(watched) ?? null;
+}
+
+/** The outcome that the Rollout screen shows above the change that it follows. */
+export function outcomeShown(state: State): EndedRollout | null {
+  return state.rollout.of === null || followsUndo(state) ? lastRolloutOf(state) : null;
+}
+
+/** Whether the followed change is the undo of the last rollout, whose progress must not look like a success. */
+export function followsUndo(state: State): boolean {
+  const [last, { value }] = [lastRolloutOf(state), state.rollout];
+  if (last === null || value === null || last.outcome === 'completed') return false;
+  return formatPosition(last.position) === formatPosition(value.position);
 }
 
 /** The routers of the stages never change, so they are read once for each rollout. */

@@ -3,6 +3,7 @@
 import { isRejecting } from '../../../presentation/columns/routers.js';
 import { byText } from '../../../presentation/format.js';
 import { routersMax, routersPageLimit, routersPollMs, routersPollMsPerRouter } from '../limits.js';
+import { routerTrouble, troubledFirst } from '../lists/trouble.js';
 import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest } from '../poll.js';
 import { mayAsk, type RouterData, type State } from '../state.js';
@@ -30,7 +31,10 @@ export function takeRouters(
       { ...state, routers: { ...held, pages } },
       [pollRequest({ ...request, params: { ...request.params, after } })],
     ];
-  const views = oneEach(pages).toSorted((a, b) => byText(a.id, b.id));
+  const views = troubledFirst(
+    oneEach(pages).toSorted((a, b) => byText(a.id, b.id)),
+    routerTrouble,
+  );
   const pauseMs = Math.max(routersPollMs, pages.length * routersPollMsPerRouter);
   return [{ ...state, routers: answered({ ...held, views, pages: [] }, now, pauseMs) }, []];
 }
@@ -40,7 +44,7 @@ interface RouterCounts {
   readonly inSync: number;
   readonly refused: number;
   readonly rejecting: number;
-  /** Routers that are refused or reject a change. */
+  /** Routers that are refused or unhealthy, reject a change, or hold a model that differs. */
   readonly failing: number;
 }
 
@@ -55,7 +59,7 @@ export function countRouters(views: RouterData['views']): RouterCounts {
     inSync: views.filter((view) => view.inSync).length,
     refused: views.filter((view) => view.refused !== null).length,
     rejecting: views.filter(isRejecting).length,
-    failing: views.filter((view) => view.refused !== null || isRejecting(view)).length,
+    failing: views.filter((view) => routerTrouble(view) === 'bad').length,
   };
   routerCounts.set(views, counts);
   return counts;

@@ -99,8 +99,11 @@ function overlayContexts(overlay: Overlay): readonly KeyContext[] {
       return ['progress'];
     case 'change':
       return overlay.phase.step === 'shown' ? ['change', 'line'] : ['progress'];
-    case 'stages':
-      return overlay.phase.step === 'shown' ? ['confirm', 'line'] : ['progress'];
+    case 'stages': {
+      if (overlay.form !== null) return ['line', 'stages'];
+      const own = overlay.aim.type === 'start' && overlay.phase.step !== 'sending' ? (['stages'] as const) : [];
+      return overlay.phase.step === 'shown' ? ['confirm', 'line', ...own] : ['progress', ...own];
+    }
     case 'undo':
       return mayTypeUndo(overlay) ? ['confirm', 'line'] : ['progress'];
   }
@@ -123,6 +126,7 @@ export function paste(state: State, text: string): Step<State> {
   if (prompt !== null) return typed(state, prompt, insert(prompt.input, line));
   if (overlay?.kind === 'palette')
     return [withView(state, { overlay: { ...overlay, input: insert(overlay.input, line), index: 0 } }), []];
+  if (overlay?.kind === 'stages' && overlay.form !== null) return inOverlay(state, overlay, null, line);
   // The confirmation must be typed, because pasting a name from the plan would not prove that it was read.
   if (overlay !== null && ['workflow', 'process', 'change', 'stages', 'undo'].includes(overlay.kind))
     return flashed(state, 'info', 'Type the confirmation: pasting does not confirm.');

@@ -69,7 +69,7 @@ function listAt(state: State, { row, column }: MousePress): Hit | null {
   const list = listOf(state);
   if (list === null) return null;
   if (list.startsWith('overview.')) return panelAt(state, row, column);
-  const above = list === 'snapshots' ? headed + listRows(state, 'backups') + 1 : (rowsAbove[list] ?? 0);
+  const above = list === 'snapshots' ? headed + listRows(state, 'backups') + 1 : rowsAbove(state, list);
   return { list, offset: row - headerRows(state) - above - headed };
 }
 

@@ -31,6 +31,7 @@ export const mainScreens = [
   { screen: 'metrics', action: 'screen-8' },
   { screen: 'backups', action: 'screen-9' },
   { screen: 'history', action: 'history' },
+  { screen: 'rollout', action: 'rollout' },
   { screen: 'hosts', action: 'hosts' },
   { screen: 'register', action: 'register' },
 ] as const satisfies readonly { screen: ScreenName; action: Action }[];
@@ -109,7 +110,7 @@ export function listOf(state: State): ListName | null {
 /** Opens a main screen; the path of open screens restarts there. */
 export function goTo(state: State, screen: MainScreen): Step<State> {
   if (state.view.places.length === 1 && placeOf(state).screen === screen) return [closed(state), []];
-  return arrive(state, [{ screen }]);
+  return arrive(state, [screen === 'rollout' ? { screen, of: null } : { screen }]);
 }
 
 /** Opens a screen below the current one, unless it is the current one. */

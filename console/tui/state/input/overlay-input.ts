@@ -1,8 +1,9 @@
 /** Handles keys in overlays: help, palette, menus, and the dialogs of workflows and changes. */
 
 import { type Action, keyFor } from '../../key-bindings.js';
-import { changeAgain, confirmChange, editAgain } from '../actions/change.js';
-import { beginRolloutAction, beginStages, confirmStages } from '../actions/stages.js';
+import { changeAgain, confirmChange, editAgain, overwriteConflicts } from '../actions/change.js';
+import { formOf } from '../actions/stage-form.js';
+import { beginRolloutAction, beginStages, confirmStages, inStageForm } from '../actions/stages.js';
 import { inUndo } from '../actions/undo.js';
 import { askAgain, confirm, withDialog } from '../actions/workflow.js';
 import { findCommand, runCommand } from '../commands/index.js';
@@ -181,6 +182,7 @@ function inChange(state: State, dialog: ChangeOverlay, action: Action | null, te
   if (dialog.phase.step === 'editing') return [state, []];
   if (action === 'back') return closeChange(state, dialog);
   if (action === 'edit') return editAgain(state, dialog);
+  if (action === 'overwrite') return overwriteConflicts(state, dialog);
   if (action === 'stages') return beginStages(state, dialog);
   if (action === 'again') return changeAgain(state, dialog);
   if (action === 'enter') return confirmChange(state, dialog);
@@ -198,10 +200,14 @@ function inChange(state: State, dialog: ChangeOverlay, action: Action | null, te
 function inStages(state: State, dialog: StagesOverlay, action: Action | null, text: string): Step<State> {
   const { aim, phase } = dialog;
   const show = (overlay: Overlay | null): Step<State> => [withView(state, { overlay }), []];
+  if (dialog.form !== null) return inStageForm(state, dialog, dialog.form, action, text);
+  if (action === 'next' && aim.type === 'start') return show({ ...dialog, form: formOf(aim.settings), top: 0 });
+  if (action === 'again' && aim.type === 'start' && phase.step === 'refused' && phase.error.code === 'version-mismatch')
+    return changeAgain(state, { ...aim.edit, phase: { ...phase, requestId: null } });
   if (action === 'enter' && phase.step === 'shown') return confirmStages(state, dialog);
   if (action === 'back') return show(aim.type === 'start' && phase.step !== 'sending' ? aim.edit : null);
   if (action === 'again' && phase.step !== 'sending')
-    return aim.type === 'start' ? beginStages(state, aim.edit) : beginRolloutAction(state, aim.type);
+    return aim.type === 'start' ? beginStages(state, aim.edit, aim.settings) : beginRolloutAction(state, aim.type);
   const by = stride(action, bodyRows(state) - 4);
   if (by !== null) return show({ ...dialog, top: scrolled(state, dialog.top, by) });
   const input = phase.step === 'shown' ? edited(dialog.input, action, text) : null;

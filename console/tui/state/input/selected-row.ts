@@ -5,7 +5,7 @@ import { openOperationActions } from '../commands/operations.js';
 import { openSnapshotActions } from '../commands/snapshots.js';
 import { switchTo } from '../data/contexts.js';
 import { rowOfIncident } from '../data/history.js';
-import { toggleElection } from '../lists/elections.js';
+import { toggleFold } from '../lists/folded-events.js';
 import { selectedRow } from '../lists/rows.js';
 import type { RowOf } from '../lists/tables.js';
 import type { Step } from '../messages.js';
@@ -22,7 +22,7 @@ const openers: { readonly [Name in ListName]: (state: State, row: RowOf<Name>) =
   'overview.members': openMember,
   'overview.routers': openRouter,
   'overview.events': (state, shown) => {
-    if (shown.parts !== undefined) return [toggleElection(state, shown), []];
+    if (shown.parts !== undefined) return [toggleFold(state, shown), []];
     const row = state.events.rows.find(({ key }) => key === shown.key) ?? shown;
     return open(state, { screen: 'event', key: row.key, row });
   },

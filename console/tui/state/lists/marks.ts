@@ -10,7 +10,7 @@ import { marksMax, savedRowsMax } from '../limits.js';
 import type { Step } from '../messages.js';
 import type { ListName, State } from '../state.js';
 import { withView } from '../state.js';
-import type { FoldedRow } from './elections.js';
+import type { FoldedRow } from './folded-events.js';
 import { cursorOf, selectedRow, shownRows, tableOf, withCursor } from './rows.js';
 
 export function toggleMark(state: State, list: ListName, height: number): Step<State> {

@@ -9,10 +9,11 @@ import type { RouterView } from '../../../../messaging/schemas/router.js';
 import { type Column, stateCell } from '../../../presentation/columns/column.js';
 import { applyLevels } from '../../../presentation/columns/routers.js';
 import type { Level } from '../../../presentation/tones.js';
+import { followsUndo } from '../data/rollout.js';
 import type { State } from '../state.js';
 
-/** Only a staged rollout has lost routers, and routers that are `waiting` for their stage. */
-export type RolloutState = Exclude<keyof Rollout['counts'], 'unconcerned'> | 'waiting';
+/** Only a staged rollout has lost routers, routers that are `waiting` for their stage, and an undo. */
+export type RolloutState = Exclude<keyof Rollout['counts'], 'unconcerned'> | 'waiting' | 'undone';
 
 /** Routers that need attention come first. */
 const order: readonly RolloutState[] = [
@@ -23,6 +24,7 @@ const order: readonly RolloutState[] = [
   'superseded',
   'received',
   'applied',
+  'undone',
   'waiting',
 ];
 export const rolloutLevels: Readonly<Record<RolloutState, Level>> = {
@@ -31,6 +33,7 @@ export const rolloutLevels: Readonly<Record<RolloutState, Level>> = {
   superseded: 'info',
   lost: 'bad',
   waiting: 'info',
+  undone: 'info',
 };
 
 export interface RolloutRow {
@@ -45,18 +48,22 @@ const noRows: readonly RolloutRow[] = [];
 /** Caches the rows, so that thousands of routers are not evaluated again for every frame. */
 const cached = new WeakMap<Rollout, { readonly views: readonly RouterView[]; readonly rows: readonly RolloutRow[] }>();
 
-export function rolloutRows({
-  rollout: { value, staged },
-  routers: { views },
-}: Pick<State, 'rollout' | 'routers'>): readonly RolloutRow[] {
+export function rolloutRows(state: State): readonly RolloutRow[] {
+  const [{ value, staged }, { views }] = [state.rollout, state.routers];
   if (value === null) return noRows;
   const known = cached.get(value);
   if (known?.views === views) return known.rows;
   const stages = staged?.details?.stages;
   const all =
     stages === undefined ? plainRows(views, value) : stagedRows(views, value, stages, staged?.rollout?.stage ?? 0);
-  const byState = Map.groupBy(all, ({ state }) => state);
-  const rows = order.flatMap((state) => byState.get(state) ?? []);
+  const named = followsUndo(state)
+    ? all.map((row): RolloutRow => (row.state === 'applied' ? { ...row, state: 'undone' } : row))
+    : all;
+  // An unhealthy router is listed with the lost ones, even if it has applied the change.
+  const byState = Map.groupBy(named, (row) =>
+    row.health?.healthy === false && row.state !== 'rejected' ? 'lost' : row.state,
+  );
+  const rows = order.flatMap((each) => byState.get(each) ?? []);
   cached.set(value, { views, rows });
   return rows;
 }

@@ -2,7 +2,7 @@
 
 import type { Column } from '../../../presentation/columns/column.js';
 import { byText } from '../../../presentation/format.js';
-import type { ListName, ListView, State } from '../state.js';
+import { type ListName, type ListView, type State, withView } from '../state.js';
 import { matcher, splitFilter } from './search.js';
 import { type RowOf, type Table, tables } from './tables.js';
 
@@ -90,6 +90,15 @@ export function cursorOf<Name extends ListName>(state: State, name: Name): numbe
 
 export function selectedRow<Name extends ListName>(state: State, name: Name): RowOf<Name> | null {
   return shownRows(state, name).rows[cursorOf(state, name)] ?? null;
+}
+
+/** Ties the cursor to its row before new rows arrive, so that a key acts on the row that the operator saw. */
+export function pinCursor(state: State, name: ListName): State {
+  const { lists } = state.view;
+  const row = lists[name].id === null ? selectedRow(state, name) : null;
+  return row === null
+    ? state
+    : withView(state, { lists: { ...lists, [name]: { ...lists[name], id: tableOf(name).id(row) } } });
 }
 
 /** First visible row, chosen so that the cursor is visible and no space is wasted. */

@@ -8,7 +8,8 @@ import { keepersOf, type MemberRow, membersOf } from '../../../../messaging/heal
 import type { Incident } from '../../../../messaging/history/incidents.js';
 import type { Entity, OperationView, PastChange, RouterView } from '../../../../messaging/index.js';
 import { formatPosition } from '../../../../messaging/position.js';
-import { backupColumns } from '../../../presentation/columns/backups.js';
+import { wallTime } from '../../../../messaging/util/steady-time.js';
+import { backupColumns, backupState } from '../../../presentation/columns/backups.js';
 import { changeColumns } from '../../../presentation/columns/changes.js';
 import { type Column, pickColumns } from '../../../presentation/columns/column.js';
 import { entityColumns, labelColumn } from '../../../presentation/columns/entities.js';
@@ -40,10 +41,11 @@ import { routerRows } from '../data/router-entities.js';
 import { noSnapshotsText, type SnapshotRow, snapshotRows } from '../data/snapshots.js';
 import type { HistoryRow, ListName, LogRow, RegisterRow, State } from '../state.js';
 import { unansweredText, unheardText } from '../unknown.js';
-import { type FoldedRow, foldedEvents } from './elections.js';
 import { eventColumns, historyColumns } from './event-columns.js';
+import { type FoldedRow, foldedEvents } from './folded-events.js';
 import { type RolloutRow, rolloutColumns, rolloutRows } from './rollout-rows.js';
 import { parsedSelectors, selected } from './search.js';
+import { hostTrouble, troubledFirst, troubledFirstIfLong, worstTrouble } from './trouble.js';
 
 export interface Table<Row> {
   readonly rows: (state: State) => readonly Row[];
@@ -61,7 +63,10 @@ export interface Table<Row> {
 }
 
 const members: Table<MemberRow> = {
-  rows: membersOf,
+  rows: (state) =>
+    troubledFirstIfLong(state, membersOf(state), (row) =>
+      worstTrouble([memberState(row).tone, row.record?.status.alarms.length ? 'warn' : undefined]),
+    ),
   id: (row) => row.id,
   search: (row) =>
     `${row.id} ${row.name} ${memberState(row).text} ${memberRole(row).text} ${row.record?.status.version ?? ''}`,
@@ -167,7 +172,7 @@ export const tables = {
     id: (row: PastChange) => formatPosition(row.position),
     search: (row: PastChange) => `${formatPosition(row.position)} ${row.by} ${changeText(row)} ${row.entity.id}`,
     columns: Object.values(changeColumns),
-    follows: true,
+    follows: false,
     empty: (state: State) => unansweredText(state, state.changes) ?? 'No changes are recorded.',
   } satisfies Table<PastChange>,
   events,
@@ -206,11 +211,13 @@ export const tables = {
   } satisfies Table<OperationView>,
   backups: {
     ...members,
-    rows: keepersOf,
+    rows: (state: State) =>
+      troubledFirstIfLong(state, keepersOf(state), (row) => backupState(row, wallTime(state)).tone),
     columns: backupColumns,
   } satisfies Table<MemberRow>,
   snapshots: {
-    rows: snapshotRows,
+    rows: (state: State) =>
+      troubledFirstIfLong(state, snapshotRows(state), ({ problem }) => (problem ? 'bad' : undefined)),
     id: (row: SnapshotRow) => row.id,
     search: (row: SnapshotRow) => `${row.node} ${row.name} ${row.origin ?? ''} ${row.problem ?? ''}`,
     columns: Object.values(snapshotColumns),
@@ -218,7 +225,14 @@ export const tables = {
     empty: (state: State) => noSnapshotsText(state),
   } satisfies Table<SnapshotRow>,
   hosts: {
-    rows: (state: State) => hostsOf(state),
+    rows: (state: State) =>
+      troubledFirst(hostsOf(state), (row) =>
+        worstTrouble([
+          hostTrouble(state, row),
+          memberState(row.member).tone,
+          backupState(row.member, wallTime(state)).tone,
+        ]),
+      ),
     id: (row: HostRow) => row.controller,
     search: ({ host, controller, version, natsServer }: HostRow) =>
       [host, controller, version, natsServer?.address, natsServer?.state].join(' '),
@@ -245,7 +259,7 @@ export const tables = {
     empty: (state: State) => unansweredText(state, state.log) ?? 'Nothing was logged at this level.',
   } satisfies Table<LogRow>,
   contexts: {
-    rows: (state: State) => state.contexts.rows,
+    rows: (state: State) => troubledFirstIfLong(state, state.contexts.rows, ({ look }) => look?.level),
     id: (row: ContextRow) => row.name,
     search: (row: ContextRow) => `${row.name} ${row.cluster} ${row.mark.label ?? ''} ${row.look?.sentence ?? ''}`,
     columns: contextColumns,

@@ -1,4 +1,4 @@
-/** Folds the events of each election into one row of the overview, which the operator can expand. */
+/** Folds the events of each election, and of enabled features, into one row of the overview that can be expanded. */
 import { inSeconds } from '../../../../messaging/history/incidents.js';
 import type { ClusterEvent } from '../../../../messaging/schemas/events.js';
 import type { EventRow } from '../../../presentation/event-row.js';
@@ -7,7 +7,7 @@ import { clean } from '../../../presentation/text.js';
 import { type State, withView } from '../state.js';
 
 export interface FoldedRow extends EventRow {
-  /** For an election, its events, newest first. */
+  /** The folded events, newest first. */
   readonly parts?: readonly EventRow[];
 }
 
@@ -31,7 +31,7 @@ export function foldedEvents({ events, view: { expanded } }: State): readonly Fo
   return rows;
 }
 
-export function toggleElection(state: State, { key }: FoldedRow): State {
+export function toggleFold(state: State, { key }: FoldedRow): State {
   return withView(state, { expanded: state.view.expanded === key ? null : key });
 }
 
@@ -43,6 +43,9 @@ function folded(rows: readonly EventRow[], expanded: string | null): readonly Fo
     if (win === undefined || parts.length === 1) continue;
     for (const part of parts) replaced.set(part, part === win ? electionRows(win, parts, expanded) : []);
   }
+  const gates = ofCluster.filter(({ type }) => type === 'gate.raised');
+  if (gates.length > 1)
+    for (const gate of gates) replaced.set(gate, gate === gates[0] ? gateRows(gate, gates, expanded) : []);
   return rows.flatMap((row) => replaced.get(row) ?? row);
 }
 
@@ -71,13 +74,23 @@ function electionRows(win: ClusterRow, parts: readonly ClusterRow[], expanded: s
   const summary: FoldedRow = {
     ...win,
     key,
-    parts,
     level: silent.length > 0 || parts.some(({ level }) => level === 'bad') ? 'warn' : 'ok',
     type: `election, ${parts.length} events`,
-    sentence: `${key === expanded ? '[-]' : '[+]'} ${facts.join('; ')}`,
+    sentence: facts.join('; '),
     search: `election ${parts.map(({ search }) => search).join(' ')}`,
   };
-  if (key !== expanded) return [summary];
+  return foldRows(summary, parts, expanded);
+}
+
+function gateRows(newest: ClusterRow, parts: readonly ClusterRow[], expanded: string | null): readonly FoldedRow[] {
+  const sentence = `${parts.length} features were enabled`;
+  const search = `${sentence} ${parts.map((part) => part.search).join(' ')}`;
+  return foldRows({ ...newest, key: 'features', type: 'features', sentence, search }, parts, expanded);
+}
+
+function foldRows(row: EventRow, parts: readonly EventRow[], expanded: string | null): readonly FoldedRow[] {
+  const summary = { ...row, parts, sentence: `${row.key === expanded ? '[-]' : '[+]'} ${row.sentence}` };
+  if (row.key !== expanded) return [summary];
   return [
     summary,
     ...parts.map((part, at) => ({ ...part, sentence: ` ${at === parts.length - 1 ? '└' : '├'}  ${part.sentence}` })),
