@@ -321,7 +321,7 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
     schema: undoneSchema,
     source: 'undoneSchema',
     withFlag: { 'dry-run': undoPlanSchema },
-    note: 'With `--dry-run`, the command prints an [undo plan](protocol.md#undo-plan).',
+    note: 'With `--dry-run`, the command prints an [undo plan](protocol.md#undo-plan). Otherwise, the `failedBefore` of that plan is added to the result.',
   },
   events: {
     schema: eventSchema,

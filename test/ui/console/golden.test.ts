@@ -32,10 +32,10 @@ test('a narrow terminal shows what is typed to confirm, the cluster, and how man
     }
 });
 
-test('a terminal that is too short for the overview still shows the first problem and the first controller', (t) => {
+test('a terminal that is too short for the overview still shows the first problem and the silent controller', (t) => {
   for (const rows of [16, 18, 20]) {
     const frame = frameOf(degradedState({ columns: 60, rows }));
     t.regex(frame, /n3 \(voter\) has been silent.*\n +→ Start it/u);
-    t.regex(frame, /Controllers .*\n +Controller +State.*\n. n1 /u);
+    t.regex(frame, /Controllers .*\n +Controller +State.*\n. n3 /u);
   }
 });
