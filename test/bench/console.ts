@@ -1,6 +1,7 @@
 /**
  * `npm run bench console`: measures the console's time to the first useful screen, its key latency, its frame rate and
  * its memory use. The console runs in a real pseudo-terminal, with ten thousand routers and a thousand events a second.
+ * Before that, it is measured while idle, beside the leader of a small real cluster.
  */
 
 import { readFileSync } from 'node:fs';
@@ -14,6 +15,7 @@ import { startNatsServer } from '../support/nats.js';
 import { readOptions } from '../support/options.js';
 import { startProcess } from '../support/process.js';
 import { eventually } from '../support/wait.js';
+import { measureIdle } from './console-idle.js';
 import { openPseudoTerminal, type PseudoTerminal } from './pseudo-terminal.js';
 
 const given = readOptions(
@@ -29,6 +31,7 @@ const given = readOptions(
     keys: { type: 'string', number: 'whole', default: '300', describe: 'keys that are pressed' },
     seconds: { type: 'string', number: 'any', default: '60', describe: 'that memory and frames are watched for' },
     size: { type: 'string', default: '120x40', describe: 'of the terminal' },
+    idle: { type: 'boolean', default: false, describe: 'measure only the idle console' },
     json: { type: 'boolean', default: false, describe: 'for machines' },
   },
 );
@@ -195,6 +198,14 @@ async function watchQuietly(terminal: PseudoTerminal, seconds: number) {
   };
 }
 
+const idle = await measureIdle({ columns, rows }, Number(given.seconds));
+for (const [name, { percentOfCore, residentMebibytes }] of Object.entries(idle))
+  say(`idle ${name.padEnd(18)}${percentOfCore} % of a core, ${residentMebibytes} MiB`);
+if (given.idle) {
+  if (given.json) process.stdout.write(`${JSON.stringify({ given, idle }, null, 2)}\n`);
+  process.exit(0);
+}
+
 const nats = await startNatsServer();
 const world = await startProcess(process.execPath, [
   path.join(checkoutRoot, 'dist/test/bench/console-world.js'),
@@ -228,6 +239,7 @@ say(
 );
 load.push(os.loadavg().map(round));
 say(`load at the end        ${load[1]?.join(' ')}`);
-if (given.json) process.stdout.write(`${JSON.stringify({ given, load, starts, keys, filter, ...quiet }, null, 2)}\n`);
+if (given.json)
+  process.stdout.write(`${JSON.stringify({ given, load, idle, starts, keys, filter, ...quiet }, null, 2)}\n`);
 await terminal.end();
 process.exit(0);

@@ -7,6 +7,7 @@ import path from 'node:path';
 import { toolPath } from '../support/checkout.js';
 import { endWithUs, hasEnded, isAlive } from '../support/children.js';
 import { temporaryDirectory } from '../support/temporary-directory.js';
+import { utf8Locale } from '../support/tmux.js';
 
 export interface Size {
   readonly columns: number;
@@ -55,7 +56,7 @@ function attach(size: Size): PseudoTerminal {
   const args = ['-u', '-S', socket, '-f', '/dev/null', '-C', 'new-session', '-s', 'bench'];
   const dimensions = ['-x', String(size.columns), '-y', String(size.rows)];
   const tmux: ChildProcess = spawn(toolPath('tmux'), [...args, ...dimensions, 'sleep 100000'], {
-    env,
+    env: { ...env, ...utf8Locale },
     stdio: ['pipe', 'pipe', 'pipe'],
   });
   if (tmux.pid !== undefined) endWithUs(tmux.pid);

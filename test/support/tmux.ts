@@ -33,6 +33,8 @@ export interface Terminal {
   /** Copies the command's further output, with its escape sequences, to this file. */
   record(file: string): Promise<void>;
   resize(columns: number, rows: number): Promise<void>;
+  /** Expands a tmux format, such as `#{pane_tty}`. */
+  display(format: string): Promise<string>;
   /** Whether the terminal wraps long lines. */
   wraps(): Promise<boolean>;
   /** Whether the command is still running. */
@@ -42,6 +44,9 @@ export interface Terminal {
   /** Ends the command and the terminal. */
   kill(): Promise<void>;
 }
+
+/** Without UTF-8 in the locale, the console would draw ASCII marks. */
+export const utf8Locale = { LC_ALL: '', LC_CTYPE: '', LANG: 'C.UTF-8' };
 
 const execute = promisify(execFile);
 const tmuxTimeoutMs = 10_000;
@@ -69,7 +74,10 @@ export async function startTerminal(command: readonly string[], options: Termina
   const statusFile = path.join(directory, 'status');
   // Ctrl-C also reaches that shell, which must survive it.
   const withStatus = `trap : INT; ${command.map(quoted).join(' ')}; echo $? >${quoted(statusFile)}`;
-  const environment = Object.entries(options.env ?? {}).flatMap(([name, value]) => ['-e', `${name}=${value}`]);
+  const environment = Object.entries({ ...utf8Locale, ...options.env }).flatMap(([name, value]) => [
+    '-e',
+    `${name}=${value}`,
+  ]);
   const size = ['-x', String(columns), '-y', String(rows)];
   await tmux('new-session', '-d', ...size, '-c', options.cwd ?? directory, ...environment, withStatus);
   const [server = 0, shell = 0] = (await tmux('display-message', '-p', '#{pid} #{pane_pid}'))
@@ -105,6 +113,7 @@ export async function startTerminal(command: readonly string[], options: Termina
     record: async (file) => void (await tmux('pipe-pane', `exec cat >> '${file}'`)),
     resize: async (newColumns, newRows) =>
       void (await tmux('resize-window', '-x', String(newColumns), '-y', String(newRows))),
+    display: async (format) => (await tmux('display-message', '-p', format)).trim(),
     wraps: async () => (await tmux('display-message', '-p', '#{wrap_flag}')).trim() === '1',
     isRunning: async () => !existsSync(statusFile) && isAlive(shell),
     async waitForExit(timeoutMs) {
