@@ -115,13 +115,13 @@ export async function showConsole(
   on: ConsoleCluster,
   look: ConsoleLook,
 ): Promise<string | null> {
-  const [{ runConsole }, { historyPath, readKeys }, { themeOfTerminal }] = await Promise.all([
+  const [{ runConsole }, { historyPath, readKeys }, { detectTheme }] = await Promise.all([
     import('../../tui/screens/app.js'),
     import('../../tui/files.js'),
-    import('../../tui/theme.js'),
+    import('../../tui/terminal-background.js'),
   ]);
   const keymap = await readKeys(look.keys, env);
-  const theme = (env['NO_COLOR'] ?? '') === '' ? (look.theme ?? themeOfTerminal(env['COLORFGBG'])) : 'none';
+  const theme = (env['NO_COLOR'] ?? '') === '' ? (look.theme ?? (await detectTheme(env, process))) : 'none';
   return runConsole({
     ...on,
     readOnly: look.readOnly,

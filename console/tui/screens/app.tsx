@@ -8,6 +8,7 @@ import { randomUUID } from 'node:crypto';
 import type { ApiClient } from '../../../messaging/index.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { currentMoment } from '../../../messaging/util/steady-time.js';
+import { usesUtf8 } from '../ascii-marks.js';
 import { readHistory, saveFile, writeHistory } from '../files.js';
 import { defaultKeymap, type Keymap } from '../key-bindings.js';
 import type { Clusters, Origin } from '../state/clusters.js';
@@ -110,10 +111,10 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
   try {
     // The shell has already requested the statuses. Load the screens meanwhile, because each of the two takes about 100
     // ms.
-    const { drawScreens } = await import('./draw.js');
+    const { Drawing } = await import('./draw.js');
     // Wait for the first answers. Drawing an empty frame first would only delay the useful one.
     await firstHeard(shell, firstFrameWaitMs);
-    const drawing = drawScreens(shell, { mouse: options.mouse ?? true });
+    const drawing = new Drawing(shell, { mouse: options.mouse ?? true, ascii: !usesUtf8(process.env) });
     quit = drawing.quit;
     suspend = drawing.suspend;
     await drawing.ended;

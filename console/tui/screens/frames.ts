@@ -3,7 +3,16 @@
  * was drawn less than a thirtieth of a second ago. Data from the cluster is drawn a tenth of a second after the last
  * frame, or together with a key press that comes shortly before that time.
  */
+import { wallTime } from '../../../messaging/util/steady-time.js';
 import { frameMs, keyFrameMs } from '../state/limits.js';
+import type { State } from '../state/state.js';
+
+/** Whether `next` needs a frame. If only time has passed, it does so when the clock on the screen shows another second. */
+export function needsFrame(drawn: State, next: State): boolean {
+  const secondOf = (state: State): number => Math.floor(wallTime(state) / 1_000);
+  const before: Readonly<Record<string, unknown>> = { ...drawn, now: next.now, wallOffsetMs: next.wallOffsetMs };
+  return secondOf(drawn) !== secondOf(next) || Object.entries(next).some(([name, value]) => before[name] !== value);
+}
 
 export interface Frames {
   readonly heard: () => void;

@@ -19,7 +19,7 @@ import type { Answer, Effect, Message, Outcome, Request } from '../state/message
 import type { ProcessControl } from '../state/processes.js';
 import { reduceAll } from '../state/reduce.js';
 import type { State } from '../state/state.js';
-import { paceFrames } from './frames.js';
+import { needsFrame, paceFrames } from './frames.js';
 import { prepareEdit } from './rollout-effects.js';
 
 export interface Shell {
@@ -74,6 +74,7 @@ export function startShell(options: ShellOptions): Shell {
 /** Holds the state, and decides when messages are handled and when the screens are drawn. */
 class Stepper {
   #state: State;
+  #drawn: State;
   #heard: Message[] = [];
   #events: QuorateEvent[] = [];
   readonly #stopping = new AbortController();
@@ -81,11 +82,14 @@ class Stepper {
   readonly #perform: (effect: Effect) => void;
   readonly #frames = paceFrames((why) => {
     if (why === 'heard') this.#takeHeard();
+    if (why === 'heard' && !needsFrame(this.#drawn, this.#state)) return;
+    this.#drawn = this.#state;
     for (const listener of this.#listeners) listener();
   });
 
   constructor(initial: State, perform: (effect: Effect) => void) {
     this.#state = initial;
+    this.#drawn = initial;
     this.#perform = perform;
   }
 

@@ -24,9 +24,9 @@ function wholeScreen(columns: number, rows: number): RegExp {
   return new RegExp(`^${heading} Quorate .*\\n.*NO CONTROLLER.*\\n${between} : command .* q quit$`, 'u');
 }
 
-async function consoleAlone(): Promise<Terminal> {
+async function consoleAlone(wrapper: readonly string[] = []): Promise<Terminal> {
   const nats = await startNatsServer();
-  return startTerminal([process.execPath, quorateMain, 'console', '--nats', nats.url, '--cluster', 'none']);
+  return startTerminal([...wrapper, process.execPath, quorateMain, 'console', '--nats', nats.url, '--cluster', 'none']);
 }
 
 if (findTool('tmux') === undefined) {
@@ -52,6 +52,37 @@ if (findTool('tmux') === undefined) {
     const screen = await terminal.waitForText(/› Controllers .*NO CONTROLLER/su, waitMs);
     t.regex(screen, /^ Quorate none › Controllers /u);
     await terminal.kill();
+  });
+
+  for (const [background, theme, accent] of [
+    ['#ffffff', 'light', '0;84;158'],
+    ['#101010', 'dark', '135;215;255'],
+  ]) {
+    test(`a terminal with the background ${background} gets the ${theme} theme without COLORFGBG`, async (t) => {
+      const setBackground = ['sh', '-c', `printf '\\033]11;${background}\\007'; exec "$@"`, 'sh'];
+      const terminal = await consoleAlone([
+        ...setBackground,
+        'env',
+        '-u',
+        'COLORFGBG',
+        '-u',
+        'NO_COLOR',
+        'FORCE_COLOR=3',
+      ]);
+      t.teardown(() => terminal.kill());
+      await terminal.waitForText('NO CONTROLLER', waitMs);
+      t.regex(await terminal.captureWithEscapes(), new RegExp(`38;2;${accent}m`, 'u'));
+    });
+  }
+
+  test('a late answer about the background does not act as keys', async (t) => {
+    const terminal = await consoleAlone();
+    t.teardown(() => terminal.kill());
+    await terminal.waitForText('NO CONTROLLER', waitMs);
+    await terminal.type(':be');
+    for (const end of ['\u0007', '\u001b\\']) await terminal.type(`\u001b]11;rgb:ffff/ffff/ffff${end}\u001b[?1;2c`);
+    await terminal.type('ad');
+    t.truthy(await terminal.waitForText(/: ?bead▏/u, waitMs));
   });
 
   test('a text that was scrolled past its end scrolls back with the first key', async (t) => {

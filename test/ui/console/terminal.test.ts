@@ -66,7 +66,8 @@ withTmux('the computed width of a name matches its width in a real terminal, in 
 const rehearse = [process.execPath, fileURLToPath(new URL('rehearse.js', import.meta.url))];
 
 withTmux('only changed rows are redrawn, and line wrapping is off until the console exits', async (t) => {
-  const terminal = await startTerminal(rehearse);
+  // Events would change the list.
+  const terminal = await startTerminal([...rehearse, '5', '0']);
   t.teardown(() => terminal.kill());
   await terminal.waitForText('Healthy');
   t.false(await terminal.wraps());
@@ -75,8 +76,13 @@ withTmux('only changed rows are redrawn, and line wrapping is off until the cons
   const file = path.join(temporaryDirectory(), 'written');
   await terminal.record(file);
   const written = () => (existsSync(file) ? readFileSync(file, 'utf8') : '');
-  await eventually(() => written().split('\u001b[?2026h').length > 3, { what: 'three frames: the clock goes on' });
-  t.notRegex(written(), /team=money|Healthy|filter/u);
+  // The periodic repaint begins by resetting the colours.
+  const updates = () =>
+    written()
+      .split('\u001b[?2026h')
+      .filter((frame) => !frame.startsWith('\u001b[0m'));
+  await eventually(() => updates().length > 3, { what: 'three frames: the clock goes on' });
+  t.notRegex(updates().join(''), /team=money|Healthy|filter/u);
   await terminal.sendKeys('C-c');
   t.is(await terminal.waitForExit(), 0);
   t.true(await terminal.wraps());

@@ -4,7 +4,9 @@ import { createContext, memo, useContext, useRef } from 'react';
 import type { Phrase } from '../../../../messaging/util/phrase.js';
 import { cells, clean, cut } from '../../../presentation/text.js';
 import type { Tone } from '../../../presentation/tones.js';
+import { withAsciiMarks } from '../../ascii-marks.js';
 import type { Theme } from '../../theme.js';
+import { PaintedText } from './canvas.js';
 import { paint } from './paint.js';
 import { useTheme } from './theme-context.js';
 import { useViewport } from './viewport.js';
@@ -87,8 +89,12 @@ function useSpokenText(spans: Spans): string {
   return held.current.text;
 }
 
+/** Whether the marks in the text for screen readers are replaced with ASCII. */
+export const SpokenInAscii = createContext(false);
+
 function SpokenLine({ spans, selected = false }: LineProps) {
-  const text = useSpokenText(spans);
+  const spoken = useSpokenText(spans);
+  const text = useContext(SpokenInAscii) ? withAsciiMarks(spoken) : spoken;
   return text === '' ? null : <Text>{selected ? `selected: ${text}` : text}</Text>;
 }
 
@@ -114,15 +120,17 @@ export function joinedSpans(spans: Spans): Spans {
 }
 
 function DrawnLine({ spans, width, selected = false }: LineProps) {
-  return <Text wrap="truncate">{paintedLine(useTheme(), cutSpans(spans, width), width, selected)}</Text>;
+  const shown = cutSpans(spans, width);
+  return (
+    <PaintedText text={paintedLine(useTheme(), shown, width, selected)} width={selected ? width : widthOf(shown)} />
+  );
 }
 
 /** Paints the row as one text. A component for each piece would be slow, because a frame has hundreds of them. */
 function paintedLine(theme: Theme, spans: Spans, width: number, selected: boolean): string {
   const painted = joinedSpans(spans).map(({ text, tone = 'plain' }) => paint(text, theme, tone, selected));
   if (selected) return painted.join('') + paint(' '.repeat(width - widthOf(spans)), theme, 'selected');
-  // An empty row would have no height.
-  return painted.join('') || ' ';
+  return painted.join('');
 }
 
 function sameLine(a: LineProps, b: LineProps): boolean {
