@@ -29,7 +29,8 @@ export interface EntityRules {
   checkNew(draft: Draft): Spec;
   /** Returns the patch of the spec, with each null replaced by the field's default. */
   checkPatch(kind: string, patch: EntityPatch): Spec;
-  checkData(type: Pick<Entity, 'name' | 'spec'>, data: unknown): void;
+  /** @param stored data that a cluster already holds, whose values are not judged by newer checks */
+  checkData(type: Pick<Entity, 'name' | 'spec'>, data: unknown, stored?: unknown): void;
 }
 
 /** The JSON Schema validator is slow to load, so it is loaded only by commands that handle a config. */
@@ -66,8 +67,8 @@ export async function entityRules(leader: Pick<NodeStatus, 'version'>, kinds: It
       checkPatchedLabels(kind, patch);
       return parsed(kind, patch.spec ?? {}, 'parsePatch');
     },
-    checkData({ name, spec: { schema } }, data) {
-      const problem = isJsonMap(schema) ? schemas?.checkData(schema, data) : null;
+    checkData({ name, spec: { schema } }, data, stored) {
+      const problem = isJsonMap(schema) ? schemas?.checkData(schema, data, stored) : null;
       if (problem != null) throw invalidData(name, problem);
     },
   };

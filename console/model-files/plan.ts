@@ -140,7 +140,7 @@ class ImportPlanning {
     const { kind, id, name, spec } = wanted;
     const isReferred = this.#referred.of(kind).has(id);
     try {
-      const entity = this.#planner.tryCreate(wanted);
+      const entity = this.#planner.tryCreate(wanted, wanted.entity);
       if (isReferred) this.#planner.put(entity);
       return null;
     } catch (error) {

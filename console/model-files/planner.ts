@@ -89,14 +89,15 @@ export class Planner implements ModelLookup {
 
   /**
    * The entity that a valid draft would become. It is not added to the copy.
+   * @param exported the entity as another cluster has stored it, if it comes from an export
    * @throws QuorateError `already-exists` | `name-taken` | `reference-missing` | `invalid-entity`
    */
-  tryCreate({ kind, name, tags, spec, id = defaultId(kind, name) }: Draft): Entity {
+  tryCreate({ kind, name, tags, spec, id = defaultId(kind, name) }: Draft, exported: Entity | null = null): Entity {
     // If the leader will assign the id, use a placeholder. It is not a valid id, so nothing can refer to it.
     const planned = id ?? `(new ${++this.#placeholders})`;
     const entity = { kind, id: planned, name, version: 1, createdAt: 0, updatedAt: 0, tags, spec };
     refuse(kind, checkUnique(this, entity) ?? checkReferences(this, entity, referencesOf(kind, spec)));
-    if (kind === 'config') this.#checkData(entity);
+    if (kind === 'config') this.#checkData(entity, exported);
     return entity;
   }
 
@@ -111,7 +112,7 @@ export class Planner implements ModelLookup {
     const content = patched(held, { name: patch.name, tags: patch.tags, spec: changed });
     const entity = Object.assign({}, held, content, { version: held.version + 1 });
     refuse(kind, checkUpdate(this, held, entity, referencesOf(kind, entity.spec)));
-    if (kind === 'config' && 'data' in changed) this.#checkData(entity);
+    if (kind === 'config' && 'data' in changed) this.#checkData(entity, held);
     return entity;
   }
 
@@ -121,9 +122,9 @@ export class Planner implements ModelLookup {
     this.remove(entity);
   }
 
-  #checkData(config: Entity): void {
+  #checkData(config: Entity, stored: Entity | null): void {
     const type = this.get('configType', typeOfConfig(config));
-    if (type !== undefined) this.#rules.checkData(type, config.spec['data'] ?? {});
+    if (type !== undefined) this.#rules.checkData(type, config.spec['data'] ?? {}, stored?.spec['data']);
   }
 }
 

@@ -39,7 +39,7 @@ export function uncheckedTexts(
   return texts.flatMap(({ path, text, place }) => {
     const value = resembled(text);
     try {
-      rules.checkData(type, replacedAt(data, path, value));
+      rules.checkData(type, replacedAt(data, path, value), data);
     } catch {
       return [];
     }

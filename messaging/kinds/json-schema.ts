@@ -14,7 +14,8 @@ import draft04 from 'ajv-draft-04';
 import { RE2JS } from 're2js';
 import { BoundedMap } from '../util/bounded-map.js';
 import { isJsonMap, type JsonMap, shortened } from './document.js';
-import { formats, isAnnotation, withOrdinaryKeys } from './schema-keywords.js';
+import { Formats } from './schema-formats.js';
+import { isAnnotation, withOrdinaryKeys } from './schema-keywords.js';
 
 /** `field` is a path such as `data.listen`; `rule` is the keyword of JSON Schema. */
 export interface SchemaProblem {
@@ -27,6 +28,8 @@ export interface SchemaProblem {
 export interface SchemaQuestion {
   readonly schema: JsonMap;
   readonly data?: unknown;
+  /** Data that a cluster already holds. Its values only have to pass the checks of the release that stored them. */
+  readonly stored?: unknown;
 }
 
 const patternLengthMax = 1_024;
@@ -47,6 +50,7 @@ const dialects = new Map<string, new (options: Options) => Ajv>([
 
 export class SchemaChecker {
   readonly #msMax: number;
+  readonly #formats = new Formats();
   /** Cache of compiled validators, keyed by the schema's JSON. */
   readonly #compiled = new BoundedMap<string, ValidateFunction>(compiledMax);
   /** Validators of the schemas themselves, by dialect. */
@@ -82,8 +86,8 @@ export class SchemaChecker {
   }
 
   /** Validates data against a schema that has passed {@link checkSchema}. Returns null if the data is valid. */
-  checkData(schema: JsonMap, data: unknown): SchemaProblem | null {
-    return this.#bounded('data', () => this.#validate(schema, data));
+  checkData(schema: JsonMap, data: unknown, stored?: unknown): SchemaProblem | null {
+    return this.#bounded('data', () => this.#validate({ schema, data, stored }));
   }
 
   /**
@@ -103,9 +107,9 @@ export class SchemaChecker {
     const answers: (SchemaProblem | null)[] = [];
     const untilMs = performance.now() + sharedLimitMs;
     const failure = this.#bounded('data', () => {
-      for (const { schema, data } of questions) {
-        if (data === undefined) break;
-        answers.push(this.#validate(schema, data));
+      for (const question of questions) {
+        if (question.data === undefined) break;
+        answers.push(this.#validate(question));
         if (performance.now() > untilMs) break;
       }
       return null;
@@ -114,18 +118,18 @@ export class SchemaChecker {
     return answers.length > 0 ? answers : [failure];
   }
 
-  #validate(schema: JsonMap, data: unknown): SchemaProblem | null {
+  #validate({ schema, data, stored }: SchemaQuestion): SchemaProblem | null {
     const validate = this.#validatorOf(schema);
     // Report the last error. For a failed `anyOf`, the errors of its alternatives come first, and none of them alone is
     // the cause.
-    return validate(data) ? null : problemOf('data', validate.errors?.at(-1));
+    return this.#formats.accepts(() => validate(data), stored) ? null : problemOf('data', validate.errors?.at(-1));
   }
 
   #validatorOf(schema: JsonMap): ValidateFunction {
     const key = JSON.stringify(schema);
     const known = this.#compiled.get(key);
     if (known !== undefined) return known;
-    const made = compile(schema);
+    const made = compile(schema, this.#formats);
     this.#compiled.set(key, made);
     return made;
   }
@@ -170,7 +174,7 @@ function withoutDialect({ $schema: _dialect, ...schema }: JsonMap): JsonMap {
 }
 
 /** Each schema gets a compiler of its own, so that it cannot see the `$id` of another. */
-function compile(schema: JsonMap): ValidateFunction {
+function compile(schema: JsonMap, formats: Formats): ValidateFunction {
   const Dialect = dialects.get(dialectOf(schema)) ?? Ajv;
   const ajv = new Dialect({
     meta: false,
@@ -179,7 +183,7 @@ function compile(schema: JsonMap): ValidateFunction {
     inlineRefs: false,
     // Tolerate rounding errors: 0.07 is a multiple of 0.01, although their floating-point quotient is not an integer.
     multipleOfPrecision: 9,
-    formats: Object.assign(formatsNamedIn(schema), formats),
+    formats: Object.assign(formatsNamedIn(schema), formats.definitions),
     strict: false,
     strictSchema: 'log',
     allowMatchingProperties: true,

@@ -1,26 +1,7 @@
-/** The keywords and formats of JSON Schema that Quorate adds to Ajv, or replaces in it. */
-import { _, type Ajv, type Format, type FuncKeywordDefinition, Name } from 'ajv';
-import { fullFormats } from 'ajv-formats/dist/formats.js';
+/** The keywords of JSON Schema that Quorate adds to Ajv, or replaces in it. */
+import { _, type Ajv, type FuncKeywordDefinition, Name } from 'ajv';
 import { canonicalJson } from '../entity-hash.js';
 import { shortened } from './document.js';
-
-/**
- * The formats that are checked. A further one would refuse data that a stored schema accepts today, such as `30s` for
- * `duration`, and a schema cannot be changed.
- */
-const checkedFormats = ['ipv4', 'ipv6', 'hostname', 'uri', 'email', 'uuid', 'date', 'date-time'] as const;
-
-/** None of these formats has white space, but the library allows any between a date and a time. */
-export const formats = Object.fromEntries(
-  checkedFormats.map((name) => [name, (text: string) => !/\s/.test(text) && matches(fullFormats[name], text)]),
-);
-
-function matches(format: Format, text: string): boolean {
-  const check = typeof format === 'object' && 'validate' in format ? format.validate : format;
-  if (check instanceof RegExp) return check.test(text);
-  // The cast is safe, because all checked formats are for strings.
-  return typeof check === 'function' && (check as (text: string) => unknown)(text) === true;
-}
 
 /** Keywords that check nothing themselves: those of later drafts, and the hints that editors read. */
 const annotations = [

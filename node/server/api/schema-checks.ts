@@ -37,9 +37,14 @@ export class SchemaChecks {
   /**
    * Validates the command, and returns it in the form to propose. If the config or its type is missing, the command is
    * returned unchanged, and the state machine will refuse it.
+   * @param wasStored the command brings back data that a cluster has held, as an import or an undo does
    * @throws QuorateError `invalid-entity` | `overloaded`
    */
-  async checked(store: Pick<EntityStore, 'get'>, command: EntityCommand): Promise<EntityCommand> {
+  async checked(
+    store: Pick<EntityStore, 'get'>,
+    command: EntityCommand,
+    wasStored = command.type === 'import',
+  ): Promise<EntityCommand> {
     const { kind, id, spec = {} } = subjectOf(command);
     if (kind === 'configType' && isJsonMap(spec['schema'])) {
       const problem = await this.#ask({ schema: spec['schema'] });
@@ -49,7 +54,12 @@ export class SchemaChecks {
     const config = command.type === 'update' ? store.get(kind, id) : { spec };
     const type = config === undefined ? undefined : store.get('configType', typeOfConfig(config));
     if (type === undefined || !isJsonMap(type.spec['schema'])) return command;
-    const problem = await this.#ask({ schema: type.spec['schema'], data: spec['data'] });
+    const held = command.type === 'update' ? config?.spec['data'] : undefined;
+    const problem = await this.#ask({
+      schema: type.spec['schema'],
+      data: spec['data'],
+      stored: wasStored ? spec['data'] : held,
+    });
     if (problem !== null) throw invalidData(type.name, problem);
     return Object.assign({}, command, { schemaSha256: schemaSha256Of(type) });
   }

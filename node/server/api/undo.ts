@@ -114,7 +114,7 @@ export async function planUndo(
       hinder(() => changedSince(since, metaOf(store)), since);
     try {
       // Validate the old data again, because the config's type may have been replaced since.
-      if (needsSchemaCheck(command)) command = await schemas.checked(overlay, command);
+      if (needsSchemaCheck(command)) command = await schemas.checked(overlay, command, true);
     } catch (error) {
       hinder(() => toQuorateError(error));
       continue;

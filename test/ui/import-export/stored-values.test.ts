@@ -1,0 +1,39 @@
+/** A value that an earlier release stored stays usable, although it would be refused as a new value. */
+import { writeFileSync } from 'node:fs';
+import path from 'node:path';
+import test from 'ava';
+import { formatPosition } from '../../../messaging/position.js';
+import { entity } from '../../core/storage/model-store-contract.js';
+import { callQuorate } from '../../support/cli.js';
+import { startCluster } from '../../support/cluster.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+
+test('a stored URL with a line break survives an update, an apply, an undo, an export and an import', async (t) => {
+  const cluster = await startCluster({ controllers: 1 });
+  await cluster.waitUntil((all) => all.get('n1')?.gates.includes('typed-config') === true, 'typed configs');
+  const { api } = cluster;
+  const succeeds = async (...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await callQuorate([...args, '--nats', cluster.natsUrl, '--cluster', cluster.name]);
+    t.is(code, 0, stderr);
+    return stdout;
+  };
+  const url = 'https://example.org/\n';
+  const specWith = (port: number) => ({ type: 'app', data: { url, port } });
+  const schema = { properties: { url: { format: 'uri' } } };
+  await api.request('model.create', { kind: 'configType', name: 'app', spec: { schema } });
+  await t.throwsAsync(api.request('model.create', { kind: 'config', name: 'new', spec: specWith(1) }), {
+    code: 'invalid-entity',
+  });
+  await api.request('model.import', { entity: { ...entity('config', 'web'), name: 'web', spec: specWith(1) } });
+
+  await succeeds('model', 'update', 'config', 'web', '--set', 'data.port=2');
+  const file = path.join(temporaryDirectory('files'), 'model.json');
+  writeFileSync(file, JSON.stringify([{ kind: 'config', name: 'web', spec: specWith(3) }]));
+  await succeeds('apply', '-f', file, '--yes');
+  const { position } = await api.request('model.update', { kind: 'config', id: 'web', patch: { spec: { data: {} } } });
+  await succeeds('model', 'undo', formatPosition(position), '--yes');
+  writeFileSync(file, await succeeds('export'));
+  await api.request('model.delete', { kind: 'config', id: 'web' });
+  await succeeds('import', file, '--yes');
+  t.deepEqual((await api.request('model.get', { kind: 'config', id: 'web' })).entity.spec, specWith(3));
+});
