@@ -7,7 +7,7 @@ import type { z } from 'zod';
 import { type Attempt, Batches } from './api-batches.js';
 import { isRetryable, QuorateError, toQuorateError, validate } from './errors.js';
 import { newRequestId } from './identifiers.js';
-import { mayBeDone } from './may-be-done.js';
+import { isUncertainAfter, mayBeDone } from './may-be-done.js';
 import { asRequestError, NatsEvents } from './nats/connection.js';
 import type { Msg, NatsConnection } from './nats/legacy-v2-connection.js';
 import { protocolVersion } from './protocol.js';
@@ -234,7 +234,7 @@ export function createApiClient(
     const timeoutMs = apiVerbs[verb].changes || !Number.isFinite(patienceMs) ? undefined : patienceMs;
     const body = JSON.stringify({ v: sinceOf(verb), requestId, partOf, origin: options.origin, timeoutMs, params });
     const subject = subjects.api(given.node ?? targetOf(verb), from, verb);
-    /** True once an attempt to change something went unanswered, so a controller may have carried it out. */
+    /** Whether a controller may have carried out one of the attempts. */
     let isUncertain = false;
     let timeouts = 0;
     let cause: unknown;
@@ -251,12 +251,12 @@ export function createApiClient(
           Math.min(retryWaitMaxMs, retryWaitMinMs * 2 ** attempt) * (0.5 + Math.random() / 2),
           retryAfterOf(error),
         );
-        if (!isRetryable(error)) throw error;
+        isUncertain = apiVerbs[verb].changes && isUncertainAfter(isUncertain, toQuorateError(error));
+        if (!isRetryable(error)) throw isUncertain ? mayBeDone(error, requestId) : error;
         given.onRetry?.(toQuorateError(error));
         const isTimeout = error instanceof QuorateError && error.code === 'timeout';
         if (isTimeout) timeouts += 1;
         if (cause === undefined || !isTimeout || leftMs >= fairAttemptMinMs) cause = error;
-        isUncertain ||= apiVerbs[verb].changes && error instanceof QuorateError && unanswered.has(error.code);
         const isLast = given.retry === false || given.signal?.aborted === true;
         if (isLast || performance.now() + wait >= deadline) {
           const explained = isLast ? error : await explain(cause, verb);
@@ -275,8 +275,13 @@ export function createApiClient(
       return error;
     const heard = await collectStatus(explainWaitMs).catch(() => []);
     if (heard.length === 0) return error;
+    // No controller has received this attempt.
+    const details = apiVerbs[verb].changes ? { mayBeDone: false } : undefined;
     const names = heard.map((status) => `${status.node} (${status.state})`).join(', ');
-    return new QuorateError('no-leader', `no leader answered; reachable controllers: ${names}`, { cause: error });
+    return new QuorateError('no-leader', `no leader answered; reachable controllers: ${names}`, {
+      cause: error,
+      details,
+    });
   }
 
   async function attemptOnce({ verb, subject, body, timeoutMs }: Attempt): Promise<unknown> {
@@ -372,9 +377,6 @@ export function createApiClient(
     undecodable: () => undecodable,
   };
 }
-
-/** Error codes after which it is unknown whether the request was carried out. */
-const unanswered: ReadonlySet<string> = new Set(['timeout', 'leadership-lost', 'nats-unreachable']);
 
 /** Time in milliseconds that an overloaded controller asks clients to wait before the next attempt. */
 function retryAfterOf(error: unknown): number {

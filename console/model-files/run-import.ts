@@ -1,6 +1,7 @@
 /** Carries out the plan of an import. Existing entities count as done, so an interrupted import can simply be run again. */
 import type { ApiClient, RequestOptions } from '../../messaging/api-client.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../messaging/errors.js';
+import { isUncertain } from '../../messaging/may-be-done.js';
 import type { Position } from '../../messaging/position.js';
 import { isSame } from './plan.js';
 import { type WriteOptions, Writes } from './run-writes.js';
@@ -79,10 +80,11 @@ async function importOne(client: ApiClient, wanted: Wanted, options: RequestOpti
 
 function stopped(error: QuorateError, done: number, total: number): QuorateError {
   const { code, message, remedy } = error.toWire();
+  const isOpen = isUncertain(error);
   return QuorateError.fromWire({
     code,
-    message: `the import stopped after ${done} of ${total} entities: ${message}`,
+    message: `the import stopped after ${isOpen ? 'at least ' : ''}${done} of ${total} entities: ${message}`,
     remedy: `${isRetryable(error) ? 'Run' : `${remedy} Then run`} the same import again: it continues where it stopped.`,
-    details: { done, total },
+    details: { done, total, ...(isOpen && { mayBeDone: true }) },
   });
 }

@@ -5,6 +5,7 @@
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { newRequestId, nthRequestId } from '../../../messaging/identifiers.js';
+import { isUncertain, remedyOfCause } from '../../../messaging/may-be-done.js';
 import { type ApiVerb, apiVerbs } from '../../../messaging/schemas/api.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 
@@ -41,12 +42,12 @@ function explained(
   { requestId, given }: { readonly requestId: string; readonly given: string },
 ): QuorateError {
   const failure = toQuorateError(error);
-  if (failure.details?.['mayBeDone'] !== true) return failure;
+  if (!isUncertain(failure)) return failure;
   const show = commandThatShows(verb, { ...params }, requestId);
   const again = `Or repeat the command with \`${shellOption('request-id', given)}\`: each change is made once.`;
   return Object.assign(
     new QuorateError('timeout', failure.message, {
-      remedy: `Check the result: \`${show}\`. ${again}`,
+      remedy: `${remedyOfCause(failure.code)}Check the result: \`${show}\`. ${again}`,
       details: failure.details,
       cause: error,
     }),
@@ -67,6 +68,10 @@ function commandThatShows(verb: ApiVerb, params: Readonly<Record<string, unknown
     case 'operation.cancel':
     case 'operation.resume':
       return `quorate operations show ${shellOperands(String(params['id']))}`;
+    case 'rollout.start':
+    case 'rollout.advance':
+    case 'rollout.end':
+      return 'quorate rollout status';
     case 'snapshot.create':
       return 'quorate snapshot list';
     default:

@@ -90,7 +90,7 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
       return [
         title([
           {
-            text: phase.requestId === null ? 'was not saved' : 'no answer: the change may or may not be saved',
+            text: phase.requestId === null ? 'was not saved' : 'unknown: the change may or may not be saved',
             tone: 'bad',
           },
         ]),

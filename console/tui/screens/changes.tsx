@@ -102,7 +102,7 @@ function undoLines(viewport: Viewport, dialog: UndoOverlay): readonly Spans[] {
       return [
         title([
           {
-            text: phase.retry === null ? 'was not undone' : 'no answer: it may or may not have been undone',
+            text: phase.retry === null ? 'was not undone' : 'unknown: it may or may not have been undone',
             tone: 'bad',
           },
         ]),

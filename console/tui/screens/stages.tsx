@@ -54,6 +54,11 @@ function dialogLines(viewport: Viewport, { aim, phase, form }: StagesOverlay): r
     case 'sending':
       return [title([waitingSpan('asking the leader', viewport.now - phase.since)])];
     case 'refused':
+      if (phase.error.details?.['mayBeDone'] === true)
+        return [
+          title([{ text: 'unknown: it may or may not be done', tone: 'bad' }]),
+          ...errorLines({ ...phase.error, remedy: 'The Rollout screen shows the result.' }, width),
+        ];
       // The remedies for a start name flags of the command line.
       return [
         title([{ text: 'not done', tone: 'bad' }]),

@@ -156,7 +156,7 @@ function cancelLines(
 }
 
 function refusedInfo(uncertain: boolean): string {
-  return uncertain ? 'no answer: it may or may not have started' : 'was refused';
+  return uncertain ? 'unknown: it may or may not have started' : 'was refused';
 }
 
 function againLines(key: string, phase: Extract<WorkflowOverlay['phase'], { step: 'refused' }>): readonly Spans[] {

@@ -33,17 +33,20 @@ export type WorkflowAim =
 /** How a failed operation would continue. */
 export type ResumeHow = ApiResult<'operation.plan-resume'>['how'];
 
+/** A change that awaits its answer. */
+interface SentRequest {
+  readonly since: number;
+  readonly requestId: string;
+  /** Whether it repeats a request whose outcome is unknown. */
+  readonly isRetry: boolean;
+}
+
 export type WorkflowPhase =
   | { readonly step: 'planning'; readonly since: number }
   | { readonly step: 'planned'; readonly plan: OperationPlan; readonly at: number; readonly how: ResumeHow | null }
   /** Cancelling: the dialog waits for the confirmation. */
   | { readonly step: 'asking' }
-  | {
-      readonly step: 'starting';
-      readonly plan: OperationPlan | null;
-      readonly since: number;
-      readonly requestId: string;
-    }
+  | ({ readonly step: 'starting'; readonly plan: OperationPlan | null } & SentRequest)
   /**
    * `retry` is set if the operation may have been started. A repeated request with its id starts the operation only
    * once.
@@ -139,7 +142,7 @@ export type ChangePhase =
   | { readonly step: 'reading' }
   /** Somebody else has changed the same values. The text holds the merged entity, with the operator's values. */
   | { readonly step: 'conflict'; readonly conflicts: readonly Conflict[] }
-  | { readonly step: 'writing'; readonly since: number; readonly requestId: string }
+  | ({ readonly step: 'writing' } & SentRequest)
   /** `requestId` is set if the change may have been written. A repeated request with this id writes it only once. */
   | { readonly step: 'refused'; readonly error: WireError; readonly requestId: string | null };
 
@@ -163,7 +166,7 @@ export interface UndoOverlay {
 export type UndoPhase =
   | { readonly step: 'planning'; readonly since: number }
   | { readonly step: 'planned'; readonly plan: UndoPlan }
-  | { readonly step: 'undoing'; readonly plan: UndoPlan; readonly since: number; readonly requestId: string }
+  | ({ readonly step: 'undoing'; readonly plan: UndoPlan } & SentRequest)
   /** `retry` is set if the change may have been undone. A repeated request with its id undoes the change only once. */
   | {
       readonly step: 'refused';

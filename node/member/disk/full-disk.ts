@@ -199,7 +199,8 @@ export class FullDisk {
  * there is no quorum. In the second case the error is marked `lasting`, because an immediate retry is pointless.
  */
 export function storageFull({ quorumHasRoom, progress }: RaftStatus, write: 'refused' | 'waiting'): QuorateError {
-  if (quorumHasRoom) return new QuorateError('storage-full');
+  const outcome = write === 'waiting' ? { mayBeDone: true } : undefined;
+  if (quorumHasRoom) return new QuorateError('storage-full', undefined, { details: outcome });
   const full = progress.flatMap(({ id, full }) => (full ? [id] : []));
   const whose = full.length === 1 ? `The disk of ${full[0]} is full` : `The disks of ${full.join(', ')} are full`;
   const what =
@@ -207,7 +208,7 @@ export function storageFull({ quorumHasRoom, progress }: RaftStatus, write: 'ref
       ? 'nothing was written'
       : 'the write waits until there is free space, unless a new leader drops it';
   return new QuorateError('storage-full', `${whose}, and too few voters can store entries: ${what}.`, {
-    details: { full, lasting: true },
+    details: { full, lasting: true, ...outcome },
   });
 }
 

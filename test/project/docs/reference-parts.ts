@@ -6,6 +6,7 @@ import { allSettings } from '../../../console/cli/commands/help/help.js';
 import { commands } from '../../../console/cli/commands/index.js';
 import { bindings, contexts, keyLabel } from '../../../console/tui/key-bindings.js';
 import { errorTable } from '../../../messaging/errors.js';
+import { uncertainErrors } from '../../../messaging/may-be-done.js';
 import { routerLogCodes } from '../../../messaging/router/log-codes.js';
 import { logCodes } from '../../../node/server/log/codes.js';
 import { conditionMeanings } from '../../../node/server/observe/health.js';
@@ -55,6 +56,7 @@ export const referenceParts = {
       ['code', 'meaning', 'retry'],
       Object.entries(errorTable).map(([name, { meaning, retry }]) => [code(name), meaning, retry ? 'yes' : 'no']),
     ),
+  'uncertain errors': () => list(Object.entries(uncertainErrors)),
   'log codes': () => list(Object.entries(logCodes).map(([name, { meaning }]) => [name, meaning])),
   'router codes': () =>
     list(Object.entries(routerLogCodes).map(([name, { meaning, remedy }]) => [name, `${meaning} ${remedy}`])),

@@ -45,7 +45,7 @@ test('a request that times out is retried with the same request id while other r
 test('an import stops when nothing is answered, and says how to continue', async (t) => {
   const { client } = clusterThatLoses(9, 'lost');
   const error = await t.throwsAsync(runImport([wanted], { ...options, client }), { instanceOf: QuorateError });
-  t.regex(error.message, /stopped after 0 of 3 entities/);
+  t.regex(error.message, /stopped after at least 0 of 3 entities/);
   t.regex(error.remedy, /same import again: it continues where it stopped/);
 });
 

@@ -4,6 +4,7 @@ import type { ApiClient, RequestOptions } from '../../../../messaging/api-client
 import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { usesConfigs } from '../../../../messaging/kinds/config.js';
+import { isUncertain, remedyOfCause } from '../../../../messaging/may-be-done.js';
 import { patchBetween } from '../../../../messaging/model/patch.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
@@ -294,16 +295,16 @@ function stopped(
   cause: unknown,
 ): QuorateError {
   const { code, message, remedy, details } = toQuorateError(cause);
-  const isOpen = code === 'stopping' || details?.['mayBeDone'] === true;
+  const isOpen = isUncertain({ code, details });
   const isRace = ['version-mismatch', 'already-exists', 'name-taken', 'not-found'].includes(code);
   const first =
     isOpen || isRetryable(cause)
-      ? ''
+      ? remedyOfCause(code)
       : `${isRace ? 'The model was changed in the meantime: see `quorate diff`.' : remedy} `;
   return QuorateError.fromWire({
     code,
     message: `the apply stopped after ${isOpen ? 'at least ' : ''}${formatCount(count)} of ${plural(total, 'change')}: ${message}`,
     remedy: `${first}An apply is not atomic, so what was written stays. Run the same command again to finish it.${position === null ? '' : `\n${takeBack(context, position)}`}`,
-    details: { done: count, total, position },
+    details: { done: count, total, position, ...(isOpen && { mayBeDone: true }) },
   });
 }

@@ -4,7 +4,8 @@
  * return to the edited text, so it is never lost.
  */
 
-import { isErrorCode, toQuorateError, type WireError } from '../../../../messaging/errors.js';
+import { toQuorateError, type WireError } from '../../../../messaging/errors.js';
+import { isUncertainAfter } from '../../../../messaging/may-be-done.js';
 import { patched } from '../../../../messaging/model/patch.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import type { EntityWrite } from '../../../model-files/check-write.js';
@@ -174,7 +175,11 @@ function write(state: State, dialog: ChangeOverlay, requestId: string): Step<Sta
   const wanted = writeOf(dialog);
   if (wanted === null) return [state, []];
   const request: Request = { ...wanted, number: dialog.number, requestId };
-  const writing = withChange(state, dialog, { phase: { step: 'writing', since: state.now, requestId }, top: 0 });
+  const isRetry = dialog.phase.step === 'refused';
+  const writing = withChange(state, dialog, {
+    phase: { step: 'writing', since: state.now, requestId, isRetry },
+    top: 0,
+  });
   return [writing, [{ type: 'request', request, timeoutMs: changeTimeoutMs }]];
 }
 
@@ -213,7 +218,7 @@ export function takeWritten(state: State, answer: Written): Step<State> {
   if (dialog === null || dialog.number !== answer.request.number || dialog.phase.step !== 'writing') return [state, []];
   if (!answer.outcome.ok) {
     const { error } = answer.outcome;
-    const requestId = isUncertain(error) ? dialog.phase.requestId : null;
+    const requestId = isUncertainAfter(dialog.phase.isRetry, error) ? dialog.phase.requestId : null;
     return [withChange(state, dialog, { phase: { step: 'refused', error, requestId } }), []];
   }
   const { entity } = answer.outcome.value;
@@ -230,14 +235,6 @@ function readAgain(state: State): Step<State> {
   const place = placeOf(state);
   if (place.screen === 'entity') return readEntity(state, place.kind, place.id);
   return place.screen === 'model' ? readModel(state) : [state, []];
-}
-
-/** Whether the change may have been written although no answer arrived. */
-export function isUncertain(error: WireError): boolean {
-  return (
-    isErrorCode(error.code) &&
-    ['timeout', 'leadership-lost', 'nats-unreachable', 'no-responders', 'no-leader'].includes(error.code)
-  );
 }
 
 /**

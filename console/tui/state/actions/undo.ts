@@ -1,3 +1,4 @@
+import { isUncertainAfter } from '../../../../messaging/may-be-done.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import type { UndoPlan } from '../../../../messaging/schemas/changes.js';
 import {
@@ -18,7 +19,6 @@ import { readChanges } from '../lists/change-list.js';
 import type { Answer, Step } from '../messages.js';
 import type { UndoOverlay, UndoPhase } from '../overlays.js';
 import { placeOf, type State, withView } from '../state.js';
-import { isUncertain } from './change.js';
 import { barredBy } from './offers.js';
 
 export function undoConfirmation(cluster: string): Confirmation {
@@ -77,7 +77,7 @@ export function takeUndone(state: State, answer: Extract<Answer, { verb: 'model.
   const { outcome } = answer;
   if (!outcome.ok) {
     const { plan: known, requestId } = dialog.phase;
-    const retry = isUncertain(outcome.error) ? { plan: known, requestId } : null;
+    const retry = isUncertainAfter(dialog.phase.isRetry, outcome.error) ? { plan: known, requestId } : null;
     return [put(state, dialog, { phase: { step: 'refused', error: outcome.error, retry } }), []];
   }
   const { counts, position } = outcome.value;
@@ -122,7 +122,8 @@ function confirm(state: State, dialog: UndoOverlay): Step<State> {
 }
 
 function undo(state: State, dialog: UndoOverlay, known: UndoPlan, requestId: string): Step<State> {
-  const phase = { step: 'undoing', plan: known, since: state.now, requestId } as const;
+  const isRetry = dialog.phase.step === 'refused';
+  const phase = { step: 'undoing', plan: known, since: state.now, requestId, isRetry } as const;
   const request = { verb: 'model.undo', params: pick(dialog), number: dialog.number, requestId } as const;
   return [put(state, dialog, { phase }), [{ type: 'request', timeoutMs: undoTimeoutMs, request }]];
 }

@@ -4,6 +4,7 @@
  * if no check failed. The leader decides whether an operation may run.
  */
 import type { OperationPlan, OperationView, ParametersView, WorkflowParameters } from '../../../../messaging/index.js';
+import { isUncertainAfter } from '../../../../messaging/may-be-done.js';
 import {
   type Confirmation,
   confirmationFor,
@@ -18,7 +19,6 @@ import { changeTimeoutMs, operationSilentMs, pollTimeoutMs } from '../limits.js'
 import type { Answer, Request, Step } from '../messages.js';
 import type { SnapshotPlace, WorkflowAim, WorkflowOverlay, WorkflowPhase } from '../overlays.js';
 import { type State, withView } from '../state.js';
-import { isUncertain } from './change.js';
 import { withheldBy } from './offers.js';
 
 export function withDialog(state: State, dialog: WorkflowOverlay, change: Partial<WorkflowOverlay>): State {
@@ -125,7 +125,11 @@ export function confirm(state: State, dialog: WorkflowOverlay): Step<State> {
 
 function start(state: State, dialog: WorkflowOverlay, plan: OperationPlan | null, requestId: string): Step<State> {
   const { aim, number } = dialog;
-  const started = withDialog(state, dialog, { top: 0, phase: { step: 'starting', plan, since: state.now, requestId } });
+  const isRetry = dialog.phase.step === 'refused';
+  const started = withDialog(state, dialog, {
+    top: 0,
+    phase: { step: 'starting', plan, since: state.now, requestId, isRetry },
+  });
   const request: Request =
     aim.type === 'start'
       ? // Use the plan's parameters: the leader may have chosen the target of a transfer, and the operator confirmed that one.
@@ -160,7 +164,9 @@ export function takeStarted(state: State, answer: Extract<Answer, { verb: StartV
   if (dialog === null || dialog.number !== answer.request.number || dialog.phase.step !== 'starting') return [held, []];
   if (!answer.outcome.ok) {
     const { error } = answer.outcome;
-    const retry = isUncertain(error) ? { plan: dialog.phase.plan, requestId: dialog.phase.requestId } : null;
+    const retry = isUncertainAfter(dialog.phase.isRetry, error)
+      ? { plan: dialog.phase.plan, requestId: dialog.phase.requestId }
+      : null;
     return [withDialog(held, dialog, { phase: { step: 'refused', during: 'start', error, retry } }), []];
   }
   return [withDialog(held, dialog, { phase: watching(state, answer.outcome.value.id), top: 0 }), []];
