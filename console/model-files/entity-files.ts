@@ -30,9 +30,11 @@ const readEndings = /\.(?:ya?ml|json|[ct]sv)$/i;
 /**
  * Returns the path itself if it is a file. For a folder, returns the files in it and its subfolders, sorted by name.
  * Hidden files and folders are skipped.
- * @throws QuorateError `invalid-config` if any entry cannot be examined, because it may hide entities
+ * @param onBrokenLink receives a sentence for each broken link that is not named like a file with entities. It may
+ * still have led to a folder.
+ * @throws QuorateError `invalid-config` if any other entry cannot be examined, because it may hide entities
  */
-export function filesAt(path: string): readonly string[] {
+export function filesAt(path: string, onBrokenLink: (sentence: string) => void): readonly string[] {
   const seen = new Set<string>();
   const within = (folder: string): readonly string[] => {
     const real = examined(folder, () => realpathSync(folder));
@@ -42,7 +44,9 @@ export function filesAt(path: string): readonly string[] {
     const names = examined(folder, () => readdirSync(folder)).filter((name) => !name.startsWith('.'));
     return names.sort().flatMap((name) => {
       const inner = join(folder, name);
-      if (isFolder(inner)) return within(inner);
+      const broken = readEndings.test(name) ? undefined : brokenLinkAt(inner);
+      if (broken !== undefined) onBrokenLink(broken);
+      else if (isFolder(inner)) return within(inner);
       return readEndings.test(name) ? [inner] : [];
     });
   };
@@ -50,18 +54,23 @@ export function filesAt(path: string): readonly string[] {
 }
 
 function isFolder(path: string): boolean {
-  return examined(path, () => {
-    if (statSync(path, { throwIfNoEntry: false }) === undefined && lstatSync(path).isSymbolicLink())
-      throw refusal(`${path} is a broken symbolic link to ${readlinkSync(path)}`, 'Correct the link, or remove it.');
-    return statSync(path).isDirectory();
-  });
+  const broken = brokenLinkAt(path);
+  if (broken !== undefined) throw refusal(broken, 'Correct the link, or remove it.');
+  return examined(path, () => statSync(path).isDirectory());
+}
+
+function brokenLinkAt(path: string): string | undefined {
+  return examined(path, () =>
+    statSync(path, { throwIfNoEntry: false }) === undefined && lstatSync(path).isSymbolicLink()
+      ? `${path} is a broken symbolic link to ${readlinkSync(path)}`
+      : undefined,
+  );
 }
 
 function examined<Result>(path: string, look: () => Result): Result {
   try {
     return look();
   } catch (error) {
-    if (error instanceof QuorateError) throw error;
     throw refusal(
       `${path} cannot be read: ${reasonOf(error)}`,
       'Correct the path given with --file, or its permissions; - reads standard input.',
@@ -93,8 +102,9 @@ function fromTable(text: string, where: string, given: string | undefined): Enti
 }
 
 function fromDocuments(text: string, where: string): EntityFile {
+  const notes: string[] = [];
   const documentsOf = (document: YamlDocument): readonly PlacedDocument[] =>
-    entitiesIn(document, where).map((each) => placed(each, where));
+    entitiesIn(document, where, notes).map((each) => placed(each, where));
   const streamed: PlacedDocument[] = [];
   // Stream a JSON export, because the YAML parser would need minutes for a large one.
   const isStreamed =
@@ -103,8 +113,7 @@ function fromDocuments(text: string, where: string): EntityFile {
       streamed.push(...documentsOf({ value, lineOf: () => line }));
       return true;
     });
-  if (isStreamed) return { documents: streamed, notes: [] };
-  const notes: string[] = [];
+  if (isStreamed) return { documents: streamed, notes };
   try {
     const documents = Array.from(yamlDocuments(text, { hasRoles: true }), (document) => {
       for (const { line, message } of document.warnings ?? []) notes.push(`${where}:${line}: ${message}`);
@@ -120,26 +129,47 @@ function fromDocuments(text: string, where: string): EntityFile {
 const outputKeys: readonly string[] = ['position', 'next', 'routers', 'rollout', 'existed'];
 
 /** A document is an entity, a list of them, an export or its header, or the output of `model list` or `model get`. */
-function entitiesIn(document: YamlDocument, where: string): readonly YamlDocument[] {
+function entitiesIn(document: YamlDocument, where: string, notes: string[]): readonly YamlDocument[] {
   const { value, lineOf, source } = document;
   const inner = (key: string, each: unknown): readonly YamlDocument[] =>
-    entitiesIn({ value: each, lineOf: (path = []) => lineOf([key, ...path]), source: source?.within(key) }, where);
+    entitiesIn(
+      { value: each, lineOf: (path = []) => lineOf([key, ...path]), source: source?.within(key) },
+      where,
+      notes,
+    );
   if (Array.isArray(value)) return value.flatMap((each, at) => inner(String(at), each));
   if (!isJsonMap(value)) return value === null ? [] : [document];
   const isExport = value['format'] === exportFormat;
   const holder = 'kind' in value && !isExport ? undefined : ['entities', 'entity'].find((each) => each in value);
   if (holder === undefined && !isExport) return [document];
   const isKnown = ([key, each]: readonly [string, unknown]): boolean => {
-    if (key === holder || key.startsWith('x-') || (isExport && exportKeys.includes(key))) return true;
+    if (key === holder || key === '$schema' || key.startsWith('x-') || (isExport && exportKeys.includes(key)))
+      return true;
     // The command line prints `routers` only beside a position. Anywhere else, it is probably a list of entities.
     const isOutput = !isExport && 'position' in value && outputKeys.includes(key) && !Array.isArray(each);
     return isOutput || source?.within(key).isTemplate() === true;
   };
-  const [stray] = Object.entries(value).find((entry) => !isKnown(entry)) ?? [];
-  if (stray === undefined) return holder === undefined ? [] : inner(holder, value[holder]);
-  throw refusal(
-    `${where}:${lineOf([stray])}: the key ${JSON.stringify(stray)} beside \`${holder ?? 'format'}\` would be ignored`,
-    'Move its entities into the list `entities`, or into a document of their own. If it is a note, begin the key with x-.',
+  for (const [key, each] of Object.entries(value).filter((entry) => !isKnown(entry))) {
+    const stray = `${where}:${lineOf([key])}: the key ${JSON.stringify(key)} beside \`${holder ?? 'format'}\``;
+    if (isMeantForModel(key, each, source?.within(key).hasAnchor() === true))
+      throw refusal(
+        `${stray} would be ignored`,
+        'Move its entities into the list `entities`, or into a document of their own. If it is a note, begin the key with x-.',
+      );
+    notes.push(`${stray} is ignored`);
+  }
+  return holder === undefined ? [] : inner(holder, value[holder]);
+}
+
+/** Whether a value beside `entities` looks like further entities or their fields, unlike a note or unused templates. */
+function isMeantForModel(key: string, value: unknown, hasAnchor: boolean): boolean {
+  if (typeof value !== 'object' || value === null) return false;
+  const parts = Object.values(value).filter(isJsonMap);
+  if (Array.isArray(value) && parts.some((each) => 'name' in each && ('kind' in each || !hasAnchor))) return true;
+  const isNamedSo = /^(?:entit|router|service|identit|polic|config|tags$|spec$)/i.test(key);
+  return (
+    !hasAnchor &&
+    (isNamedSo || 'kind' in value || Object.entries(value).some((each) => isMeantForModel(...each, false)))
   );
 }
 

@@ -36,7 +36,7 @@ export class YamlSource {
   /** Whether the value is a scalar that neither quotes nor `!!str` mark as a text. */
   isUnquoted(path: readonly string[]): boolean {
     const node = this.#resolved(path.reduce((parent, key) => this.#child(parent, key)?.node, this.#root));
-    return isScalar(node) && node.type === 'PLAIN' && !/^!$|:str$/.test(node.tag ?? '');
+    return isScalar(node) && node.type === 'PLAIN' && node.tag?.endsWith(':str') !== true;
   }
 
   /** Whether the value exists only to be shared: aliases refer to it, or to each of its parts. */
@@ -48,6 +48,14 @@ export class YamlSource {
       return (isMap(node) ? node.items.map(({ value }) => value) : node.items).every(isShared);
     };
     return isShared(this.#root);
+  }
+
+  /** Whether the value or one of its parts has an anchor. */
+  hasAnchor(): boolean {
+    const isAnchored = (node: unknown): boolean =>
+      (isNode(node) && node.anchor !== undefined) ||
+      (isCollection(node) && (isMap(node) ? node.items.map(({ value }) => value) : node.items).some(isAnchored));
+    return isAnchored(this.#root);
   }
 
   #resolved(node: unknown): unknown {

@@ -24,7 +24,7 @@ test('a value that would be changed or dropped is refused with its line', (t) =>
     ['entities: []\nrouters:\n- { kind: router, name: b }', /:2: the key "routers" beside `entities`/],
     ['entities: []\nentity: { kind: router, name: b }', /:2: the key "entity" beside `entities`/],
     ['position: {}\nentities: []\nrouters: [{ name: b }]', /:3: the key "routers" beside/],
-    ['entities: []\nunused: &a { kind: router, name: b }', /:2: the key "unused" beside/],
+    ['entities: []\nunused: &a [{ kind: router, name: b }]', /:2: the key "unused" beside/],
     [exported('{"kind":"router","name":"a"}', ',\n  "routers": []'), /:6: the key "routers" beside/],
     ['format: quorate-export\nkind: router\nname: a', /:2: the key "kind" beside `format`/],
     ['kind: router\nname: a\ntags:\n  __proto__: x', /:4: tags: __proto__ cannot be used/],

@@ -79,6 +79,18 @@ test.serial('a new entity takes the id of a pruned one, but not the name of one 
 const prune = (more = '') => run(`apply -f fleet --applyset fleet --prune --yes${more}`);
 const routers = async (): Promise<string> => (await entitiesOf('router')).map(({ id }) => id).join(' ');
 
+test.serial('notes beside the entities, and a broken link that hides nothing, only get warnings', async (t) => {
+  const notes = '$schema: s.json\nversion: 1\nmetadata: { name: fleet }\ndefaults: { edge: &edge { kind: router } }';
+  write('fleet/berlin.yaml', `${notes}\nentities: [{ kind: router, name: berlin }]\n`);
+  const link = path.join(folder, 'fleet/README.md');
+  symlinkSync('../moved.md', link);
+  const { code, stderr } = await prune();
+  rmSync(link);
+  t.is(code, 0, stderr);
+  t.regex(stderr, /"version" beside `entities` is ignored.*"defaults".*README\.md is a broken symbolic link/s);
+  t.is(await routers(), 'berlin');
+});
+
 test.serial('a link that leads nowhere stops the command, and nothing is pruned', async (t) => {
   write('fleet/berlin.yaml', 'kind: router\nname: berlin\n');
   write('fleet/rome.yaml', 'kind: router\nname: rome\n');

@@ -72,7 +72,7 @@ const inputSettings = {
   }),
 } as const satisfies SettingTable;
 type Input = SettingValues<typeof inputSettings>;
-type Manifests = Pick<GivenFiles, 'notes' | 'empty'> & { readonly entities: readonly Manifest[] };
+type Manifests = Pick<GivenFiles, 'notes' | 'empty' | 'brokenLinks'> & { readonly entities: readonly Manifest[] };
 
 const done = { created: 'created', updated: 'updated', deleted: 'deleted' } as const;
 const planned = { created: 'to create', updated: 'to update', deleted: 'to delete' } as const;
@@ -194,8 +194,8 @@ async function readAll({ files, kind, set, prune, allowEmpty }: Input): Promise<
       '--prune needs the name of a set',
       'Give --applyset NAME. Only entities that were applied with that name are deleted.',
     );
-  const { documents, notes, empty } = await readFiles(files, { kind, allowEmpty, emptyRemedy });
-  return { entities: documents.map((each) => manifestOf(each, { kind, set })), notes, empty };
+  const { documents, ...remarks } = await readFiles(files, { kind, allowEmpty, emptyRemedy });
+  return { entities: documents.map((each) => manifestOf(each, { kind, set })), ...remarks };
 }
 
 const emptyRemedy =
@@ -209,18 +209,21 @@ function readHeld({ out, signal }: CommandContext, client: ApiClient): Promise<W
 async function plan(
   { out }: CommandContext,
   held: WholeModel,
-  { entities, notes, empty }: Manifests,
+  { entities, notes, empty, brokenLinks }: Manifests,
   options: Input & { readonly overwrite: boolean },
 ): Promise<PlanView> {
   const rules = await entityRules(held.status, new Set(entities.map(({ kind }) => kind)));
   const made = planApply(entities, held.entities, rules, options);
   const deletions = made.steps.filter(({ type }) => type === 'deleted').length;
-  if (deletions > 0 && empty.length > 0)
-    throw new QuorateError(
-      'invalid-config',
-      `${empty[0]}, and --prune would delete ${plural(deletions, 'entity')}; nothing was changed`,
-      { remedy: 'If you removed these entities on purpose, delete that file, or give --allow-empty.' },
-    );
+  const [gap] = [...brokenLinks, ...empty];
+  if (deletions > 0 && gap !== undefined) {
+    const remedy =
+      brokenLinks.length > 0
+        ? 'Correct the link, or remove it.'
+        : 'If you removed these entities on purpose, delete that file, or give --allow-empty.';
+    const message = `${gap}, and --prune would delete ${plural(deletions, 'entity')}; nothing was changed`;
+    throw new QuorateError('invalid-config', message, { remedy });
+  }
   const config = made.steps.find(({ kind, entity }) => usesConfigs(kind, entity.spec));
   const closed = config === undefined ? null : closedGate('typed-config', held.status);
   if (closed !== null) throw atPlace(`the ${config?.kind} ${config?.entity.name}`, closed);

@@ -15,6 +15,8 @@ import { nameOfGiven, readGiven } from '../given-file.js';
 export interface GivenFiles extends EntityFile {
   /** A sentence for each file that has only comments or an empty list, unless that was allowed. */
   readonly empty: readonly string[];
+  /** A sentence for each broken link, which may have led to a folder with entities. */
+  readonly brokenLinks: readonly string[];
 }
 
 export interface FileOptions {
@@ -37,8 +39,9 @@ export async function readFiles(
   const refuseEmpty = (message: string): void => {
     if (!allowEmpty) throw new QuorateError('invalid-config', message, { remedy: emptyRemedy });
   };
+  const brokenLinks: string[] = [];
   const files = paths.flatMap((path) => {
-    const found = filesAt(path);
+    const found = filesAt(path, (sentence) => brokenLinks.push(sentence));
     if (found.length === 0) refuseEmpty(`the folder ${path} has no file that ends in .yaml, .yml, .json, .csv or .tsv`);
     return found;
   });
@@ -53,7 +56,7 @@ export async function readFiles(
   }
   const documents = read.flatMap((each) => each.documents);
   if (documents.length === 0) refuseEmpty(empty.join('; '));
-  return { documents, notes: [...read.flatMap(({ notes }) => notes), ...empty], empty };
+  return { documents, notes: [...read.flatMap(({ notes }) => notes), ...empty, ...brokenLinks], empty, brokenLinks };
 }
 
 /** `--tag site=berlin` sets a tag, `--tag site=` sets it to an empty text, `--tag site-` removes it. */
