@@ -1,6 +1,7 @@
 /** Changes some settings of a config file that the operator may have edited. */
 import { parseDocument } from 'yaml';
 import { QuorateError } from '../../messaging/errors.js';
+import { spellingsIn, startsWith, valueAt, writtenKeys } from './config-keys.js';
 
 /**
  * Returns the text of a config file with `settings` applied. Other settings and comments are kept, and the text is
@@ -13,10 +14,13 @@ export function withSettings(text: string, path: string, settings: Readonly<Reco
     const before = document.toString();
     for (const [key, value] of Object.entries(settings)) {
       const names = key.split('.');
-      const held = names.reduce((inside, name) => inside?.[name], document.toJS()) ?? null;
+      const spellings = spellingsIn(document.toJS() ?? {}).filter((each) => startsWith(each.names, names));
+      const held = valueAt(spellings, names) ?? null;
       if (value === undefined || JSON.stringify(held) === JSON.stringify(value)) continue;
-      if (value === null) document.deleteIn(names);
-      else document.setIn(names, value);
+      // Another spelling of the key would contradict the new value.
+      for (const keys of spellings.map((each) => writtenKeys(each, names)))
+        if (value === null || !startsWith(keys, names)) document.deleteIn(keys);
+      if (value !== null) document.setIn(names, value);
     }
     return document.toString() === before ? text : document.toString();
   } catch (error) {

@@ -129,6 +129,7 @@ async function runCommand(line: ParsedLine, out: Output): Promise<ExitCode> {
     const sources = await sourcesOf(command, flags, env, (rivals, name) =>
       command.changes?.(words, flags) === true ? chooseTarget(out, stop.signal, rivals, name) : Promise.resolve('file'),
     );
+    for (const warning of sources.file?.warnings ?? []) out.warn(warning);
     // The output of a daemon is its log, which may be JSON.
     if (sources.ignored !== undefined && command.runsUntilStopped !== true)
       out.warn(`ignoring ${sources.ignored.join(', ')}: probably meant for another NATS server`);

@@ -88,7 +88,7 @@ export function* yamlDocuments(
         const reason = error.code === 'RESOURCE_EXHAUSTION' ? nestedTooDeeply : error.message;
         throw new YamlProblem(lineAt(error.pos[0]), `not valid YAML: ${reason}`, remedyOfSyntax(text, hasRoles), true);
       }
-      const { aliased, warnings } = checkDocument(document, hasRoles ? text : null, lineAt);
+      const { aliased, warnings } = checkDocument(document, text, hasRoles, lineAt);
       if (within !== undefined || (hasRoles && mayHaveData)) readDataScalars(document, within, lineAt);
       const source = new YamlSource(document.contents, aliased);
       // The library limits how often an anchor is used. `checkDocument` has limited the size of the result instead.

@@ -52,56 +52,64 @@ export interface CheckedDocument {
 export const quoteRoles =
   'Quote values that begin with # or @, as in ["#public", "@web"]. If it is a comment, write a space after the #.';
 
+const quoteText = 'Quote the whole value. If it is a comment, write a space after the #, or move it to its own line.';
+
 const readAsComment = (word: string): string => `YAML reads ${word} as a comment, not as a value`;
 
 /** The supported YAML tags. Others, such as `!!binary` and `!!set`, produce values that JSON cannot represent. */
-const knownTag = /^(?:!|tag:yaml\.org,2002:(?:str|int|float|bool|null|map|seq|merge))$/;
+const knownTag = /^tag:yaml\.org,2002:(?:str|int|float|bool|null|map|seq|merge)$/;
 
 /** Matches text in the typographic quotes of a word processor, which YAML treats as ordinary characters. */
 export const inTypographicQuotes = /^[“”„‘‚].*[“”‘’]$/su;
 
 /**
- * Rejects duplicate keys, aliases without an anchor, and unknown YAML tags.
- * @param text the text of a file with entities, in which values that YAML has read as comments are also rejected; null
- * for other files
+ * Rejects duplicate keys, aliases without an anchor, unknown YAML tags, and values that YAML has read as comments.
+ * @param hasRoles whether the text has entities, in which a word that begins with `#` is a common value
  * @throws YamlProblem
  */
 export function checkDocument(
   document: Document.Parsed,
-  text: string | null,
+  text: string,
+  hasRoles: boolean,
   lineAt: (offset?: number) => number,
 ): CheckedDocument {
   const isJson = isCollection(document.contents) && document.contents.flow === true;
   const aliases = new Aliases();
-  const anchoredTags: Scalar[] = [];
+  const anchored: Scalar[] = [];
   const warnings: YamlWarning[] = [];
   const problem = (node: Node, message: string, remedy?: string): YamlProblem =>
     new YamlProblem(lineAt(node.range?.[0]), message, remedy);
   const warn = (node: Node, message: string): void => void warnings.push({ line: lineAt(node.range?.[0]), message });
   visit(document, {
     Pair(_key, pair) {
-      const lost = text === null ? undefined : roleInComment(pair, text);
+      const lost = hasRoles ? roleInComment(pair, text) : undefined;
       if (lost !== undefined) throw new YamlProblem(lineAt(lost.offset), readAsComment(lost.role), quoteRoles);
     },
     Node(key, node, ancestors) {
-      const mistake = aliases.take(node, ancestors) ?? mistakeIn(node, key === 'key', ancestors, isJson);
+      const mistake =
+        aliases.take(node, ancestors) ??
+        droppedNegation(node, text) ??
+        mistakeIn(node, key === 'key', ancestors, isJson);
       if (mistake !== undefined) throw problem(mistake.at ?? node, mistake.message, mistake.remedy);
       if (isScalar(node) && node.type === 'PLAIN') {
         // The library would turn the key `null` into an empty text.
         if (key === 'key') node.value ??= node.source;
-        if (node.anchor !== undefined && isTag(ancestors)) anchoredTags.push(node);
+        if (node.anchor !== undefined && key !== 'key') anchored.push(node);
         if (inTypographicQuotes.test(node.source ?? ''))
           warn(node, `the typographic quotes of ${node.source} are part of the text; only straight quotes are removed`);
       }
       const isValue = key === 'value' || (typeof key === 'number' && !isPair(node));
-      const lost = text !== null && isValue ? commentForValue(node, text, isTag(ancestors)) : undefined;
-      if (lost !== undefined) throw problem(node, readAsComment(lost), quoteRoles);
+      if (!isValue) return;
+      const role = hasRoles ? commentForValue(node, text, isTag(ancestors)) : undefined;
+      if (role !== undefined) throw problem(node, readAsComment(role), quoteRoles);
+      const lost = textInComment(node, text);
+      if (lost !== undefined) throw problem(node, readAsComment(lost), quoteText);
     },
   });
   // An anchor that nothing refers to, as in `firm: &co Ltd`, may have been meant as text.
   const used = new Set(aliases.targets.values());
-  for (const node of anchoredTags.filter((each) => !used.has(each)))
-    warn(node, `${readAsAnchor(node.anchor ?? '')}, so the tag is "${node.source}"; quote a text that begins with &`);
+  for (const node of anchored.filter((each) => !used.has(each)))
+    warn(node, `${readAsAnchor(node.anchor ?? '')}, so the value is "${node.source}"; quote a text that begins with &`);
   return { aliased: aliases.targets, warnings };
 }
 
@@ -148,6 +156,15 @@ class Aliases {
     this.#sizes.set(node, size);
     return size;
   }
+}
+
+/** YAML reads a lone `!` as a tag. The library replaces that tag on a list or a map, so there only the text shows it. */
+function droppedNegation({ tag, range }: Node, text: string): Mistake | undefined {
+  if (tag === undefined || (tag !== '!' && !text.slice(0, range?.[0]).trimEnd().endsWith('!'))) return undefined;
+  return {
+    message: 'YAML drops the ! at the beginning of this value',
+    remedy: "Quote the whole value, as in '! grep -q word FILE'.",
+  };
 }
 
 function mistakeIn(node: Node, isKey: boolean, ancestors: readonly unknown[], isJson: boolean): Mistake | undefined {
@@ -241,7 +258,23 @@ const commentLengthMax = 300;
 const rolesInNextLine = /^[ \t]*\n[ \t]+(#[\w.:-]*[\w.-])(?:[ \t,]+[#@][\w.:-]+)*[ \t,]*(?:\n|$)/;
 
 /**
- * Finds a comment that was probably meant as the value or as part of it: `roles: #db`, `name: Room #12`, or `#db`
+ * Finds a part of a text that YAML has read as a comment: `user: #admin`, `name: Rack #12`, or the end of a quotation,
+ * as in `grep -q "a #b"`. A remark after a number, or of several words, is an ordinary comment.
+ */
+function textInComment(node: Node, text: string): string | undefined {
+  if (!isScalar(node) || node.type !== 'PLAIN') return undefined;
+  const { source = '', range } = node;
+  const end = range?.[1] ?? 0;
+  const comment = /^[ \t]*(#.*)/.exec(text.slice(end, end + commentLengthMax))?.[1]?.trimEnd();
+  if (comment === undefined) return undefined;
+  if (source === '') return /^#[\p{L}\w]\S*$/u.exec(comment)?.[0];
+  const openQuote = /[\s=](["'])/.exec(source.replaceAll(/"[^"]*"|'[^']*'/g, 'x'))?.[1];
+  if (openQuote !== undefined && new RegExp(`${openQuote}(?!\\p{L})`, 'u').test(comment)) return comment;
+  return typeof node.value === 'string' && !/^\d/.test(source) ? /^#\d+(?!\w)/.exec(comment)?.[0] : undefined;
+}
+
+/**
+ * Finds a comment in an entity that was probably meant as the value or as part of it: `roles: #db`, `name: Room #12`, or `#db`
  * within brackets.
  */
 function commentForValue(node: Node, text: string, isText: boolean): string | undefined {

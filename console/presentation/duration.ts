@@ -2,11 +2,31 @@
 
 const unitsMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
-/** Returns milliseconds, or null unless the text is a number with a unit. */
+const unitOfName = new Map(
+  Object.entries({
+    ms: ['msec', 'millisecond'],
+    s: ['sec', 'second'],
+    m: ['min', 'minute'],
+    h: ['hr', 'hour'],
+    d: ['day'],
+  }).flatMap(([unit, names]) => [unit, ...names, ...names.map((name) => `${name}s`)].map((name) => [name, unit])),
+);
+
+/**
+ * Reads a duration such as `90s`, `1m30s` or `2 min`, and returns milliseconds. Returns null unless each number has a
+ * unit, and each unit is smaller than the one before.
+ */
 export function parseDuration(text: string): number | null {
-  const [, amount, unit = ''] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(text.trim()) ?? [];
-  const unitMs = unitsMs[unit];
-  return unitMs === undefined ? null : Number(amount) * unitMs;
+  let [totalMs, previousMs, rest] = [0, Number.POSITIVE_INFINITY, text.trim()];
+  do {
+    const [part = '', amount, name = ''] = /^(\d+(?:\.\d+)?|\.\d+)\s*([a-z]+)\s*/i.exec(rest) ?? [];
+    // Other programs read a capital M as months.
+    const unitMs = name === 'M' ? undefined : unitsMs[unitOfName.get(name.toLowerCase()) ?? ''];
+    if (unitMs === undefined || unitMs >= previousMs) return null;
+    [totalMs, previousMs, rest] = [totalMs + Number(amount) * unitMs, unitMs, rest.slice(part.length)];
+  } while (rest !== '');
+  // Remove the error of floating-point multiplication, with which 1.1h would not be a whole number.
+  return Number(totalMs.toFixed(3));
 }
 
 /** The inverse of {@link parseDuration}, in the largest unit that needs no rounding. */

@@ -7,7 +7,8 @@ import { QuorateError } from '../../messaging/errors.js';
 import { replaceFile } from '../../messaging/util/atomic-file.js';
 import { readTextFile } from '../../messaging/util/text-file.js';
 import { userFolder } from '../local/user-folders.js';
-import { invisibleCause, parseYaml } from '../model-files/typed-yaml.js';
+import { invisibleCause, parseYaml, yamlError } from '../model-files/typed-yaml.js';
+import { YamlProblem } from '../model-files/yaml-checks.js';
 import type { Keymap } from './key-bindings.js';
 import { historyMax } from './state/limits.js';
 
@@ -30,6 +31,7 @@ export async function readKeys(given: string | undefined, env: Environment): Pro
   try {
     return remapped(parseYaml(text), path);
   } catch (error) {
+    if (error instanceof YamlProblem && !error.isSyntax) throw yamlError(error, text, path);
     throw invisibleCause(text, path) ?? (error instanceof QuorateError ? error : unreadable(path, error));
   }
 }

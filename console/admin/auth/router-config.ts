@@ -5,6 +5,7 @@ import { readTextFile } from '../../../messaging/util/text-file.js';
 import { toYaml } from '../../model-files/serialize.js';
 import { parseYaml, yamlError } from '../../model-files/typed-yaml.js';
 import { withSettings } from '../config-edit.js';
+import { spellingsIn, valueAt } from '../config-keys.js';
 import type { EnrolmentToken } from './token.js';
 
 export function routerFilesIn(directory: string) {
@@ -43,8 +44,8 @@ export function routerConfig(token: EnrolmentToken, directory: string, path: str
 export function configuredRouter(path: string): { readonly cluster: unknown; readonly id: unknown } {
   const text = existsSync(path) ? readTextFile(path) : '';
   try {
-    const held: { cluster?: unknown; router?: { id?: unknown } } = Object(parseYaml(text, { texts: true }));
-    return { cluster: held.cluster, id: held.router?.id };
+    const held = spellingsIn(Object(parseYaml(text, { texts: true })));
+    return { cluster: valueAt(held, ['cluster']), id: valueAt(held, ['router', 'id']) };
   } catch (error) {
     throw yamlError(error, text, path);
   }

@@ -12,7 +12,8 @@ import { firstProblem, plainWords } from '../../../messaging/util/schema-problem
 import { readTextFile } from '../../../messaging/util/text-file.js';
 import { userFolder } from '../../local/user-folders.js';
 import { toYaml } from '../../model-files/serialize.js';
-import { invisibleCause, parseYaml } from '../../model-files/typed-yaml.js';
+import { invisibleCause, parseYaml, yamlError } from '../../model-files/typed-yaml.js';
+import { YamlProblem } from '../../model-files/yaml-checks.js';
 import { type ContextMark, markColors } from '../../presentation/context-mark.js';
 import { didYouMean } from '../../presentation/suggest.js';
 import type { ConfigFile } from './file.js';
@@ -73,6 +74,7 @@ export function readContexts(path: string): Contexts {
   try {
     given = parseYaml(text, { texts: true }) ?? {};
   } catch (error) {
+    if (error instanceof YamlProblem && !error.isSyntax) throw yamlError(error, text, path);
     throw invisibleCause(text, path) ?? unreadable(path, 'it is not valid YAML', error);
   }
   const parsed = fileSchema.safeParse(given, plainWords);
@@ -125,6 +127,7 @@ export function withContext(file: ConfigFile | null, name: string, context: Cont
     path,
     title: `context ${name}`,
     context: name,
+    warnings: file?.warnings,
     get: (key) => (keys.has(key) ? values[key] : file?.get(key)),
     where: (key) => (keys.has(key) ? `context ${name} in ${path}` : (file?.where(key) ?? path)),
   };

@@ -2,7 +2,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
+import { isJsonMap } from '../../../messaging/kinds/document.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
+import { findConflict, type Spelling, spellingsIn, startsWith, valueAt, writtenKeys } from '../../admin/config-keys.js';
 import { userFolder } from '../../local/user-folders.js';
 import { singleYaml, yamlError } from '../../model-files/typed-yaml.js';
 import { didYouMean } from '../../presentation/suggest.js';
@@ -13,6 +15,8 @@ export interface ConfigFile {
   readonly title: string;
   /** Name of the context that these settings come from, or null if they come from a file. */
   readonly context: string | null;
+  /** Values that look like mistakes, each with its line. */
+  readonly warnings?: readonly string[] | undefined;
   /** The value at a dotted key, or undefined. */
   get(key: string): unknown;
   /** Returns the location of a key, such as `quorate.yaml:3`, or of the value at the path `inside` below that key. */
@@ -51,20 +55,39 @@ export function loadConfigFile(path: string, knownKeys: ReadonlySet<string> | nu
 function configIn(text: string, path: string, knownKeys: ReadonlySet<string> | null): ConfigFile {
   const document = singleYaml(text);
   const settings = document.value ?? {};
-  if (!isMapping(settings))
+  if (!isJsonMap(settings))
     throw invalid(
       `${path}: must be a YAML mapping of settings`,
       'Write it as `key: value` lines, for example `cluster: demo`.',
     );
-  const where: ConfigFile['where'] = (key, inside = []) => `${path}:${document.lineOf([...key.split('.'), ...inside])}`;
-  if (knownKeys !== null) refuseUnknownKeys(settings, '', knownKeys, where);
-  return { path, title: titleOf(path), context: null, get: (key) => valueAt(settings, key), where };
+  const spellings = spellingsIn(settings);
+  const placeOf = (written: readonly string[]): string => `${path}:${document.lineOf(written)}`;
+  const [one, other] = findConflict(spellings) ?? [];
+  if (one !== undefined && other !== undefined)
+    throw invalid(
+      `${placeOf(other.written)}: ${one.names.join('.')} is given twice, with another value in line ${document.lineOf(one.written)}`,
+      'Remove one of them: a name with dots is the same setting as the nested keys.',
+    );
+  if (knownKeys !== null) for (const each of spellings) refuseUnknownKey(each, [...knownKeys], placeOf);
+  return {
+    path,
+    title: titleOf(path),
+    context: null,
+    warnings: (document.warnings ?? []).map(({ line, message }) => `${path}:${line}: ${message}`),
+    get(key) {
+      const value = valueAt(spellings, key.split('.'));
+      // YAML removes ordinary spaces around a word; remove no-break spaces too.
+      return typeof value === 'string' ? value.trim() : (value ?? undefined);
+    },
+    where: (key, inside = []) => placeOf(nearestKeys(spellings, [...key.split('.'), ...inside])),
+  };
 }
 
-type Mapping = Readonly<Record<string, unknown>>;
-
-function isMapping(value: unknown): value is Mapping {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+/** The keys in the file for these names, or for the nearest section that contains them. */
+function nearestKeys(spellings: readonly Spelling[], names: readonly string[]): readonly string[] {
+  const found = spellings.find((each) => startsWith(each.names, names));
+  if (found !== undefined) return writtenKeys(found, names);
+  return names.length === 0 ? [] : nearestKeys(spellings, names.slice(0, -1));
 }
 
 /** Prefixes a file in the current folder with `./`, so that it reads as a path. */
@@ -72,30 +95,21 @@ function titleOf(path: string): string {
   return path.includes('/') ? path : `./${path}`;
 }
 
-function valueAt(settings: Mapping, key: string): unknown {
-  const value = key
-    .split('.')
-    .reduce<unknown>((inside, name) => (isMapping(inside) ? inside[name] : undefined), settings);
-  // YAML removes ordinary spaces around a word; remove no-break spaces too.
-  return typeof value === 'string' ? value.trim() : (value ?? undefined);
-}
-
-function refuseUnknownKeys(
-  settings: Mapping,
-  prefix: string,
-  known: ReadonlySet<string>,
-  where: (key: string) => string,
+function refuseUnknownKey(
+  spelling: Spelling,
+  known: readonly string[],
+  placeOf: (written: readonly string[]) => string,
 ): void {
-  for (const [name, value] of Object.entries(settings)) {
-    const key = `${prefix}${name}`;
-    if (known.has(key)) continue;
-    if ([...known].some((each) => each.startsWith(`${key}.`))) {
-      if (isMapping(value)) refuseUnknownKeys(value, `${key}.`, known, where);
-      if (isMapping(value) || value === null) continue;
-    }
+  const { written, value } = spelling;
+  for (let depth = 1; depth <= written.length; depth += 1) {
+    const key = written.slice(0, depth).join('.');
+    // The schema of a setting judges everything below it.
+    if (known.includes(key) || (key.startsWith('router.apply.') && known.includes('router.apply'))) return;
+    const hasSection = depth < written.length || value === null || isJsonMap(value);
+    if (hasSection && known.some((each) => each.startsWith(`${key}.`))) continue;
     throw invalid(
-      `${where(key)}: there is no setting "${key}"`,
-      didYouMean(key, [...known]) ?? 'docs/reference/cli.md lists the keys of the config file.',
+      `${placeOf(written.slice(0, depth))}: there is no setting "${key}"`,
+      didYouMean(key, known) ?? 'docs/reference/cli.md lists the keys of the config file.',
     );
   }
 }

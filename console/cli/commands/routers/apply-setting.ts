@@ -12,7 +12,8 @@ const hourMs = 3_600_000;
 const command = text(
   z
     .string({ error: ({ input }) => (input === undefined ? 'is missing' : 'must be a command for the shell, as text') })
-    .regex(/^[^\0]*[^\s\0][^\0]*$/, 'must be a command for the shell'),
+    .regex(/^[^\0]*[^\s\0][^\0]*$/, 'must be a command for the shell')
+    .refine((line) => !line.includes('\b'), 'has a backspace, as YAML reads \\b in double quotes; use single quotes'),
 );
 const modeError = 'must be three octal digits, such as 0640';
 const ownerError = 'must be USER, USER:GROUP or :GROUP';
