@@ -163,14 +163,11 @@ function entitiesIn(document: YamlDocument, where: string, notes: string[]): rea
 
 /** Whether a value beside `entities` looks like further entities or their fields, unlike a note or unused templates. */
 function isMeantForModel(key: string, value: unknown, hasAnchor: boolean): boolean {
-  if (typeof value !== 'object' || value === null) return false;
+  if (typeof value !== 'object' || value === null) return key === 'kind';
   const parts = Object.values(value).filter(isJsonMap);
   if (Array.isArray(value) && parts.some((each) => 'name' in each && ('kind' in each || !hasAnchor))) return true;
   const isNamedSo = /^(?:entit|router|service|identit|polic|config|tags$|spec$)/i.test(key);
-  return (
-    !hasAnchor &&
-    (isNamedSo || 'kind' in value || Object.entries(value).some((each) => isMeantForModel(...each, false)))
-  );
+  return !hasAnchor && (isNamedSo || Object.entries(value).some((each) => isMeantForModel(...each, false)));
 }
 
 function placed(document: YamlDocument, where: string): PlacedDocument {
