@@ -4,14 +4,16 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { QuorateError, toQuorateError, validate } from '../errors.js';
 import { identifierSchema } from '../identifiers.js';
+import { configOf } from '../kinds/config.js';
 import { openConnection } from '../nats/connection.js';
-import { isSamePosition, type Position } from '../position.js';
+import { isSamePosition } from '../position.js';
 import { protocolVersion, supportedVersions, versionRangeSchema } from '../protocol.js';
 import { partReplySchema } from '../schemas/directed.js';
 import {
   type EndpointList,
   type HelloRequest,
   helloReplySchema,
+  type RouterDirect,
   routerAlertReplySchema,
   type SyncRequest,
   syncReplySchema,
@@ -36,7 +38,7 @@ import { type ModelView, type RouterChange, RouterModel } from './model-view.js'
 import { type Origin, readOrigin } from './origin.js';
 import { requiringDirected, scopeAlarmOf, withScopeOfKey } from './own-key.js';
 import { partOf } from './part.js';
-import { copyingView, copyOf, copyOfChange } from './program-copies.js';
+import { copyingIterator, copyingView, copyOf, copyOfData, handleCopy } from './program-copies.js';
 import { type Dispute, disputeInAnswer, disputeInRequest } from './reload.js';
 import { Reporter } from './reporter.js';
 import {
@@ -113,7 +115,10 @@ class NatsRouterClient implements RouterClient {
   readonly #link: RouterLink;
   readonly #authority: AuthorityKeeper;
   readonly #model = new RouterModel();
-  readonly #view = copyingView(this.#model);
+  readonly #view = copyingView(this.#model, () => {
+    this.#isPositionWatched = this.#state.follow.directed === true;
+    return this.#model.reach;
+  });
   readonly #emitter: Emitter<RouterEvents>;
   readonly #queues = new Set<ChangeQueue>();
   readonly #timers = new Map<RouterTimer, () => void>();
@@ -126,6 +131,8 @@ class NatsRouterClient implements RouterClient {
   /** When a controller last confirmed the model, in milliseconds since 1970. */
   #liveAt: number | null = null;
   #isStale = true;
+  /** Whether the program of a directed router has read its position since the last heartbeat, and may be waiting. */
+  #isPositionWatched = false;
   #state: RouterState;
   #closing: Promise<void> | null = null;
 
@@ -194,10 +201,13 @@ class NatsRouterClient implements RouterClient {
   }
 
   /** The position shows that the answer to a heartbeat is about this model, and comes from the router's own cluster. */
-  #onCurrent(position: Position): void {
+  #onCurrent({ position, reachIndex, prompt }: RouterDirect & { readonly what: 'current' }): void {
     const { held } = this.#state.follow;
-    if (this.#closing === null && this.phase === 'live' && held !== null && isSamePosition(held, position))
+    if (this.#closing === null && this.phase === 'live' && held !== null && isSamePosition(held, position)) {
+      this.#model.extendReach(position, reachIndex);
       this.#heard();
+    }
+    if (prompt === true) this.#dispatch({ input: 'timer', timer: 'heartbeat' });
   }
 
   #heard(): void {
@@ -248,7 +258,7 @@ class NatsRouterClient implements RouterClient {
         endpoints: (list) => this.#dispatch({ input: 'endpoints', list }),
         direct: (direct) => {
           if (direct.what === 'retry') this.#reporter.retry();
-          else if (direct.what === 'current') this.#onCurrent(direct.position);
+          else if (direct.what === 'current') this.#onCurrent(direct);
           else if (direct.what === 'settled') this.#saver?.kept.settle(direct.file);
           else if (direct.what === 'reload') this.#giveUpModel(disputeInRequest(this.#state, direct));
           else this.#dispatch({ input: 'direct', direct });
@@ -275,7 +285,7 @@ class NatsRouterClient implements RouterClient {
 
   config<Data>(type: string, service?: string): Data | undefined {
     const kind = service === undefined ? 'router' : 'service';
-    return copyOf(this.#model.configData(kind, service ?? this.id, type)) as Data | undefined;
+    return copyOfData(configOf(this.#model, this.#model.get(kind, service ?? this.id), type)) as Data | undefined;
   }
 
   get endpoints(): EndpointList | null {
@@ -318,7 +328,7 @@ class NatsRouterClient implements RouterClient {
   }
 
   onApply(handler: ApplyHandler): void {
-    this.#reporter.onApply((change) => handler(copyOfChange(change)));
+    this.#reporter.onApply((change) => handleCopy(change, handler));
   }
 
   onConfig<Data>(type: string, handler: ConfigHandler<Data>): () => void {
@@ -333,7 +343,7 @@ class NatsRouterClient implements RouterClient {
     const queue = new ChangeQueue(limits.iterationBehindMax, (ended) => this.#queues.delete(ended));
     if (this.#closing === null) this.#queues.add(queue);
     else queue.end();
-    return queue;
+    return copyingIterator(queue);
   }
 
   whenLive(timeoutMs = 30_000): Promise<void> {
@@ -471,10 +481,12 @@ class NatsRouterClient implements RouterClient {
           entities: this.#model.size,
           applied: this.#reporter.reportInHeartbeat(),
           counters: this.#counters,
-          quiet: this.#contact.isQuiet || undefined,
+          quiet: this.#contact.isQuiet || this.#isPositionWatched || undefined,
+          reachIndex: this.#state.follow.directed === true ? (this.#model.reach?.index ?? 0) : undefined,
           report: effect.reports === 'sha256' ? this.#model.report() : undefined,
           sum: effect.reports === 'sum' ? this.#model.sum() : undefined,
         });
+        this.#isPositionWatched = false;
         return;
       case 'timer':
         this.#startTimer(effect.timer, effect.minMs + (effect.maxMs - effect.minMs) * this.#clock.random());
@@ -548,6 +560,7 @@ class NatsRouterClient implements RouterClient {
       // The position in this answer predates the new subscription, so a change in between would go unnoticed.
       return this.#greet(request, hello, reply.controller);
     }
+    if (reply?.ok && request === newest.request) this.#model.extendReach(reply.position, reply.reachIndex);
     this.#dispatch({ input: 'hello-answered', request, reply });
   }
 
@@ -592,10 +605,8 @@ class NatsRouterClient implements RouterClient {
   }
 
   #emit(change: RouterChange): void {
-    if (this.#queues.size === 0 && !this.#emitter.has('change')) return;
-    const copy = copyOfChange(change);
-    this.#emitter.emit('change', copy);
-    for (const queue of this.#queues) queue.push(copy);
+    if (this.#emitter.has('change')) handleCopy(change, (copy) => this.#emitter.emit('change', copy));
+    for (const queue of this.#queues) queue.push(change);
   }
 
   #count(counter: RouterCounter): void {

@@ -2,9 +2,7 @@
 
 import { entitiesSha256 } from '../entity-hash.js';
 import { RunningSum } from '../entity-sum.js';
-import { configOf } from '../kinds/config.js';
-import { isJsonMap, type JsonMap } from '../kinds/document.js';
-import type { Position } from '../position.js';
+import { isSamePosition, type Position } from '../position.js';
 import type { PartDelta } from '../schemas/directed.js';
 import type { Entity, ModelChange } from '../schemas/model.js';
 import type { EntityDifference, ModelReport, ModelSum } from '../schemas/router.js';
@@ -44,6 +42,7 @@ export class RouterModel implements ModelView {
   #kinds = new Map<string, Map<string, Entity>>();
   #size = 0;
   #position: Position | null = null;
+  #reach: Position | null = null;
   #part: Part | null = null;
   #entitiesSha256: string | undefined;
   /** Undefined until the sum is first asked for. */
@@ -57,6 +56,21 @@ export class RouterModel implements ModelView {
     return this.#position;
   }
 
+  /**
+   * The furthest position at which the entities are known to be the same, which the program sees as the position. It is
+   * kept apart from `position`, so it is never saved, and never decides whether a change is applied.
+   */
+  get reach(): Position | null {
+    return this.#reach ?? this.#position;
+  }
+
+  /** Records that no change after `from`, up to `index`, concerns this model. Ignored unless the model is at `from`. */
+  extendReach(from: Position, index = 0): void {
+    const position = this.#position;
+    if (position !== null && isSamePosition(position, from) && index > (this.#reach ?? position).index)
+      this.#reach = { ...position, index };
+  }
+
   get(kind: string, id: string): Entity | undefined {
     return this.#kinds.get(kind)?.get(id);
   }
@@ -67,12 +81,6 @@ export class RouterModel implements ModelView {
 
   kinds(): readonly string[] {
     return [...this.#kinds.keys()];
-  }
-
-  /** The data of the config of this type that a router or service refers to. */
-  configData(kind: 'router' | 'service', id: string, type: string): JsonMap | undefined {
-    const data = configOf(this, this.get(kind, id), type)?.spec['data'];
-    return isJsonMap(data) ? data : undefined;
   }
 
   /**
@@ -107,6 +115,7 @@ export class RouterModel implements ModelView {
     part: Part | null,
   ): readonly RouterChange[] {
     this.#position = position;
+    this.#reach = null;
     const isSamePart = part === this.#part;
     this.#part = part;
     const changes: RouterChange[] = [];
@@ -133,6 +142,7 @@ export class RouterModel implements ModelView {
   /** Advances the position without changing any entity. */
   advance(position: Position): void {
     this.#position = position;
+    if (this.#reach !== null && this.#reach.index <= position.index) this.#reach = null;
   }
 
   /** Replaces the whole model and returns the differences. */
@@ -143,6 +153,7 @@ export class RouterModel implements ModelView {
     this.#entitiesSha256 = undefined;
     this.#sum = undefined;
     this.#position = position;
+    this.#reach = null;
     this.#part = part;
     const changes: RouterChange[] = [];
     for (const entity of entities) {

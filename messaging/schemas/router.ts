@@ -108,6 +108,8 @@ export const helloReplySchema = z.discriminatedUnion('ok', [
     position: positionSchema,
     /** True if the router has asked for directed delivery, and all controllers support it. */
     directed: z.boolean().optional(),
+    /** For a directed router: no change after `position`, up to this index, concerns its part. */
+    reachIndex: z.int().nonnegative().optional(),
   }),
   z.object({ v: messageVersionSchema, ok: z.literal(false), error: wireErrorSchema }),
 ]);
@@ -163,6 +165,8 @@ export const heartbeatSchema = z.object({
   sum: modelSumSchema.optional(),
   /** True if the router has heard no controller for a while. The leader may answer with the message `current`. */
   quiet: z.boolean().optional(),
+  /** For a directed router: no change after `position`, up to this index, concerns its part. */
+  reachIndex: z.int().nonnegative().optional(),
   /** Set in the last heartbeat before the router stops. */
   leaving: z.boolean().optional(),
   /** Counters since the router started, such as `events`, `gaps`, `duplicates`, `resyncs`. */
@@ -303,7 +307,15 @@ export const routerDirectSchema = z.discriminatedUnion('what', [
   }),
   z.object({ v: messageVersionSchema, what: z.literal('retry') }),
   z.object({ v: messageVersionSchema, what: z.literal('settled'), file: z.string() }),
-  z.object({ v: messageVersionSchema, what: z.literal('current'), position: positionSchema }),
+  z.object({
+    v: messageVersionSchema,
+    what: z.literal('current'),
+    position: positionSchema,
+    /** For a directed router: no change after `position`, up to this index, concerns its part. */
+    reachIndex: z.int().nonnegative().optional(),
+    /** If true, the router sends a heartbeat at once. */
+    prompt: z.boolean().optional(),
+  }),
 ]);
 export type RouterDirect = z.infer<typeof routerDirectSchema>;
 

@@ -12,6 +12,7 @@ import type { Rollout } from '../schemas/rollout.js';
 import type { Cluster, SettleOptions } from './cluster-api.js';
 import { agreeTimeoutMs, type ClusterProcesses } from './cluster-processes.js';
 import { createWhenReady } from './create-entities.js';
+import { advancePosition } from './router-positions.js';
 import { eventually } from './wait.js';
 
 export class LocalCluster implements Cluster {
@@ -56,7 +57,7 @@ export class LocalCluster implements Cluster {
     });
     if (!(await this.#isStandalone())) await this.#processes.settles(timeoutMs);
     let missing = '';
-    return eventually(
+    const reports = await eventually(
       async () => {
         const online = new Set((await this.#processes.onlineRouters()).map(({ id }) => id));
         const rollout = await this.api.request('routers.rollout', { allRejections: true, prompt: true });
@@ -67,6 +68,11 @@ export class LocalCluster implements Cluster {
       },
       { what: 'the routers to reach the newest change', timeoutMs, show: () => missing },
     );
+    const directed = (await this.#processes.onlineRouters()).filter(
+      ({ id, directed }) => directed && !except.includes(id),
+    );
+    await Promise.all(directed.map((router) => advancePosition(this.#processes, router, timeoutMs)));
+    return reports;
   }
 
   async killLeader(): Promise<string> {

@@ -115,8 +115,10 @@ export class RouterAnswers {
       this.#messages.checkLimit(message);
       const hello = this.#options.helloIn(message);
       const reply = answerHello(hello, this.#options.facts(hello));
-      if (reply.ok && reply.directed === true)
+      if (reply.ok && reply.directed === true) {
         reply.position = this.#options.directed.targetOf(hello.router, hello.position, reply.position);
+        reply.reachIndex = this.#options.directed.reachIndexOf(hello);
+      }
       this.#options.counters[reply.ok ? 'hellos' : 'hellosRefused'] += 1;
       answer = JSON.stringify(reply);
     } catch (error) {

@@ -301,11 +301,13 @@ class NatsRouterService implements RouterService {
   }
 
   /** Answers a heartbeat if the answer to a hello would tell the router nothing new. */
-  #confirm({ router, position, directed }: Heartbeat): void {
+  #confirm({ router, position, history, directed }: Heartbeat): void {
     const newest = this.#options.model.position();
     if (position === null || newest === null || !this.#options.serves()) return;
     const target = directed === true ? this.#directed.targetOf(router, position, newest) : newest;
-    if (isSamePosition(position, target)) this.#tell(router, { v: protocolVersion, what: 'current', position });
+    if (!isSamePosition(position, target)) return;
+    const reachIndex = directed === true ? this.#directed.reachIndexOf({ router, position, history }) : undefined;
+    this.#tell(router, { v: protocolVersion, what: 'current', position, reachIndex });
   }
 
   /**

@@ -79,7 +79,6 @@ async function fleetOf(t: ExecutionContext, count: number, options?: FakeCluster
 
 test('a change reaches only the router that it concerns, and the others stay in sync without any work', async (t) => {
   const { cluster, first, second, write, agree, views } = await fleetOf(t, 2);
-  const { position } = second.client.model;
   write('router0');
   cluster.put('service', 'web');
   cluster.put('policy', 'p', 'p', { routerRoles: ['@router0'], serviceRoles: ['#all'] });
@@ -88,7 +87,7 @@ test('a change reaches only the router that it concerns, and the others stay in 
   t.deepEqual(first.changes, ['updated router0', 'created web', 'created p', 'updated router0', 'deleted router0']);
   t.like(first.client.counters, { resyncs: 1, gaps: 0 });
   t.like(views()[1], { directed: true, inSync: true, position: cluster.source.position });
-  t.deepEqual([second.wire.received, second.client.model.position], [[], position]);
+  t.deepEqual([second.wire.received, second.changes], [[], []]);
 });
 
 test('a router notices a lost message, also the last one, and is shown as behind until then', async (t) => {

@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
-import type { Entity } from '../../../messaging/index.js';
+import { configOf, type Entity, type RouterChange } from '../../../messaging/index.js';
 import { copyOf } from '../../../messaging/router/program-copies.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
@@ -52,3 +52,34 @@ test('a copy shares no object with its original, and a key named __proto__ stays
   t.not(copy.list[0][0], original.list[0][0]);
   t.not(Object.values(copy)[1], Object.values(original)[1]);
 });
+
+for (const way of ['onApply', 'on', 'changes'] as const)
+  test(`${way} passes the objects of the model, and edits leave the model when the handler ends`, async (t) => {
+    const cluster = await clusterFor(t, { controllers: ['n1'] });
+    cluster.put('configType', 'site');
+    cluster.put('router', 'r1', 'r1', { configs: ['web'] });
+    const { client } = await liveRouter(t, cluster);
+    const { model } = client;
+    const same: boolean[] = [];
+    const handle = ({ entity, position }: RouterChange): void => {
+      if (entity.kind !== 'config') return;
+      same.push(
+        entity === configOf(model, model.get('router', 'r1'), 'site'),
+        model.list('config').includes(entity),
+        entity.spec['data'] === client.config('site'),
+        position === model.position,
+      );
+      Object.assign(entity.spec['data'] ?? {}, { port: 0 });
+      same.push(client.config<{ port: number }>('site')?.port === 80);
+    };
+    const iterate = async (): Promise<void> => {
+      for await (const change of client.changes()) handle(change);
+    };
+    if (way === 'onApply') client.onApply((change) => Promise.resolve(change).then(handle));
+    else if (way === 'on') client.on('change', handle);
+    else void iterate();
+    const { entity } = cluster.put('config', 'web', 'web', { type: 'site', data: { port: 80 } });
+    await eventually(() => same.length > 0, { what: 'the change' });
+    t.deepEqual(same, [true, true, true, true, true]);
+    t.deepEqual(model.get('config', 'web'), entity);
+  });

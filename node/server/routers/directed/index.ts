@@ -99,6 +99,16 @@ export class DirectedDelivery {
     return this.#tracker.log?.reach(router, held) ?? held;
   }
 
+  /** The index of {@link reach} for the router itself. Undefined if that is no news, or if its history is another one. */
+  reachIndexOf({ router, position, history }: Pick<Heartbeat, 'router' | 'position' | 'history'>): number | undefined {
+    if (position === null) return undefined;
+    const { index } = this.reach(router, position);
+    if (index === position.index) return undefined;
+    return history === undefined || history.id === this.#options.model.historyAt(position.index)?.id
+      ? index
+      : undefined;
+  }
+
   /**
    * The position for the answer to a hello. A router that has missed nothing is told its own, so that it does not sync.
    * It is moved on from time to time, because a controller that restarts knows only the newest changes of the parts.
