@@ -7,6 +7,7 @@
 export const long = [
   'project/deploy/manual.test.ts',
   'project/deploy/upgrade.long.test.ts',
+  'project/released/stored.long.test.ts',
   'faults/workflow-kills/workflow-kills.test.ts',
   'faults/simulator/fleet/fleet.test.ts',
   'faults/simulator/simulator.test.ts',

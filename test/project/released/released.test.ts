@@ -11,7 +11,6 @@ import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { quorateMain, runProcess } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { eventually } from '../../support/wait.js';
 import { type Answer, differences, replay } from './replay.js';
 
 const file = (name: string): string => path.join(checkoutRoot, 'test', 'project', 'released', name);
@@ -54,18 +53,4 @@ test('a program written for the first release still compiles, and behaves the sa
   );
   t.deepEqual({ code, stdout }, { code: 0, stdout: 'as released\n' }, stderr);
   await cluster.end();
-});
-
-test('data of every release still opens: voters, an unfinished join, a standalone controller, a router, keys, exports', async (t) => {
-  t.timeout(900_000);
-  // The stored files name a fixed port, so wait while it is in use, for example by another run of this test.
-  const { code, stdout, stderr } = await eventually(
-    async () => {
-      const finished = await runProcess('bash', [file('open.sh'), checkoutRoot], { timeoutMs: 800_000 });
-      return finished.code !== 2 && finished;
-    },
-    { what: 'port 24222 to be free', timeoutMs: 850_000, intervalMs: 2_000 },
-  );
-  t.is(code, 0, stdout + stderr);
-  t.log(stdout.trimEnd().split('\n').length, 'checks');
 });
