@@ -15,6 +15,7 @@ import type { RouterLog } from '../../messaging/router/index.js';
 import type { RouterLogCodeName } from '../../messaging/router/log-codes.js';
 import { isNotFound, parseOrUndefined, replaceFile } from '../../messaging/util/atomic-file.js';
 import { makeDirectory } from '../../messaging/util/make-directory.js';
+import { SerialQueue } from '../../messaging/util/serial-queue.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { reasonOf } from '../../messaging/util/text-file.js';
 import { type FileVersion, fileVersionSchema, readVersion, writeVersion } from './file-version.js';
@@ -55,7 +56,7 @@ export class ManagedFile {
   readonly #recordPath: string;
   /** Null while the agent has not changed the file, and undefined until the record is read. */
   #record: FileRecord | null | undefined;
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #queue = new SerialQueue();
 
   /** @throws QuorateError `invalid-config` */
   constructor(rule: ApplyRule, surroundings: Surroundings) {
@@ -67,18 +68,16 @@ export class ManagedFile {
 
   /** Calls run one after the other, because an aborted call may still be restoring the previous file. */
   apply(data: unknown, signal: AbortSignal): Promise<void> {
-    const done = this.#queue
-      .then(() => this.#apply(data, signal))
+    return this.#queue
+      .run(() => this.#apply(data, signal))
       .catch((error: unknown) => {
         const failure = systemFailureOf(error);
         throw failure === undefined ? error : new Error(`cannot update ${this.rule.file}: ${failure.message}`);
       });
-    this.#queue = done.catch(() => undefined);
-    return done;
   }
 
   async idle(): Promise<void> {
-    await this.#queue;
+    await this.#queue.drained();
   }
 
   /** Passes if there is neither a config nor a file, because the program then has nothing to serve. */

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
 import { configIdsOf, typeOfConfig } from '../../messaging/kinds/config.js';
 import { findKind, type Spec } from '../../messaging/kinds/index.js';
+import { entityKey, nameKey } from '../../messaging/model/entity-key.js';
 import { merge, patchBetween } from '../../messaging/model/patch.js';
 import { checkVersion } from '../../messaging/model/rules.js';
 import { revokedTag } from '../../messaging/revocation.js';
@@ -15,7 +16,6 @@ import { applySetTag, hasKeyTags } from './key-tags.js';
 import { idFromName } from './made-id.js';
 import type { Manifest } from './manifests.js';
 import { byReferences, Planner } from './planner.js';
-import { keyOf } from './read-model.js';
 import { uncheckedTexts } from './unquoted.js';
 
 /** Quorate itself manages the tags with this prefix, so a file cannot change or remove them on an existing entity. */
@@ -90,7 +90,7 @@ class ApplyPlanning {
 
   plan(manifests: readonly Manifest[]): ApplyPlan {
     const matched = this.#matched(manifests);
-    this.#pruned = new Map(this.#surplus().map((entity) => [keyOf(entity), entity]));
+    this.#pruned = new Map(this.#surplus().map((entity) => [entityKey(entity), entity]));
     for (const { manifest, held } of inWritingOrder(matched)) {
       try {
         this.#freeName(manifest, held);
@@ -115,13 +115,15 @@ class ApplyPlanning {
 
   /** Finds each entity by its id if the file gives one, and otherwise by its name. */
   #matched(manifests: readonly Manifest[]): readonly Match[] {
-    const givenIds = new Set(manifests.flatMap(({ kind, id }) => (id === undefined ? [] : keyOf({ kind, id }))));
-    const givenNames = new Set(manifests.flatMap(({ kind, id, name }) => (id === undefined ? `${kind}/${name}` : [])));
+    const givenIds = new Set(manifests.flatMap(({ kind, id }) => (id === undefined ? [] : entityKey({ kind, id }))));
+    const givenNames = new Set(
+      manifests.flatMap(({ kind, id, name }) => (id === undefined ? nameKey({ kind, name }) : [])),
+    );
     // A member of the set that the files no longer describe may have the id that a new entity derives from its name. It
     // is then updated, which gives the same model as deleting it and creating the new one.
     const replaced = (kind: string, name: string): Entity | undefined => {
       const held = this.#planner.get(kind, idFromName(kind, name));
-      const isSurplus = held !== undefined && this.#mayPrune(held) && !givenNames.has(`${kind}/${held.name}`);
+      const isSurplus = held !== undefined && this.#mayPrune(held) && !givenNames.has(nameKey(held));
       return isSurplus && !hasKeyTags(held) ? held : undefined;
     };
     const names = new Map<string, Manifest>();
@@ -129,9 +131,9 @@ class ApplyPlanning {
       const { kind, id, name } = manifest;
       const found =
         id === undefined ? (this.#planner.named(kind, name) ?? replaced(kind, name)) : this.#planner.get(kind, id);
-      const held = id === undefined && found !== undefined && givenIds.has(keyOf(found)) ? undefined : found;
-      const key = keyOf({ kind, id: id ?? held?.id ?? idFromName(kind, name) });
-      const other = names.get(`${kind}/${name}`) ?? this.#described.get(key);
+      const held = id === undefined && found !== undefined && givenIds.has(entityKey(found)) ? undefined : found;
+      const key = entityKey({ kind, id: id ?? held?.id ?? idFromName(kind, name) });
+      const other = names.get(nameKey({ kind, name })) ?? this.#described.get(key);
       if (other !== undefined)
         throw atPlace(
           manifest.placeOf(),
@@ -139,7 +141,7 @@ class ApplyPlanning {
             remedy: 'Remove one of the two, or give each a name and an id of its own.',
           }),
         );
-      names.set(`${kind}/${name}`, manifest);
+      names.set(nameKey({ kind, name }), manifest);
       this.#described.set(key, manifest);
       return { manifest, held };
     });
@@ -152,7 +154,7 @@ class ApplyPlanning {
   #freeName({ kind, name }: Manifest, held: Entity | undefined): void {
     const holder = this.#planner.named(kind, name);
     if (holder === undefined || holder.id === held?.id) return;
-    if (!this.#described.has(keyOf(holder)) && !this.#pruned.has(keyOf(holder))) return;
+    if (!this.#described.has(entityKey(holder)) && !this.#pruned.has(entityKey(holder))) return;
     const entity = this.#planner.tryUpdate(holder, { name: temporaryName(holder) }, undefined);
     this.#planner.put(entity);
     const fields = fieldChanges(holder, entity);
@@ -215,7 +217,7 @@ class ApplyPlanning {
   #specOf({ kind, name, spec: given }: Manifest, tags: Manifest['tags']): Spec {
     const spec = merge({}, withoutEmptyConfigs(given));
     const idOf = (of: string, ref: string): string => {
-      const byId = this.#pruned.has(keyOf({ kind: of, id: ref })) ? undefined : this.#planner.get(of, ref);
+      const byId = this.#pruned.has(entityKey({ kind: of, id: ref })) ? undefined : this.#planner.get(of, ref);
       return (byId ?? this.#planner.named(of, ref))?.id ?? ref;
     };
     const resolve = (field: string, one: (item: string) => string): void => {
@@ -239,7 +241,7 @@ class ApplyPlanning {
 
   /** The entities to delete, in the order in which they can be deleted. */
   #surplus(): readonly Entity[] {
-    const surplus = this.#planner.all().filter((each) => this.#mayPrune(each) && !this.#described.has(keyOf(each)));
+    const surplus = this.#planner.all().filter((each) => this.#mayPrune(each) && !this.#described.has(entityKey(each)));
     // Routers with key tags are not pruned. Controllers accept a router that is not in the model, so deleting its
     // entity would not revoke its keys, and would remove an existing revocation from the model.
     for (const { id, name } of surplus.filter(hasKeyTags))
@@ -268,9 +270,7 @@ class ApplyPlanning {
  */
 function inWritingOrder(matched: readonly Match[]): readonly Match[] {
   const byOldName = new Map(
-    matched.flatMap((each) =>
-      each.held === undefined ? [] : [[`${each.held.kind}/${each.held.name}`, each] as const],
-    ),
+    matched.flatMap((each) => (each.held === undefined ? [] : [[nameKey(each.held), each] as const])),
   );
   const isNew = ({ held }: Match): number => Number(held === undefined);
   const seen = new Set<Match>();
@@ -282,7 +282,7 @@ function inWritingOrder(matched: readonly Match[]): readonly Match[] {
       while (next !== undefined && !seen.has(next)) {
         seen.add(next);
         chain.push(next);
-        next = byOldName.get(`${next.manifest.kind}/${next.manifest.name}`);
+        next = byOldName.get(nameKey(next.manifest));
       }
       return chain.reverse();
     });

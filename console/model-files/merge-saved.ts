@@ -3,6 +3,7 @@
  * version or, if it lacks an entity that its router would hold, shows that the older copy is outdated.
  */
 import { entitiesSha256 } from '../../messaging/entity-hash.js';
+import { entityKey, nameKey } from '../../messaging/model/entity-key.js';
 import { formatPosition } from '../../messaging/position.js';
 import { contains, type Part, partOf } from '../../messaging/router/part.js';
 import type { Entity } from '../../messaging/schemas/model.js';
@@ -25,8 +26,6 @@ interface Copy {
   readonly file: IndexedModel;
 }
 
-const keyOf = ({ kind, id }: Entity): string => `${kind}/${id}`;
-
 /** @throws QuorateError `import-invalid` */
 export function readSaved(text: string, where: string): SavedModel {
   const documents = looksLikeTable(text, where) ? [] : parseFile(text, where);
@@ -47,13 +46,13 @@ export function mergeSaved(given: readonly SavedModel[]): Source {
     for (const [key, entity] of file.byKey) if (!copies.has(key)) copies.set(key, { entity, file });
   const leftOut: Remark[] = [];
   const leaveOut = ({ entity }: Copy, why: string): void => {
-    copies.delete(keyOf(entity));
+    copies.delete(entityKey(entity));
     leftOut.push({ kind: entity.kind, name: entity.name, why });
   };
   const names = new Set<string>();
   for (const copy of copies.values()) {
     const lacking = newerFileWithout(copy, files);
-    const name = `${copy.entity.kind}/${copy.entity.name}`;
+    const name = nameKey(copy.entity);
     if (lacking !== undefined) leaveOut(copy, `deleted or changed: the newer file ${lacking.where} does not have it`);
     else if (names.has(name)) leaveOut(copy, 'deleted or renamed: a newer file gives its name to another id');
     else names.add(name);
@@ -76,7 +75,7 @@ export function mergeSaved(given: readonly SavedModel[]): Source {
 function indexed(file: SavedModel): IndexedModel {
   const { head, entities } = file;
   const part = head.scope === 'own' && head.router !== undefined ? partOf(head.router, entities) : null;
-  return { ...file, part, byKey: new Map(entities.map((entity) => [keyOf(entity), entity])) };
+  return { ...file, part, byKey: new Map(entities.map((entity) => [entityKey(entity), entity])) };
 }
 
 /** Whether the file would contain the entity if it existed in this form. */
@@ -88,7 +87,7 @@ function covers({ part }: IndexedModel, entity: Entity): boolean {
 
 /** Compares the newest copy with all other files, and returns a newer one which shows that the copy is outdated. */
 function newerFileWithout({ entity, file }: Copy, files: readonly IndexedModel[]): IndexedModel | undefined {
-  const key = keyOf(entity);
+  const key = entityKey(entity);
   let lacking: IndexedModel | undefined;
   for (const other of files) {
     const held = other.byKey.get(key);
@@ -105,7 +104,7 @@ function newerFileWithout({ entity, file }: Copy, files: readonly IndexedModel[]
 function stillNeeded({ byKey, part }: IndexedModel, copies: ReadonlyMap<string, Copy>): readonly string[] {
   const current = [...byKey.keys()].flatMap((key) => copies.get(key)?.entity ?? []);
   const now = part === null ? null : partOf(part.router, current);
-  return current.filter((entity) => now === null || contains(now, entity)).map(keyOf);
+  return current.filter((entity) => now === null || contains(now, entity)).map(entityKey);
 }
 
 const namedMax = 5;

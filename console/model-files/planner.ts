@@ -11,6 +11,7 @@ import { QuorateError } from '../../messaging/errors.js';
 import { typeOfConfig } from '../../messaging/kinds/config.js';
 import type { EntityReference } from '../../messaging/kinds/kind.js';
 import { defaultId } from '../../messaging/kinds/labels.js';
+import { entityKey, nameKey } from '../../messaging/model/entity-key.js';
 import { patched } from '../../messaging/model/patch.js';
 import {
   checkDeletion,
@@ -24,7 +25,6 @@ import {
 } from '../../messaging/model/rules.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import type { Draft, EntityRules } from './entity-rules.js';
-import { keyOf } from './read-model.js';
 
 /** Entities that others refer to come first. */
 const kindOrder = ['configType', 'config', 'router', 'service', 'identity', 'policy'];
@@ -51,11 +51,11 @@ export class Planner implements ModelLookup {
   }
 
   get(kind: string, id: string): Entity | undefined {
-    return this.#byId.get(keyOf({ kind, id }));
+    return this.#byId.get(entityKey({ kind, id }));
   }
 
   named(kind: string, name: string): Entity | undefined {
-    return this.#byName.get(keyOf({ kind, id: name }));
+    return this.#byName.get(nameKey({ kind, name }));
   }
 
   idOfName(kind: string, name: string): string | undefined {
@@ -65,8 +65,8 @@ export class Planner implements ModelLookup {
   /** This requires a complete copy of the model. */
   referrers(kind: string, id: string, limit: number): readonly EntityReference[] {
     this.#referrers ??= referrersIn(this.#byId.values());
-    const known = this.#referrers.get(keyOf({ kind, id })) ?? [];
-    return known.filter((each) => this.#byId.has(keyOf(each))).slice(0, limit);
+    const known = this.#referrers.get(entityKey({ kind, id })) ?? [];
+    return known.filter((each) => this.#byId.has(entityKey(each))).slice(0, limit);
   }
 
   all(): readonly Entity[] {
@@ -76,15 +76,15 @@ export class Planner implements ModelLookup {
   put(entity: Entity): void {
     this.remove(entity);
     this.#referrers = null;
-    this.#byId.set(keyOf(entity), entity);
-    this.#byName.set(keyOf({ kind: entity.kind, id: entity.name }), entity);
+    this.#byId.set(entityKey(entity), entity);
+    this.#byName.set(nameKey(entity), entity);
   }
 
   remove({ kind, id }: Pick<Entity, 'kind' | 'id'>): void {
     const held = this.get(kind, id);
     if (held === undefined) return;
-    this.#byId.delete(keyOf(held));
-    this.#byName.delete(keyOf({ kind, id: held.name }));
+    this.#byId.delete(entityKey(held));
+    this.#byName.delete(nameKey(held));
   }
 
   /**
@@ -131,7 +131,7 @@ export class Planner implements ModelLookup {
 function referrersIn(entities: Iterable<Entity>): Map<string, Entity[]> {
   const referrers = new Map<string, Entity[]>();
   for (const entity of entities) {
-    for (const key of referencesOf(entity.kind, entity.spec).map(keyOf)) {
+    for (const key of referencesOf(entity.kind, entity.spec).map(entityKey)) {
       const known = referrers.get(key) ?? [];
       referrers.set(key, known);
       known.push(entity);

@@ -8,6 +8,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../messaging/api-client.js';
 import { QuorateError } from '../../messaging/errors.js';
+import { entityKey } from '../../messaging/model/entity-key.js';
 import { comparable, type Position } from '../../messaging/position.js';
 import type { ApiResult } from '../../messaging/schemas/api.js';
 import type { Entity, ModelChange } from '../../messaging/schemas/model.js';
@@ -64,7 +65,7 @@ async function readOnce(options: ReadModelOptions): Promise<WholeModel> {
   let newest = status.position;
   for (const kind of new Set([...kinds, ...Object.keys(counts)])) {
     for await (const page of pagesOf(client, kind, signal, pageSize)) {
-      for (const entity of page.entities) entities.set(keyOf(entity), entity);
+      for (const entity of page.entities) entities.set(entityKey(entity), entity);
       newest = later(newest, page.position);
       onProgress?.(entities.size, Math.max(total, entities.size));
     }
@@ -120,8 +121,8 @@ async function layOver(
 }
 
 function lay(entities: Map<string, Entity>, { type, entity }: ModelChange): void {
-  if (type === 'deleted') entities.delete(keyOf(entity));
-  else entities.set(keyOf(entity), entity);
+  if (type === 'deleted') entities.delete(entityKey(entity));
+  else entities.set(entityKey(entity), entity);
 }
 
 /**
@@ -133,8 +134,4 @@ export function later(held: Position, seen: Position): Position {
       remedy: 'Run the command again.',
     });
   return seen.index > held.index ? seen : held;
-}
-
-export function keyOf({ kind, id }: { readonly kind: string; readonly id: string }): string {
-  return `${kind}/${id}`;
 }

@@ -9,6 +9,7 @@
 import { QuorateError } from '../../messaging/errors.js';
 import { configIdsOf, typeOfConfig } from '../../messaging/kinds/config.js';
 import { findKind } from '../../messaging/kinds/index.js';
+import { entityKey, nameKey } from '../../messaging/model/entity-key.js';
 import { patchBetween } from '../../messaging/model/patch.js';
 import { namesText } from '../../messaging/rollout.js';
 import type { Entity } from '../../messaging/schemas/model.js';
@@ -16,7 +17,6 @@ import type { RouterView } from '../../messaging/schemas/router.js';
 import { type PlannedWrite, type RolloutPlan, refuseLargePlan } from '../../messaging/schemas/stages.js';
 import type { Step } from '../model-files/apply-plan.js';
 import { Concerned } from '../model-files/concerned.js';
-import { keyOf } from '../model-files/read-model.js';
 import type { StageSize } from './stage-sizes.js';
 
 export interface StageInput {
@@ -203,13 +203,13 @@ function assignStages(placed: readonly Placed[], stages: readonly (readonly stri
     const references = findKind(kind)?.references(entity.spec) ?? [];
     const stage = Math.max(
       placement.type === 'first' ? 1 : (own ?? stages.length),
-      written.get(keyOf(entity)) ?? 1,
-      freed.get(`${kind}/${entity.name}`) ?? 1,
-      ...references.map((reference) => created.get(keyOf(reference)) ?? 1),
+      written.get(entityKey(entity)) ?? 1,
+      freed.get(nameKey(entity)) ?? 1,
+      ...references.map((reference) => created.get(entityKey(reference)) ?? 1),
     );
-    written.set(keyOf(entity), stage);
-    if (before === null) created.set(keyOf(entity), stage);
-    else if (type === 'deleted' || before.name !== entity.name) freed.set(`${kind}/${before.name}`, stage);
+    written.set(entityKey(entity), stage);
+    if (before === null) created.set(entityKey(entity), stage);
+    else if (type === 'deleted' || before.name !== entity.name) freed.set(nameKey(before), stage);
     const { id, name, tags, spec } = entity;
     const patch = before === null ? { name, tags, spec } : patchBetween(before, entity);
     return {

@@ -6,6 +6,7 @@
  * retried, because the cause may disappear without a change of the model, for example when a port becomes free.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { entityKey } from '../model/entity-key.js';
 import type { Position } from '../position.js';
 import type { Applied } from '../schemas/rollout.js';
 import { queuedBytesOf } from './change-queue.js';
@@ -180,7 +181,7 @@ export class Applier {
 }
 
 function keyOf({ change: { entity } }: Offer): string {
-  return `${entity.kind}/${entity.id}`;
+  return entityKey(entity);
 }
 
 /**

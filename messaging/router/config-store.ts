@@ -10,6 +10,7 @@ import { canonicalJson } from '../entity-hash.js';
 import { isJsonMap, type JsonMap } from '../kinds/document.js';
 import { positionSchema } from '../position.js';
 import { isNotFound, parseOrUndefined, replaceFile } from '../util/atomic-file.js';
+import { SerialQueue } from '../util/serial-queue.js';
 import type { NewAlarm } from './alerts.js';
 import { reasonOf } from './verdicts.js';
 
@@ -75,7 +76,7 @@ export class ConfigStore {
   readonly #path: string;
   #records: ConfigRecord[] = [];
   #written: string;
-  #writing: Promise<void> = Promise.resolve();
+  readonly #writes = new SerialQueue();
 
   constructor(options: ConfigStoreOptions) {
     this.#options = options;
@@ -112,8 +113,8 @@ export class ConfigStore {
 
   /** Writes the file if anything has changed since the last successful write. Never rejects. */
   save(): Promise<void> {
-    this.#writing = this.#writing
-      .then(async () => {
+    return this.#writes
+      .run(async () => {
         const text = this.#text();
         if (text === this.#written) return;
         await replaceFile(this.#path, `{"format":1,"sha256":"${sha256Of(JSON.parse(text))}","state":${text}}\n`);
@@ -122,7 +123,6 @@ export class ConfigStore {
       .catch((error: unknown) =>
         this.#raise('router.configs.unsaved', 'the last good configs could not be written to disk', error),
       );
-    return this.#writing;
   }
 
   #text(): string {

@@ -9,6 +9,7 @@ import { toQuorateError } from '../errors.js';
 import type { HistoryMark } from '../history-mark.js';
 import type { Position } from '../position.js';
 import { isNotFound } from '../util/atomic-file.js';
+import { SerialQueue } from '../util/serial-queue.js';
 import { plural } from '../util/words.js';
 import type { NewAlarm } from './alerts.js';
 import type { RouterClock } from './clock.js';
@@ -55,7 +56,7 @@ export class ModelSaver {
   #delayMs: number = limits.saveDelayMs;
   #cancelSave: (() => void) | null = null;
   #cancelConfirm: () => void = () => {};
-  #writing: Promise<void> = Promise.resolve();
+  readonly #writes = new SerialQueue();
 
   constructor({ finding, ...options }: ModelSaverOptions) {
     this.#options = options;
@@ -151,10 +152,9 @@ export class ModelSaver {
 
   /** Queues a write behind the previous one. After a failure, the next change or confirmation retries it. */
   #save(): Promise<void> {
-    this.#writing = this.#writing
-      .then(() => (this.#options.model.position === this.#saved ? this.#confirm() : this.#write()))
+    return this.#writes
+      .run(() => (this.#options.model.position === this.#saved ? this.#confirm() : this.#write()))
       .catch((error: unknown) => this.#failed(error));
-    return this.#writing;
   }
 
   #failed(error: unknown): void {

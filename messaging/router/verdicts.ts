@@ -6,6 +6,7 @@
  * replaced them, so that a command that waits for one of two overlapping changes learns the outcome of its own.
  */
 import { isJsonMap, type JsonMap } from '../kinds/document.js';
+import { entityKey } from '../model/entity-key.js';
 import { comparable, type Position } from '../position.js';
 import {
   type Applied,
@@ -53,7 +54,7 @@ export class Verdicts {
   accepted(subject: Subject): void {
     if (this.#rejected.size === 0) return;
     if (this.#rejectionOf(subject) === undefined) this.withdrawn(subject);
-    else this.#rejected.delete(keyOf(subject));
+    else this.#rejected.delete(entityKey(subject));
   }
 
   /** Records a failed attempt. Returns true if the rejection or its reason is new, and should therefore be logged. */
@@ -64,7 +65,7 @@ export class Verdicts {
     const reason = reasonOf(outcome.reason);
     const attempts = (before?.attempts ?? 0) + 1;
     const retriedAt = before === undefined ? null : this.#position;
-    this.#rejected.set(keyOf(subject), {
+    this.#rejected.set(entityKey(subject), {
       ...fieldsOf(subject),
       ...outcome,
       reason,
@@ -77,9 +78,9 @@ export class Verdicts {
 
   /** Ends the rejection of an entity that the program no longer needs, although it never applied that version. */
   withdrawn(entity: Pick<Subject, 'kind' | 'id'>): void {
-    const rejection = this.#rejected.get(keyOf(entity));
+    const rejection = this.#rejected.get(entityKey(entity));
     if (rejection === undefined) return;
-    this.#rejected.delete(keyOf(entity));
+    this.#rejected.delete(entityKey(entity));
     const { reason, reverted } = rejection;
     this.#remember({ ...fieldsOf(rejection), reason, ...(reverted === true && { reverted }) });
   }
@@ -107,14 +108,16 @@ export class Verdicts {
   }
 
   #rejectionOf(subject: Subject): Rejection | undefined {
-    const held = this.#rejected.get(keyOf(subject));
+    const held = this.#rejected.get(entityKey(subject));
     // The version alone does not identify a change: a deletion repeats it, and a new entity with the same id restarts it.
     return held?.version === subject.version && held.position?.index === subject.position?.index ? held : undefined;
   }
 
   /** The first of the consecutive versions up to this one that were rejected or skipped, as far as they are remembered. */
   #firstUnapplied(subject: Subject): number {
-    const own = this.#replaced.flatMap(({ version }) => (keyOf(version) === keyOf(subject) ? version.version : []));
+    const own = this.#replaced.flatMap(({ version }) =>
+      entityKey(version) === entityKey(subject) ? version.version : [],
+    );
     let first = subject.version;
     while (own.includes(first - 1)) first -= 1;
     return first;
@@ -140,8 +143,8 @@ export function mergeReports(reports: readonly Applied[]): Applied | undefined {
 }
 
 function mergeTwo(one: Applied, other: Applied): Applied {
-  const listed = new Set(one.rejected.map(keyOf));
-  const added = other.rejected.filter((each) => !listed.has(keyOf(each)));
+  const listed = new Set(one.rejected.map(entityKey));
+  const added = other.rejected.filter((each) => !listed.has(entityKey(each)));
   const replaced = [...(one.replaced ?? []), ...(other.replaced ?? [])].sort(
     (a, b) => (b.position?.index ?? 0) - (a.position?.index ?? 0),
   );
@@ -169,10 +172,6 @@ function earlier(one: Position, other: Position): Position {
 
 function later(one: Position, other: Position): Position {
   return isBefore(one, other) ? other : one;
-}
-
-function keyOf({ kind, id }: Pick<Subject, 'kind' | 'id'>): string {
-  return `${kind}/${id}`;
 }
 
 function fieldsOf({ kind, id, version, position }: Subject): Subject {

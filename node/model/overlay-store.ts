@@ -3,6 +3,7 @@
  * commands through the real state machine before they are proposed.
  */
 import type { Entity } from '../../messaging/index.js';
+import { entityKey, nameKey } from '../../messaging/model/entity-key.js';
 import type { EntityReference, EntityStore } from './store.js';
 
 type Base = Omit<EntityStore, 'insert' | 'replace' | 'delete'>;
@@ -20,22 +21,24 @@ export class OverlayStore implements EntityStore {
   }
 
   get(kind: string, id: string): Entity | undefined {
-    const key = keyOf(kind, id);
+    const key = entityKey({ kind, id });
     return this.#tried.has(key) ? this.#tried.get(key) : this.#base.get(kind, id);
   }
 
   idOfName(kind: string, name: string): string | undefined {
     const held = this.#base.idOfName(kind, name);
-    return held === undefined || this.#tried.has(keyOf(kind, held)) ? this.#idByName.get(keyOf(kind, name)) : held;
+    return held === undefined || this.#tried.has(entityKey({ kind, id: held }))
+      ? this.#idByName.get(nameKey({ kind, name }))
+      : held;
   }
 
   referrers(kind: string, id: string, limit: number): readonly EntityReference[] {
     const held = this.#base.referrers(kind, id, limit + this.#tried.size);
-    const tried = [...this.#references.values()].filter(({ to }) => to.has(keyOf(kind, id)));
-    return [
-      ...held.filter((each) => !this.#tried.has(keyOf(each.kind, each.id))),
-      ...tried.map(({ from }) => from),
-    ].slice(0, limit);
+    const tried = [...this.#references.values()].filter(({ to }) => to.has(entityKey({ kind, id })));
+    return [...held.filter((each) => !this.#tried.has(entityKey(each))), ...tried.map(({ from }) => from)].slice(
+      0,
+      limit,
+    );
   }
 
   insert(entity: Entity, references: readonly EntityReference[]): boolean {
@@ -50,9 +53,9 @@ export class OverlayStore implements EntityStore {
   }
 
   delete(kind: string, id: string): void {
-    const key = keyOf(kind, id);
+    const key = entityKey({ kind, id });
     const before = this.#tried.get(key);
-    if (before !== undefined) this.#idByName.delete(keyOf(kind, before.name));
+    if (before !== undefined) this.#idByName.delete(nameKey({ kind, name: before.name }));
     this.#references.delete(key);
     this.#tried.set(key, undefined);
   }
@@ -60,13 +63,10 @@ export class OverlayStore implements EntityStore {
   #put(entity: Entity, references: readonly EntityReference[]): void {
     const { kind, id, name } = entity;
     this.delete(kind, id);
-    this.#tried.set(keyOf(kind, id), entity);
-    this.#idByName.set(keyOf(kind, name), id);
+    this.#tried.set(entityKey({ kind, id }), entity);
+    this.#idByName.set(nameKey({ kind, name }), id);
     if (references.length === 0) return;
-    const to = new Set(references.map((each) => keyOf(each.kind, each.id)));
-    this.#references.set(keyOf(kind, id), { from: { kind, id }, to });
+    const to = new Set(references.map((each) => entityKey(each)));
+    this.#references.set(entityKey({ kind, id }), { from: { kind, id }, to });
   }
 }
-
-/** The key is unambiguous, because a kind never contains `/`. */
-const keyOf = (kind: string, idOrName: string): string => `${kind}/${idOrName}`;

@@ -5,6 +5,7 @@
 
 import { revertIdPrefix } from '../../messaging/identifiers.js';
 import { configIdsOf } from '../../messaging/kinds/config.js';
+import { entityKey } from '../../messaging/model/entity-key.js';
 import { keyTags } from '../../messaging/revocation.js';
 import { isUnfinished, type PlannedWrite, type StagedRollout } from '../../messaging/schemas/stages.js';
 import { type EntityCommand, type RolloutPutCommand, subjectOf } from './commands.js';
@@ -23,10 +24,6 @@ export interface RolloutRefusal {
 export function unfinishedRollout(store: Pick<ModelStore, 'record'>): StagedRollout | null {
   const rollout = store.record('rollout', rolloutKey);
   return rollout !== undefined && isUnfinished(rollout) ? rollout : null;
-}
-
-export function lockKeyOf({ kind, id }: { readonly kind: string; readonly id: string }): string {
-  return `${kind}/${id}`;
 }
 
 /**
@@ -50,7 +47,7 @@ export function putRollout(store: ModelStore, { rollout, plan }: RolloutPutComma
         code: 'rollout-running',
         message: `the rollout of ${stored.title} by ${stored.startedBy} is unfinished`,
       };
-    const writes = Map.groupBy(plan.writes, lockKeyOf);
+    const writes = Map.groupBy(plan.writes, entityKey);
     const outdated = [...writes.values()].find(([first]) => first !== undefined && !isCurrent(store, first))?.[0];
     if (outdated !== undefined)
       return {
@@ -93,8 +90,8 @@ export function rolloutConflict(
   const spread = configIdsOf({ spec: subject.spec ?? {} })
     .filter((id) => !configIdsOf(store.get(subject.kind, subject.id) ?? { spec: {} }).includes(id))
     .map((id) => ({ kind: 'config', id }))
-    .find((config) => store.record('rolloutLock', lockKeyOf(config))?.shared === false);
-  const locked = store.record('rolloutLock', lockKeyOf(subject)) === undefined ? spread : subject;
+    .find((config) => store.record('rolloutLock', entityKey(config))?.shared === false);
+  const locked = store.record('rolloutLock', entityKey(subject)) === undefined ? spread : subject;
   if (locked === undefined) return undefined;
   return {
     code: 'rollout-running',

@@ -3,6 +3,7 @@
  * it like any other write, and an undo can itself be undone.
  */
 import { canonicalJson } from '../../messaging/entity-hash.js';
+import { entityKey, nameKey } from '../../messaging/model/entity-key.js';
 import { type Content, patchBetween, patched } from '../../messaging/model/patch.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { EntityCommand, Expectation, Stamp } from './commands.js';
@@ -31,12 +32,10 @@ export interface NetChange {
  * @param earlier the change before the oldest of `rows`. It is used only if it changed the same entity.
  */
 export function netChanges(rows: readonly ChangeRow[], earlier?: ChangeRow): readonly NetChange[] {
-  const byEntity = Map.groupBy(rows, ({ entity }) => `${entity.kind}/${entity.id}`);
+  const byEntity = Map.groupBy(rows, ({ entity }) => entityKey(entity));
   const takenNames = new Map(
     rows
-      .flatMap((row) =>
-        formerName(row) === row.entity.name ? [] : [[`${row.entity.kind}/${row.entity.name}`, row.entity.id] as const],
-      )
+      .flatMap((row) => (formerName(row) === row.entity.name ? [] : [[nameKey(row.entity), row.entity.id] as const]))
       .reverse(),
   );
   const passesNameOn = (row: ChangeRow): boolean => {
@@ -44,7 +43,7 @@ export function netChanges(rows: readonly ChangeRow[], earlier?: ChangeRow): rea
     return (
       name !== undefined &&
       name !== row.entity.name &&
-      (takenNames.get(`${row.entity.kind}/${name}`) ?? row.entity.id) !== row.entity.id
+      (takenNames.get(nameKey({ kind: row.entity.kind, name })) ?? row.entity.id) !== row.entity.id
     );
   };
   const nets = new Map<ChangeRow, NetChange>();

@@ -1,5 +1,6 @@
 /** Runs asynchronous jobs one at a time, in the order in which they were added. */
 import { QuorateError } from '../../messaging/errors.js';
+import { SerialQueue } from '../../messaging/util/serial-queue.js';
 
 /** A queue is full when it has this many jobs, including the one that is running. */
 const jobsMax = 8;
@@ -14,7 +15,7 @@ export interface JobOptions {
 
 export class JobQueue {
   readonly #refusal: string;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #queue = new SerialQueue();
   #length = 0;
 
   /** `refusal` is the message of the `overloaded` error with which a full queue rejects a job. */
@@ -26,11 +27,11 @@ export class JobQueue {
   run<Result>(job: () => Promise<Result>, { isEssential = false }: JobOptions = {}): Promise<Result> {
     if (this.#length >= jobsMax && !isEssential) return Promise.reject(new QuorateError('overloaded', this.#refusal));
     this.#length += 1;
-    const outcome = this.#last.then(job);
+    const outcome = this.#queue.run(job);
     const done = (): void => {
       this.#length -= 1;
     };
-    this.#last = outcome.then(done, done);
+    void outcome.then(done, done);
     return outcome;
   }
 
@@ -40,7 +41,7 @@ export class JobQueue {
    */
   pause(): Promise<() => void> {
     return new Promise((paused) => {
-      this.#last = this.#last.then(() => new Promise<void>((resume) => paused(resume)));
+      void this.#queue.run(() => new Promise<void>((resume) => paused(resume)));
     });
   }
 }

@@ -7,6 +7,7 @@
 import { randomUUID } from 'node:crypto';
 import type { ApiClient } from '../../../messaging/index.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
+import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { currentMoment } from '../../../messaging/util/steady-time.js';
 import { usesUtf8 } from '../ascii-marks.js';
 import { readHistory, saveFile, writeHistory } from '../files.js';
@@ -101,11 +102,11 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
     exportModel: (fileName) => exportModel(options, fileName),
     remember: (typed) => {
       // Ignore errors, because the palette's history is only a convenience.
-      if (historyPath !== undefined) kept = kept.then(() => writeHistory(historyPath, typed)).catch(() => undefined);
+      if (historyPath !== undefined) historyWrites.run(() => writeHistory(historyPath, typed)).catch(() => undefined);
     },
   });
   let next: string | null = null;
-  let kept = Promise.resolve();
+  const historyWrites = new SerialQueue();
   let quit = (): void => {};
   let suspend = (work: () => Promise<void>): Promise<void> => work();
   try {
@@ -120,7 +121,7 @@ export async function runConsole(options: ConsoleOptions): Promise<string | null
     await drawing.ended;
   } finally {
     shell.stop();
-    await kept;
+    await historyWrites.drained();
   }
   return next;
 }

@@ -6,6 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { revertIdPrefix } from '../../../messaging/identifiers.js';
 import { isJsonMap, shortened } from '../../../messaging/kinds/document.js';
 import { withoutField } from '../../../messaging/kinds/kind.js';
+import { entityKey } from '../../../messaging/model/entity-key.js';
 import { type Content, ownValue } from '../../../messaging/model/patch.js';
 import { formatPosition } from '../../../messaging/position.js';
 import { stopText } from '../../../messaging/rollout-events.js';
@@ -14,7 +15,6 @@ import { contentAfter } from '../../model/entity-history.js';
 import { commandIdOf, contentBefore, type ModelStore, positionOfRow, rolloutKey } from '../../model/index.js';
 import type { Progress } from '../routers/index.js';
 import { changesBack, changesOf, metaOf } from './past-changes.js';
-import { keyOf } from './rollout-command.js';
 
 type Change = Pick<UndoStep, 'before' | 'after'>;
 type Failure = Change & Pick<UndoStep, 'kind' | 'id'> & { readonly cause: string };
@@ -44,16 +44,16 @@ export async function failedBefore(
   steps: readonly UndoStep[],
   reports: Reports,
 ): Promise<UndoPlan['failedBefore']> {
-  const open = new Map(steps.map((step) => [keyOf(step), step]));
+  const open = new Map(steps.map((step) => [entityKey(step), step]));
   const found: NonNullable<UndoPlan['failedBefore']> = [];
   for (const failures of [reverted(model), rejected(model, reports, (key) => open.has(key))])
     for await (const failure of failures) {
-      const step = open.get(keyOf(failure));
+      const step = open.get(entityKey(failure));
       if (step === undefined || !bringsBack(unstaged(step), unstaged(failure))) continue;
       const { kind, id, before, after } = step;
       const cause = shortened(failure.cause, causeCharactersMax);
       found.push({ kind, id, message: `This brings back a change of the ${kind} ${(after ?? before)?.name} ${cause}` });
-      open.delete(keyOf(step));
+      open.delete(entityKey(step));
       if (open.size === 0 || found.length === failuresMax) return found;
     }
   return found.length === 0 ? undefined : found;
@@ -92,10 +92,10 @@ async function* rejected(
 ): AsyncGenerator<Failure> {
   const all = [...reports].flatMap(({ id: router, applied }) =>
     [...(applied?.rejected ?? []), ...(applied?.replaced ?? [])]
-      .filter((each) => each.reason !== undefined && isWanted(keyOf(each)))
+      .filter((each) => each.reason !== undefined && isWanted(entityKey(each)))
       .map((each) => ({ ...each, router })),
   );
-  for (const ofEntity of [...Map.groupBy(all, keyOf).values()].slice(0, failuresMax)) {
+  for (const ofEntity of [...Map.groupBy(all, entityKey).values()].slice(0, failuresMax)) {
     if (ofEntity[0] === undefined) continue;
     const { kind, id } = ofEntity[0];
     const byVersion = new Map(ofEntity.map((each) => [each.version, each]));

@@ -2,6 +2,8 @@
  * Answers `routers.rejections`: which entities the routers reject, and which undo would end that. An undo is suggested
  * only for the change that caused the rejection, and it never reaches beyond the rejected entity.
  */
+
+import { entityKey } from '../../../messaging/model/entity-key.js';
 import { isSamePosition } from '../../../messaging/position.js';
 import {
   type Rejection,
@@ -12,7 +14,6 @@ import {
 import { type ChangeRow, commandIdOf, type ModelStore, positionOfRow } from '../../model/index.js';
 import { type Progress, serviceLimits } from '../routers/index.js';
 import { changesBack, changesOf, firstOf, metaOf } from './past-changes.js';
-import { keyOf } from './rollout-command.js';
 
 /** The last change of an entity, and whether its command made other changes. */
 export interface LastChange {
@@ -36,7 +37,7 @@ export async function listRejections(
   const all = reporting.flatMap(
     ({ id, applied }) => applied?.rejected.map((rejection) => ({ router: id, rejection })) ?? [],
   );
-  const groups = [...Map.groupBy(all, ({ rejection }) => keyOf(rejection)).values()];
+  const groups = [...Map.groupBy(all, ({ rejection }) => entityKey(rejection)).values()];
   const entities: Rejections['entities'] = [];
   for (const group of groups.sort((a, b) => b.length - a.length).slice(0, rolloutListedMax)) {
     const first = group.find(({ rejection }) => rejection.final === true) ?? group[0];

@@ -3,6 +3,7 @@
  * an entity, so this also tracks which of the command's versions have been replaced since.
  */
 import { canonicalJson } from '../../../messaging/entity-hash.js';
+import { entityKey } from '../../../messaging/model/entity-key.js';
 import { comparable, type Position } from '../../../messaging/position.js';
 import { hasReached, keepsChange } from '../../../messaging/rollout.js';
 import type { Applied, Rejection, ReplacedVersion } from '../../../messaging/schemas/rollout.js';
@@ -71,7 +72,7 @@ export class Command {
     const { index } = metaOf(this.#model).position;
     for await (const row of changesBack(this.#model, { before: index + 1, after: this.#readThrough })) {
       if (selectingKinds.has(row.entity.kind)) this.#selectedAgainAt = Math.min(this.#selectedAgainAt, row.index);
-      const written = this.#written.get(keyOf(row.entity));
+      const written = this.#written.get(entityKey(row.entity));
       if (written === undefined) continue;
       this.#replaced.add(written);
       written.replacedAt = Math.min(written.replacedAt, row.index);
@@ -100,7 +101,7 @@ export class Command {
     const rejection = standing.find((each) => isFinal(each, this.#target)) ?? standing[0];
     if (rejection !== undefined) return { state: 'rejected', rejection, final: isFinal(rejection, this.#target) };
     for (const { reason, ...version } of applied.replaced ?? []) {
-      const written = this.#written.get(keyOf(version));
+      const written = this.#written.get(entityKey(version));
       const isOwn =
         written === undefined
           ? this.#hasBrought(version)
@@ -121,12 +122,12 @@ export class Command {
   #add(row: ChangeRow): void {
     const { index, type, entity, replaced } = row;
     const { kind, id, version } = entity;
-    const written = this.#written.get(keyOf(entity)) ?? {
+    const written = this.#written.get(entityKey(entity)) ?? {
       ...{ kind, id, version, index, type },
       ...{ changesSpec: false, replacedAt: Infinity, endedAt: Infinity },
     };
     written.changesSpec ||= replaced === undefined || replaced.spec !== undefined;
-    this.#written.set(keyOf(entity), written);
+    this.#written.set(entityKey(entity), written);
     this.indexes.add(index);
     this.#first = row;
   }
@@ -141,7 +142,7 @@ export class Command {
 
   /** Whether a rejection that is still in force concerns this command. */
   #isRejectedBy(rejection: Rejection, applied: Applied): boolean {
-    const written = this.#written.get(keyOf(rejection));
+    const written = this.#written.get(entityKey(rejection));
     if (written === undefined) return this.#hasBrought(rejection);
     if (isInherited(written, rejection.reason, applied)) return false;
     const index = this.#indexOf(rejection);
@@ -168,7 +169,7 @@ export class Command {
   /** Whether the report proves that the router applied a version that has been replaced since. */
   #wasApplied(written: Written, applied: Applied): boolean {
     const isListed = (version: ReplacedVersion): boolean =>
-      keyOf(version) === keyOf(written) && this.#isVersionOf(written, version, applied);
+      entityKey(version) === entityKey(written) && this.#isVersionOf(written, version, applied);
     return this.#isCompleteFor(written, applied) && applied.replaced?.some(isListed) !== true;
   }
 
@@ -204,7 +205,7 @@ export function stateAt(target: Position, { position, applied }: Report): 'appli
 function isInherited(written: Written, reason: string | undefined, { replaced = [] }: Applied): boolean {
   if (written.kind !== 'config' || written.type !== 'updated' || written.changesSpec) return false;
   return replaced.some(
-    (each) => keyOf(each) === keyOf(written) && each.version === written.version - 1 && each.reason === reason,
+    (each) => entityKey(each) === entityKey(written) && each.version === written.version - 1 && each.reason === reason,
   );
 }
 
@@ -215,8 +216,4 @@ function isFinal({ final, retriedAt }: Rejection, target: Position): boolean | u
 
 function rowAtIndex(model: ModelStore, index: number): ChangeRow | undefined {
   return model.changesBefore({ before: index + 1, after: index - 1, limit: 1 })[0];
-}
-
-export function keyOf({ kind, id }: { readonly kind: string; readonly id: string }): string {
-  return `${kind}/${id}`;
 }

@@ -7,11 +7,11 @@ import { nthRequestId } from '../../../messaging/identifiers.js';
 import { configIdsOf, type NextData, nextOfConfig } from '../../../messaging/kinds/config.js';
 import { isJsonMap } from '../../../messaging/kinds/document.js';
 import { withoutField } from '../../../messaging/kinds/kind.js';
+import { entityKey } from '../../../messaging/model/entity-key.js';
 import { keyTags, revokedTag } from '../../../messaging/revocation.js';
 import type { PlannedWrite, RolloutPlan, StagedRollout } from '../../../messaging/schemas/stages.js';
 import {
   type EntityCommand,
-  lockKeyOf,
   type ModelStore,
   prepareCreate,
   prepareDelete,
@@ -116,9 +116,9 @@ export class StageWrites {
     // The entities are locked, so a later change can only be that of a router's keys, which the undo leaves alone.
     const params = { change: row.requestId, only: false, overwrite: Number.MAX_SAFE_INTEGER };
     const { commands, plan } = await planUndo(model, params, this.#stamp(1), schemas);
-    const covered = new Set(commands.map((command) => lockKeyOf(subjectOf(command))));
+    const covered = new Set(commands.map((command) => entityKey(subjectOf(command))));
     for (const obstacle of plan.obstacles)
-      if (!covered.has(lockKeyOf(obstacle))) keep(QuorateError.fromWire(obstacle.error));
+      if (!covered.has(entityKey(obstacle))) keep(QuorateError.fromWire(obstacle.error));
     return commands;
   }
 

@@ -3,6 +3,7 @@
  * fare. It never moves a rollout by itself, so a rollout stands still if its command is killed.
  */
 import { QuorateError } from '../../../messaging/errors.js';
+import { entityKey } from '../../../messaging/model/entity-key.js';
 import type { Position } from '../../../messaging/position.js';
 import { endOfRollout, rolloutEventOf } from '../../../messaging/rollout-events.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
@@ -15,10 +16,11 @@ import {
   type StageProgress,
 } from '../../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { readBarrier, refusalOf } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
 import type { ProposalOutcome, Replica } from '../../member/replica.js';
-import { encodeCommand, lockKeyOf, type ModelStore, positionOfRow, rolloutKey, writerOf } from '../../model/index.js';
+import { encodeCommand, type ModelStore, positionOfRow, rolloutKey, writerOf } from '../../model/index.js';
 import { lastChangeOf } from '../../model/transition.js';
 import type { EventPublisher } from '../publish/events.js';
 import type { RouterReports } from '../routers/index.js';
@@ -50,7 +52,7 @@ export class StagedRollouts {
   #watch: StageWatch | undefined;
   #plan: { readonly id: string; readonly plan: RolloutPlan } | undefined;
   /** Requests that change the rollout run one at a time, so that a retry does not compete with its first attempt. */
-  #queue: Promise<unknown> = Promise.resolve();
+  readonly #queue = new SerialQueue();
 
   constructor({ storage, clock, events }: Parts) {
     this.#events = events;
@@ -124,7 +126,7 @@ export class StagedRollouts {
     const { stages, writes } = this.#planOf(rollout);
     const isWritten = rollout.state === 'running' && rollout.stage > 0 && rollout.written === rollout.stage;
     const progress = isWritten ? await this.#progress(leading, rollout, drives) : null;
-    const more = details ? { details: { stages, entities: writes.map(lockKeyOf) } } : {};
+    const more = details ? { details: { stages, entities: writes.map(entityKey) } } : {};
     return { rollout, driven: this.#isDriven(), progress, ...more };
   }
 
@@ -197,9 +199,7 @@ export class StagedRollouts {
   }
 
   #inTurn<Result>({ replica }: Leading, work: () => Promise<Result>): Promise<Result> {
-    const result = this.#queue.then(() => readBarrier(replica)).then(work);
-    this.#queue = result.catch(() => undefined);
-    return result;
+    return this.#queue.run(() => readBarrier(replica).then(work));
   }
 
   #update(leading: Leading, rollout: StagedRollout, changes: Partial<StagedRollout>): Promise<StagedRollout> {

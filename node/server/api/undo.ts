@@ -6,6 +6,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isErrorCode, QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { nthRequestId } from '../../../messaging/identifiers.js';
+import { entityKey } from '../../../messaging/model/entity-key.js';
 import { formatPosition, type Position } from '../../../messaging/position.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
 import type { UndoObstacle, UndoPlan, UndoStep } from '../../../messaging/schemas/changes.js';
@@ -176,8 +177,6 @@ function refusedWith({ code, message }: { readonly code: string; readonly messag
   return new QuorateError(isErrorCode(code) ? code : 'internal', message);
 }
 
-const keyOf = ({ kind, id }: { readonly kind: string; readonly id: string }): string => `${kind}/${id}`;
-
 /** The changes that are to be undone, newest first. */
 async function rowsOf(store: Store, { change, only }: Params): Promise<readonly ChangeRow[]> {
   const row = rowNamed(store, change);
@@ -185,7 +184,7 @@ async function rowsOf(store: Store, { change, only }: Params): Promise<readonly 
   const followsStage = row.entity.kind === 'config' && row.replaced?.spec?.['next'] != null;
   if (only && !followsStage) return [whole(row, change)];
   const isWanted = ({ entity, index }: ChangeRow): boolean =>
-    !only || (index <= row.index && keyOf(entity) === keyOf(row.entity));
+    !only || (index <= row.index && entityKey(entity) === entityKey(row.entity));
   const command = commandIdOf(row);
   const rows: ChangeRow[] = [];
   for await (const each of changesBack(store, { requestText: command }))
@@ -262,7 +261,7 @@ class LaterChanges {
     this.#undoId = undoId;
     this.#store = store;
     this.#nets = nets;
-    this.#keys = new Set(nets.map(keyOf));
+    this.#keys = new Set(nets.map(entityKey));
     this.seenThrough = metaOf(store).position;
   }
 
@@ -287,14 +286,14 @@ class LaterChanges {
       for (const row of this.#store.changesAfter(this.seenThrough.index, position.index - this.seenThrough.index))
         this.#note(row);
     this.seenThrough = position;
-    const row = this.#last.get(keyOf(net));
+    const row = this.#last.get(entityKey(net));
     return row !== undefined && row.index > net.last.index ? row : undefined;
   }
 
   #note(row: ChangeRow): void {
     // A retried undo finds its own first steps, and may have a second step for the same entity.
     if (commandIdOf(row) === this.#undoId) return;
-    const key = keyOf(row.entity);
+    const key = entityKey(row.entity);
     const known = this.#last.get(key);
     if (this.#keys.has(key) && (known === undefined || row.index > known.index)) this.#last.set(key, row);
   }

@@ -14,6 +14,7 @@ import { createKeyPair, type KeyPair, publicKeyOf } from '../../../messaging/nat
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
 import { renameDurably } from '../../../messaging/util/atomic-file.js';
 import { pollUntil } from '../../../messaging/util/poll.js';
+import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { Context } from '../context/index.js';
 
@@ -24,7 +25,7 @@ export class OwnKey {
   readonly #context: Context;
   readonly #replica: { handOver(): Promise<void> };
   #next: KeyPair | undefined;
-  #switching: Promise<unknown> = Promise.resolve();
+  readonly #switches = new SerialQueue();
 
   constructor(context: Context, replica: { handOver(): Promise<void> }) {
     this.#context = context;
@@ -53,9 +54,7 @@ export class OwnKey {
 
   /** @throws QuorateError `not-found` if this controller does not have the key, `nats-refused`, `timeout` */
   switchTo(params: ApiParsedParams<'key.switch'>): Promise<ApiResult<'key.switch'>> {
-    const done = this.#switching.then(() => this.#switch(params));
-    this.#switching = done.catch(() => undefined);
-    return done;
+    return this.#switches.run(() => this.#switch(params));
   }
 
   async #switch({ publicKey, jwt }: ApiParsedParams<'key.switch'>): Promise<ApiResult<'key.switch'>> {

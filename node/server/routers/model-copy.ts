@@ -6,15 +6,15 @@
  * is advanced to a later position by the same replay.
  */
 import { QuorateError } from '../../../messaging/errors.js';
+import { entityKey } from '../../../messaging/model/entity-key.js';
 import { comparable, type Position } from '../../../messaging/position.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { RouterModelReader } from './model-reader.js';
-import { keyOf } from './part-index.js';
 import { weightOf } from './slices.js';
 
 export interface ModelCopy {
   readonly position: Position;
-  /** The entities, keyed by `keyOf`. */
+  /** The entities, keyed by `entityKey`. */
   readonly entities: Map<string, Entity>;
 }
 
@@ -37,7 +37,7 @@ export async function copyModel(
     let after: string | undefined;
     for (;;) {
       const slice = reader.entities(kind, after, sliceLength);
-      for (const entity of slice) entities.set(keyOf(entity), entity);
+      for (const entity of slice) entities.set(entityKey(entity), entity);
       after = slice.at(-1)?.id;
       if (slice.length < sliceLength) break;
       await yieldTurn();
@@ -78,6 +78,6 @@ export function advanceCopy(
 }
 
 function replay(entities: Map<string, Entity>, change: { readonly type: string; readonly entity: Entity }): void {
-  if (change.type === 'deleted') entities.delete(keyOf(change.entity));
-  else entities.set(keyOf(change.entity), change.entity);
+  if (change.type === 'deleted') entities.delete(entityKey(change.entity));
+  else entities.set(entityKey(change.entity), change.entity);
 }

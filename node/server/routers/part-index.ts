@@ -4,6 +4,7 @@
  * model. The index covers one immutable copy of the model.
  */
 import { configIdsOf, typeOfConfig } from '../../../messaging/kinds/config.js';
+import { entityKey } from '../../../messaging/model/entity-key.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import {
   attributesOf,
@@ -55,7 +56,7 @@ export class PartIndex {
   /**
    * Builds the index in slices. Indexing a large model in one go would block a leader for longer than an election
    * timeout.
-   * @param entities keyed by `keyOf`
+   * @param entities keyed by `entityKey`
    */
   static async of(entities: ReadonlyMap<string, Entity>): Promise<PartIndex> {
     const index = new PartIndex(entities);
@@ -65,7 +66,7 @@ export class PartIndex {
 
   /** Returns the router's entity and the policies that select it, or null if the router is not in the model. */
   find(router: string): PartOfRouter | null {
-    const self = this.#entities.get(keyOf({ kind: 'router', id: router }));
+    const self = this.#entities.get(entityKey({ kind: 'router', id: router }));
     if (self === undefined) return null;
     const candidates = new Set([...this.#forAll, ...(this.#forId.get(router) ?? [])]);
     for (const attribute of attributesOf(self))
@@ -114,7 +115,7 @@ export class PartIndex {
 
   #configsOf(holders: readonly Entity[]): ReadonlySet<Entity> {
     const named = (kind: string, ids: readonly string[]): readonly Entity[] =>
-      ids.flatMap((id) => this.#entities.get(keyOf({ kind, id })) ?? []);
+      ids.flatMap((id) => this.#entities.get(entityKey({ kind, id })) ?? []);
     const configs = named('config', holders.flatMap(configIdsOf));
     return new Set([...configs, ...named('configType', configs.map(typeOfConfig))]);
   }
@@ -127,7 +128,7 @@ export class PartIndex {
     const selection = selectionOf(policy, side);
     if (selection.all) return yield* among.all;
     for (const id of selection.ids) {
-      const named = this.#entities.get(keyOf({ kind: policySides[side], id }));
+      const named = this.#entities.get(entityKey({ kind: policySides[side], id }));
       if (named !== undefined) yield named;
     }
     yield* byAttributes(among, selection);
@@ -171,8 +172,4 @@ function addTo(map: Map<string, Entity[]>, key: string, entity: Entity): void {
   const known = map.get(key);
   if (known === undefined) map.set(key, [entity]);
   else known.push(entity);
-}
-
-export function keyOf({ kind, id }: Pick<Entity, 'kind' | 'id'>): string {
-  return `${kind}/${id}`;
 }

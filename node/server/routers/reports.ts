@@ -3,6 +3,7 @@
  * prompts routers whose report a client is waiting for.
  */
 
+import { entityKey } from '../../../messaging/model/entity-key.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import { type ApplyState, unhealthyOf } from '../../../messaging/rollout.js';
 import type { RouterEvent } from '../../../messaging/schemas/events.js';
@@ -14,7 +15,6 @@ import { formatCount } from '../../../messaging/util/words.js';
 import type { ChangeSet } from './directed/part-log.js';
 import { serviceLimits as limits } from './limits.js';
 import type { RouterModelReader } from './model-reader.js';
-import { keyOf } from './part-index.js';
 import type { Presence, Progress } from './presence.js';
 import type { Standing } from './router-record.js';
 
@@ -142,5 +142,5 @@ export class RouterReports {
 }
 
 function versionKeyOf(rejection: Rejection): string {
-  return `${keyOf(rejection)}/${rejection.version}`;
+  return `${entityKey(rejection)}/${rejection.version}`;
 }

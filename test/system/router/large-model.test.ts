@@ -2,9 +2,9 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import type { Entity } from '../../../messaging/index.js';
+import { entityKey } from '../../../messaging/model/entity-key.js';
 import { EntityDigests, ExpectedContents } from '../../../node/server/routers/expected-contents.js';
 import { serviceLimits } from '../../../node/server/routers/limits.js';
-import { keyOf } from '../../../node/server/routers/part-index.js';
 
 const services = 3 * serviceLimits.sliceSkipped;
 
@@ -32,7 +32,7 @@ const sliced = test.macro(async (t, attributesAt: (at: number) => readonly strin
       entityOf('service', `s${at}`, { roleAttributes: [...attributesAt(at)] }),
     ),
   ];
-  const expected = new ExpectedContents(new Map(entities.map((each) => [keyOf(each), each])), new EntityDigests());
+  const expected = new ExpectedContents(new Map(entities.map((each) => [entityKey(each), each])), new EntityDigests());
   const position = { timeline: { id: 't', epoch: 1 }, indexType: 'raft', index: 1 } as const;
   const matching = expected.matches({ id: 'r', scope: 'own', protocolVersion: 6 }, { position, entitiesSum: '0' });
   while ((await Promise.race([matching, nextTurn()])) === undefined) reads.inTurn = 0;

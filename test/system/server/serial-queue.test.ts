@@ -15,3 +15,16 @@ test('a serial queue runs one task at a time, and refuses tasks only while it is
   await queue.drained();
   t.deepEqual(steps, ['a starts', 'a ends', 'b starts', 'b ends', 'd starts', 'd ends']);
 });
+
+test('a task that fails rejects only its own outcome, and the next task still waits for it', async (t) => {
+  const queue = new SerialQueue();
+  const first = Promise.withResolvers<void>();
+  let hasFailed = false;
+  const [failing, next] = [queue.run(() => first.promise), queue.run(() => hasFailed)];
+  setImmediate(() => {
+    hasFailed = true;
+    first.reject(new Error('first'));
+  });
+  await t.throwsAsync(failing, { message: 'first' });
+  t.true(await next);
+});

@@ -6,6 +6,7 @@ import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { usesConfigs } from '../../../../messaging/kinds/config.js';
 import { defaultId } from '../../../../messaging/kinds/labels.js';
+import { entityKey } from '../../../../messaging/model/entity-key.js';
 import { merge } from '../../../../messaging/model/patch.js';
 import { referencesOf } from '../../../../messaging/model/rules.js';
 import type { EntityPatch } from '../../../../messaging/schemas/model.js';
@@ -75,7 +76,7 @@ export async function precheckCreates(drafts: readonly Draft[], options: Prechec
   const seen = new Set<string>();
   checkEach(drafts, options, (draft) => {
     const { kind, name, id = defaultId(kind, name) } = draft;
-    const key = `${kind}/${id}`;
+    const key = entityKey({ kind, id: id ?? '' });
     // A repeated command may have created the entity already, and other documents may refer to it.
     if (repeats && id !== undefined && !seen.has(key)) planner.remove({ kind, id });
     seen.add(key);

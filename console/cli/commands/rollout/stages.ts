@@ -2,10 +2,10 @@
 import * as z from 'zod';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
+import { entityKey } from '../../../../messaging/model/entity-key.js';
 import { bakeMsMax } from '../../../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import type { Step } from '../../../model-files/apply-plan.js';
-import { keyOf } from '../../../model-files/read-model.js';
 import { allRouters } from '../../../model-files/read-routers.js';
 import { stageText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
@@ -110,7 +110,7 @@ export function refuseConflict(
 ): void {
   if (unfinished === null) return;
   const locked = new Set(unfinished.details.entities);
-  const step = steps.find(({ entity }) => locked.has(keyOf(entity)));
+  const step = steps.find(({ entity }) => locked.has(entityKey(entity)));
   if (step === undefined && !needsStages) return;
   const what = `the unfinished rollout of ${unfinished.rollout.title} by ${unfinished.rollout.startedBy}`;
   const message =

@@ -5,6 +5,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiClient } from '../../../../messaging/api-client.js';
+import { entityKey } from '../../../../messaging/model/entity-key.js';
 import { formatPosition, isSamePosition, type Position } from '../../../../messaging/position.js';
 import { hasReached, keepsChange } from '../../../../messaging/rollout.js';
 import type { UndoObstacle } from '../../../../messaging/schemas/changes.js';
@@ -114,11 +115,11 @@ export async function withoutLaterVerdicts(client: ApiClient, rollout: Rollout):
       obstacle.later !== undefined &&
       !(obstacle.kind === 'config' && (await isUnrelated(client, position, obstacle, true)))
     )
-      replaced.add(`${obstacle.kind}/${obstacle.id}`);
+      replaced.add(entityKey(obstacle));
   // An empty plan means that a later change has restored the earlier values.
   if (replaced.size === 0 && plan.counts.length > 0) return rollout;
   const rejections = rollout.rejections.filter(
-    ({ kind, id }) => plan.counts.length > 0 && !replaced.has(`${kind}/${id}`),
+    ({ kind, id }) => plan.counts.length > 0 && !replaced.has(entityKey({ kind, id })),
   );
   const rejected = rejections.length === 0 ? 0 : counts.rejected - (rollout.rejections.length - rejections.length);
   const superseded = counts.applied + counts.rejected - rejected;

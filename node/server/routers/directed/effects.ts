@@ -1,4 +1,6 @@
 /** Applies a change to the graph, and works out its effect on the part of each router that it concerns. */
+
+import { entityKey } from '../../../../messaging/model/entity-key.js';
 import type { PartDelta } from '../../../../messaging/schemas/directed.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import type { EntityDifference } from '../../../../messaging/schemas/router.js';
@@ -128,7 +130,7 @@ export function mergeDeltas(deltas: readonly Delta[], changed: ReadonlySet<Entit
     { readonly wasHeld: boolean; readonly now: Entity | PartDelta['removed'][number] }
   >();
   const record = (now: PartDelta['removed'][number], wasHeld: boolean): void => {
-    const key = `${now.kind}/${now.id}`;
+    const key = entityKey(now);
     outcomes.set(key, { wasHeld: outcomes.get(key)?.wasHeld ?? wasHeld, now });
   };
   for (const { put, removed, entered } of deltas) {

@@ -7,6 +7,7 @@ import type { HistoryLink } from '../../../../messaging/history-mark.js';
 import { comparable, isSamePosition, type Position } from '../../../../messaging/position.js';
 import type { PartDelta } from '../../../../messaging/schemas/directed.js';
 import type { Entity, ModelChange } from '../../../../messaging/schemas/model.js';
+import { SerialQueue } from '../../../../messaging/util/serial-queue.js';
 import type { TransitionRecord } from '../../../model/store.js';
 import { serviceLimits as limits } from '../limits.js';
 import { copyModel } from '../model-copy.js';
@@ -50,7 +51,7 @@ export class PartTracker {
   readonly #derived = new Set<Entity>();
   /** The marks of the first known change that has the newest history id. */
   #link: HistoryLink = {};
-  #last: Promise<void> = Promise.resolve();
+  readonly #queue = new SerialQueue();
   #isQueued = false;
   #isStopped = false;
 
@@ -69,9 +70,9 @@ export class PartTracker {
 
   /** Resolves when the changes that the model has now are in the log, or when that has failed. */
   catchUp(): Promise<void> {
-    if (this.#isQueued) return this.#last;
+    if (this.#isQueued) return this.#queue.drained();
     this.#isQueued = true;
-    this.#last = this.#last.then(async () => {
+    return this.#queue.run(async () => {
       // Clients get their answers first.
       await nextTurn();
       this.#isQueued = false;
@@ -80,7 +81,6 @@ export class PartTracker {
         if (!this.#isStopped) this.#options.onError(error);
       });
     });
-    return this.#last;
   }
 
   stop(): void {

@@ -1,0 +1,9 @@
+/** Keys for maps and sets that hold entities of several kinds. A kind contains no slash, so each key is unambiguous. */
+
+export function entityKey({ kind, id }: { readonly kind: string; readonly id: string }): string {
+  return `${kind}/${id}`;
+}
+
+export function nameKey({ kind, name }: { readonly kind: string; readonly name: string }): string {
+  return `${kind}/${name}`;
+}
