@@ -68,8 +68,10 @@ export const isUnheard = (progress: ProgressView | null | undefined): boolean =>
 
 export const majority = (count: number): number => Math.floor(count / 2) + 1;
 
+type VoterSets = Readonly<Record<'voters' | 'votersOutgoing', readonly string[]>>;
+
 /** The sets of voters in which a commit needs a majority: one set, or two during a joint configuration. */
-export function majoritiesOf(configuration: ConfigurationView): readonly (readonly string[])[] {
+export function majoritiesOf(configuration: VoterSets): readonly (readonly string[])[] {
   return configuration.votersOutgoing.length === 0
     ? [configuration.voters]
     : [configuration.voters, configuration.votersOutgoing];
@@ -78,8 +80,16 @@ export function majoritiesOf(configuration: ConfigurationView): readonly (readon
 /**
  * How many of the voters that satisfy `isAble` may fail before commits stop. Negative if commits have already stopped.
  */
-export function spareVoters(configuration: ConfigurationView, isAble: (id: string) => boolean): number {
+export function spareVoters(configuration: VoterSets, isAble: (id: string) => boolean): number {
   return Math.min(...majoritiesOf(configuration).map((ids) => ids.filter(isAble).length - majority(ids.length)));
+}
+
+/**
+ * How many further voters may fail while the controller `id` is stopped or cut off. Negative if writes would stop. It
+ * stays in the configuration, so the quorum is unchanged.
+ */
+export function spareVotersWithout(configuration: VoterSets, id: string, isAble: (id: string) => boolean): number {
+  return spareVoters(configuration, (voter) => voter !== id && isAble(voter));
 }
 
 const inabilityWords: Readonly<Record<Inability, (names: string, areMany: boolean) => string>> = {

@@ -2,7 +2,7 @@
 import { fail, ok, warn } from '../../../messaging/finding.js';
 import { judgeHealth } from '../../../messaging/health/judge.js';
 import { type ClusterFacts, configurationOf, heard, membershipIn } from '../../../messaging/health/members.js';
-import { spareVoters } from '../../../messaging/health/voters.js';
+import { spareVoters, spareVotersWithout } from '../../../messaging/health/voters.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { listed, plural } from '../../../messaging/util/words.js';
@@ -51,7 +51,7 @@ export function keyLossFindings({ id, statuses, unreachable, revoked, remedy }: 
     .filter(({ node, state }) => state === 'member' && !revoked.includes(node))
     .map(({ node }) => node)
     .filter((node) => ableVoters.length === 0 || ableVoters.includes(node));
-  const spare = spareVoters(configuration, (voter) => voter !== id && able.includes(voter));
+  const spare = spareVotersWithout(configuration, id, (voter) => able.includes(voter));
   if (spare >= 0)
     return [stays, ok('quorum-remains', `The others keep the quorum, and survive ${plural(spare, 'more failure')}.`)];
   const unable = configuration.voters.filter((voter) => voter !== id && !able.includes(voter));

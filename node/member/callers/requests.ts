@@ -14,7 +14,7 @@ export interface RequestContext {
   readonly origin: string | null;
 }
 
-export function propose(replica: Replica, command: Command): Promise<AppliedEntry> {
+export function propose(replica: Pick<Replica, 'propose'>, command: Command): Promise<AppliedEntry> {
   return new Promise((resolve, reject) => {
     replica.propose(encodeCommand(command), (result) => (result.ok ? resolve(result.entry) : reject(result.error)));
   });

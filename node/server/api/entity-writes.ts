@@ -1,6 +1,7 @@
 /** Proposes changes of entities, in an encoding that all members understand. */
 import { QuorateError } from '../../../messaging/errors.js';
 import { jsonBytes } from '../../../messaging/util/json-size.js';
+import { unlessPaused } from '../../member/callers/pause.js';
 import { readBarrier } from '../../member/callers/requests.js';
 import type { ProposalOutcome, Replica } from '../../member/replica.js';
 import {
@@ -84,11 +85,8 @@ export class EntityWrites {
   }
 
   #send(replica: Replica, command: EntityCommand): Promise<ProposalOutcome> {
-    // Refuse early. The model would refuse the change too, but only after a log entry was appended, and a migration
-    // fails if an entry is applied while it copies the model.
-    if (this.#model.meta()?.writesPausedBy !== undefined) throw new QuorateError('paused');
     const data = this.#encode(this.#withLeadership(replica, command));
-    return new Promise((resolve) => replica.propose(data, resolve));
+    return new Promise((resolve) => unlessPaused(replica, this.#model).propose(data, resolve));
   }
 
   /** Adds the id of this leadership, until a change has opened its range of the history. */

@@ -17,6 +17,7 @@ import {
 } from '../../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
+import { unlessPaused } from '../../member/callers/pause.js';
 import { readBarrier, refusalOf } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
 import type { ProposalOutcome, Replica } from '../../member/replica.js';
@@ -207,11 +208,11 @@ export class StagedRollouts {
   }
 
   async #put({ replica }: Leading, rollout: StagedRollout, plan: RolloutPlan | null): Promise<StagedRollout> {
-    // A migration fails if an entry is applied while it copies the model.
-    if (this.#storage.model.meta()?.writesPausedBy !== undefined) throw new QuorateError('paused');
     const before = this.#storage.model.record('rollout', rolloutKey);
     const data = encodeCommand({ type: 'rollout.put', rollout, plan });
-    const proposed = await new Promise<ProposalOutcome>((resolve) => replica.propose(data, resolve));
+    const proposed = await new Promise<ProposalOutcome>((resolve) =>
+      unlessPaused(replica, this.#storage.model).propose(data, resolve),
+    );
     if (!proposed.ok) throw proposed.error;
     if (proposed.entry.outcome.type !== 'rollout') throw refusalOf(proposed.entry.outcome);
     const stored = this.#named(rollout.id);

@@ -6,6 +6,7 @@ import { userClaimsOf } from '../../../messaging/nats/creds.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
 import type { KeyEntry, KeyHolder } from '../../../messaging/schemas/keys.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { unlessPaused } from '../../member/callers/pause.js';
 import { propose, readBarrier, refusalOf } from '../../member/callers/requests.js';
 import type { Replica } from '../../member/replica.js';
 import { isGateRaised, keyEntries } from '../../model/index.js';
@@ -52,9 +53,8 @@ export class KeyRegister {
   async record(entries: readonly KeyEntry[], uses: string | null = null): Promise<ApiResult<'key.record'>> {
     const replica = this.#replica();
     if (!this.isEnabled) throw new QuorateError('gate-closed');
-    // A migration fails if an entry is applied while it copies the model.
-    if (this.#context.storage.model.meta()?.writesPausedBy !== undefined) throw new QuorateError('paused');
-    const { outcome } = await propose(replica, { type: 'key.record', entries, uses });
+    const proposer = unlessPaused(replica, this.#context.storage.model);
+    const { outcome } = await propose(proposer, { type: 'key.record', entries, uses });
     if (outcome.type === 'refused') throw refusalOf(outcome);
     this.#admitted.clear();
     return {};

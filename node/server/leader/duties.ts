@@ -9,6 +9,7 @@ import { toQuorateError } from '../../../messaging/errors.js';
 import { comparable, type Position } from '../../../messaging/position.js';
 import type { Member as MemberRecord, NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { unlessPaused } from '../../member/callers/pause.js';
 import type { Replica } from '../../member/replica.js';
 import { invitationOf } from '../../member/transport/peer-messages.js';
 import { type ChangeRow, encodeCommand, HistoryLookup, type ModelMeta } from '../../model/index.js';
@@ -227,8 +228,7 @@ export class LeaderDuties {
       // A joining controller is blank too, but it reports a cluster id.
       if (isMember && status.state === 'blank' && status.clusterId === null) this.#callBack(status.node, meta);
       else alarms.clear(`lost-log.${status.node}`);
-      // Do not update records while writes are paused, because a migration needs a model that does not change.
-      if (isMember && meta.writesPausedBy === undefined) this.#describe(status);
+      if (isMember) this.#describe(status);
     }
   }
 
@@ -288,7 +288,7 @@ export class LeaderDuties {
     };
     if (held !== undefined && JSON.stringify(held) === JSON.stringify({ ...held, ...record })) return;
     this.#describing = true;
-    replica.propose(encodeCommand({ type: 'member.describe', member: record }), () => {
+    unlessPaused(replica, storage.model).propose(encodeCommand({ type: 'member.describe', member: record }), () => {
       this.#describing = false;
     });
   }

@@ -4,6 +4,7 @@
  */
 import { type FeatureGate, featureGateNames, featureGates, understandsGate } from '../../../messaging/feature-gates.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
+import { unlessPaused } from '../../member/callers/pause.js';
 import type { Replica } from '../../member/replica.js';
 import { encodeCommand, isUnderWay } from '../../model/index.js';
 import { membersOf } from '../../raft/index.js';
@@ -66,18 +67,21 @@ export class GateKeeper {
     if (gate === null) return;
     this.#proposing = true;
     const { since: version, summary } = featureGates[gate];
-    replica.propose(encodeCommand({ type: 'gate.raise', gate, version, at: clock.now() }), (result) => {
-      this.#proposing = false;
-      if (result.ok && result.entry.outcome.type === 'gate') {
-        if (!result.entry.outcome.raised) return;
-        log.info('raised a feature gate', { gate, version });
-        events.cluster('gate.raised', {
-          index: result.entry.index,
-          message: `all members understand version ${version}: the feature ${gate} is enabled. ${summary}`,
-        });
-        this.look();
-      } else this.#notBeforeMs = clock.monotonicMs() + againAfterMs;
-    });
+    unlessPaused(replica, storage.model).propose(
+      encodeCommand({ type: 'gate.raise', gate, version, at: clock.now() }),
+      (result) => {
+        this.#proposing = false;
+        if (result.ok && result.entry.outcome.type === 'gate') {
+          if (!result.entry.outcome.raised) return;
+          log.info('raised a feature gate', { gate, version });
+          events.cluster('gate.raised', {
+            index: result.entry.index,
+            message: `all members understand version ${version}: the feature ${gate} is enabled. ${summary}`,
+          });
+          this.look();
+        } else this.#notBeforeMs = clock.monotonicMs() + againAfterMs;
+      },
+    );
   }
 
   #facts(): GateFacts {

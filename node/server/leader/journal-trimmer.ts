@@ -3,8 +3,10 @@
  * only as much as it adds, so that no entry stalls the members. The leader proposes `noop` entries for the rest, each of
  * which trims one slice.
  */
+
+import { unlessPaused } from '../../member/callers/pause.js';
 import type { Replica } from '../../member/replica.js';
-import { encodeCommand, isUnderWay, nextToTrim } from '../../model/index.js';
+import { encodeCommand, nextToTrim } from '../../model/index.js';
 import type { Context } from '../context/index.js';
 
 /** Pause between two slices, which leaves most of the time to other work. */
@@ -25,11 +27,9 @@ export class JournalTrimmer {
   look(): void {
     const { storage, clock } = this.#context;
     if (this.#slice !== undefined || nextToTrim(storage.model) === undefined) return;
-    // A migration fails if an entry is applied while it copies the model.
-    if (storage.model.records('operation').some(({ value }) => isUnderWay(value.operation))) return;
     const slice = {};
     this.#slice = slice;
-    this.#replica.propose(encodeCommand({ type: 'noop' }), ({ ok }) => {
+    unlessPaused(this.#replica, storage.model).propose(encodeCommand({ type: 'noop' }), ({ ok }) => {
       if (this.#slice !== slice) return;
       this.#slice.cancelPause = clock.after(pauseMs, () => {
         this.#slice = undefined;

@@ -9,6 +9,7 @@ import type { HistoryMark } from '../../../messaging/history-mark.js';
 import { comparable } from '../../../messaging/position.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { areWritesPaused } from '../../member/callers/pause.js';
 import { readBarrier } from '../../member/callers/requests.js';
 import type { Replica } from '../../member/replica.js';
 import {
@@ -141,8 +142,8 @@ export class LostHistory {
     if (!isComparing && claims.length + objected.length === 0)
       this.#restsUntilMs = clock.monotonicMs() + Math.min(restMsMax, online * restMsPerRouter);
     if (!mustWait()) this.#reload(disputed);
-    // An adoption settles the records before the routers have left their models, and a migration copies the model.
-    const mayRecord = !isAdopting() && storage.model.meta()?.writesPausedBy === undefined;
+    // An adoption settles the records before the routers have left their models.
+    const mayRecord = !isAdopting() && !areWritesPaused(storage.model);
     const open = await recordDivergences({ storage, replica }, mayRecord ? [...found, ...this.#resolved()] : []);
     if (this.#stopLooking === leadership) this.#diverged.report(open, hasListened ? objections : []);
   }

@@ -1,31 +1,46 @@
 /**
- * Admits reads whose answers can be large. Only a few reads of each verb run at a time, which bounds the memory of
+ * Admits reads. Only a few reads of each verb run at a time, which bounds the memory of
  * their pages. The others wait briefly, and are then refused while their clients still listen, so that an overloaded
  * controller spends its time only on answers that will be read.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { QuorateError } from '../../../messaging/errors.js';
-import type { ApiVerb } from '../../../messaging/schemas/api.js';
+import type { ApiVerb, apiVerbs } from '../../../messaging/schemas/api.js';
 import type { Clock } from '../../member/clock.js';
 import { TurnQueue } from './turn-queue.js';
 
-/** Number of reads of each verb that may run at once. It is lower for verbs that hold more data between their steps. */
-export const readsRunningMax: ReadonlyMap<string, number> = new Map<ApiVerb, number>([
-  ['model.get', 512],
-  ['model.list', 32],
-  ['model.changes', 32],
-  ['routers.list', 32],
-  ['operation.get', 32],
-  ['operation.list', 32],
-  ['metrics.recent', 32],
-  ['log.tail', 32],
-  ['snapshot.read', 32],
-  ['history.list', 8],
-  ['routers.rollout', 8],
-  ['routers.rejections', 4],
-  ['model.history', 4],
-  ['model.plan-undo', 2],
-]);
+type ReadVerb = { [Verb in ApiVerb]: (typeof apiVerbs)[Verb]['changes'] extends false ? Verb : never }[ApiVerb];
+
+/**
+ * Number of reads of each verb that may run at once. It is lower for verbs that hold more data between their steps. The
+ * type requires a row for every read but the status, which must answer however busy the controller is.
+ */
+const runningMax: Readonly<Record<Exclude<ReadVerb, 'status.get'> | 'snapshot.read', number>> = {
+  'model.get': 512,
+  'model.list': 32,
+  'model.changes': 32,
+  'routers.list': 32,
+  'operation.get': 32,
+  'operation.list': 32,
+  'metrics.recent': 32,
+  'log.tail': 32,
+  'snapshot.read': 32,
+  'history.list': 8,
+  'routers.rollout': 8,
+  'routers.rejections': 4,
+  'model.history': 4,
+  'model.plan-undo': 2,
+  'members.list': 512,
+  'key.get': 512,
+  'key.list': 32,
+  'rollout.get': 32,
+  'snapshot.list': 32,
+  'model.hash': 32,
+  'model.compare': 32,
+  'operation.plan': 32,
+  'operation.plan-resume': 32,
+};
+export const readsRunningMax: ReadonlyMap<string, number> = new Map(Object.entries(runningMax));
 
 /** A read that has not begun after this time is refused. The API client waits 2.5 s for an answer. */
 export const readWaitMsMax = 1_000;

@@ -1,10 +1,10 @@
 /** Checks of an existing member, for example one that is about to be removed or to become the leader. */
 
 import { replaceCommand } from '../../../messaging/health/remedies.js';
-import { inabilitiesInWords } from '../../../messaging/health/voters.js';
+import { inabilitiesInWords, spareVotersWithout } from '../../../messaging/health/voters.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
-import { isVoter, votersOf } from '../../raft/index.js';
+import { isVoter } from '../../raft/index.js';
 import {
   bestSuccessor,
   heardNow,
@@ -17,7 +17,7 @@ import {
   statusFreshMs,
   unableVoters,
 } from '../facts.js';
-import { impactNow } from '../impact.js';
+import { impactNow, impactWithout } from '../impact.js';
 import { type Check, fail, milliseconds, ok, quorumInWords, warn } from './check.js';
 
 /**
@@ -98,12 +98,11 @@ export const quorumWithoutIt: Check = {
   name: 'quorum-without-it',
   remedy: 'First start the unreachable voters, or free space on their disks. Without a quorum, writes stop.',
   answer: (facts, { target }) => {
-    const voters = votersOf(facts.configuration);
-    const others = voters.filter((id) => id !== target && isHealthy(facts, id)).length;
-    const { quorum } = impactNow(facts);
+    const { healthyVoters: others, quorum } = impactWithout(facts, target);
+    const spare = spareVotersWithout(facts.configuration, target, (id) => isHealthy(facts, id));
     const said = `${plural(others, 'other voter')} ${others === 1 ? 'is' : 'are'} healthy, ${quorum} ${quorum === 1 ? 'is' : 'are'} needed${unableVoters(facts, target)}`;
-    if (others < quorum) return fail(said);
-    return others === quorum
+    if (spare < 0) return fail(said);
+    return spare === 0
       ? warn(`${said}: while it is stopped, no other voter may fail`, 'Keep the interruption short.')
       : ok(said);
   },

@@ -2,7 +2,7 @@
 import { toQuorateError } from '../../../../messaging/errors.js';
 import { fail, ok, warn } from '../../../../messaging/finding.js';
 import { configurationOf } from '../../../../messaging/health/members.js';
-import { majoritiesOf, spareVoters } from '../../../../messaging/health/voters.js';
+import { majoritiesOf, spareVoters, spareVotersWithout } from '../../../../messaging/health/voters.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import type { ConfigurationView } from '../../../../messaging/schemas/status.js';
 import { pollLast } from '../../../../messaging/util/poll.js';
@@ -38,7 +38,12 @@ export async function quorumFindings(
 ): Promise<readonly Finding[]> {
   const stopped = changes.flatMap(({ stops }) => (stops !== undefined && unitState(stops).isActive ? [stops] : []));
   if (stopped.length === 0) return [];
-  const finding = await askCluster(context, id, stopped.includes(units.nats)).catch(unanswered);
+  const finding = await askCluster(context, id, stopped.includes(units.nats)).catch((error: unknown) =>
+    unansweredFinding(error, {
+      nats: unitState(units.nats).isActive,
+      controller: unitState(units.controller).isActive,
+    }),
+  );
   return [acceptsDowntime && finding.outcome === 'fail' ? warn(check, finding.sentence, 'Writes may stop.') : finding];
 }
 
@@ -52,11 +57,20 @@ function askCluster(context: CommandContext, id: string, stopsNats: boolean): Pr
     const stopsLastServer = stopsNats && others.length > 0 && !(await reachesOther());
     const look = async (): Promise<Finding> => {
       const view = await readCluster(client, given.cluster);
-      if (view.rows.length === 0 && unitState(units.controller).isActive) return unknown('no controller answers');
-      return quorumFinding(id, configurationOf(view.facts)?.configuration, ableIn(view), stopsLastServer);
+      return answeredFinding(id, view, { isRunning: unitState(units.controller).isActive, stopsLastServer });
     };
     return pollLast(look, ({ outcome }) => outcome === 'ok', { timeoutMs: patienceMs, everyMs: 0 });
   });
+}
+
+/** Judges the statuses that were collected on the host of `id`. */
+export function answeredFinding(
+  id: string,
+  view: ClusterView,
+  { isRunning, stopsLastServer }: { readonly isRunning: boolean; readonly stopsLastServer: boolean },
+): Finding {
+  if (view.rows.length === 0 && isRunning) return unknown('no controller answers');
+  return quorumFinding(id, configurationOf(view.facts)?.configuration, ableIn(view), stopsLastServer);
 }
 
 /** During an election, every member that answers may be needed. */
@@ -70,10 +84,11 @@ function unknown(cause: string): Finding {
   return fail(check, sentence, `Check \`quorate status\` on another machine. ${override}`);
 }
 
-function unanswered(error: unknown): Finding {
+/** Silence is safe only with evidence that the controller has no vote now. This function is pure. */
+export function unansweredFinding(error: unknown, running: Readonly<Record<'nats' | 'controller', boolean>>): Finding {
   const { code, message } = toQuorateError(error);
-  const isCutOff = code === 'nats-refused' || (code === 'nats-unreachable' && !unitState(units.nats).isActive);
-  if (!isCutOff && unitState(units.controller).isActive) return unknown(message);
+  const isCutOff = code === 'nats-refused' || (code === 'nats-unreachable' && !running.nats);
+  if (!isCutOff && running.controller) return unknown(message);
   return ok(check, 'the controller of this host is not connected to the cluster');
 }
 
@@ -92,7 +107,7 @@ export function quorumFinding(
     return warn(check, 'the cluster has already lost its quorum', '`quorate status` says what to do.');
   if (stopsLastServer)
     return fail(check, 'this host has the only NATS server that answers', `Start the others first. ${override}`);
-  if (spareVoters(configuration, (voter) => voter !== id && able.includes(voter)) >= 0)
+  if (spareVotersWithout(configuration, id, (voter) => able.includes(voter)) >= 0)
     return ok(check, `the cluster keeps its quorum without ${id}`);
   const down = voters.filter((voter) => !able.includes(voter));
   const sentence = `stopping ${id} would cost the cluster its quorum`;
