@@ -7,7 +7,7 @@ import path from 'node:path';
 import { restartWithHeapOptions } from './local/heap-options.js';
 import { isSupported } from './local/runtime.js';
 import { userFolder } from './local/user-folders.js';
-import { importsLargeExport } from './model-files/large-export.js';
+import { importsLargeExport } from './model-files/formats/large-export.js';
 
 const compiledCodeKeptMs = 30 * 24 * 3_600_000;
 

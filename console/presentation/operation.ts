@@ -184,3 +184,7 @@ export function trailOf(operation: OperationView): readonly TrailEntry[] {
 function byWhom(name: string, origin: string | null | undefined, at: number): string {
   return `by ${name}${origin == null ? '' : ` from ${origin}`} at ${formatTime(at)}`;
 }
+
+export function isFinished(operation: OperationView): boolean {
+  return operation.state === 'done' || operation.state === 'failed' || operation.state === 'cancelled';
+}

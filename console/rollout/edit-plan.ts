@@ -4,10 +4,10 @@ import type { ApiClient } from '../../messaging/api-client.js';
 import { canonicalJson } from '../../messaging/entity-hash.js';
 import { withoutNext } from '../../messaging/kinds/config.js';
 import type { EntityPatch } from '../../messaging/schemas/model.js';
-import type { Step } from '../model-files/apply-plan.js';
-import { entityRules } from '../model-files/entity-rules.js';
-import { Planner } from '../model-files/planner.js';
-import { readModel } from '../model-files/read-model.js';
+import type { Step } from '../model-files/apply/apply-plan.js';
+import { entityRules } from '../model-files/cluster/entity-rules.js';
+import { readModel } from '../model-files/cluster/read-model.js';
+import { TrialModel } from '../model-files/cluster/trial-model.js';
 import { fieldChanges } from '../presentation/field-changes.js';
 import type { StageInput } from './stage-plan.js';
 
@@ -32,15 +32,15 @@ export async function stepsOfEdits(
 ): Promise<Pick<StageInput, 'steps' | 'before' | 'after'>> {
   const { entities, status } = await readModel({ client, kinds: [], signal });
   const before = entities.map(withoutNext);
-  const planner = new Planner(await entityRules(status, new Set(edits.map(({ kind }) => kind))), before);
+  const trial = new TrialModel(await entityRules(status, new Set(edits.map(({ kind }) => kind))), before);
   const steps: Step[] = [];
   for (const { kind, id, version, patch } of edits) {
-    const held = planner.get(kind, id) ?? (await client.request('model.get', { kind, id })).entity;
-    const entity = planner.tryUpdate(held, patch, version);
+    const held = trial.get(kind, id) ?? (await client.request('model.get', { kind, id })).entity;
+    const entity = trial.tryUpdate(held, patch, version);
     const fields = fieldChanges(held, entity);
     if (fields.length === 0) continue;
-    planner.put(entity);
+    trial.put(entity);
     steps.push({ type: 'updated', kind, entity, before: held, fields, version: held.version });
   }
-  return { steps, before, after: planner.all() };
+  return { steps, before, after: trial.all() };
 }

@@ -15,8 +15,8 @@ import { namesText } from '../../messaging/rollout.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { RouterView } from '../../messaging/schemas/router.js';
 import { type PlannedWrite, type RolloutPlan, refuseLargePlan } from '../../messaging/schemas/stages.js';
-import type { Step } from '../model-files/apply-plan.js';
-import { Concerned } from '../model-files/concerned.js';
+import type { Step } from '../model-files/apply/apply-plan.js';
+import { Concerned } from '../model-files/cluster/concerned.js';
 import type { StageSize } from './stage-sizes.js';
 
 export interface StageInput {

@@ -4,7 +4,7 @@ import { QuorateError } from '../../messaging/errors.js';
 import { newRequestId } from '../../messaging/identifiers.js';
 import { isUnfinished, type RolloutView, type StagedRollout } from '../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
-import type { Step } from '../model-files/apply-plan.js';
+import type { Step } from '../model-files/apply/apply-plan.js';
 import { plural } from '../presentation/format.js';
 import type { StagePlan } from './stage-plan.js';
 

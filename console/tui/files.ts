@@ -7,8 +7,8 @@ import { QuorateError } from '../../messaging/errors.js';
 import { replaceFile } from '../../messaging/util/atomic-file.js';
 import { readTextFile } from '../../messaging/util/text-file.js';
 import { userFolder } from '../local/user-folders.js';
-import { invisibleCause, parseYaml, yamlError } from '../model-files/typed-yaml.js';
-import { YamlProblem } from '../model-files/yaml-checks.js';
+import { invisibleCause, parseYaml, yamlError } from '../model-files/yaml/typed-yaml.js';
+import { YamlProblem } from '../model-files/yaml/yaml-checks.js';
 import type { Keymap } from './key-bindings.js';
 import { historyMax } from './state/limits.js';
 

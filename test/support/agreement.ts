@@ -3,7 +3,7 @@
  * `quorate status`.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { factsOf } from '../../console/cli/commands/cluster/cluster-view.js';
+import { factsOf } from '../../console/admin/cluster-view.js';
 import { takeStatus } from '../../console/tui/state/data/store.js';
 import { type Health, judgeHealth } from '../../messaging/health/judge.js';
 import { silentAfterMs } from '../../messaging/health/limits.js';

@@ -2,8 +2,8 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readTextFile } from '../../../messaging/util/text-file.js';
-import { toYaml } from '../../model-files/serialize.js';
-import { parseYaml, yamlError } from '../../model-files/typed-yaml.js';
+import { toYaml } from '../../model-files/formats/serialize.js';
+import { parseYaml, yamlError } from '../../model-files/yaml/typed-yaml.js';
 import { withSettings } from '../config-edit.js';
 import { spellingsIn, valueAt } from '../config-keys.js';
 import type { EnrolmentToken } from './token.js';

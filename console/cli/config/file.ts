@@ -6,7 +6,7 @@ import { isJsonMap } from '../../../messaging/kinds/document.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
 import { findConflict, type Spelling, spellingsIn, startsWith, valueAt, writtenKeys } from '../../admin/config-keys.js';
 import { userFolder } from '../../local/user-folders.js';
-import { singleYaml, yamlError } from '../../model-files/typed-yaml.js';
+import { singleYaml, yamlError } from '../../model-files/yaml/typed-yaml.js';
 import { didYouMean } from '../../presentation/suggest.js';
 
 export interface ConfigFile {

@@ -4,7 +4,7 @@
  */
 import { styleText } from 'node:util';
 import { type QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { toJson, toYaml } from '../../model-files/serialize.js';
+import { toJson, toYaml } from '../../model-files/formats/serialize.js';
 import type { Emphasis } from '../../presentation/operation.js';
 import { clean, harmless, harmlessLines, wrap } from '../../presentation/text.js';
 

@@ -146,8 +146,8 @@ function firstHeard(shell: Shell, waitMs: number): Promise<void> {
 /** Writes the model like `quorate export`. Loaded on demand, because the first screen does not need it. */
 async function exportModel({ client, cluster, version = '' }: ConsoleOptions, fileName: string): Promise<string> {
   const [{ readModel }, { makeExport, writeExport }] = await Promise.all([
-    import('../../model-files/read-model.js'),
-    import('../../model-files/export-file.js'),
+    import('../../model-files/cluster/read-model.js'),
+    import('../../model-files/formats/export-file.js'),
   ]);
   const { entities, position, status } = await readModel({ client, kinds: [] });
   const head = { cluster, clusterId: status.clusterId, position, exportedAt: new Date().toISOString() };

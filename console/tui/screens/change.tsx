@@ -1,7 +1,7 @@
 import { namesText } from '../../../messaging/rollout.js';
-import type { Reach } from '../../model-files/check-write.js';
-import { entityYaml } from '../../model-files/entity-document.js';
-import type { Conflict } from '../../model-files/merge-edit.js';
+import type { Conflict } from '../../model-files/apply/merge-edit.js';
+import type { Reach } from '../../model-files/cluster/check-write.js';
+import { entityYaml } from '../../model-files/formats/entity-document.js';
 import { type FieldChange, fieldChanges, inDetail } from '../../presentation/field-changes.js';
 import { formatCount, plural } from '../../presentation/format.js';
 import { glyphs } from '../../presentation/tones.js';

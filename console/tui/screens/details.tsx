@@ -6,7 +6,7 @@ import { formatPosition } from '../../../messaging/position.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import { joinPhrases, volatile } from '../../../messaging/util/phrase.js';
-import { entityYaml } from '../../model-files/entity-document.js';
+import { entityYaml } from '../../model-files/formats/entity-document.js';
 import { memberState } from '../../presentation/columns/members.js';
 import {
   hasHealthCheck,

@@ -1,7 +1,7 @@
 /** Performs the effects of staged rollouts, with the planner and the driver that the command line uses. */
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError } from '../../../messaging/errors.js';
-import { allRouters } from '../../model-files/read-routers.js';
+import { allRouters } from '../../model-files/cluster/read-routers.js';
 import { inputOfEdits, stepsOfEdits } from '../../rollout/edit-plan.js';
 import { planStages } from '../../rollout/stage-plan.js';
 import { requireStages } from '../../rollout/start.js';

@@ -10,7 +10,7 @@ import { type NatsConnection, NatsEvents } from '../../../messaging/nats/connect
 import type { QuorateEvent } from '../../../messaging/schemas/events.js';
 import { currentMoment } from '../../../messaging/util/steady-time.js';
 import { isReadOnly } from '../../admin/read-only.js';
-import { checkWrite } from '../../model-files/check-write.js';
+import { checkWrite } from '../../model-files/cluster/check-write.js';
 import { driveRollout, stageTimeoutDefaultMs } from '../../rollout/drive.js';
 import { startRollout } from '../../rollout/start.js';
 import type { Clusters } from '../state/clusters.js';

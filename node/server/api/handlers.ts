@@ -30,7 +30,7 @@ import { type CataloguedSnapshot, listSnapshots, type Storage } from '../../stor
 import { inWords } from '../../workflows/index.js';
 import type { SnapshotDownloads } from '../backups/downloads.js';
 import type { Context } from '../context/index.js';
-import { OwnKey } from '../enrolment/own-key.js';
+import { ControllerKey } from '../enrolment/controller-key.js';
 import type { KeyRegister } from '../enrolment/register.js';
 import { ServerTrials } from '../enrolment/server-trials.js';
 import type { History } from '../history/index.js';
@@ -134,7 +134,7 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
     return `${new Date(lastNamedAt).toISOString().replace(/[:.]/g, '-')}.snapshot`;
   }
 
-  const ownKey = new OwnKey(context, parts.replica);
+  const controllerKey = new ControllerKey(context, parts.replica);
   const serverTrials = new ServerTrials(context);
   const repeats = new Idempotency(resultsRememberedMax);
   const rollouts = new Rollouts(storage.model, () => clock.monotonicMs());
@@ -299,9 +299,9 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
 
     'loss.acknowledge': (_params, { from }) => ({ acknowledged: parts.watches.dataLoss.acknowledge(from) }),
 
-    'key.get': () => ownKey.describe(),
-    'key.create': () => ownKey.create(),
-    'key.switch': (params) => ownKey.switchTo(params),
+    'key.get': () => controllerKey.describe(),
+    'key.create': () => controllerKey.create(),
+    'key.switch': (params) => controllerKey.switchTo(params),
     'key.try': (keys) => serverTrials.run(keys),
     'key.list': (params) => parts.keyRegister.list(params),
     'key.record': ({ entries }, { from }) => {

@@ -50,7 +50,6 @@ export const directions: readonly Direction[] = [
   ...serverRooms.map((folder, at) => ({ folder, ours: [...belowServer, ...serverRooms.slice(0, at)], packages: true })),
   ...consoleRooms.map((folder, at) => ({ folder, ours: ['messaging', ...consoleRooms.slice(0, at)], packages: true })),
   { folder: 'console/main', ours: ['console'], packages: true },
-  { folder: 'console/files', ours: ['console/tui'], packages: false },
   {
     folder: 'console/cli',
     ours: ['messaging', ...consoleRooms],

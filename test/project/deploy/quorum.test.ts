@@ -1,7 +1,7 @@
 /** Whether a controller may be stopped, also if the cluster cannot be asked. */
 import test from 'ava';
-import { factsOf } from '../../../console/cli/commands/cluster/cluster-view.js';
-import { answeredFinding, unansweredFinding } from '../../../console/cli/commands/deploy/quorum-check.js';
+import { factsOf } from '../../../console/admin/cluster-view.js';
+import { answeredFinding, unansweredFinding } from '../../../console/deploy/quorum-check.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import { judgeHealth } from '../../../messaging/health/judge.js';
 import { membersOf } from '../../../messaging/health/members.js';

@@ -7,14 +7,14 @@ import { makeAuthority } from '../../../console/admin/auth/certificate.js';
 import { addIdentity, createOperatorDeployment } from '../../../console/admin/auth/operator/index.js';
 import { AuthStore } from '../../../console/admin/auth/store.js';
 import { retirementAdvice } from '../../../console/cli/commands/deploy/hosts.js';
-import { quorumFinding } from '../../../console/cli/commands/deploy/quorum-check.js';
-import { type Members, recoveryProblem } from '../../../console/cli/commands/deploy/rolling-restart.js';
 import { hostOperatorCreds } from '../../../console/deploy/host-operator.js';
 import { readPackageFile } from '../../../console/deploy/package-file.js';
 import { firstPlan } from '../../../console/deploy/plan.js';
+import { quorumFinding } from '../../../console/deploy/quorum-check.js';
 import { type HostFacts, RemoteHost } from '../../../console/deploy/remote-host.js';
-import { recordRenewed, renewedHosts } from '../../../console/deploy/renewal.js';
-import { hostFinding, inRollingOrder, planFinding } from '../../../console/deploy/rolling-checks.js';
+import { hostFinding, inRollingOrder, planFinding } from '../../../console/deploy/rolling/checks.js';
+import { recordRenewed, renewedHosts } from '../../../console/deploy/rolling/renewal.js';
+import { type Members, recoveryProblem } from '../../../console/deploy/rolling/restart.js';
 import { runSsh } from '../../../console/deploy/ssh.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 

@@ -7,7 +7,7 @@ import { withSettings } from '../../../console/admin/config-edit.js';
 import { commands } from '../../../console/cli/commands/index.js';
 import { loadConfigFile } from '../../../console/cli/config/file.js';
 import { resolveSettings } from '../../../console/cli/config/resolve.js';
-import { readEntityFile } from '../../../console/model-files/entity-files.js';
+import { readEntityFile } from '../../../console/model-files/apply/entity-files.js';
 import { parseDuration } from '../../../console/presentation/duration.js';
 import { readKeys } from '../../../console/tui/files.js';
 import { QuorateError } from '../../../messaging/errors.js';

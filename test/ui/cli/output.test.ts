@@ -2,7 +2,7 @@
 import test from 'ava';
 import { parseSets, parseTags } from '../../../console/cli/commands/model/model-input.js';
 import { type Column, renderTable } from '../../../console/cli/output/table.js';
-import { parseDocuments } from '../../../console/model-files/entity-document.js';
+import { parseDocuments } from '../../../console/model-files/formats/entity-document.js';
 import { editDistance, nearest } from '../../../console/presentation/suggest.js';
 import { cells } from '../../../console/presentation/text.js';
 

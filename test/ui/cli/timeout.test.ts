@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import test from 'ava';
-import { readCluster } from '../../../console/cli/commands/cluster/cluster-view.js';
+import { readCluster } from '../../../console/admin/cluster-view.js';
 import { withPatience } from '../../../console/cli/commands/patience.js';
 import { createApiClient } from '../../../messaging/api-client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';

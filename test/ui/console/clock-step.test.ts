@@ -1,6 +1,6 @@
 /** Tests that ages survive a step of the system clock, and that times of day follow it. */
 import test, { type ExecutionContext } from 'ava';
-import { followCluster } from '../../../console/cli/commands/cluster/cluster-view.js';
+import { followCluster } from '../../../console/admin/cluster-view.js';
 import { formatClock } from '../../../console/presentation/format.js';
 import { startShell } from '../../../console/tui/screens/shell.js';
 import { judgeHealth } from '../../../messaging/health/judge.js';

@@ -1,6 +1,6 @@
 /** The merge of an edit with a concurrent change. */
 import test from 'ava';
-import { mergeEdit } from '../../../console/model-files/merge-edit.js';
+import { mergeEdit } from '../../../console/model-files/apply/merge-edit.js';
 
 const [a, b] = [
   { host: 'a', port: 1 },

@@ -4,7 +4,7 @@ import path from 'node:path';
 import test from 'ava';
 import * as fc from 'fast-check';
 import { parse } from 'yaml';
-import { entityYaml, parseDocuments, patchOf } from '../../../console/model-files/entity-document.js';
+import { entityYaml, parseDocuments, patchOf } from '../../../console/model-files/formats/entity-document.js';
 import { fieldChanges, inDetail } from '../../../console/presentation/field-changes.js';
 import { labelOf } from '../../../console/presentation/selector.js';
 import { canonicalJson, entitiesSha256 } from '../../../messaging/entity-hash.js';

@@ -1,7 +1,7 @@
 /** A file is read as it was written, or refused with its line. What only looks suspicious gets a warning. */
 import test from 'ava';
 import { parseSets } from '../../../console/cli/commands/model/model-input.js';
-import { readEntityFile } from '../../../console/model-files/entity-files.js';
+import { readEntityFile } from '../../../console/model-files/apply/entity-files.js';
 
 const read = (text: string, where = 'f.yaml', kind?: string) => readEntityFile(text, where, kind);
 const json = (data: string): string => `{"kind":"config","name":"c",\n"spec":{"data":${data}}}`;

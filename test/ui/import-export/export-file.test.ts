@@ -3,9 +3,15 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { parse } from 'yaml';
-import { isExport, makeExport, parseFile, readExport, writeExport } from '../../../console/model-files/export-file.js';
-import { linesOfFile, linesOfText } from '../../../console/model-files/export-stream.js';
-import { streamSource } from '../../../console/model-files/read-source.js';
+import {
+  isExport,
+  makeExport,
+  parseFile,
+  readExport,
+  writeExport,
+} from '../../../console/model-files/formats/export-file.js';
+import { linesOfFile, linesOfText } from '../../../console/model-files/formats/export-stream.js';
+import { streamSource } from '../../../console/model-files/import/read-source.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Entity } from '../../../messaging/index.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';

@@ -1,8 +1,8 @@
 /** Files for `quorate apply` and `quorate import` after a person has edited them. */
 import test from 'ava';
-import { readEntityFile } from '../../../console/model-files/entity-files.js';
-import { parseFile } from '../../../console/model-files/export-file.js';
-import { manifestOf } from '../../../console/model-files/manifests.js';
+import { readEntityFile } from '../../../console/model-files/apply/entity-files.js';
+import { manifestOf } from '../../../console/model-files/apply/manifests.js';
+import { parseFile } from '../../../console/model-files/formats/export-file.js';
 
 const entityIn = (text: string) => readEntityFile(text, 'f', undefined).documents.map((each) => manifestOf(each))[0];
 

@@ -1,8 +1,8 @@
 /** An import of the saved models of several routers. */
 import test from 'ava';
-import { type ExportHead, makeExport } from '../../../console/model-files/export-file.js';
-import { mergeSaved, readSaved } from '../../../console/model-files/merge-saved.js';
-import type { SavedModel } from '../../../console/model-files/saved-order.js';
+import { type ExportHead, makeExport } from '../../../console/model-files/formats/export-file.js';
+import { mergeSaved, readSaved } from '../../../console/model-files/import/merge-saved.js';
+import type { SavedModel } from '../../../console/model-files/import/saved-order.js';
 import type { Entity } from '../../../messaging/index.js';
 
 function entity(kind: string, id: string, spec = {}, version = 1): Entity {

@@ -4,11 +4,11 @@
  */
 import test from 'ava';
 import { parse, stringify } from 'yaml';
-import { entityRules } from '../../../console/model-files/entity-rules.js';
-import { parseFile } from '../../../console/model-files/export-file.js';
-import { isOpenZiti, readOpenZiti } from '../../../console/model-files/openziti.js';
-import { phasesOf, planImport } from '../../../console/model-files/plan.js';
-import { type Source, withoutConfigs } from '../../../console/model-files/source.js';
+import { entityRules } from '../../../console/model-files/cluster/entity-rules.js';
+import { parseFile } from '../../../console/model-files/formats/export-file.js';
+import { type Source, withoutConfigs } from '../../../console/model-files/formats/source.js';
+import { phasesOf, planImport } from '../../../console/model-files/import/import-plan.js';
+import { isOpenZiti, readOpenZiti } from '../../../console/model-files/import/openziti.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import { SchemaChecker } from '../../../messaging/kinds/json-schema.js';
 import { entityDraftSchema } from '../../../messaging/schemas/model.js';

@@ -3,7 +3,7 @@
  * at every request.
  */
 import test from 'ava';
-import { readModel } from '../../../console/model-files/read-model.js';
+import { readModel } from '../../../console/model-files/cluster/read-model.js';
 import { entitiesSha256 } from '../../../messaging/entity-hash.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { ApiClient, Entity, Position } from '../../../messaging/index.js';

@@ -3,10 +3,10 @@
  * correction.
  */
 import test from 'ava';
-import { makeExport, writeExport } from '../../../console/model-files/export-file.js';
-import { isSame } from '../../../console/model-files/plan.js';
-import { readTable } from '../../../console/model-files/table.js';
-import { isTable } from '../../../console/model-files/table-header.js';
+import { makeExport, writeExport } from '../../../console/model-files/formats/export-file.js';
+import { readTable } from '../../../console/model-files/formats/table.js';
+import { isTable } from '../../../console/model-files/formats/table-header.js';
+import { isSame } from '../../../console/model-files/import/import-plan.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Entity } from '../../../messaging/index.js';
 

@@ -1,6 +1,6 @@
 /** How a change is divided into stages. */
 import test from 'ava';
-import type { Step } from '../../../console/model-files/apply-plan.js';
+import type { Step } from '../../../console/model-files/apply/apply-plan.js';
 import { fieldChanges } from '../../../console/presentation/field-changes.js';
 import { planStages } from '../../../console/rollout/stage-plan.js';
 import { parseStages } from '../../../console/rollout/stage-sizes.js';

@@ -3,6 +3,7 @@
  * provides the settings for connecting to it.
  */
 import { toQuorateError } from '../../../../messaging/errors.js';
+import { readCluster } from '../../../admin/cluster-view.js';
 import type { Clusters, Origin } from '../../../tui/state/clusters.js';
 import { clientSettings } from '../../config/common.js';
 import { contextsPath, readContexts, withContext } from '../../config/contexts.js';
@@ -11,7 +12,6 @@ import { type Target, targetOf } from '../../config/target.js';
 import { Output } from '../../output/output.js';
 import type { CommandContext } from '../command.js';
 import { type ClientSettings, withSession } from '../session.js';
-import { readCluster } from './cluster-view.js';
 
 /** A cluster that has not answered after this time is shown as unreachable. */
 const lookMaxMs = 3_000;

@@ -1,11 +1,11 @@
 /** The table of controllers that `status` and `members` show. */
 import type { MemberRow } from '../../../../messaging/health/members.js';
+import type { ClusterView } from '../../../admin/cluster-view.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { memberColumns } from '../../../presentation/columns/members.js';
 import type { Output } from '../../output/output.js';
 import { printedColumns } from '../../output/shared-columns.js';
 import { tableLines } from '../../output/table.js';
-import type { ClusterView } from './cluster-view.js';
 
 const columns = pickColumns(memberColumns, [
   'id',

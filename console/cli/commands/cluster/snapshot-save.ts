@@ -11,6 +11,7 @@ import { formatPosition } from '../../../../messaging/position.js';
 import { type ApiResult, sinceOf } from '../../../../messaging/schemas/api.js';
 import { renameDurably } from '../../../../messaging/util/atomic-file.js';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
+import { readCluster } from '../../../admin/cluster-view.js';
 import { isReadOnly } from '../../../admin/read-only.js';
 import { formatBytes } from '../../../presentation/format.js';
 import { clientSettings, setting, yesSetting } from '../../config/common.js';
@@ -18,7 +19,6 @@ import { anyText, onOff } from '../../config/setting.js';
 import { ProgressLine } from '../../output/progress.js';
 import { argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
 import { type ClientSettings, withSession } from '../session.js';
-import { readCluster } from './cluster-view.js';
 import { nodeSetting, wholeFileMaxMs } from './snapshot.js';
 
 export const snapshotSaveCommand = defineCommand({

@@ -4,6 +4,7 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import type { SnapshotView } from '../../../../messaging/schemas/api.js';
+import { readCluster } from '../../../admin/cluster-view.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { snapshotColumns } from '../../../presentation/columns/snapshots.js';
 import { countsInWords, formatBytes } from '../../../presentation/format.js';
@@ -14,7 +15,6 @@ import { tableLines } from '../../output/table.js';
 import { printList, type Shown } from '../../output/watch.js';
 import { always, argument, defineCommand, defineGroup, inTarget } from '../command.js';
 import { withSession } from '../session.js';
-import { readCluster } from './cluster-view.js';
 import { listSnapshots, type SnapshotList } from './list-snapshots.js';
 
 /** Timeout for writing or reading a whole snapshot. Either takes half a minute for a million entities. */

@@ -7,6 +7,7 @@ import { gateText } from '../../../../messaging/health/version-reasons.js';
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
 import type { Rejections } from '../../../../messaging/schemas/rollout.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
+import { type ClusterView, followCluster, newestOperations, readCluster } from '../../../admin/cluster-view.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';
 import { rejectingRouters, withRouterReasons } from '../../../presentation/rejections.js';
 import { cells, wrap } from '../../../presentation/text.js';
@@ -18,7 +19,6 @@ import { type CommandContext, defineCommand, followUp } from '../command.js';
 import { verboseSetting } from '../operations/verbose.js';
 import { rolloutCommand } from '../rollout/follow.js';
 import { withSession } from '../session.js';
-import { type ClusterView, followCluster, newestOperations, readCluster } from './cluster-view.js';
 import { memberLines } from './member-table.js';
 
 export const statusCommand = defineCommand({

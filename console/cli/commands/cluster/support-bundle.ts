@@ -17,13 +17,13 @@ import type { QuorateEvent } from '../../../../messaging/schemas/events.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { softwareVersion } from '../../../../messaging/version.js';
+import { readCluster } from '../../../admin/cluster-view.js';
 import { clockStamp, formatBytes, plural } from '../../../presentation/format.js';
 import { clientSettings, setting, yesSetting } from '../../config/common.js';
 import { durationMs, path, repeated } from '../../config/setting.js';
 import { type ArchivedFile, tarOf } from '../../output/tar.js';
 import { type CommandContext, defineCommand } from '../command.js';
 import { type ClientSettings, type Session, withSession } from '../session.js';
-import { readCluster } from './cluster-view.js';
 
 /** Maximum number of bytes to include from each log. A longer log is cut to its end. */
 const logBytesMax = 8 * 1_024 * 1_024;

@@ -6,12 +6,12 @@ import type { MemberRow } from '../../../../messaging/health/members.js';
 import { compareModels, type ModelComparison, minorityOf } from '../../../../messaging/model-comparison.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
+import { readCluster } from '../../../admin/cluster-view.js';
 import { listed } from '../../../presentation/format.js';
 import { clientSettings, setting, yesSetting } from '../../config/common.js';
 import { durationMs, onOff } from '../../config/setting.js';
 import { type CommandContext, defineCommand } from '../command.js';
 import { withSession } from '../session.js';
-import { readCluster } from './cluster-view.js';
 
 export const verifyCommand = defineCommand({
   path: ['verify'],

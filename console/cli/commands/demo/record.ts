@@ -7,7 +7,7 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { shellWord } from '../../../../messaging/util/shell-word.js';
 import { commandLineOf } from '../../../local/command-line.js';
 import { userFolder } from '../../../local/user-folders.js';
-import { toYaml } from '../../../model-files/serialize.js';
+import { toYaml } from '../../../model-files/formats/serialize.js';
 import { isAlive } from './processes.js';
 
 const recordSchema = z.object({

@@ -42,7 +42,7 @@ export async function installer() {
     import('../../../deploy/services.js'),
     import('../../../deploy/started.js'),
     import('../../../deploy/system.js'),
-    import('./quorum-check.js'),
+    import('./host-quorum.js'),
   ]);
   return { ...checks, ...changes, ...services, ...started, ...system, ...quorum };
 }

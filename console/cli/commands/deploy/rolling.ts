@@ -58,7 +58,7 @@ export const deployUpgradeCommand = defineFolderCommand({
   ],
   async run(context, given) {
     const { readPackageFile } = await import('../../../deploy/package-file.js');
-    await (await import('./rolling-run.js')).changeHosts(context, given, readPackageFile(given.file));
+    await (await import('./rolling-flow.js')).changeHosts(context, given, readPackageFile(given.file));
   },
 });
 
@@ -73,6 +73,6 @@ export const deployRenewCommand = defineFolderCommand({
     { comment: 'Before the certificates expire', line: 'quorate deploy renew --ssh root' },
   ],
   async run(context, given) {
-    await (await import('./rolling-run.js')).changeHosts(context, given, null);
+    await (await import('./rolling-flow.js')).changeHosts(context, given, null);
   },
 });

@@ -6,12 +6,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { type MemberRow, membersOf } from '../../../../messaging/health/members.js';
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
+import { factsOf } from '../../../admin/cluster-view.js';
 import { clientSettings, setting } from '../../config/common.js';
 import { contextsPath, readContexts } from '../../config/contexts.js';
 import { resolveSettings, type Sources } from '../../config/resolve.js';
 import { anyText } from '../../config/setting.js';
 import { type Io, Output } from '../../output/output.js';
-import { factsOf } from '../cluster/cluster-view.js';
 import { withSession } from '../session.js';
 import { type Completion, filesMark, listed, type Question } from './completion.js';
 

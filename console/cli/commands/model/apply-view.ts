@@ -1,7 +1,7 @@
 /** Shows the plan of `quorate apply` and `quorate diff`, as lines and as JSON. */
 import type { Entity } from '../../../../messaging/schemas/model.js';
-import type { ApplyPlan, Step } from '../../../model-files/apply-plan.js';
-import { Concerned } from '../../../model-files/concerned.js';
+import type { ApplyPlan, Step } from '../../../model-files/apply/apply-plan.js';
+import { Concerned } from '../../../model-files/cluster/concerned.js';
 import { cutToDifference, type FieldChange, inDetail } from '../../../presentation/field-changes.js';
 import { formatCount, plural } from '../../../presentation/format.js';
 import { valueText } from '../../../presentation/past-changes.js';

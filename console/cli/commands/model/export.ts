@@ -6,8 +6,13 @@ import { formatPosition } from '../../../../messaging/position.js';
 import { replaceFileSync } from '../../../../messaging/util/atomic-file.js';
 import { reasonOf } from '../../../../messaging/util/text-file.js';
 import { softwareVersion } from '../../../../messaging/version.js';
-import { type ExportFile, type ExportSyntax, makeExport, writeExport } from '../../../model-files/export-file.js';
-import { readModel } from '../../../model-files/read-model.js';
+import { readModel } from '../../../model-files/cluster/read-model.js';
+import {
+  type ExportFile,
+  type ExportSyntax,
+  makeExport,
+  writeExport,
+} from '../../../model-files/formats/export-file.js';
 import { countsInWords, plural } from '../../../presentation/format.js';
 import { harmlessLines } from '../../../presentation/text.js';
 import { clientSettings, setting, yesSetting } from '../../config/common.js';

@@ -6,9 +6,15 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
-import { closedGate, entityRules } from '../../../model-files/entity-rules.js';
-import { linesOfFile, linesOfText } from '../../../model-files/export-stream.js';
-import { mergeSaved, readSaved } from '../../../model-files/merge-saved.js';
+import { closedGate, entityRules } from '../../../model-files/cluster/entity-rules.js';
+import { later, pagesOf } from '../../../model-files/cluster/read-model.js';
+import { linesOfFile, linesOfText } from '../../../model-files/formats/export-stream.js';
+import {
+  type Remark,
+  type AnySource as Source,
+  withoutConfigs,
+  withoutUnrelatedConfigs,
+} from '../../../model-files/formats/source.js';
 import {
   entitiesByKind,
   type ImportPlan,
@@ -16,17 +22,11 @@ import {
   phasesOf,
   planImport,
   type ReadKind,
-} from '../../../model-files/plan.js';
-import { later, pagesOf } from '../../../model-files/read-model.js';
-import { readSource, streamSource } from '../../../model-files/read-source.js';
-import { type ImportOutcome, runImport } from '../../../model-files/run-import.js';
-import type { SavedModel } from '../../../model-files/saved-order.js';
-import {
-  type Remark,
-  type AnySource as Source,
-  withoutConfigs,
-  withoutUnrelatedConfigs,
-} from '../../../model-files/source.js';
+} from '../../../model-files/import/import-plan.js';
+import { mergeSaved, readSaved } from '../../../model-files/import/merge-saved.js';
+import { readSource, streamSource } from '../../../model-files/import/read-source.js';
+import { type ImportOutcome, runImport } from '../../../model-files/import/run-import.js';
+import type { SavedModel } from '../../../model-files/import/saved-order.js';
 import { countsInWords, formatCount, formatDuration, plural } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
 import { clientSettings, dryRunSetting, setting, understoodSetting, yesSetting } from '../../config/common.js';

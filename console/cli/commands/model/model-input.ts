@@ -4,11 +4,11 @@ import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { isJsonMap } from '../../../../messaging/kinds/document.js';
 import { documentFields } from '../../../../messaging/schemas/model.js';
-import { type EntityFile, filesAt, readEntityFile } from '../../../model-files/entity-files.js';
-import { specValue, typeOfField } from '../../../model-files/spec-values.js';
-import { parseYaml, singleYaml } from '../../../model-files/typed-yaml.js';
-import { lookalikesIn, type UnquotedText } from '../../../model-files/unquoted.js';
-import { YamlProblem } from '../../../model-files/yaml-checks.js';
+import { type EntityFile, filesAt, readEntityFile } from '../../../model-files/apply/entity-files.js';
+import { specValue, typeOfField } from '../../../model-files/formats/spec-values.js';
+import { lookalikesIn, type UnquotedText } from '../../../model-files/formats/unquoted.js';
+import { parseYaml, singleYaml } from '../../../model-files/yaml/typed-yaml.js';
+import { YamlProblem } from '../../../model-files/yaml/yaml-checks.js';
 import { usageError } from '../command.js';
 import { nameOfGiven, readGiven } from '../given-file.js';
 

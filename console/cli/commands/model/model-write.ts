@@ -8,15 +8,15 @@ import { formatPosition } from '../../../../messaging/position.js';
 import { type EntityPatch, entityIdSchema, entityNameSchema } from '../../../../messaging/schemas/model.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { editText } from '../../../local/editor.js';
+import type { PlacedDocument } from '../../../model-files/apply/entity-files.js';
 import {
   type EntityDocument,
   entityYaml,
   parseDocuments,
   patchOf,
   tagsOfNew,
-} from '../../../model-files/entity-document.js';
-import type { PlacedDocument } from '../../../model-files/entity-files.js';
-import { withoutKeyTags, withoutSetTag } from '../../../model-files/key-tags.js';
+} from '../../../model-files/formats/entity-document.js';
+import { withoutKeyTags, withoutSetTag } from '../../../model-files/formats/key-tags.js';
 import { clean } from '../../../presentation/text.js';
 import type { Edit } from '../../../rollout/edit-plan.js';
 import { clientSettings, requestIdSetting, setting, yesSetting } from '../../config/common.js';

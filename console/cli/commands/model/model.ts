@@ -9,7 +9,8 @@ import {
   entityKindSchema,
   entityNameSchema,
 } from '../../../../messaging/schemas/model.js';
-import { entityYaml } from '../../../model-files/entity-document.js';
+import { readCluster } from '../../../admin/cluster-view.js';
+import { entityYaml } from '../../../model-files/formats/entity-document.js';
 import { entityFieldColumns, labelColumn } from '../../../presentation/columns/entities.js';
 import { byText, formatCount } from '../../../presentation/format.js';
 import { parseSelector, type Selector } from '../../../presentation/selector.js';
@@ -20,7 +21,6 @@ import type { Output } from '../../output/output.js';
 import { printedColumns } from '../../output/shared-columns.js';
 import { type Column, tableLines } from '../../output/table.js';
 import { printList, type Shown } from '../../output/watch.js';
-import { readCluster } from '../cluster/cluster-view.js';
 import { argument, defineCommand, defineGroup, usageError } from '../command.js';
 import { withSession } from '../session.js';
 import { tagColumnsOf, tagColumnsSetting } from './tag-columns.js';

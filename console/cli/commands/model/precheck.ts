@@ -11,9 +11,15 @@ import { merge } from '../../../../messaging/model/patch.js';
 import { referencesOf } from '../../../../messaging/model/rules.js';
 import type { EntityPatch } from '../../../../messaging/schemas/model.js';
 import { softwareVersion } from '../../../../messaging/version.js';
-import { atPlace, closedGate, type Draft, type EntityRules, entityRules } from '../../../model-files/entity-rules.js';
-import { Planner } from '../../../model-files/planner.js';
-import { type UnquotedText, uncheckedTexts } from '../../../model-files/unquoted.js';
+import {
+  atPlace,
+  closedGate,
+  type Draft,
+  type EntityRules,
+  entityRules,
+} from '../../../model-files/cluster/entity-rules.js';
+import { TrialModel } from '../../../model-files/cluster/trial-model.js';
+import { type UnquotedText, uncheckedTexts } from '../../../model-files/formats/unquoted.js';
 import { clean } from '../../../presentation/text.js';
 import type { Output } from '../../output/output.js';
 
@@ -57,7 +63,7 @@ async function isRepetition(kind: string | undefined, { client, requestId }: Pre
 export async function precheckCreates(drafts: readonly Draft[], options: PrecheckOptions): Promise<void> {
   const rules = await rulesFor(drafts, options);
   checkEach(drafts, options, (draft) => rules.checkNew(draft));
-  const planner = new Planner(rules);
+  const trial = new TrialModel(rules);
   const named = drafts.flatMap(({ kind, name, id = defaultId(kind, name) }): readonly Lookup[] =>
     id === undefined
       ? [{ kind, name }]
@@ -67,20 +73,20 @@ export async function precheckCreates(drafts: readonly Draft[], options: Prechec
         ],
   );
   await fetchInto(
-    planner,
+    trial,
     drafts.flatMap(({ kind, spec }) => referencesOf(kind, spec)),
     options,
   );
   const repeats = await isRepetition(drafts[0]?.kind, options);
-  if (!repeats) await fetchInto(planner, named, options);
+  if (!repeats) await fetchInto(trial, named, options);
   const seen = new Set<string>();
   checkEach(drafts, options, (draft) => {
     const { kind, name, id = defaultId(kind, name) } = draft;
     const key = entityKey({ kind, id: id ?? '' });
     // A repeated command may have created the entity already, and other documents may refer to it.
-    if (repeats && id !== undefined && !seen.has(key)) planner.remove({ kind, id });
+    if (repeats && id !== undefined && !seen.has(key)) trial.remove({ kind, id });
     seen.add(key);
-    planner.put(planner.tryCreate(draft));
+    trial.put(trial.tryCreate(draft));
   });
 }
 
@@ -92,22 +98,22 @@ export async function precheckUpdates(updates: readonly Update[], options: Prech
   );
   checkEach(updates, options, ({ kind, patch }) => rules.checkPatch(kind, patch));
   if (await isRepetition(updates[0]?.kind, options)) return;
-  const planner = new Planner(rules);
+  const trial = new TrialModel(rules);
   const named = updates.flatMap(({ kind, ref, patch }): readonly Lookup[] => [
     { kind, id: ref },
     { kind, name: ref },
     { kind, name: patch.name ?? ref },
   ]);
-  await fetchInto(planner, named, options);
+  await fetchInto(trial, named, options);
   const referred = updates.flatMap(({ kind, ref, patch }) => {
-    const held = planner.named(kind, ref) ?? planner.get(kind, ref);
+    const held = trial.named(kind, ref) ?? trial.get(kind, ref);
     return referencesOf(kind, merge(held?.spec ?? {}, patch.spec ?? {}));
   });
-  await fetchInto(planner, referred, options);
+  await fetchInto(trial, referred, options);
   checkEach(updates, options, ({ kind, ref, version, patch }) => {
-    const held = planner.named(kind, ref) ?? planner.get(kind, ref);
+    const held = trial.named(kind, ref) ?? trial.get(kind, ref);
     if (held === undefined) throw new QuorateError('not-found', `there is no ${kind} ${ref}`);
-    planner.put(planner.tryUpdate(held, patch, version));
+    trial.put(trial.tryUpdate(held, patch, version));
   });
 }
 
@@ -155,11 +161,11 @@ type Lookup = { readonly kind: string } & ({ readonly id: string } | { readonly 
 const lookupsAtOnce = 32;
 
 /**
- * Fetches entities into the planner. The lookups run concurrently, because sequential round trips would take longer
+ * Fetches entities into the trial model. The lookups run concurrently, because sequential round trips would take longer
  * than the writes.
  */
 async function fetchInto(
-  planner: Planner,
+  trial: TrialModel,
   lookups: readonly Lookup[],
   { client, signal }: PrecheckOptions,
 ): Promise<void> {
@@ -168,7 +174,7 @@ async function fetchInto(
     for (const lookup of waiting) {
       signal.throwIfAborted();
       try {
-        planner.put((await client.request('model.get', lookup)).entity);
+        trial.put((await client.request('model.get', lookup)).entity);
       } catch (error) {
         // A string that is not a valid id is rejected as an invalid request, which also means that there is no such
         // entity.

@@ -3,13 +3,13 @@
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import type { ApiResult } from '../../../../messaging/schemas/api.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
+import { type ClusterView, followCluster, readCluster } from '../../../admin/cluster-view.js';
 import { memberStanding } from '../../../presentation/columns/members.js';
 import { listed } from '../../../presentation/format.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { type Asked, choice } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { watch } from '../../output/watch.js';
-import { type ClusterView, followCluster, readCluster } from '../cluster/cluster-view.js';
 import { memberLines } from '../cluster/member-table.js';
 import { always, argument, defineCommand } from '../command.js';
 import { type Session, withSession } from '../session.js';

@@ -1,7 +1,7 @@
 /** `quorate operations cancel` and `resume`: control an operation that was started. */
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
-import { resumptionSentences, titleOf } from '../../../presentation/operation.js';
+import { isFinished, resumptionSentences, titleOf } from '../../../presentation/operation.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
 import { clientSettings } from '../../config/common.js';
 import { confirm } from '../../output/confirm.js';
@@ -9,14 +9,7 @@ import { planLines } from '../../output/operation-lines.js';
 import { always, type CommandContext, defineCommand, inTarget } from '../command.js';
 import { withSession } from '../session.js';
 import { inScriptOf, refuseUnconfirmed, understoodSettings } from './confirm-flags.js';
-import {
-  detached,
-  followOperation,
-  isFinished,
-  operationArgument,
-  operationSettings,
-  refusal,
-} from './operation-flow.js';
+import { detached, followOperation, operationArgument, operationSettings, refusal } from './operation-flow.js';
 import { getOperation } from './operations.js';
 
 export const operationCancelCommand = defineCommand({

@@ -10,7 +10,7 @@ import type { Finding, OperationView, WorkflowParameters } from '../../../../mes
 import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { plural } from '../../../presentation/format.js';
-import { titleOf } from '../../../presentation/operation.js';
+import { isFinished, titleOf } from '../../../presentation/operation.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
 import { dryRunSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { type Asked, onOff, type SettingTable, type SettingValues } from '../../config/setting.js';
@@ -205,10 +205,6 @@ async function finish(
   throw new QuorateError('operation-failed', `the operation ${operation.id} ended as ${operation.state}`, {
     remedy: `See its steps: \`${followUp(context, 'operations show', operation.id)}\`.`,
   });
-}
-
-export function isFinished(operation: OperationView): boolean {
-  return operation.state === 'done' || operation.state === 'failed' || operation.state === 'cancelled';
 }
 
 function doneSentence(operation: OperationView): string {

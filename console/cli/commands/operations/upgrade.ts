@@ -3,11 +3,11 @@
 import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { supportedVersions } from '../../../../messaging/protocol.js';
-import { byText } from '../../../../messaging/util/words.js';
 import { softwareVersion } from '../../../../messaging/version.js';
+import { type ClusterView, readCluster } from '../../../admin/cluster-view.js';
 import { inOrder } from '../../../presentation/format.js';
+import { isNewer } from '../../../presentation/versions.js';
 import { clientSettings } from '../../config/common.js';
-import { type ClusterView, readCluster } from '../cluster/cluster-view.js';
 import { always, argument, defineCommand, usageError } from '../command.js';
 import { withSession } from '../session.js';
 import { understoodSettings } from './confirm-flags.js';
@@ -65,12 +65,6 @@ export const upgradeCommand = defineCommand({
     return 0;
   },
 });
-
-/** Whether a version is a later release than another, by default that of this program. Suffixes such as `-rc.1` are ignored. */
-export function isNewer(version: string, than = softwareVersion): boolean {
-  const release = (text: string): string => text.replace(/[-+].*/, '');
-  return byText(release(version), release(than)) > 0;
-}
 
 /**
  * Returns the members whose version differs from this program's, in the order of their ids, with the leader last. Newer

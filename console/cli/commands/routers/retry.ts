@@ -6,7 +6,7 @@ import { namesText, reasonsText } from '../../../../messaging/rollout.js';
 import { retriedAtOnceMax } from '../../../../messaging/schemas/rollout.js';
 import type { RouterView } from '../../../../messaging/schemas/router.js';
 import { pollLast } from '../../../../messaging/util/poll.js';
-import { allRouters } from '../../../model-files/read-routers.js';
+import { allRouters } from '../../../model-files/cluster/read-routers.js';
 import { isRejecting } from '../../../presentation/columns/routers.js';
 import { plural } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';

@@ -1,6 +1,6 @@
 /** `quorate routers`: shows the routers as the controllers see them. */
 
-import { allRouters, routerEntities } from '../../../model-files/read-routers.js';
+import { allRouters, routerEntities } from '../../../model-files/cluster/read-routers.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { labelColumn } from '../../../presentation/columns/entities.js';
 import {

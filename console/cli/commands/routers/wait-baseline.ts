@@ -11,7 +11,7 @@ import { hasReached, keepsChange } from '../../../../messaging/rollout.js';
 import type { UndoObstacle } from '../../../../messaging/schemas/changes.js';
 import { type LostRouter, type Rollout, rolloutListedMax } from '../../../../messaging/schemas/rollout.js';
 import type { RouterView } from '../../../../messaging/schemas/router.js';
-import { allRouters } from '../../../model-files/read-routers.js';
+import { allRouters } from '../../../model-files/cluster/read-routers.js';
 
 /** How long a router has to contact a leader that has not heard from it yet: three heartbeats. */
 const unheardMaxMs = 15_000;

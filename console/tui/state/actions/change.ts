@@ -8,9 +8,9 @@ import { toQuorateError, type WireError } from '../../../../messaging/errors.js'
 import { isUncertainAfter } from '../../../../messaging/may-be-done.js';
 import { patched } from '../../../../messaging/model/patch.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
-import type { EntityWrite } from '../../../model-files/check-write.js';
-import { entityYaml, parseDocuments, patchOf } from '../../../model-files/entity-document.js';
-import { mergeEdit } from '../../../model-files/merge-edit.js';
+import { mergeEdit } from '../../../model-files/apply/merge-edit.js';
+import type { EntityWrite } from '../../../model-files/cluster/check-write.js';
+import { entityYaml, parseDocuments, patchOf } from '../../../model-files/formats/entity-document.js';
 import {
   type Confirmation,
   confirmationFor,

@@ -1,6 +1,6 @@
 /** The dialog that starts the rollout of an edited config, or continues, completes or aborts the unfinished one. */
 import { isUnfinished, type StagedRollout } from '../../../../messaging/schemas/stages.js';
-import { patchOf } from '../../../model-files/entity-document.js';
+import { patchOf } from '../../../model-files/formats/entity-document.js';
 import {
   type Confirmation,
   confirmationFor,

@@ -1,0 +1,135 @@
+/** The cluster as the command line sees it: the collected statuses, and the health that the console also shows. */
+
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ApiClient } from '../../messaging/api-client.js';
+import { type Health, judgeHealth } from '../../messaging/health/judge.js';
+import {
+  type ClusterFacts,
+  type HeardStatus,
+  heard,
+  isOvertaken,
+  type MemberRow,
+  membersOf,
+} from '../../messaging/health/members.js';
+import type { NatsConnection } from '../../messaging/nats/connection.js';
+import type { OperationView } from '../../messaging/schemas/operations.js';
+import type { NodeStatus } from '../../messaging/schemas/status.js';
+import { currentMoment, steadyNow } from '../../messaging/util/steady-time.js';
+
+export interface ClusterView {
+  readonly facts: ClusterFacts;
+  readonly health: Health;
+  readonly rows: readonly MemberRow[];
+}
+
+/** How long to collect statuses. Controllers answer within a round trip, so one that takes longer counts as absent. */
+const collectMs = 500;
+/**
+ * How long to wait for the first status. A standalone controller on a slow disk answers only between two syncs, each of
+ * which may take two seconds.
+ */
+const firstAnswerMaxMs = 3_000;
+const operationsMax = 5;
+/**
+ * Timeout for listing operations. A leader without a quorum does not answer that request, so the status is then shown
+ * without operations.
+ */
+const operationsMaxMs = 1_000;
+
+export async function readCluster(client: ApiClient, cluster: string): Promise<ClusterView> {
+  return viewOf(factsOf(await collectStatuses(client), cluster));
+}
+
+/**
+ * Collects statuses for `collectMs`, and keeps waiting after that only until the first one arrives. If there are no
+ * subscribers at all, NATS reports that immediately.
+ */
+async function collectStatuses(client: ApiClient): Promise<readonly NodeStatus[]> {
+  const found = new Map<string, NodeStatus>();
+  const first = Promise.withResolvers<void>();
+  const collecting = client.collectStatus(firstAnswerMaxMs, (status) => {
+    found.set(status.node, status);
+    first.resolve();
+  });
+  await Promise.race([collecting, Promise.all([first.promise, sleep(collectMs)])]);
+  return [...found.values()].sort((one, other) => (one.node < other.node ? -1 : 1));
+}
+
+/** Turns statuses that were collected just now into facts for judging the cluster's health. */
+export function factsOf(statuses: readonly NodeStatus[], cluster: string): ClusterFacts {
+  const { now, wallOffsetMs } = currentMoment();
+  return {
+    now,
+    wallOffsetMs,
+    startedAt: null,
+    cluster,
+    connection: { up: true, since: now, lastHeardAt: now },
+    nodes: new Map(statuses.map((each) => [each.node, heard(each, now)])),
+  };
+}
+
+/** The most recent operations, newest first; empty if no leader can be asked. */
+export async function newestOperations(client: ApiClient, { rows }: ClusterView): Promise<readonly OperationView[]> {
+  if (!rows.some((row) => row.leads)) return [];
+  const asked = client.request('operation.list', { limit: operationsMax }, { timeoutMs: operationsMaxMs });
+  return asked.then(
+    ({ operations }) => operations,
+    () => [],
+  );
+}
+
+export interface ClusterFollower {
+  readonly view: () => ClusterView;
+  readonly stop: () => void;
+}
+
+/**
+ * Follows the statuses that controllers publish. All controllers are asked once at the start, so that the first view is not
+ * empty.
+ */
+export async function followCluster(
+  client: ApiClient,
+  connection: NatsConnection,
+  cluster: string,
+): Promise<ClusterFollower> {
+  const startedAt = steadyNow();
+  const nodes = new Map<string, HeardStatus>();
+  let lastHeardAt: number | null = null;
+  const hear = (status: NodeStatus): void => {
+    const before = nodes.get(status.node);
+    if (before !== undefined && isOvertaken(status, before, steadyNow())) return;
+    lastHeardAt = steadyNow();
+    nodes.set(status.node, heard(status, lastHeardAt, nodes.get(status.node)));
+  };
+  const stop = client.watchStatus(hear);
+  let upSince = startedAt;
+  let isUp = true;
+  void (async () => {
+    for await (const change of connection.status()) {
+      const up: boolean = change.type === 'reconnect' ? true : change.type === 'disconnect' ? false : isUp;
+      if (up !== isUp) upSince = steadyNow();
+      isUp = up;
+    }
+  })();
+  for (const status of await client.collectStatus(collectMs)) hear(status);
+  return {
+    stop,
+    view: () =>
+      viewOf({
+        ...currentMoment(),
+        startedAt,
+        cluster,
+        connection: { up: isUp, since: upSince, lastHeardAt },
+        nodes: new Map(nodes),
+      }),
+  };
+}
+
+function viewOf(facts: ClusterFacts): ClusterView {
+  return { facts, health: withoutStableSentences(judgeHealth(facts)), rows: membersOf(facts) };
+}
+
+/** Commands print the health as JSON, which does not include the forms that only the screens compare. */
+function withoutStableSentences({ stableSentence: _, ...health }: Health): Health {
+  return { ...health, reasons: health.reasons.map(({ stableSentence: _stable, ...reason }) => reason) };
+}

@@ -1,0 +1,68 @@
+/** Judges whether the cluster keeps its quorum while a host is stopped. All functions are pure. */
+import { toQuorateError } from '../../messaging/errors.js';
+import { fail, ok, warn } from '../../messaging/finding.js';
+import { configurationOf } from '../../messaging/health/members.js';
+import { majoritiesOf, spareVoters, spareVotersWithout } from '../../messaging/health/voters.js';
+import type { Finding } from '../../messaging/schemas/operations.js';
+import type { ConfigurationView } from '../../messaging/schemas/status.js';
+import { inOrder } from '../../messaging/util/words.js';
+import type { ClusterView } from '../admin/cluster-view.js';
+
+const check = 'quorum-without-it';
+const override = 'To continue although writes may stop, give --accept-downtime.';
+
+/** Judges the statuses that were collected on the host of `id`. */
+export function answeredFinding(
+  id: string,
+  view: ClusterView,
+  { isRunning, stopsLastServer }: { readonly isRunning: boolean; readonly stopsLastServer: boolean },
+): Finding {
+  if (view.rows.length === 0 && isRunning) return unknownFinding('no controller answers');
+  return quorumFinding(id, configurationOf(view.facts)?.configuration, ableIn(view), stopsLastServer);
+}
+
+/** During an election, every member that answers may be needed. */
+function ableIn({ rows, health }: ClusterView): readonly string[] {
+  if (rows.some(({ leads }) => leads)) return health.ableVoters;
+  return rows.filter(({ record }) => record?.status.state === 'member').map(({ id }) => id);
+}
+
+function unknownFinding(cause: string): Finding {
+  const sentence = `it is not known whether the cluster keeps its quorum: ${cause}`;
+  return fail(check, sentence, `Check \`quorate status\` on another machine. ${override}`);
+}
+
+/** Silence is safe only with evidence that the controller has no vote now. */
+export function unansweredFinding(error: unknown, running: Readonly<Record<'nats' | 'controller', boolean>>): Finding {
+  const { code, message } = toQuorateError(error);
+  const isCutOff = code === 'nats-refused' || (code === 'nats-unreachable' && !running.nats);
+  if (!isCutOff && running.controller) return unknownFinding(message);
+  return ok(check, 'the controller of this host is not connected to the cluster');
+}
+
+/** Judges the loss of the controller `id`, given the voters that are able to commit now. */
+export function quorumFinding(
+  id: string,
+  configuration: ConfigurationView | undefined,
+  able: readonly string[],
+  stopsLastServer: boolean,
+): Finding {
+  if (configuration === undefined) return ok(check, 'no controller that answers is a member of a cluster');
+  const voters = [...new Set(majoritiesOf(configuration).flat())];
+  if (voters.every((voter) => voter === id))
+    return warn(check, `${id} is the only voter, so writes stop while it is down`, 'Three hosts avoid that.');
+  if (spareVoters(configuration, (voter) => able.includes(voter)) < 0)
+    return warn(check, 'the cluster has already lost its quorum', '`quorate status` says what to do.');
+  if (stopsLastServer)
+    return fail(check, 'this host has the only NATS server that answers', `Start the others first. ${override}`);
+  if (spareVotersWithout(configuration, id, (voter) => able.includes(voter)) >= 0)
+    return ok(check, `the cluster keeps its quorum without ${id}`);
+  const down = voters.filter((voter) => !able.includes(voter));
+  const sentence = `stopping ${id} would cost the cluster its quorum`;
+  if (down.length === 0) return fail(check, `${sentence}, which needs every voter`, `Add a host first. ${override}`);
+  return fail(
+    check,
+    `${sentence}, because ${inOrder(down)} ${down.length === 1 ? 'is' : 'are'} not healthy`,
+    `Start or replace ${inOrder(down)} first. ${override}`,
+  );
+}

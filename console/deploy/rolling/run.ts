@@ -1,0 +1,187 @@
+/** Checks the locked hosts of an upgrade or a renewal, and changes them one at a time. */
+import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { fail, warn } from '../../../messaging/finding.js';
+import type { Finding } from '../../../messaging/schemas/operations.js';
+import { readTextFile } from '../../../messaging/util/text-file.js';
+import { inOrder, plural } from '../../../messaging/util/words.js';
+import type { Access } from '../../admin/auth/access.js';
+import { isAuthorityDue, renewAuthority } from '../../admin/auth/authority.js';
+import { inOperatorMode } from '../../admin/auth/deployment.js';
+import { folderFlags } from '../../admin/auth/folder-flags.js';
+import { openKeys } from '../../admin/auth/keys.js';
+import type { AuthStore } from '../../admin/auth/store.js';
+import { isNewer } from '../../presentation/versions.js';
+import { hostOperatorCreds } from '../host-operator.js';
+import type { PackageFile } from '../package-file.js';
+import type { HostsPlan } from '../plan.js';
+import type { RemoteHost } from '../remote-host.js';
+import { writeBundle } from '../write-bundles.js';
+import { gatesFinding, hostFinding, inRollingOrder, planFinding } from './checks.js';
+import { endRenewal, recordRenewed, renewedHosts } from './renewal.js';
+import { awaitRecovery, type ClusterSession, inOperation, type Members, planRestart, readMembers } from './restart.js';
+
+export interface Progress {
+  note(line: string): void;
+  warn(line: string): void;
+  /** Reports a finished step. */
+  done(step: string, detail?: string): void;
+  during<Result>(activity: string, work: Promise<Result>): Promise<Result>;
+}
+
+export interface RollingRun {
+  readonly store: AuthStore;
+  readonly keyAccess: () => Access;
+  readonly plan: HostsPlan;
+  readonly session: ClusterSession;
+  /** The package to install; null for a renewal. */
+  readonly target: PackageFile | null;
+  readonly hosts: readonly RemoteHost[];
+  /** Whether the operator has named one host. */
+  readonly isNamed: boolean;
+  /** The command that installs the previous version on all hosts. */
+  readonly downgradeCommand: string;
+  readonly progress: Progress;
+}
+
+export const idsOf = (hosts: readonly { readonly id: string }[]): readonly string[] => hosts.map(({ id }) => id);
+export const isFailed = ({ outcome }: Finding): boolean => outcome === 'fail';
+export const manualProcedure = 'see "Without ssh or without a quorum" in docs/guides/deployment.md.';
+
+export async function checkPlan({ client }: ClusterSession, plan: HostsPlan): Promise<Finding> {
+  return planFinding(plan, idsOf((await client.request('members.list', {})).members));
+}
+
+export function isDue({ target, store, isNamed }: RollingRun, { id, facts }: RemoteHost, members: Members): boolean {
+  if (!members.healthy.includes(id) || members.withoutNats.includes(id) || !facts.isNatsActive) return true;
+  if (target === null)
+    return isNamed || isAuthorityDue(store, Date.now()) || !renewedHosts(store, Date.now()).includes(id);
+  return members.statuses.get(id)?.version !== target.version || facts.version !== target.version;
+}
+
+export async function findingsOf(
+  run: RollingRun,
+  due: readonly RemoteHost[],
+  members: Members,
+): Promise<readonly Finding[]> {
+  const { store, isNamed, target, hosts, session } = run;
+  const expected = {
+    account: inOperatorMode(store.read(), 'a bundle').trust.account,
+    authority: readTextFile(store.authorityFile),
+    needsNpm: target !== null,
+    isNamed,
+  };
+  const findings = hosts.map((host) => hostFinding(host, members, expected));
+  const [first] = due;
+  if (first === undefined || findings.some(isFailed)) return findings;
+  if (isAuthorityDue(store, Date.now())) {
+    const remedy =
+      target === null ? 'This command renews it first.' : 'Renew it afterwards with `quorate deploy renew`.';
+    findings.push(warn('authority', 'the certificate authority expires before a new certificate would', remedy));
+  }
+  const newer = due.filter(({ facts }) => target !== null && isNewer(facts.version ?? '', target.version));
+  if (newer.length > 0) {
+    const limit = 'It is refused before any restart if the cluster uses a feature that the package lacks.';
+    findings.push(warn('downgrade', `this is a downgrade for ${inOrder(idsOf(newer))}`, limit));
+  }
+  const plan = await planRestart(session, first.id, target === null);
+  if (plan.before.voters > plan.before.quorum) return [...findings, ...plan.findings];
+  const sentence = `a cluster of ${plural(plan.before.voters, 'voter')} loses its quorum during a restart`;
+  return [...findings, fail('quorum-without-it', sentence, `Add hosts first, or ${manualProcedure}`)];
+}
+
+export async function changeAll(run: RollingRun, due: readonly RemoteHost[], before: Members): Promise<void> {
+  const { progress, store, target, hosts } = run;
+  const isRecorded = target === null && !run.isNamed;
+  for (const host of hosts) if (host.facts.isUnfinished && !due.includes(host)) await host.finish();
+  if (target !== null) for (const host of due) await stage(run, host, target, before).catch(stopAt(run, host, due));
+  else if (isAuthorityDue(store, Date.now())) progress.warn(renewAuthority(store, Date.now()).notice);
+  await prepareKeys(run, due);
+  let left = due;
+  while (left.length > 0) {
+    // The leader may have changed, so choose the next host from the present state.
+    const members = await readMembers(run.session, before.healthy);
+    const [host, ...rest] = inRollingOrder(left, members);
+    if (host === undefined) break;
+    progress.note(`Restarting ${host.id} on ${host.planned.address}`);
+    const changing = progress.during(`Waiting for ${host.id}`, changeOne(run, host, members));
+    const after = await changing.catch(stopAt(run, host, left));
+    if (isRecorded) recordRenewed(store, host.id, Date.now());
+    await host.finish();
+    progress.done(`${host.id} is back with version ${after.statuses.get(host.id)?.version}`, after.sentence);
+    left = rest;
+  }
+  if (isRecorded) endRenewal(store);
+}
+
+/** Merges with the register twice: bundles must hold no revoked key, and new keys are recorded before they are installed. */
+async function prepareKeys({ store, keyAccess }: RollingRun, due: readonly RemoteHost[]): Promise<void> {
+  const access = keyAccess();
+  await openKeys(access, 'use', Date.now());
+  for (const { id } of due) await hostOperatorCreds(store, id, Date.now());
+  await openKeys(access, 'use', Date.now());
+}
+
+async function stage({ progress }: RollingRun, host: RemoteHost, target: PackageFile, members: Members): Promise<void> {
+  const { address } = host.planned;
+  const protocol = await progress.during(`Copying the package to ${address}`, host.stage(target));
+  const raised = [...members.statuses.values()].flatMap(({ gates }) => gates);
+  refuseFailed([gatesFinding(target.version, protocol, raised)]);
+  progress.done(`version ${target.version} is ready on ${address}`);
+}
+
+function refuseFailed(findings: readonly Finding[]): void {
+  const failed = findings.find(isFailed);
+  if (failed !== undefined) throw new QuorateError('check-failed', failed.sentence, { remedy: failed.remedy });
+}
+
+async function changeOne(
+  { store, plan, session, target }: RollingRun,
+  host: RemoteHost,
+  members: Members,
+): Promise<Members> {
+  const status = members.healthy.includes(host.id) ? members.statuses.get(host.id) : undefined;
+  const keepsVersion = target === null || target.version === status?.version;
+  const planned = await planRestart(session, host.id, keepsVersion);
+  refuseFailed([await checkPlan(session, plan), ...planned.findings]);
+  const bundle = await writeBundle(store, plan, host.planned, Date.now());
+  if (bundle === null)
+    throw new QuorateError('not-found', `the key of ${host.id} was revoked`, {
+      remedy: `Replace the controller: \`quorate deploy add ADDRESS --replaces ${host.id}${folderFlags(store).dir}\`.`,
+    });
+  const restart = (): Promise<void> => host.install(readTextFile(bundle), target, status?.incarnation);
+  // The workflow verifies a change of version, unless the cluster supports `restartOnly`. It cannot do that for a member
+  // that is down. In both cases, its checks have passed, and the recovery is verified here.
+  const isSupported = status !== undefined && (!keepsVersion || 'restartOnly' in planned.parameters);
+  await (isSupported ? inOperation(session, planned, restart) : restart());
+  return awaitRecovery(session, members, host.id, target?.version);
+}
+
+/** Returns a handler that adds to an error how far the command has come, and how to continue or go back. */
+function stopAt(
+  { session, progress, downgradeCommand, target, hosts }: RollingRun,
+  host: RemoteHost,
+  left: readonly RemoteHost[],
+) {
+  return (error: unknown): never => {
+    if (session.signal.aborted) progress.note(`Interrupted at ${host.id}. To continue, run the same command again.`);
+    const { code, message, remedy } = toQuorateError(error);
+    const finished = idsOf(hosts.filter((each) => !left.includes(each)));
+    const unchanged = idsOf(left.filter(({ mayBeChanged }) => !mayBeChanged));
+    const lines = [
+      remedy,
+      `Done: ${inOrder(finished) || 'no host'}. Not changed: ${inOrder(unchanged) || 'no host'}.`,
+      'To continue, correct the cause, and run the same command again.',
+      host.mayBeChanged ? `To go back on ${host.id}: \`${host.goBackLine}\`` : '',
+      target !== null && finished.length > 0 ? `To go back on all hosts: \`${downgradeCommand}\`` : '',
+    ];
+    throw new QuorateError(
+      code === 'check-failed' ? 'check-failed' : 'operation-failed',
+      `stopped at ${host.id} on ${host.planned.address}: ${message}`,
+      {
+        remedy: lines.filter((line) => line !== '').join('\n'),
+        details: { host: host.id, done: finished, unchanged },
+        cause: error,
+      },
+    );
+  };
+}

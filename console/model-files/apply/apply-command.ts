@@ -1,0 +1,70 @@
+/**
+ * Chooses the command id for the writes of `quorate apply`. A run that finishes an interrupted apply reuses its command
+ * id, so that the history shows one entry and a single undo reverts both runs.
+ *
+ * No extra state is stored for this. The command's id is a UUID of version 8 (RFC 9562, section 5.8) that begins with a
+ * hash of the input and ends with the number of planned writes, so the journal shows whether the last apply of this
+ * input finished.
+ */
+import { createHash, randomBytes, randomInt } from 'node:crypto';
+import type { ApiClient } from '../../../messaging/api-client.js';
+import { canonicalJson } from '../../../messaging/entity-hash.js';
+import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import type { WriteCommand } from '../cluster/run-writes.js';
+import type { ApplyOptions } from './apply-plan.js';
+import type { Manifest } from './manifests.js';
+
+export interface ApplyInput extends Pick<ApplyOptions, 'set' | 'prune'> {
+  readonly manifests: readonly Manifest[];
+  /** Number of writes in the plan. */
+  readonly writes: number;
+}
+
+export interface ApplyCommand extends WriteCommand {
+  /** Number of changes that earlier runs have made under this command. */
+  readonly written: number;
+}
+
+const uuidLength = 36;
+const totalDigits = 8;
+/**
+ * A resumed run skips a random count of request numbers, up to this limit. An earlier run whose writes were all
+ * rejected has used numbers that do not appear in the history.
+ */
+const skippedMax = 1_000_000;
+
+export async function commandOfApply(
+  client: ApiClient,
+  leader: Pick<NodeStatus, 'gates'>,
+  input: ApplyInput,
+): Promise<ApplyCommand> {
+  const prefix = prefixOf(input);
+  const mayContinue = input.writes > 0 && leader.gates.includes('model-undo');
+  const [last] = mayContinue
+    ? (await client.request('model.history', { requestIdPrefix: prefix, limit: 1 })).changes
+    : [];
+  if (last?.requestId.startsWith(prefix) === true) {
+    const id = last.requestId.slice(0, uuidLength);
+    const written = last.counts.reduce((sum, { count }) => sum + count, 0);
+    const planned = Number.parseInt(id.slice(-totalDigits), 16);
+    const lastNumber = Number(last.requestId.slice(uuidLength + 1));
+    // If the numbers do not add up, the apply was finished or undone, or the model has since changed in other ways.
+    if (written + input.writes === planned)
+      return { id, numbersUsed: lastNumber + planned + randomInt(skippedMax), written };
+  }
+  const total = input.writes.toString(16).padStart(totalDigits, '0');
+  return { id: `${prefix}${randomHex(3)}-8${randomHex(3)}-${randomHex(4)}${total}`, numbersUsed: 0, written: 0 };
+}
+
+/** The id prefix for this input. It does not depend on the order or the formatting of the files. */
+export function prefixOf({ manifests, set, prune }: Omit<ApplyInput, 'writes'>): string {
+  const hash = createHash('sha256').update(canonicalJson({ set, prune }));
+  const texts = manifests.map(({ kind, id, name, tags, spec }) => canonicalJson([kind, name, id, tags, spec]));
+  for (const text of texts.sort()) hash.update(text);
+  const digest = hash.digest('hex');
+  return `${digest.slice(0, 8)}-${digest.slice(8, 12)}-8`;
+}
+
+function randomHex(digits: number): string {
+  return randomBytes(digits).toString('hex').slice(0, digits);
+}

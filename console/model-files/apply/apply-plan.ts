@@ -1,0 +1,349 @@
+/** Plans the writes that make the model match the files. Pure. */
+import { createHash } from 'node:crypto';
+import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { configIdsOf, typeOfConfig } from '../../../messaging/kinds/config.js';
+import { findKind, type Spec } from '../../../messaging/kinds/index.js';
+import { entityKey, nameKey } from '../../../messaging/model/entity-key.js';
+import { merge, patchBetween } from '../../../messaging/model/patch.js';
+import { checkVersion } from '../../../messaging/model/rules.js';
+import { revokedTag } from '../../../messaging/revocation.js';
+import type { Entity } from '../../../messaging/schemas/model.js';
+import { policySides } from '../../../messaging/selection.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { type FieldChange, fieldChanges } from '../../presentation/field-changes.js';
+import { atPlace, type EntityRules } from '../cluster/entity-rules.js';
+import { byReferences, TrialModel } from '../cluster/trial-model.js';
+import { applySetTag, hasKeyTags } from '../formats/key-tags.js';
+import { idFromName } from '../formats/made-id.js';
+import { uncheckedTexts } from '../formats/unquoted.js';
+import type { Manifest } from './manifests.js';
+
+/** Quorate itself manages the tags with this prefix, so a file cannot change or remove them on an existing entity. */
+const reservedPrefix = 'quorate.';
+
+export interface Step {
+  readonly type: 'created' | 'updated' | 'deleted';
+  readonly kind: string;
+  /** The entity after the step; for a deletion, before it. */
+  readonly entity: Entity;
+  /** The entity before the step; null for a new entity. */
+  readonly before: Entity | null;
+  /** The fields that change. For a new entity, these are the fields that the file sets. */
+  readonly fields: readonly FieldChange[];
+  /** The version that the entity must have for the write to succeed; undefined for a new entity. */
+  readonly version: number | undefined;
+}
+
+export interface ApplyPlan {
+  /** One step for each entity that changes, in the order in which they are written. */
+  readonly steps: readonly Step[];
+  /** The same steps, and between them the renames to temporary names that free a name for another entity. */
+  readonly writes: readonly Step[];
+  readonly unchanged: number;
+  readonly notes: readonly string[];
+  /** The whole model after the steps. */
+  readonly after: readonly Entity[];
+}
+
+export interface ApplyOptions {
+  /** Name of the set that owns the entities of the files. */
+  readonly set: string | undefined;
+  /** Whether to delete the entities of that set that are not in the files. */
+  readonly prune: boolean;
+  /** Whether to ignore the versions in the files. */
+  readonly overwrite: boolean;
+}
+
+/** @throws QuorateError with the place in the files, if a controller would refuse a step */
+export function planApply(
+  manifests: readonly Manifest[],
+  held: readonly Entity[],
+  rules: EntityRules,
+  options: ApplyOptions,
+): ApplyPlan {
+  return new ApplyPlanning(held, rules, options).plan(manifests);
+}
+
+interface Match {
+  readonly manifest: Manifest;
+  /** The entity that the manifest describes; undefined for a new one. */
+  readonly held: Entity | undefined;
+}
+
+class ApplyPlanning {
+  readonly #rules: EntityRules;
+  readonly #options: ApplyOptions;
+  readonly #trial: TrialModel;
+  readonly #notes: string[] = [];
+  /** The manifest of each entity that the files describe, by its kind and id. */
+  readonly #described = new Map<string, Manifest>();
+  /** The members of the set that will be deleted, by kind and id. */
+  #pruned: ReadonlyMap<string, Entity> = new Map();
+  readonly #steps: Step[] = [];
+  readonly #writes: Step[] = [];
+
+  constructor(held: readonly Entity[], rules: EntityRules, options: ApplyOptions) {
+    this.#rules = rules;
+    this.#options = options;
+    this.#trial = new TrialModel(rules, held);
+  }
+
+  plan(manifests: readonly Manifest[]): ApplyPlan {
+    const matched = this.#matched(manifests);
+    this.#pruned = new Map(this.#surplus().map((entity) => [entityKey(entity), entity]));
+    for (const { manifest, held } of inWritingOrder(matched)) {
+      try {
+        this.#freeName(manifest, held);
+        const step = held === undefined ? this.#create(manifest) : this.#update(manifest, held);
+        this.#noteUnquoted(manifest);
+        if (step === null) continue;
+        this.#trial.put(step.entity);
+        this.#add(step);
+      } catch (error) {
+        throw located(manifest, toQuorateError(error));
+      }
+    }
+    const unchanged = manifests.length - this.#steps.length;
+    this.#prune();
+    return { steps: this.#steps, writes: this.#writes, unchanged, notes: this.#notes, after: this.#trial.all() };
+  }
+
+  #add(step: Step): void {
+    this.#steps.push(step);
+    this.#writes.push(step);
+  }
+
+  /** Finds each entity by its id if the file gives one, and otherwise by its name. */
+  #matched(manifests: readonly Manifest[]): readonly Match[] {
+    const givenIds = new Set(manifests.flatMap(({ kind, id }) => (id === undefined ? [] : entityKey({ kind, id }))));
+    const givenNames = new Set(
+      manifests.flatMap(({ kind, id, name }) => (id === undefined ? nameKey({ kind, name }) : [])),
+    );
+    // A member of the set that the files no longer describe may have the id that a new entity derives from its name. It
+    // is then updated, which gives the same model as deleting it and creating the new one.
+    const replaced = (kind: string, name: string): Entity | undefined => {
+      const held = this.#trial.get(kind, idFromName(kind, name));
+      const isSurplus = held !== undefined && this.#mayPrune(held) && !givenNames.has(nameKey(held));
+      return isSurplus && !hasKeyTags(held) ? held : undefined;
+    };
+    const names = new Map<string, Manifest>();
+    return manifests.map((manifest) => {
+      const { kind, id, name } = manifest;
+      const found =
+        id === undefined ? (this.#trial.named(kind, name) ?? replaced(kind, name)) : this.#trial.get(kind, id);
+      const held = id === undefined && found !== undefined && givenIds.has(entityKey(found)) ? undefined : found;
+      const key = entityKey({ kind, id: id ?? held?.id ?? idFromName(kind, name) });
+      const other = names.get(nameKey({ kind, name })) ?? this.#described.get(key);
+      if (other !== undefined)
+        throw atPlace(
+          manifest.placeOf(),
+          new QuorateError('invalid-config', `${other.placeOf()} has a ${kind} with the same name or id`, {
+            remedy: 'Remove one of the two, or give each a name and an id of its own.',
+          }),
+        );
+      names.set(nameKey({ kind, name }), manifest);
+      this.#described.set(key, manifest);
+      return { manifest, held };
+    });
+  }
+
+  /**
+   * Gives a temporary name to the entity that has the wanted name, if that entity is renamed or deleted later. It
+   * cannot be deleted first, because other entities may refer to it until the new one exists.
+   */
+  #freeName({ kind, name }: Manifest, held: Entity | undefined): void {
+    const holder = this.#trial.named(kind, name);
+    if (holder === undefined || holder.id === held?.id) return;
+    if (!this.#described.has(entityKey(holder)) && !this.#pruned.has(entityKey(holder))) return;
+    const entity = this.#trial.tryUpdate(holder, { name: temporaryName(holder) }, undefined);
+    this.#trial.put(entity);
+    const fields = fieldChanges(holder, entity);
+    this.#writes.push({ type: 'updated', kind, entity, before: holder, fields, version: holder.version });
+  }
+
+  #noteUnquoted({ unquoted, spec }: Manifest): void {
+    const type = unquoted && this.#trial.get('configType', typeOfConfig({ spec }));
+    if (unquoted && type) this.#notes.push(...uncheckedTexts(unquoted, spec['data'], type, this.#rules));
+  }
+
+  /** The entity as it is at this point of the plan, which may be under a temporary name. */
+  #current(held: Entity): Entity {
+    return this.#trial.get(held.kind, held.id) ?? held;
+  }
+
+  #create(manifest: Manifest): Step {
+    const { kind, name, id = idFromName(kind, name) } = manifest;
+    const tags = this.#inSet(manifest.tags);
+    const given = this.#specOf(manifest, tags);
+    const spec = this.#rules.checkNew({ kind, id: manifest.id, name, tags, spec: given });
+    const entity = this.#trial.tryCreate({ kind, id, name, tags, spec });
+    this.#notes.push(...manifest.droppedTags.map((warning) => `${manifest.placeOf()}: ${warning}`));
+    const fields = fieldChanges(null, { tags, spec: given });
+    return { type: 'created', kind, entity, before: null, fields, version: undefined };
+  }
+
+  #update(manifest: Manifest, held: Entity): Step | null {
+    const { kind, id, name } = manifest;
+    this.#refuseOtherSet(held);
+    const isReserved = ([key]: readonly [string, string]): boolean => key.startsWith(reservedPrefix);
+    const own = Object.entries(manifest.tags).filter((tag) => !isReserved(tag));
+    const tags = this.#inSet(Object.fromEntries([...own, ...Object.entries(held.tags).filter(isReserved)]));
+    const spec = this.#rules.checkNew({ kind, id, name, tags, spec: this.#specOf(manifest, tags) });
+    const before = { name: held.name, tags: held.tags, spec: comparedFields(held, spec) };
+    const fields = fieldChanges(before, { name, tags, spec });
+    if (fields.length === 0) return null;
+    const outdated = checkVersion(held, this.#options.overwrite ? null : (manifest.version ?? null));
+    if (outdated !== undefined) throw new QuorateError(outdated.code, outdated.message);
+    const current = this.#current(held);
+    const entity = this.#trial.tryUpdate(current, patchBetween(before, { name, tags, spec }), undefined);
+    return { type: 'updated', kind, entity, before: held, fields, version: current.version };
+  }
+
+  #inSet(tags: Manifest['tags']): Manifest['tags'] {
+    const { set } = this.#options;
+    return set === undefined ? tags : merge(tags, { [applySetTag]: set });
+  }
+
+  #refuseOtherSet({ kind, name, tags }: Entity): void {
+    const { set } = this.#options;
+    const owner = tags[applySetTag];
+    if (set === undefined || owner === undefined || owner === set) return;
+    throw new QuorateError('invalid-request', `the ${kind} ${name} belongs to the set ${owner}`, {
+      remedy: `To move it, remove it from the files of that set, and release it: quorate model update ${kind} ${shellOperands(name, ` --tag ${applySetTag}-`)}`,
+    });
+  }
+
+  /** The spec from the file, with references by name resolved to ids. */
+  #specOf({ kind, name, spec: given }: Manifest, tags: Manifest['tags']): Spec {
+    const spec = merge({}, withoutEmptyConfigs(given));
+    const idOf = (of: string, ref: string): string => {
+      const byId = this.#pruned.has(entityKey({ kind: of, id: ref })) ? undefined : this.#trial.get(of, ref);
+      return (byId ?? this.#trial.named(of, ref))?.id ?? ref;
+    };
+    const resolve = (field: string, one: (item: string) => string): void => {
+      const items = spec[field];
+      if (Array.isArray(items)) spec[field] = items.map((item) => (typeof item === 'string' ? one(item) : item));
+    };
+    resolve('configs', (ref) => idOf('config', ref));
+    for (const [side, of] of kind === 'policy' ? Object.entries(policySides) : [])
+      resolve(side, (role) => (role.startsWith('@') ? `@${idOf(of, role.slice(1))}` : role));
+    if (isRevoked({ kind, tags }) && spec['disabled'] !== true) {
+      spec['disabled'] = true;
+      this.#notes.push(`the router ${name} stays disabled, because its key was revoked`);
+    }
+    return spec;
+  }
+
+  #mayPrune({ tags }: Entity): boolean {
+    const { set, prune } = this.#options;
+    return prune && set !== undefined && tags[applySetTag] === set;
+  }
+
+  /** The entities to delete, in the order in which they can be deleted. */
+  #surplus(): readonly Entity[] {
+    const surplus = this.#trial.all().filter((each) => this.#mayPrune(each) && !this.#described.has(entityKey(each)));
+    // Routers with key tags are not pruned. Controllers accept a router that is not in the model, so deleting its
+    // entity would not revoke its keys, and would remove an existing revocation from the model.
+    for (const { id, name } of surplus.filter(hasKeyTags))
+      this.#notes.push(
+        `the router ${name} is not deleted, because its entity records its keys: quorate routers retire ${shellOperands(id)}`,
+      );
+    return surplus.filter((each) => !hasKeyTags(each)).sort((a, b) => byReferences(b.kind, a.kind));
+  }
+
+  #prune(): void {
+    for (const entity of this.#pruned.values()) {
+      const { version } = this.#current(entity);
+      try {
+        this.#trial.delete(entity);
+      } catch (error) {
+        throw atPlace('--prune', toQuorateError(error));
+      }
+      this.#add({ type: 'deleted', kind: entity.kind, entity, before: entity, fields: [], version });
+    }
+  }
+}
+
+/**
+ * Orders the entities so that each is written after those that it refers to, and after the one whose name it takes.
+ * Only renames that form a cycle, such as a swap, cannot be ordered in this way.
+ */
+function inWritingOrder(matched: readonly Match[]): readonly Match[] {
+  const byOldName = new Map(
+    matched.flatMap((each) => (each.held === undefined ? [] : [[nameKey(each.held), each] as const])),
+  );
+  const isNew = ({ held }: Match): number => Number(held === undefined);
+  const seen = new Set<Match>();
+  return matched
+    .toSorted((a, b) => byReferences(a.manifest.kind, b.manifest.kind) || isNew(a) - isNew(b))
+    .flatMap((first) => {
+      const chain: Match[] = [];
+      let next: Match | undefined = first;
+      while (next !== undefined && !seen.has(next)) {
+        seen.add(next);
+        chain.push(next);
+        next = byOldName.get(nameKey(next.manifest));
+      }
+      return chain.reverse();
+    });
+}
+
+/** Leaves room for the suffix of a temporary name within the 256 characters of a name. */
+const keptNameLengthMax = 200;
+
+function temporaryName({ id, name, version }: Entity): string {
+  const mark = createHash('sha256').update(`${id}/${version}`).digest('hex').slice(0, 8);
+  return `${name.slice(0, keptNameLengthMax).toWellFormed()}-replaced-${mark}`;
+}
+
+function isRevoked({ kind, tags }: Pick<Entity, 'kind' | 'tags'>): boolean {
+  return kind === 'router' && revokedTag in tags;
+}
+
+/**
+ * The fields of an existing entity that are compared with the file. A leader of a newer version fills in fields whose
+ * defaults this version does not know. Such fields are compared only if the file sets them.
+ */
+function comparedFields({ kind, spec }: Entity, wanted: Spec): Spec {
+  const known = findKind(kind)?.fields ?? {};
+  return Object.fromEntries(
+    Object.entries(withoutEmptyConfigs(spec)).filter(([field]) => field in known || field in wanted),
+  );
+}
+
+/** An empty list of configs means the same as none. */
+function withoutEmptyConfigs(spec: Spec): Spec {
+  return Array.isArray(spec['configs']) && configIdsOf({ spec }).length === 0 ? merge(spec, { configs: null }) : spec;
+}
+
+const remedies: Readonly<Record<string, string>> = {
+  'version-mismatch':
+    'It was changed after the file was written, or the cluster has lost changes since. See the difference with `quorate diff`; then remove `version` from the file, or give --overwrite.',
+  'reference-missing': 'Add that entity to the files, or correct the reference.',
+  'already-exists':
+    'That entity has another name. To rename it, give its `id` in the file; for a new entity, give another id.',
+  'name-taken':
+    'That entity has another id. Give that id in the file or omit the id, or first rename or delete the entity.',
+};
+
+function located(manifest: Manifest, { code, message, remedy, details }: QuorateError): QuorateError {
+  const field = code === 'version-mismatch' ? 'version' : details?.['field'];
+  const error = QuorateError.fromWire({ code, message, remedy: remedies[code] ?? remedy, details });
+  return atPlace(manifest.placeOf(typeof field === 'string' ? field : undefined), error);
+}
+
+/**
+ * Groups the steps that may be written concurrently. A rename gets its own phase, because the next step may use the old
+ * name.
+ */
+export function phasesOf(steps: readonly Step[]): readonly (readonly Step[])[] {
+  const phases: Step[][] = [];
+  const isRename = ({ before, entity }: Step): boolean => before !== null && before.name !== entity.name;
+  for (const step of steps) {
+    const phase = phases.at(-1);
+    const first = phase?.[0];
+    if (first?.kind === step.kind && first.type === step.type && !isRename(first) && !isRename(step)) phase?.push(step);
+    else phases.push([step]);
+  }
+  return phases;
+}

@@ -1,0 +1,184 @@
+/**
+ * Reads the files of `quorate apply`, `diff`, `model create -f` and `model update -f`: YAML, JSON, tables and exports.
+ * The checksum of an export is not verified here.
+ */
+import { lstatSync, readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { QuorateError } from '../../../messaging/errors.js';
+import { isJsonMap } from '../../../messaging/kinds/document.js';
+import { reasonOf } from '../../../messaging/util/text-file.js';
+import { type EntityDocument, readDocument } from '../formats/entity-document.js';
+import { exportFormat, exportKeys } from '../formats/export-file.js';
+import { linesOfText, streamExport } from '../formats/export-stream.js';
+import { readTable } from '../formats/table.js';
+import { looksLikeTable } from '../import/read-source.js';
+import { type YamlDocument, yamlDocuments, yamlError } from '../yaml/typed-yaml.js';
+
+export type PlacedDocument = EntityDocument & {
+  /** `FILE:LINE` of the entity, or of a field such as `data.listen`. */
+  readonly placeOf: (field?: string) => string;
+};
+
+export interface EntityFile {
+  readonly documents: readonly PlacedDocument[];
+  /** Warnings about the parts of the file that were not read, or that look like mistakes. */
+  readonly notes: readonly string[];
+}
+
+const readEndings = /\.(?:ya?ml|json|[ct]sv)$/i;
+
+/**
+ * Returns the path itself if it is a file. For a folder, returns the files in it and its subfolders, sorted by name.
+ * Hidden files and folders are skipped.
+ * @param onBrokenLink receives a sentence for each broken link that is not named like a file with entities. It may
+ * still have led to a folder.
+ * @throws QuorateError `invalid-config` if any other entry cannot be examined, because it may hide entities
+ */
+export function filesAt(path: string, onBrokenLink: (sentence: string) => void): readonly string[] {
+  const seen = new Set<string>();
+  const within = (folder: string): readonly string[] => {
+    const real = examined(folder, () => realpathSync(folder));
+    // A symbolic link may lead back to a folder above.
+    if (seen.has(real)) return [];
+    seen.add(real);
+    const names = examined(folder, () => readdirSync(folder)).filter((name) => !name.startsWith('.'));
+    return names.sort().flatMap((name) => {
+      const inner = join(folder, name);
+      const broken = readEndings.test(name) ? undefined : brokenLinkAt(inner);
+      if (broken !== undefined) onBrokenLink(broken);
+      else if (isFolder(inner)) return within(inner);
+      return readEndings.test(name) ? [inner] : [];
+    });
+  };
+  return path !== '-' && isFolder(path) ? within(path) : [path];
+}
+
+function isFolder(path: string): boolean {
+  const broken = brokenLinkAt(path);
+  if (broken !== undefined) throw refusal(broken, 'Correct the link, or remove it.');
+  return examined(path, () => statSync(path).isDirectory());
+}
+
+function brokenLinkAt(path: string): string | undefined {
+  return examined(path, () =>
+    statSync(path, { throwIfNoEntry: false }) === undefined && lstatSync(path).isSymbolicLink()
+      ? `${path} is a broken symbolic link to ${readlinkSync(path)}`
+      : undefined,
+  );
+}
+
+function examined<Result>(path: string, look: () => Result): Result {
+  try {
+    return look();
+  } catch (error) {
+    throw refusal(
+      `${path} cannot be read: ${reasonOf(error)}`,
+      'Correct the path given with --file, or its permissions; - reads standard input.',
+    );
+  }
+}
+
+/**
+ * @param kind the kind of the rows of a table that has no such column
+ * @throws QuorateError `invalid-config` | `import-invalid` with the file, the line and the cause
+ */
+export function readEntityFile(text: string, where: string, kind: string | undefined): EntityFile {
+  const isYaml =
+    /\.(?:ya?ml|json)$/i.test(where) || (!/\.[ct]sv$/i.test(where) && /^ *(?:- )?(?:kind|name):\s/m.test(text));
+  const isOnlyComments = !/^[ \t]*[^#\s]/m.test(text);
+  return !isYaml && !isOnlyComments && looksLikeTable(text, where)
+    ? fromTable(text, where, kind)
+    : fromDocuments(text, where);
+}
+
+function fromTable(text: string, where: string, given: string | undefined): EntityFile {
+  const { wanted, warnings } = readTable(text, where, given);
+  return {
+    documents: wanted.map(({ kind, id, isIdMade, name, tags, spec, line }) => {
+      return { kind, id: isIdMade ? undefined : id, name, tags, spec, placeOf: () => `${where}:${line}` };
+    }),
+    notes: warnings.map((warning) => `${where}: ${warning}`),
+  };
+}
+
+function fromDocuments(text: string, where: string): EntityFile {
+  const notes: string[] = [];
+  const documentsOf = (document: YamlDocument): readonly PlacedDocument[] =>
+    entitiesIn(document, where, notes).map((each) => placed(each, where));
+  const streamed: PlacedDocument[] = [];
+  // Stream a JSON export, because the YAML parser would need minutes for a large one.
+  const isStreamed =
+    text.startsWith('{') &&
+    streamExport(linesOfText(text), ({ value, line }) => {
+      streamed.push(...documentsOf({ value, lineOf: () => line }));
+      return true;
+    });
+  if (isStreamed) return { documents: streamed, notes };
+  try {
+    const documents = Array.from(yamlDocuments(text, { hasRoles: true }), (document) => {
+      for (const { line, message } of document.warnings ?? []) notes.push(`${where}:${line}: ${message}`);
+      return documentsOf(document);
+    });
+    return { documents: documents.flat(), notes };
+  } catch (error) {
+    throw yamlError(error, text, where);
+  }
+}
+
+/** The keys that commands print beside `entities` or `entity`. */
+const outputKeys: readonly string[] = ['position', 'next', 'routers', 'rollout', 'existed'];
+
+/** A document is an entity, a list of them, an export or its header, or the output of `model list` or `model get`. */
+function entitiesIn(document: YamlDocument, where: string, notes: string[]): readonly YamlDocument[] {
+  const { value, lineOf, source } = document;
+  const inner = (key: string, each: unknown): readonly YamlDocument[] =>
+    entitiesIn(
+      { value: each, lineOf: (path = []) => lineOf([key, ...path]), source: source?.within(key) },
+      where,
+      notes,
+    );
+  if (Array.isArray(value)) return value.flatMap((each, at) => inner(String(at), each));
+  if (!isJsonMap(value)) return value === null ? [] : [document];
+  const isExport = value['format'] === exportFormat;
+  const holder = 'kind' in value && !isExport ? undefined : ['entities', 'entity'].find((each) => each in value);
+  if (holder === undefined && !isExport) return [document];
+  const isKnown = ([key, each]: readonly [string, unknown]): boolean => {
+    if (key === holder || key === '$schema' || key.startsWith('x-') || (isExport && exportKeys.includes(key)))
+      return true;
+    // The command line prints `routers` only beside a position. Anywhere else, it is probably a list of entities.
+    const isOutput = !isExport && 'position' in value && outputKeys.includes(key) && !Array.isArray(each);
+    return isOutput || source?.within(key).isTemplate() === true;
+  };
+  for (const [key, each] of Object.entries(value).filter((entry) => !isKnown(entry))) {
+    const stray = `${where}:${lineOf([key])}: the key ${JSON.stringify(key)} beside \`${holder ?? 'format'}\``;
+    if (isMeantForModel(key, each, source?.within(key).hasAnchor() === true))
+      throw refusal(
+        `${stray} would be ignored`,
+        'Move its entities into the list `entities`, or into a document of their own. If it is a note, begin the key with x-.',
+      );
+    notes.push(`${stray} is ignored`);
+  }
+  return holder === undefined ? [] : inner(holder, value[holder]);
+}
+
+/** Whether a value beside `entities` looks like further entities or their fields, unlike a note or unused templates. */
+function isMeantForModel(key: string, value: unknown, hasAnchor: boolean): boolean {
+  if (typeof value !== 'object' || value === null) return key === 'kind';
+  const parts = Object.values(value).filter(isJsonMap);
+  if (Array.isArray(value) && parts.some((each) => 'name' in each && ('kind' in each || !hasAnchor))) return true;
+  const isNamedSo = /^(?:entit|router|service|identit|polic|config|tags$|spec$)/i.test(key);
+  return !hasAnchor && (isNamedSo || Object.entries(value).some((each) => isMeantForModel(...each, false)));
+}
+
+function placed(document: YamlDocument, where: string): PlacedDocument {
+  const { lineOf } = document;
+  const placeOf = (field = ''): string => {
+    const path = /^tags\b/.test(field) ? ['tags', field.slice('tags.'.length)] : ['spec', ...field.split('.')];
+    return `${where}:${lineOf(['', 'id', 'name', 'version'].includes(field) ? [field] : path)}`;
+  };
+  return Object.assign(readDocument(document, where), { placeOf });
+}
+
+function refusal(message: string, remedy: string): QuorateError {
+  return new QuorateError('invalid-config', message, { remedy });
+}

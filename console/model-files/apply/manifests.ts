@@ -1,0 +1,30 @@
+/** The desired state of entities, as the files of `quorate apply` describe it. */
+import { QuorateError } from '../../../messaging/errors.js';
+import { merge } from '../../../messaging/model/patch.js';
+import type { Draft } from '../cluster/entity-rules.js';
+import { tagsOfNew } from '../formats/entity-document.js';
+import type { PlacedDocument } from './entity-files.js';
+
+export interface Manifest extends Draft, Pick<PlacedDocument, 'placeOf' | 'unquoted'> {
+  /** The version on which the file was based. */
+  readonly version?: number | undefined;
+  /** Warnings about tags that are dropped. They matter only if the entity is new. */
+  readonly droppedTags: readonly string[];
+}
+
+/**
+ * @param given the kind of an entity that names none, and the set that the entity joins
+ * @throws QuorateError `invalid-config` if the kind or the name is missing
+ */
+export function manifestOf(
+  document: PlacedDocument,
+  given: { readonly kind?: string | undefined; readonly set?: string | undefined } = {},
+): Manifest {
+  const { kind = given.kind, id, name = id, version, spec = {}, placeOf, unquoted } = document;
+  const refusal = (problem: string, remedy: string) =>
+    new QuorateError('invalid-config', `${placeOf()}: ${problem}`, { remedy });
+  if (kind === undefined) throw refusal('the entity has no kind', 'Write `kind:`, or give --kind.');
+  if (name === undefined) throw refusal(`the ${kind} has no name`, 'Write `name:`.');
+  const { tags, warnings } = tagsOfNew(document.tags, given.set);
+  return { kind, id, name, version, tags, spec: merge({}, spec), placeOf, unquoted, droppedTags: warnings };
+}

@@ -1,0 +1,57 @@
+/** Predicts the leader's answer to one write, and counts the routers that it concerns. Nothing is changed. */
+import type { ApiClient } from '../../../messaging/api-client.js';
+import { QuorateError } from '../../../messaging/errors.js';
+import { checkVersion } from '../../../messaging/model/rules.js';
+import type { Entity, EntityPatch } from '../../../messaging/schemas/model.js';
+import { byText } from '../../presentation/format.js';
+import { Concerned } from './concerned.js';
+import { type Draft, entityRules } from './entity-rules.js';
+import { readModel } from './read-model.js';
+import { TrialModel } from './trial-model.js';
+
+type Versioned = Pick<Entity, 'kind' | 'id' | 'version'>;
+
+export type EntityWrite =
+  | { readonly verb: 'model.create'; readonly params: Draft }
+  | { readonly verb: 'model.update'; readonly params: Versioned & { readonly patch: EntityPatch } }
+  | { readonly verb: 'model.delete'; readonly params: Versioned };
+
+export interface Reach {
+  /** Names of the routers whose part of the model contains the entity, before or after the write. */
+  readonly concerned: readonly string[];
+  /** Number of routers in the model. */
+  readonly routers: number;
+}
+
+/** @throws QuorateError the error with which the leader would refuse the write, or that of reading the model */
+export async function checkWrite(client: ApiClient, write: EntityWrite, signal: AbortSignal): Promise<Reach> {
+  const { kind } = write.params;
+  const { entities, status } = await readModel({ client, kinds: [kind], signal });
+  const rules = await entityRules(status, [kind]);
+  const trial = new TrialModel(rules, entities);
+  const { before, after } =
+    write.verb === 'model.create'
+      ? { before: null, after: trial.tryCreate({ ...write.params, spec: rules.checkNew(write.params) }) }
+      : tryChange(trial, write);
+  if (after !== null) trial.put(after);
+  const routersOf = (model: readonly Entity[], entity: Entity | null): Iterable<string> =>
+    entity === null ? [] : new Concerned(model).routersOf(entity);
+  const concerned = new Set([...routersOf(entities, before), ...routersOf(trial.all(), after)]);
+  const routers = [...entities, after ?? []].flat().filter((entity) => entity.kind === 'router');
+  const names = new Map(routers.map(({ id, name }) => [id, name]));
+  return { concerned: [...concerned].map((id) => names.get(id) ?? id).sort(byText), routers: names.size };
+}
+
+function tryChange(
+  trial: TrialModel,
+  write: Exclude<EntityWrite, { verb: 'model.create' }>,
+): { readonly before: Entity; readonly after: Entity | null } {
+  const { kind, id, version } = write.params;
+  const before = trial.get(kind, id);
+  if (before === undefined) throw new QuorateError('not-found', `there is no ${kind} ${id}`);
+  if (write.verb === 'model.update') return { before, after: trial.tryUpdate(before, write.params.patch, version) };
+  const outdated = checkVersion(before, version);
+  if (outdated !== undefined) throw new QuorateError(outdated.code, outdated.message);
+  trial.delete(before);
+  return { before, after: null };
+}

@@ -1,0 +1,99 @@
+/** The rules that controllers apply to each entity, so that a whole file can be checked before its first entity is written. */
+
+import { QuorateError, validate } from '../../../messaging/errors.js';
+import { type FeatureGate, featureGates } from '../../../messaging/feature-gates.js';
+import { invalidData, invalidSchema } from '../../../messaging/kinds/config-refusal.js';
+import { isJsonMap } from '../../../messaging/kinds/document.js';
+import { findKind, kindNamed, type Spec } from '../../../messaging/kinds/index.js';
+import type { SchemaChecker } from '../../../messaging/kinds/json-schema.js';
+import { checkLabels, checkPatchedLabels } from '../../../messaging/kinds/labels.js';
+import { type Entity, type EntityPatch, entityDraftSchema } from '../../../messaging/schemas/model.js';
+import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { compiled } from '../../../messaging/util/compiled-schema.js';
+import { softwareVersion } from '../../../messaging/version.js';
+
+/** An entity to create. If it has no id, the leader assigns one. */
+export interface Draft {
+  readonly kind: string;
+  readonly id?: string | undefined;
+  readonly name: string;
+  readonly tags: Readonly<Record<string, string>>;
+  readonly spec: Spec;
+  /** An entity from an export keeps its version. */
+  readonly version?: number | undefined;
+}
+
+/** Each function throws the error with which a controller would refuse the request. */
+export interface EntityRules {
+  /** Returns the spec with its defaults. */
+  checkNew(draft: Draft): Spec;
+  /** Returns the patch of the spec, with each null replaced by the field's default. */
+  checkPatch(kind: string, patch: EntityPatch): Spec;
+  /** @param stored data that a cluster already holds, whose values are not judged by newer checks */
+  checkData(type: Pick<Entity, 'name' | 'spec'>, data: unknown, stored?: unknown): void;
+}
+
+/** The JSON Schema validator is slow to load, so it is loaded only by commands that handle a config. */
+export async function loadSchemaChecker(): Promise<SchemaChecker> {
+  return new (await import('../../../messaging/kinds/json-schema.js')).SchemaChecker();
+}
+
+/**
+ * Creates the rules for this leader. A leader of another version may know more kinds and fields, which are left to the
+ * leader to check.
+ * @param kinds the kinds of the entities that will be checked
+ */
+export async function entityRules(leader: Pick<NodeStatus, 'version'>, kinds: Iterable<string>): Promise<EntityRules> {
+  const schemas = [...kinds].some((kind) => kind.startsWith('config')) ? await loadSchemaChecker() : null;
+  const parsed = (kind: string, spec: Spec, how: 'parseSpec' | 'parsePatch'): Spec => {
+    if (leader.version === softwareVersion) return kindNamed(kind)[how](spec);
+    const definition = findKind(kind);
+    if (definition === undefined) return spec;
+    const known = Object.entries(spec).filter(([field]) => Object.hasOwn(definition.fields, field));
+    return Object.assign({}, spec, definition[how](Object.fromEntries(known)));
+  };
+  return {
+    checkNew(draft) {
+      const { kind, name, tags, spec } = draft;
+      validate(compiled(entityDraftSchema), { kind, name, tags, spec }, 'invalid-entity', kind);
+      checkLabels(draft);
+      const whole = parsed(kind, spec, 'parseSpec');
+      const { schema } = whole;
+      const problem = kind === 'configType' && isJsonMap(schema) ? schemas?.checkSchema(schema) : null;
+      if (problem != null) throw invalidSchema(problem);
+      return whole;
+    },
+    checkPatch(kind, patch) {
+      checkPatchedLabels(kind, patch);
+      return parsed(kind, patch.spec ?? {}, 'parsePatch');
+    },
+    checkData({ name, spec: { schema } }, data, stored) {
+      const problem = isJsonMap(schema) ? schemas?.checkData(schema, data, stored) : null;
+      if (problem != null) throw invalidData(name, problem);
+    },
+  };
+}
+
+/** Adds the location in the file to an error, and a note that nothing was changed. */
+export function atPlace(place: string, { code, message, remedy, details }: QuorateError): QuorateError {
+  return QuorateError.fromWire({ code, message: `${place}: ${message}; nothing was changed`, remedy, details });
+}
+
+/**
+ * The error that rejects a whole file because it needs a feature that is not enabled; null if the feature is enabled.
+ */
+export function closedGate(gate: FeatureGate, leader: Pick<NodeStatus, 'gates' | 'members'>): QuorateError | null {
+  if (leader.gates.includes(gate)) return null;
+  const older = leader.members
+    .filter(({ protocol }) => protocol.max < featureGates[gate].since)
+    .map(({ id, version }) => `${id} (${version})`);
+  if (older.length === 0)
+    return new QuorateError('gate-closed', `the feature ${gate} is not enabled yet`, {
+      remedy: 'Wait a few seconds: the leader enables it when it has heard from all members.',
+    });
+  const verb = older.length === 1 ? 'does' : 'do';
+  return new QuorateError(
+    'gate-closed',
+    `the feature ${gate} is not enabled: ${older.join(', ')} ${verb} not understand it`,
+  );
+}

@@ -1,0 +1,24 @@
+/** Reads all pages of the lists of routers. */
+import type { ApiClient } from '../../../messaging/api-client.js';
+import type { Entity } from '../../../messaging/schemas/model.js';
+import type { RouterView } from '../../../messaging/schemas/router.js';
+
+const pageLimit = 500;
+
+export async function routerEntities(client: ApiClient): Promise<readonly Entity[]> {
+  const found: Entity[] = [];
+  for (;;) {
+    const page = await client.request('model.list', { kind: 'router', after: found.at(-1)?.id, limit: pageLimit });
+    found.push(...page.entities);
+    if (!page.more || page.entities.length === 0) return found;
+  }
+}
+
+export async function allRouters(client: ApiClient): Promise<readonly RouterView[]> {
+  const found: RouterView[] = [];
+  for (;;) {
+    const page = await client.request('routers.list', { after: found.at(-1)?.id, limit: pageLimit });
+    found.push(...page.routers);
+    if (!page.more || page.routers.length === 0) return found;
+  }
+}

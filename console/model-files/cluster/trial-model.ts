@@ -1,0 +1,147 @@
+/**
+ * Simulates writes on a copy of the model before any of them is sent, with the rules of the state machine.
+ * `apply`, `import`, `model create -f` and `model update -f` decide what to write, and this class predicts how a
+ * controller would answer. Pure.
+ *
+ * The copy need not be complete, but it must contain the entities that the writes name or refer to. Another operator
+ * may change the model between the plan and the writes, so the controllers validate each write again. The timestamps of
+ * a planned entity are meaningless.
+ */
+import { QuorateError } from '../../../messaging/errors.js';
+import { typeOfConfig } from '../../../messaging/kinds/config.js';
+import type { EntityReference } from '../../../messaging/kinds/kind.js';
+import { defaultId } from '../../../messaging/kinds/labels.js';
+import { entityKey, nameKey } from '../../../messaging/model/entity-key.js';
+import { patched } from '../../../messaging/model/patch.js';
+import {
+  checkDeletion,
+  checkReferences,
+  checkUnique,
+  checkUpdate,
+  checkVersion,
+  type ModelLookup,
+  type Refusal,
+  referencesOf,
+} from '../../../messaging/model/rules.js';
+import type { Entity, EntityPatch } from '../../../messaging/schemas/model.js';
+import type { Draft, EntityRules } from './entity-rules.js';
+
+/** Entities that others refer to come first. */
+const kindOrder = ['configType', 'config', 'router', 'service', 'identity', 'policy'];
+
+/**
+ * Sorts kinds so that referenced kinds come first. Unknown kinds come last, because they may refer to any other kind.
+ */
+export function byReferences(a: string, b: string): number {
+  const placeOf = (kind: string): number => (kindOrder.includes(kind) ? kindOrder.indexOf(kind) : kindOrder.length);
+  return placeOf(a) - placeOf(b);
+}
+
+export class TrialModel implements ModelLookup {
+  readonly #rules: EntityRules;
+  readonly #byId = new Map<string, Entity>();
+  readonly #byName = new Map<string, Entity>();
+  /** The entities that refer to each entity. Built on first use, and dropped when an entity is added or replaced. */
+  #referrers: Map<string, Entity[]> | null = null;
+  #placeholders = 0;
+
+  constructor(rules: EntityRules, held: Iterable<Entity> = []) {
+    this.#rules = rules;
+    for (const entity of held) this.put(entity);
+  }
+
+  get(kind: string, id: string): Entity | undefined {
+    return this.#byId.get(entityKey({ kind, id }));
+  }
+
+  named(kind: string, name: string): Entity | undefined {
+    return this.#byName.get(nameKey({ kind, name }));
+  }
+
+  idOfName(kind: string, name: string): string | undefined {
+    return this.named(kind, name)?.id;
+  }
+
+  /** This requires a complete copy of the model. */
+  referrers(kind: string, id: string, limit: number): readonly EntityReference[] {
+    this.#referrers ??= referrersIn(this.#byId.values());
+    const known = this.#referrers.get(entityKey({ kind, id })) ?? [];
+    return known.filter((each) => this.#byId.has(entityKey(each))).slice(0, limit);
+  }
+
+  all(): readonly Entity[] {
+    return [...this.#byId.values()];
+  }
+
+  put(entity: Entity): void {
+    this.remove(entity);
+    this.#referrers = null;
+    this.#byId.set(entityKey(entity), entity);
+    this.#byName.set(nameKey(entity), entity);
+  }
+
+  remove({ kind, id }: Pick<Entity, 'kind' | 'id'>): void {
+    const held = this.get(kind, id);
+    if (held === undefined) return;
+    this.#byId.delete(entityKey(held));
+    this.#byName.delete(nameKey(held));
+  }
+
+  /**
+   * The entity that a valid draft would become. It is not added to the copy.
+   * @param exported the entity as another cluster has stored it, if it comes from an export
+   * @throws QuorateError `already-exists` | `name-taken` | `reference-missing` | `invalid-entity`
+   */
+  tryCreate({ kind, name, tags, spec, id = defaultId(kind, name) }: Draft, exported: Entity | null = null): Entity {
+    // If the leader will assign the id, use a placeholder. It is not a valid id, so nothing can refer to it.
+    const planned = id ?? `(new ${++this.#placeholders})`;
+    const entity = { kind, id: planned, name, version: 1, createdAt: 0, updatedAt: 0, tags, spec };
+    refuse(kind, checkUnique(this, entity) ?? checkReferences(this, entity, referencesOf(kind, spec)));
+    if (kind === 'config') this.#checkData(entity, exported);
+    return entity;
+  }
+
+  /**
+   * The entity after a valid patch. The copy is not changed.
+   * @throws QuorateError `version-mismatch` | `name-taken` | `reference-missing` | `invalid-entity`
+   */
+  tryUpdate(held: Entity, patch: EntityPatch, version: number | undefined): Entity {
+    const { kind } = held;
+    refuse(kind, checkVersion(held, version ?? null));
+    const changed = this.#rules.checkPatch(kind, patch);
+    const content = patched(held, { name: patch.name, tags: patch.tags, spec: changed });
+    const entity = Object.assign({}, held, content, { version: held.version + 1 });
+    refuse(kind, checkUpdate(this, held, entity, referencesOf(kind, entity.spec)));
+    if (kind === 'config' && 'data' in changed) this.#checkData(entity, held);
+    return entity;
+  }
+
+  /** Removes the entity from a complete copy of the model. @throws QuorateError `still-referenced` */
+  delete(entity: Entity): void {
+    refuse(entity.kind, checkDeletion(this, entity));
+    this.remove(entity);
+  }
+
+  #checkData(config: Entity, stored: Entity | null): void {
+    const type = this.get('configType', typeOfConfig(config));
+    if (type !== undefined) this.#rules.checkData(type, config.spec['data'] ?? {}, stored?.spec['data']);
+  }
+}
+
+function referrersIn(entities: Iterable<Entity>): Map<string, Entity[]> {
+  const referrers = new Map<string, Entity[]>();
+  for (const entity of entities) {
+    for (const key of referencesOf(entity.kind, entity.spec).map(entityKey)) {
+      const known = referrers.get(key) ?? [];
+      referrers.set(key, known);
+      known.push(entity);
+    }
+  }
+  return referrers;
+}
+
+function refuse(kind: string, refusal: Refusal | undefined): void {
+  if (refusal === undefined) return;
+  const { code, message, field } = refusal;
+  throw new QuorateError(code, message, field === undefined ? {} : { details: { kind, field } });
+}

@@ -1,0 +1,97 @@
+/** The contents of a file that is to be imported, whatever its format. */
+import { configIdsOf, usesConfigs } from '../../../messaging/kinds/config.js';
+import { withoutField } from '../../../messaging/kinds/kind.js';
+import type { Entity } from '../../../messaging/schemas/model.js';
+
+/** An entity that the import must create. */
+export interface Wanted {
+  readonly kind: string;
+  readonly id: string;
+  readonly name: string;
+  readonly tags: Readonly<Record<string, string>>;
+  readonly spec: Readonly<Record<string, unknown>>;
+  /**
+   * The whole entity with its version and timestamps, if it comes from a Quorate export. If it is null, the entity gets
+   * a new version and new timestamps.
+   */
+  readonly entity: Entity | null;
+  /** The entity's line in the file, if that is known. */
+  readonly line?: number;
+  /** The file gives no id, so it was derived from the name. */
+  readonly isIdMade?: true;
+}
+
+/** An entity of the file that is left out or changed by the import, with the reason. */
+export interface Remark {
+  readonly kind: string;
+  readonly name: string;
+  readonly why: string;
+}
+
+/** The contents of a file, in the same form for all sources. */
+export interface Source<Entities extends Iterable<Wanted> = readonly Wanted[]> {
+  /** Description of the file for the operator. */
+  readonly title: string;
+  /** For a table with a column `configs`, the note which says that the column is imported. */
+  readonly configsNote?: string | undefined;
+  /** The entities, in the order of the file. */
+  readonly wanted: Entities;
+  /** The same entities by kind, each in the order of their ids. Absent if `wanted` is small enough to be sorted. */
+  readonly byKind?: ReadonlyMap<string, Iterable<Wanted>>;
+  /**
+   * Set if the file is not Quorate's own. If the cluster does not support configs yet, the rest of the file is then
+   * imported without them.
+   */
+  readonly mayLoseConfigs?: true;
+  /**
+   * Whether the file is one router's part of a model. It may then refer to entities that are in the file of another
+   * router.
+   */
+  readonly isPart?: boolean;
+  readonly leftOut: readonly Remark[];
+  /** Entities that are imported with changes. */
+  readonly changed: readonly Remark[];
+  /** Remarks about the file as a whole. */
+  readonly notes: readonly string[];
+  /**
+   * Set if the file's policies may have had conditions that the file omits, so that the import may grant more access.
+   */
+  readonly mayWidenAccess?: true;
+  /** Hash of all entities in a Quorate export. */
+  readonly entitiesSha256: string | null;
+}
+
+export type AnySource = Source<Iterable<Wanted>>;
+
+/** Removes the configs from a source, for a cluster in which not all members support configs. */
+export function withoutConfigs(source: AnySource): AnySource {
+  const why = 'the feature typed-config is not enabled in this cluster';
+  const [wanted, leftOut, changed] = [[] as Wanted[], [...source.leftOut], [...source.changed]];
+  for (const each of source.wanted) {
+    const { configs, ...spec } = each.spec;
+    const { kind, name } = each;
+    if (usesConfigs(kind, spec)) leftOut.push({ kind, name, why });
+    else wanted.push(Object.assign({}, each, { spec }));
+    if (configs !== undefined) changed.push({ kind, name, why: `without its configs: ${why}` });
+  }
+  return Object.assign({}, source, { wanted, leftOut, changed });
+}
+
+/**
+ * Ignores a table's column `configs` if none of its cells names a config, because the column then has another meaning.
+ * @param readConfigs reads the configs of the model, in pages
+ */
+export async function withoutUnrelatedConfigs(
+  source: AnySource,
+  readConfigs: () => AsyncIterable<readonly Entity[]>,
+): Promise<AnySource> {
+  const rows = source.configsNote === undefined ? [] : [...source.wanted];
+  const named = new Set(rows.flatMap(configIdsOf));
+  if (named.size === 0 || rows.some(({ kind }) => kind === 'config')) return source;
+  for await (const page of readConfigs())
+    if (page.some(({ id, name }) => named.has(id) || named.has(name))) return source;
+  const wanted = rows.map((row) => ({ ...row, spec: withoutField(row.spec, 'configs') }));
+  const note = 'the column "configs" is ignored, because it names no config; if it should, create the configs first';
+  const notes = source.notes.filter((each) => each !== source.configsNote);
+  return { ...source, wanted, notes: [...notes, note] };
+}
