@@ -7,7 +7,7 @@ import { metaAt } from '../../core/storage/model-store-contract.js';
 
 test('a create and an import are refused during a pause without a proposal', async (t) => {
   const meta = Object.assign({}, metaAt(1), { writesPausedBy: 'migration' });
-  const gates: Pick<GateCache, 'isRaised'> = { isRaised: () => true };
+  const gates: Pick<GateCache, 'isRaised'> = { isRaised: (gate) => gate !== 'history-ids' };
   const model: Pick<ModelStore, 'meta' | 'get' | 'outcomeOf'> = {
     meta: () => meta,
     get: () => undefined,
@@ -23,5 +23,5 @@ test('a create and an import are refused during a pause without a proposal', asy
   const draft = { kind: 'service', id: 'web', name: 'web', tags: {}, spec: {} };
   const entity = Object.assign({ version: 1, createdAt: 1, updatedAt: 1 }, draft);
   for (const command of [prepareCreate(draft, stamp), prepareImport(entity, stamp)])
-    await t.throwsAsync(async () => writes.propose(replica as Replica, command), { code: 'paused' });
+    t.like(await writes.propose(replica as Replica, command), { ok: false, error: { code: 'paused' } });
 });
