@@ -36,7 +36,7 @@ export async function readKeys(given: string | undefined, env: Environment): Pro
   }
 }
 
-const keysRemedy = 'Correct it, or remove it: without it, all keys have their defaults (docs/guides/console.md).';
+const keysRemedy = 'Correct it, or remove it: without it, all keys have their defaults (docs/reference/console.md).';
 
 function unreadable(path: string, error: unknown): QuorateError {
   const reason = error instanceof Error ? error.message.split('\n')[0] : String(error);

@@ -101,7 +101,7 @@ function refuseAmbiguous(all: readonly Binding[], path: string): void {
   }
 }
 
-const example = 'Write it as `everywhere: { quit: ctrl-q }`; docs/guides/console.md lists contexts and actions.';
+const example = 'Write it as `everywhere: { quit: ctrl-q }`; docs/reference/console.md lists contexts and actions.';
 const contextsText = `The contexts are ${contexts.join(', ')}.`;
 const keysText = `A key is one character, ctrl- and a letter, or one of ${named.join(', ')}.`;
 

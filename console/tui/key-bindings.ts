@@ -1,5 +1,5 @@
 /**
- * The key table, which defines every key of the console. The help screens, the footer and docs/guides/console.md are generated
+ * The key table, which defines every key of the console. The help screens, the footer and docs/reference/console.md are generated
  * from it. No key changes the cluster directly; only commands do, after a typed confirmation. The operator's key file
  * may assign other keys to the actions, but cannot add actions.
  */

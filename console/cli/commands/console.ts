@@ -48,7 +48,7 @@ export const consoleSettings = {
     placeholder: 'FILE',
     group: 'Options',
     completes: 'file',
-    describe: 'YAML file that remaps keys (docs/guides/console.md)',
+    describe: 'YAML file that remaps keys (docs/reference/console.md)',
     defaultText: '~/.config/quorate/keys.yaml',
     schema: path.optional(),
   }),
