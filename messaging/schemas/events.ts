@@ -109,6 +109,8 @@ export const routerEventSchema = z.object({
   router_id: z.string(),
   router_online: z.boolean(),
   message: z.string().optional(),
+  /** For `router-change-rejected`: the versions that the router has newly rejected. */
+  rejected: z.array(z.object({ kind: z.string(), id: z.string(), version: z.number(), reason: z.string() })).optional(),
 });
 export type RouterEvent = z.infer<typeof routerEventSchema>;
 

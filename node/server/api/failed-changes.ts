@@ -1,6 +1,6 @@
 /**
  * Finds the failed changes that an undo would bring back. A change has failed if it was reverted automatically, or if a
- * router reports that it rejected it. Values are compared, so it does not matter how many undos lie in between.
+ * router has rejected it. Values are compared, so it does not matter how many undos lie in between.
  */
 import { isDeepStrictEqual } from 'node:util';
 import { revertIdPrefix } from '../../../messaging/identifiers.js';
@@ -11,8 +11,10 @@ import { type Content, ownValue } from '../../../messaging/model/patch.js';
 import { formatPosition } from '../../../messaging/position.js';
 import { stopText } from '../../../messaging/rollout-events.js';
 import type { UndoPlan, UndoStep } from '../../../messaging/schemas/changes.js';
+import { plural } from '../../../messaging/util/words.js';
 import { contentAfter } from '../../model/entity-history.js';
 import { commandIdOf, contentBefore, type ModelStore, positionOfRow, rolloutKey } from '../../model/index.js';
+import type { PastRejection } from '../history/past-rejections.js';
 import type { Progress } from '../routers/index.js';
 import { changesBack, changesOf, metaOf } from './past-changes.js';
 
@@ -43,10 +45,12 @@ export async function failedBefore(
   model: ModelStore,
   steps: readonly UndoStep[],
   reports: Reports,
+  past: readonly PastRejection[] = [],
 ): Promise<UndoPlan['failedBefore']> {
   const open = new Map(steps.map((step) => [entityKey(step), step]));
   const found: NonNullable<UndoPlan['failedBefore']> = [];
-  for (const failures of [reverted(model), rejected(model, reports, (key) => open.has(key))])
+  const rejections = [...past, ...reported(reports)].filter((each) => open.has(entityKey(each)));
+  for (const failures of [reverted(model), rejected(model, rejections)])
     for await (const failure of failures) {
       const step = open.get(entityKey(failure));
       if (step === undefined || !bringsBack(unstaged(step), unstaged(failure))) continue;
@@ -85,26 +89,29 @@ async function* reverted(model: ModelStore): AsyncGenerator<Failure> {
   }
 }
 
-async function* rejected(
-  model: ModelStore,
-  reports: Reports,
-  isWanted: (key: string) => boolean,
-): AsyncGenerator<Failure> {
-  const all = [...reports].flatMap(({ id: router, applied }) =>
-    [...(applied?.rejected ?? []), ...(applied?.replaced ?? [])]
-      .filter((each) => each.reason !== undefined && isWanted(entityKey(each)))
-      .map((each) => ({ ...each, router })),
+function reported(reports: Reports): readonly PastRejection[] {
+  return [...reports].flatMap(({ id: router, applied }) =>
+    [...(applied?.rejected ?? []), ...(applied?.replaced ?? [])].flatMap(({ kind, id, version, reason }) =>
+      reason === undefined ? [] : { kind, id, version, reason, router, at: Number.POSITIVE_INFINITY },
+    ),
   );
-  for (const ofEntity of [...Map.groupBy(all, entityKey).values()].slice(0, failuresMax)) {
+}
+
+async function* rejected(model: ModelStore, rejections: readonly PastRejection[]): AsyncGenerator<Failure> {
+  for (const ofEntity of [...Map.groupBy(rejections, entityKey).values()].slice(0, failuresMax)) {
     if (ofEntity[0] === undefined) continue;
     const { kind, id } = ofEntity[0];
-    const byVersion = new Map(ofEntity.map((each) => [each.version, each]));
+    const byVersion = Map.groupBy(ofEntity, ({ version }) => version);
     for await (const row of changesOf(model, kind, id)) {
-      const [report, before] = [byVersion.get(row.entity.version), contentBefore(row)];
+      // Versions are used again after a deletion or a restore, so an earlier rejection concerns other values.
+      const found = byVersion.get(row.entity.version)?.filter(({ at }) => at >= row.at) ?? [];
+      const [first, before] = [found[0], contentBefore(row)];
       // A deletion has the version of the change before it.
-      if (report === undefined || before === undefined || row.type === 'deleted') continue;
-      yield { kind, id, before, after: contentAfter(row), cause: `that failed on ${report.router}: ${report.reason}` };
-      byVersion.delete(report.version);
+      if (first === undefined || before === undefined || row.type === 'deleted') continue;
+      const others = new Set(found.map(({ router }) => router)).size - 1;
+      const where = others === 0 ? first.router : `${first.router} and ${plural(others, 'other router')}`;
+      yield { kind, id, before, after: contentAfter(row), cause: `that failed on ${where}: ${first.reason}` };
+      byVersion.delete(first.version);
       if (byVersion.size === 0) break;
     }
   }

@@ -34,6 +34,7 @@ import { ControllerKey } from '../enrolment/controller-key.js';
 import type { KeyRegister } from '../enrolment/register.js';
 import { ServerTrials } from '../enrolment/server-trials.js';
 import type { History } from '../history/index.js';
+import { pastRejections } from '../history/past-rejections.js';
 import type { RecentMetrics } from '../history/recent-metrics.js';
 import { pageBytesMax, type Reading } from '../limits/answers.js';
 import type { OperationService } from '../operations/index.js';
@@ -279,7 +280,8 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
     'model.plan-undo': async (params, context) => {
       await readBarrier(replica());
       const { plan, steps } = await planUndo(storage.model, params, stamp(context), writes.schemas);
-      return { ...plan, failedBefore: await failedBefore(storage.model, steps, routerService().reports.progress()) };
+      const [reports, past] = [routerService().reports.progress(), await pastRejections(parts.history)];
+      return { ...plan, failedBefore: await failedBefore(storage.model, steps, reports, past) };
     },
     'model.undo': (params, context) =>
       // `overwrite` is not compared, because the command line derives it from the model's position, which differs on a

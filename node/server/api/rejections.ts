@@ -3,6 +3,7 @@
  * only for the change that caused the rejection, and it never reaches beyond the rejected entity.
  */
 
+import { revertIdPrefix } from '../../../messaging/identifiers.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
 import { isSamePosition } from '../../../messaging/position.js';
 import {
@@ -11,7 +12,7 @@ import {
   rolloutListedMax,
   type SuggestedUndo,
 } from '../../../messaging/schemas/rollout.js';
-import { type ChangeRow, commandIdOf, type ModelStore, positionOfRow } from '../../model/index.js';
+import { type ChangeRow, commandIdOf, type ModelStore, positionOfRow, unfinishedRollout } from '../../model/index.js';
 import { type Progress, serviceLimits } from '../routers/index.js';
 import { changesBack, changesOf, firstOf, metaOf } from './past-changes.js';
 
@@ -91,8 +92,15 @@ function isCause(
   return !users.some(({ kind, id }) => (kind === 'router' ? accepting.has(id) : accepting.size > 0));
 }
 
-/** Undoing a creation deletes the entity. That would cut a router off, and is refused for an entity that is in use. */
-function isHarmless(model: ModelStore, { type, entity: { kind, id } }: ChangeRow): boolean {
+function isHarmless(model: ModelStore, row: ChangeRow): boolean {
+  const {
+    type,
+    entity: { kind, id },
+  } = row;
+  const command = commandIdOf(row);
+  // Undoing an automatic revert would bring the failed change back, and an unfinished rollout can only be aborted.
+  if (command.startsWith(revertIdPrefix) || command === unfinishedRollout(model)?.id) return false;
+  // Undoing a creation deletes the entity. That would cut a router off, and is refused for an entity that is in use.
   return type !== 'created' || (kind !== 'router' && model.referrers(kind, id, 1).length === 0);
 }
 

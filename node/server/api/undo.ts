@@ -174,7 +174,12 @@ export async function runUndo(
 }
 
 function refusedWith({ code, message }: { readonly code: string; readonly message: string }): QuorateError {
-  return new QuorateError(isErrorCode(code) ? code : 'internal', message);
+  // An undo has no field that the operator could correct.
+  const remedy =
+    code === 'invalid-entity'
+      ? 'Choose another change from `quorate model history`, or write the values again.'
+      : undefined;
+  return new QuorateError(isErrorCode(code) ? code : 'internal', message, { remedy });
 }
 
 /** The changes that are to be undone, newest first. */

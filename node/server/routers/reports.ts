@@ -127,16 +127,18 @@ export class RouterReports {
     const more = others.length === 0 ? '' : ` (and ${formatCount(others.length)} more)`;
     this.#rejections += 1;
     const message = `router ${router} rejected the ${first.kind} ${name}${more}: ${first.reason}`;
-    this.#publish(router, 'router-change-rejected', message);
+    const rejected = [first, ...others].map(({ kind, id, version, reason }) => ({ kind, id, version, reason }));
+    this.#publish(router, 'router-change-rejected', message, { rejected });
   }
 
-  #publish(router: string, type: string, message: string): void {
+  #publish(router: string, type: string, message: string, details: Pick<RouterEvent, 'rejected'> = {}): void {
     this.#options.publishEvent({
       namespace: 'router',
       event_type: type,
       router_id: router,
       router_online: true,
       message,
+      ...details,
     });
   }
 }

@@ -6,8 +6,12 @@ import type { ApiParsedParams, Entity } from '../../../messaging/index.js';
 import { type Command, type EntityCommand, journalIndexesMax, prepareImport } from '../../../node/model/index.js';
 import { bringsBack, failedBefore } from '../../../node/server/api/failed-changes.js';
 import { answerHistory } from '../../../node/server/api/past-changes.js';
+import { lastChangeOf, listRejections } from '../../../node/server/api/rejections.js';
 import { planUndo, runUndo } from '../../../node/server/api/undo.js';
+import { pastRejections } from '../../../node/server/history/past-rejections.js';
+import type { Progress } from '../../../node/server/routers/index.js';
 import { Model, stamp } from '../../core/model/support.js';
+import { routerEvent } from '../../ui/console/fixtures.js';
 
 const upgraded: Command = {
   type: 'member.describe',
@@ -294,4 +298,40 @@ test('the undo of a correction names the router that rejected the earlier versio
   const reports = [{ id: 'edge-1', applied: { position: null, rejected: [], rejectedCount: 0, replaced } }];
   t.regex((await failedBefore(model.store, steps, reports))?.[0]?.message ?? '', /failed on edge-1: no such role/);
   t.is(await failedBefore(model.store, steps, []), undefined);
+});
+
+test('the history names the routers that rejected a version, after they have forgotten it', async (t) => {
+  const model = begun();
+  model.create('service', 'web', { roleAttributes: ['eu'] });
+  for (const role of ['bad', 'us']) model.update('service', 'web', { spec: { roleAttributes: [role] } });
+  const { steps } = await plan(model, at(model));
+  const rejected = [{ kind: 'service', id: 'web', version: 2, reason: 'no such role' }];
+  const warningFor = async (timestamp: string): Promise<string | undefined> => {
+    const left = ['edge-1', 'edge-2'].map((id) => ({ ...routerEvent(id, true, 0), timestamp, rejected }));
+    const past = await pastRejections({
+      page: () => () => ({ events: left.splice(0, 1), more: left.length > 0, keptSince: 0 }),
+    });
+    return (await failedBefore(model.store, steps, [], past))?.[0]?.message;
+  };
+  t.regex((await warningFor('2999-01-01')) ?? '', /failed on edge-1 and 1 other router: no such role/);
+  t.is(await warningFor('1969-01-01'), undefined, 'a rejection from before the version was written');
+});
+
+test('no remedy suggests the undo of an automatic revert', async (t) => {
+  for (const requestId of ['by-an-operator', 'undo_of-a-rollout']) {
+    const model = begun();
+    model.create('service', 'web', { roleAttributes: ['eu'] });
+    model.update('service', 'web', { spec: { roleAttributes: ['bad'] } });
+    await undo(model, at(model), {}, requestId);
+    const rejected = [
+      { kind: 'service', id: 'web', version: 3, reason: 'sick', position: model.store.meta()?.position },
+    ];
+    const router = {
+      id: 'edge-1',
+      presence: 'online',
+      applied: { position: null, rejected, rejectedCount: 1 },
+    } as Progress;
+    const { entities } = await listRejections(model.store, [router], (each) => lastChangeOf(model.store, each));
+    t.is(entities[0]?.undo !== undefined, requestId === 'by-an-operator', requestId);
+  }
 });

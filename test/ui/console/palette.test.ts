@@ -37,6 +37,7 @@ for (const [state, text, screen, said] of [
   [healthyState, 'recover', 'members', /This cluster has a leader/],
   [noQuorumState, 'recover ', 'members', /quorate recover --dry-run/],
   [healthyState, 'promote n2', 'members', /needs a learner/],
+  [healthyState, 'rollout abort', 'rollout', /needs an unfinished rollout/],
   [healthyState, 'kill n1', 'overview', /manages no processes/],
 ] as const)
   test(`":${text}" says what it needs, and opens the screen ${screen}`, (t) => {
@@ -50,6 +51,10 @@ test('the id of a controller does not select another controller whose id begins 
   const state = stateAfter(healthyState(), { type: 'status', status: blankStatus('n10') });
   t.is(paletteCommands(state, 'join n')[0]?.id, 'join n10');
   t.is(paletteCommands(state, 'join n1')[0]?.id, 'join');
+});
+
+test('a change can be undone by its position from any screen', (t) => {
+  t.like(run(healthyState(), 'undo r501@2').view.overlay, { kind: 'undo', change: 'r501@2' });
 });
 
 /** n3 is killed, and n9 is not a member. */

@@ -36,10 +36,10 @@ export function mayOverwrite({ phase }: UndoOverlay): boolean {
   );
 }
 
-export function beginUndo(state: State, change: Position, only: boolean): Step<State> {
+export function beginUndo(state: State, change: Position | string, only: boolean): Step<State> {
   const barred = barredBy(state);
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
-  return plan(state, { change: formatPosition(change), only, overwrite: 0 });
+  return plan(state, { change: typeof change === 'string' ? change : formatPosition(change), only, overwrite: 0 });
 }
 
 function plan(state: State, what: Pick<UndoOverlay, 'change' | 'only' | 'overwrite'>): Step<State> {

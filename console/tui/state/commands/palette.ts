@@ -1,8 +1,11 @@
 /** Finds the commands for the text in the palette. */
 import { membersOf } from '../../../../messaging/health/members.js';
+import { parsePosition } from '../../../../messaging/position.js';
+import { barredBy } from '../actions/offers.js';
+import { beginUndo } from '../actions/undo.js';
 import { rank } from '../lists/search.js';
 import type { State } from '../state.js';
-import { type Command, verbOf } from './command.js';
+import { type Command, changing, verbOf } from './command.js';
 import { commandsOf } from './index.js';
 import { prerequisiteCommand } from './prerequisites.js';
 
@@ -14,6 +17,8 @@ export function paletteCommands(state: State, query: string): readonly Command[]
   const commands = commandsOf(state);
   const [verb = '', ...operands] = query.trim().toLowerCase().split(/\s+/u);
   if (verb === '') return commands;
+  const [change = ''] = operands;
+  if (verb === 'undo' && parsePosition(change) !== null) return [undoCommand(state, commands, change)];
   const found = ranked(commands, [verb, ...operands].join(' '));
   const prerequisite = prerequisiteCommand(state, verb);
   if (prerequisite === undefined && !commands.some(({ id }) => verbOf(id) === verb)) return found;
@@ -24,6 +29,13 @@ export function paletteCommands(state: State, query: string): readonly Command[]
     ({ id }) => verbOf(id) === verb && named.every((name) => id.toLowerCase().split(/[ /]/u).includes(name)),
   );
   return meant.length > 0 || prerequisite === undefined ? meant : [prerequisite];
+}
+
+/** Any change can be undone by its position, also if no screen shows it. */
+function undoCommand(state: State, commands: readonly Command[], change: string): Command {
+  const id = `undo ${change}`;
+  const run: Command['run'] = (now) => beginUndo(now, change, false);
+  return commands.find((each) => each.id === id) ?? changing(id, `Undo the change ${change}`, '', barredBy(state), run);
 }
 
 /** A command whose id is typed in full ranks highest. */

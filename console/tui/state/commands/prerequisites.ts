@@ -124,6 +124,12 @@ function otherPrerequisites(state: State): Readonly<Record<string, Prerequisite>
     edit: { title: 'Edit an entity', ...entity },
     delete: { title: 'Delete an entity', ...entity },
     undo: { title: 'Undo a change', needs: 'a selected change', remedy: `${hint('changes')} lists the changes.` },
+    rollout: {
+      title: 'Continue, complete or abort a rollout',
+      needs: 'an unfinished rollout on its screen',
+      remedy: 'If one is shown here, type the command again.',
+      screen: 'rollout',
+    },
     watch: { title: 'Watch an operation', needs: 'a running operation', ...operation },
     cancel: { title: 'Cancel an operation', needs: 'a running operation', ...operation },
     resume: { title: 'Resume an operation', needs: 'a failed operation', ...operation },
@@ -131,7 +137,7 @@ function otherPrerequisites(state: State): Readonly<Record<string, Prerequisite>
     verify: {
       title: 'Verify a snapshot',
       needs: 'a snapshot',
-      remedy: `${hint('snapshot')} creates one.`,
+      remedy: `${hint('snapshot')} creates one. To compare the models of the members, run \`quorate verify\` in a shell.`,
       screen: 'backups',
     },
     lock: { title: 'Lock the console', needs: 'an unlocked console', remedy: 'It is locked already.' },
