@@ -40,6 +40,8 @@ import { pageBytesMax, type Reading } from '../limits/answers.js';
 import type { OperationService } from '../operations/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
 import type { LocalReplica } from '../replica/local-replica.js';
+import { Rollouts } from '../rollouts/report-counts.js';
+import type { Leading, StagedRollouts } from '../rollouts/staged-rollouts.js';
 import type { RouterService } from '../routers/index.js';
 import type { Bootstrapper } from '../start/bootstrap-expect.js';
 import type { Recovery } from '../start/recovery.js';
@@ -50,8 +52,6 @@ import { failedBefore } from './failed-changes.js';
 import { Idempotency } from './idempotency.js';
 import { ModelHashes } from './model-hashes.js';
 import { answerHistory } from './past-changes.js';
-import { Rollouts } from './rollouts.js';
-import type { Leading, StagedRollouts } from './staged-rollouts.js';
 import { planUndo, runUndo } from './undo.js';
 
 /** The parts of a controller that answer requests. */

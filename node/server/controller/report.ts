@@ -4,12 +4,12 @@ import { judgeHealth } from '../../../messaging/health/judge.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { SnapshotServer } from '../../member/snapshot-transfer.js';
 import { type ApiServer, requestsMax } from '../api/index.js';
-import type { StagedRollouts } from '../api/staged-rollouts.js';
 import type { ScheduledBackups } from '../backups/schedule.js';
 import type { Context } from '../context/index.js';
 import type { ControllerFacts } from '../observe/index.js';
 import { buildStatus, StatusPublisher } from '../publish/status.js';
 import type { LocalReplica } from '../replica/local-replica.js';
+import type { StagedRollouts } from '../rollouts/staged-rollouts.js';
 import type { Watches } from '../watch/index.js';
 import type { Services } from './services.js';
 

@@ -228,14 +228,14 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'a rollout stages its data for the next stage too',
-    file: 'node/server/api/stage-writes.js',
+    file: 'node/server/rollouts/stage-writes.js',
     find: '.slice(0, this.#rollout.stage)',
     replace: '.slice(0, this.#rollout.stage + 1)',
     why: 'Routers get the change before the routers of the previous stage have confirmed it.',
   },
   {
     name: 'a completed rollout keeps its staged data',
-    file: 'node/server/api/stage-writes.js',
+    file: 'node/server/rollouts/stage-writes.js',
     find: ', next: null }',
     replace: ' }',
     why: 'The routers of the early stages ignore every later change of the config.',
@@ -249,7 +249,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'a rollout does not wait for the bake time',
-    file: 'node/server/api/stage-watch.js',
+    file: 'node/server/rollouts/stage-watch.js',
     find: ' || bakeLeftMs > 0',
     replace: '',
     why: 'A change that does harm after a moment reaches the next stage.',

@@ -20,10 +20,10 @@ import {
   subjectOf,
   writerOf,
 } from '../../model/index.js';
-import { partOfStamp } from './entity-writes.js';
-import { changesBack, firstOf } from './past-changes.js';
-import { needsSchemaCheck, type SchemaChecks } from './schema-checks.js';
-import { planUndo } from './undo.js';
+import { partOfStamp } from '../api/entity-writes.js';
+import { changesBack, firstOf } from '../api/past-changes.js';
+import { needsSchemaCheck, type SchemaChecks } from '../api/schema-checks.js';
+import { planUndo } from '../api/undo.js';
 
 export interface StageWriteParts {
   readonly model: ModelStore;

@@ -15,9 +15,9 @@ import {
 } from '../../../messaging/schemas/rollout.js';
 import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import type { ModelStore } from '../../model/index.js';
+import { listRemedy, metaOf } from '../api/past-changes.js';
+import { described, type LastChange, lastChangeOf, listRejections } from '../api/rejections.js';
 import { type Progress, type RouterReports, readerOf, serviceLimits } from '../routers/index.js';
-import { listRemedy, metaOf } from './past-changes.js';
-import { described, type LastChange, lastChangeOf, listRejections } from './rejections.js';
 import { Command, stateAt, type Verdict } from './rollout-command.js';
 
 type Params = ApiParsedParams<'routers.rollout'>;

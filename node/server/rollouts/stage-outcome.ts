@@ -5,7 +5,7 @@ import { type Rollout, rolloutListedMax } from '../../../messaging/schemas/rollo
 import type { RolloutPlan, StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { ModelStore } from '../../model/index.js';
 import type { Progress, RouterReports } from '../routers/index.js';
-import type { Rollouts } from './rollouts.js';
+import type { Rollouts } from './report-counts.js';
 import type { StageWatch } from './stage-watch.js';
 
 interface Stage {
