@@ -6,11 +6,11 @@ import type { IndexType } from '../position.js';
 import type { VersionRange } from '../protocol.js';
 import type { EndpointList } from '../schemas/router.js';
 import type { RouterAlarm } from './alerts.js';
-import type { ApplyHandler } from './applier.js';
+import type { ApplyHandler } from './apply/applier.js';
 import type { RouterClock } from './clock.js';
-import type { ConfigHandler } from './config-handler.js';
+import type { ConfigHandler } from './config/config-handler.js';
 import type { ModelView, RouterChange } from './model-view.js';
-import type { RouterCounter, RouterPhase } from './router-state.js';
+import type { RouterCounter, RouterPhase } from './sync/router-state.js';
 
 export type RouterLog = (
   level: 'info' | 'warn' | 'error',

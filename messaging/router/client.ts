@@ -21,26 +21,27 @@ import {
 import { Emitter } from '../util/emitter.js';
 import { slottedDelay } from '../util/time-slots.js';
 import type { NewAlarm } from './alerts.js';
-import type { ApplyHandler } from './applier.js';
-import { AuthorityKeeper } from './authority-keeper.js';
-import { ChangeQueue } from './change-queue.js';
+import type { ApplyHandler } from './apply/applier.js';
+import { ChangeQueue } from './apply/change-queue.js';
+import { copyingIterator, copyingView, copyOf, copyOfData, handleCopy } from './apply/program-copies.js';
+import { Reporter } from './apply/reporter.js';
 import type { RouterClient, RouterCounters, RouterEvents, RouterLog, RouterOptions, StaleModel } from './client-api.js';
 import { type RouterClock, realClock } from './clock.js';
-import type { ConfigHandler } from './config-handler.js';
-import { ContactWatch } from './contact.js';
-import { EndpointFileWriter, type EndpointFinding, endpointFileName, readEndpointFile } from './endpoint-file.js';
+import type { ConfigHandler } from './config/config-handler.js';
+import { AuthorityKeeper } from './connection/authority-keeper.js';
+import { ContactWatch } from './connection/contact.js';
+import { RouterLink } from './connection/link.js';
+import { serverListsOf } from './connection/servers.js';
+import { EndpointFileWriter, type EndpointFinding, endpointFileName, readEndpointFile } from './disk/endpoint-file.js';
+import { type ModelFinding, readModelFile } from './disk/model-file.js';
+import { ModelSaver } from './disk/model-saver.js';
 import { routerLimits as limits } from './limits.js';
-import { RouterLink } from './link.js';
 import type { RouterLogCodeName } from './log-codes.js';
-import { type ModelFinding, readModelFile } from './model-file.js';
-import { ModelSaver } from './model-saver.js';
 import { type ModelView, type RouterChange, RouterModel } from './model-view.js';
-import { type Origin, readOrigin } from './origin.js';
-import { requiringDirected, scopeAlarmOf, withScopeOfKey } from './own-key.js';
-import { partOf } from './part.js';
-import { copyingIterator, copyingView, copyOf, copyOfData, handleCopy } from './program-copies.js';
-import { type Dispute, disputeInAnswer, disputeInRequest } from './reload.js';
-import { Reporter } from './reporter.js';
+import { requiringDirected, scopeAlarmOf, withScopeOfKey } from './sync/key-scope.js';
+import { type Origin, readOrigin } from './sync/origin.js';
+import { partOf } from './sync/part.js';
+import { type Dispute, disputeInAnswer, disputeInRequest } from './sync/reload.js';
 import {
   type DiskInput,
   initialState,
@@ -53,9 +54,8 @@ import {
   type RouterTimer,
   reduce,
   refusedAsDisabled,
-} from './router-state.js';
-import { serverListsOf } from './servers.js';
-import { wantsDirected } from './turn.js';
+} from './sync/router-state.js';
+import { wantsDirected } from './sync/turn.js';
 
 export type { RouterClient, RouterOptions };
 

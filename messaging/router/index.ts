@@ -5,7 +5,7 @@
  */
 export { type RouterAgentConfig, runRouterAgent } from './agent.js';
 export type { RouterAlarm } from './alerts.js';
-export type { ApplyHandler } from './applier.js';
+export type { ApplyHandler } from './apply/applier.js';
 export { connectRouter } from './client.js';
 export type {
   RouterClient,
@@ -16,9 +16,9 @@ export type {
   StaleModel,
 } from './client-api.js';
 export { type RouterClock, realClock } from './clock.js';
-export type { ConfigContext, ConfigHandler } from './config-handler.js';
-export { endpointFileName } from './endpoint-file.js';
-export { decideEndpoints, type EndpointDecision, type EndpointRule } from './endpoints.js';
-export { modelFileName } from './model-path.js';
+export type { ConfigContext, ConfigHandler } from './config/config-handler.js';
+export { endpointFileName } from './disk/endpoint-file.js';
+export { modelFileName } from './disk/model-path.js';
 export type { ModelView, RouterChange } from './model-view.js';
-export type { RouterPhase } from './router-state.js';
+export { decideEndpoints, type EndpointDecision, type EndpointRule } from './sync/endpoints.js';
+export type { RouterPhase } from './sync/router-state.js';

@@ -6,7 +6,7 @@ import { isSamePosition, type Position } from '../position.js';
 import type { PartDelta } from '../schemas/directed.js';
 import type { Entity, ModelChange } from '../schemas/model.js';
 import type { EntityDifference, ModelReport, ModelSum } from '../schemas/router.js';
-import { contains, type Part } from './part.js';
+import { contains, type Part } from './sync/part.js';
 
 /**
  * A live, read-only view of the router's model. It never changes while the application's synchronous code is running.

@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { join } from 'node:path';
 import { connectRouter, type EndpointList, type NodeStatus, type RouterClient } from '../../messaging/index.js';
-import { endpointFileName, writeEndpointFile } from '../../messaging/router/endpoint-file.js';
+import { endpointFileName, writeEndpointFile } from '../../messaging/router/disk/endpoint-file.js';
 import type { TestCluster } from './cluster.js';
 import { temporaryDirectory } from './temporary-directory.js';
 

@@ -1,6 +1,6 @@
 /**
  * Finds the routers that an entity affects: those whose own part of the model contains the entity (see
- * `messaging/router/part.ts`). Pure.
+ * `messaging/router/sync/part.ts`). Pure.
  */
 import { configIdsOf, typeOfConfig } from '../../../messaging/kinds/config.js';
 import type { Entity } from '../../../messaging/schemas/model.js';

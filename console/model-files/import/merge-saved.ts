@@ -5,7 +5,7 @@
 import { entitiesSha256 } from '../../../messaging/entity-hash.js';
 import { entityKey, nameKey } from '../../../messaging/model/entity-key.js';
 import { formatPosition } from '../../../messaging/position.js';
-import { contains, type Part, partOf } from '../../../messaging/router/part.js';
+import { contains, type Part, partOf } from '../../../messaging/router/sync/part.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { selectionOf, selects } from '../../../messaging/selection.js';
 import { isExport, parseFile, readExport } from '../formats/export-file.js';

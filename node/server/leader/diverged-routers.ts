@@ -5,14 +5,14 @@ import { formatCount } from '../../../messaging/util/words.js';
 import type { Divergence } from '../../model/index.js';
 import type { Context } from '../context/index.js';
 import { divergencesInWords } from '../operations/divergence-actions.js';
-import type { Claim, Objection, RouterService } from '../routers/index.js';
+import type { Objection, ReportedModel, RouterService } from '../routers/index.js';
 
 export interface DivergedRoutersParts {
   readonly routers: () => Pick<RouterService, 'reload'> | undefined;
 }
 
 /** `lost` is the router's mark if it proves a loss. Otherwise, only the router's hash differs. */
-type Reload = Pick<Claim, 'id' | 'generation'> & { readonly lost: HistoryMark | undefined };
+type Reload = Pick<ReportedModel, 'id' | 'generation'> & { readonly lost: HistoryMark | undefined };
 
 /** A router that has not begun to reload after this time is stuck, and is told again. */
 const reloadTakesMs = 15_000;

@@ -23,11 +23,11 @@ import {
 import type { Context } from '../context/index.js';
 import { divergenceOfFile, recordDivergences } from '../operations/divergence-actions.js';
 import {
-  type Claim,
   filterRouters,
   isBeyond,
   mayReload,
   type Objection,
+  type ReportedModel,
   type RouterModelReader,
   type RouterService,
   readerOf,
@@ -97,7 +97,7 @@ export class LostHistory {
   }
 
   /** Returns why a router is not in sync regardless of its position, or undefined if there is no such reason. */
-  contentsOf(claim: Claim): RouterView['contents'] {
+  contentsOf(claim: ReportedModel): RouterView['contents'] {
     if (this.#beyond.get(claim.id) === claim.generation && this.#isBeyond(claim)) return 'differs';
     return this.#judge(claim.history) === 'lost' ? 'checking' : this.#contents.of(claim);
   }
@@ -153,7 +153,7 @@ export class LostHistory {
     return mark && judgeMark(storage.model, mark, state.leadershipId(this.#parts.replica.leadership().term));
   }
 
-  #isBeyond({ position, history }: Pick<Claim, 'position' | 'history'>): boolean {
+  #isBeyond({ position, history }: Pick<ReportedModel, 'position' | 'history'>): boolean {
     const held = this.#reader.position();
     return held !== null && (isBeyond(position, held) || this.#judge(history) === 'lost');
   }
@@ -164,7 +164,7 @@ export class LostHistory {
     return this.#isBeyond({ position }) && (reason !== 'ahead' || this.#judge(history) !== 'lost');
   }
 
-  #divergenceOf(claim: Claim): Divergence | undefined {
+  #divergenceOf(claim: ReportedModel): Divergence | undefined {
     const { id, position, history } = claim;
     if (history !== undefined && this.#judge(history) === 'lost') return { kind: 'lost', ...history, routers: [id] };
     const at = { id: position.timeline.id, index: position.index, routers: [id] };
@@ -173,7 +173,7 @@ export class LostHistory {
   }
 
   /** Returns the kept files that still need an operator, and tells the routers to stop reporting the others. */
-  #keptBy(claims: readonly Claim[], routers: RouterService): readonly Divergence[] {
+  #keptBy(claims: readonly ReportedModel[], routers: RouterService): readonly Divergence[] {
     const open: Divergence[] = [];
     for (const { id, scope, kept = [] } of claims) {
       for (const each of kept) {
@@ -218,7 +218,7 @@ export class LostHistory {
     return divergence.kind === 'lost' && this.#judge(divergence) === 'known';
   }
 
-  #reload(disputed: readonly Claim[]): void {
+  #reload(disputed: readonly ReportedModel[]): void {
     const held = this.#reader.position();
     const reloads = disputed.flatMap((claim) => {
       const lost = this.#judge(claim.history) === 'lost' ? claim.history : undefined;

@@ -1,7 +1,7 @@
 /** Schedules the comparisons of the routers' hashes with the model, which find faults that marks cannot show. */
 import { comparable } from '../../../messaging/position.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
-import { type ArrivalOptions, type Claim, filterRouters, RouterArrival } from '../routers/index.js';
+import { type ArrivalOptions, filterRouters, type ReportedModel, RouterArrival } from '../routers/index.js';
 
 /** Interval for comparing the contents of routers that are new or differed. */
 const compareEveryMs = 60_000;
@@ -32,7 +32,7 @@ export class RouterContents {
   }
 
   /** A router that brings a model without a mark is `checking` until its hash has been compared. */
-  of({ id, position, history, isInherited }: Claim): RouterView['contents'] {
+  of({ id, position, history, isInherited }: ReportedModel): RouterView['contents'] {
     const held = this.#options.reader.position();
     if (held === null || !comparable(position, held)) return undefined;
     const verdict = this.#arrival.verdictOf(id, position.timeline.id);
@@ -48,7 +48,7 @@ export class RouterContents {
    * Resolves to whether reports of routers are still awaited.
    * @param isQuiet whether routine comparisons may run now
    */
-  async look(claims: Iterable<Claim>, isQuiet: boolean): Promise<boolean> {
+  async look(claims: Iterable<ReportedModel>, isQuiet: boolean): Promise<boolean> {
     const isRoutine = isQuiet && this.#isRoutineDue();
     const due = await filterRouters(claims, (claim) =>
       isRoutine ? this.#arrival.needsComparison(claim.id, claim.position.timeline.id) : this.of(claim) === 'checking',

@@ -15,7 +15,7 @@ import type { RouterModelReader } from './model-reader.js';
 import type { Objection } from './objections.js';
 import type { RouterSummary } from './presence.js';
 import type { RouterReports } from './reports.js';
-import type { Claim, RouterStates, Standing } from './router-record.js';
+import type { ReportedModel, RouterStates, Standing } from './router-record.js';
 import type { SharedModelOptions } from './shared-model.js';
 
 type Unstamped<Event> = Omit<Event, 'v' | 'event_src_id' | 'timestamp' | 'event_id'> & { readonly event_id?: string };
@@ -98,7 +98,7 @@ export interface RouterService {
   /** A cheap subset of `routers`, in no particular order. */
   summaries(): Iterable<RouterSummary>;
   /** Positions of the online routers. */
-  positions(): Iterable<Claim>;
+  positions(): Iterable<ReportedModel>;
   /**
    * Routers that keep a model which this cluster does not have. The result is accurate only on a member that has
    * applied all committed entries.
@@ -108,7 +108,7 @@ export interface RouterService {
   reload(router: string, lost?: HistoryMark): void;
   /** Tells a router that an operator has dealt with a kept model. */
   settle(router: string, file: string): void;
-  /** See {@link Claim.generation}. */
+  /** See {@link ReportedModel.generation}. */
   generationOf(router: string): number | undefined;
   /** Router counts for the status of this controller. */
   presence(): NodeStatus['routers'];

@@ -14,7 +14,7 @@ export { type RouterModelReader, readerOf } from './model-reader.js';
 export { isBeyond, type Objection } from './objections.js';
 export type { Progress } from './presence.js';
 export type { RouterReports } from './reports.js';
-export type { Claim, RouterStates } from './router-record.js';
+export type { ReportedModel, RouterStates } from './router-record.js';
 export { createRouterService } from './service.js';
 export type { Report } from './sessions.js';
 export { filterRouters } from './slices.js';

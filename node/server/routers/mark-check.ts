@@ -2,7 +2,7 @@
 import { QuorateError } from '../../../messaging/errors.js';
 import { type HistoryMark, keptReportedMax, type MarkRefusal } from '../../../messaging/history-mark.js';
 import type { RouterServiceOptions } from './contract.js';
-import type { Claim } from './router-record.js';
+import type { ReportedModel } from './router-record.js';
 
 /**
  * Returns if the router has no mark, or if this model has applied that change.
@@ -27,6 +27,6 @@ export async function refuseLostMark(
 }
 
 /** Whether a router keeps its model before a reload. The limit stops a faulty router from filling its disk. */
-export function mayReload({ history, kept }: Claim): boolean {
+export function mayReload({ history, kept }: ReportedModel): boolean {
   return history !== undefined && kept !== undefined && kept.length < keptReportedMax;
 }

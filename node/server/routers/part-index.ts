@@ -1,5 +1,5 @@
 /**
- * An index that finds the part of the model that concerns one router (`messaging/router/part.ts` defines the part).
+ * An index that finds the part of the model that concerns one router (`messaging/router/sync/part.ts` defines the part).
  * Thousands of routers ask at once, so the cost of a lookup depends on the size of the part and not on the size of the
  * model. The index covers one immutable copy of the model.
  */

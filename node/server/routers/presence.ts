@@ -20,14 +20,14 @@ import type { KnownRouter } from './known.js';
 import type { Holding } from './objections.js';
 import {
   awaySentence,
-  type Claim,
-  claimOf,
   isBehind,
   isStuck,
   keptUp,
   modelSyncOf,
   newRecord,
+  type ReportedModel,
   type RouterStates,
+  reportedModelOf,
   type Seen,
   type Standing,
   stateOf,
@@ -384,7 +384,7 @@ export class Presence {
       const { id, heardAt } = seen;
       const { position, applied } = this.#lifted(seen);
       const { ended } = seen.sessions;
-      const claim = claimOf(seen);
+      const claim = reportedModelOf(seen);
       const presence = seen.online ? 'online' : seen.recalled && isEarly ? 'unheard' : 'offline';
       const contents = claim === null ? undefined : contentsOf?.(claim);
       // A router with a mark is checked only if the model lacks that change.
@@ -445,9 +445,9 @@ export class Presence {
   }
 
   /** Yields the positions of the online routers, as of their last heartbeat. */
-  *positions(): Generator<Claim> {
+  *positions(): Generator<ReportedModel> {
     for (const seen of this.#routers.values()) {
-      const claim = claimOf(seen);
+      const claim = reportedModelOf(seen);
       if (claim !== null) yield claim;
     }
   }

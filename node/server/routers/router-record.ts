@@ -81,11 +81,11 @@ export interface RouterStates {
 export interface Standing {
   readonly model: Position | null;
   readonly endpoints: Position | null;
-  readonly contentsOf?: (claim: Claim) => RouterView['contents'];
+  readonly contentsOf?: (claim: ReportedModel) => RouterView['contents'];
 }
 
 /** The position that an online router reports. */
-export interface Claim {
+export interface ReportedModel {
   readonly id: string;
   readonly position: Position;
   /**
@@ -154,7 +154,16 @@ function withShortReason<T extends { readonly reason?: string | undefined }>(giv
   return given.reason === undefined ? given : { ...given, reason: given.reason.slice(0, reasonCharactersMax) };
 }
 
-export function claimOf({ id, online, position, first, history, kept, scope, generation }: Seen): Claim | null {
+export function reportedModelOf({
+  id,
+  online,
+  position,
+  first,
+  history,
+  kept,
+  scope,
+  generation,
+}: Seen): ReportedModel | null {
   if (!online || position === null) return null;
   return { id, position, history, kept, scope, generation, isInherited: first?.timeline.id === position.timeline.id };
 }
@@ -168,7 +177,7 @@ export function modelSyncOf(
   reached: Position | null,
   { model, contentsOf }: Standing,
 ): Pick<RouterView, 'inSync' | 'contents'> {
-  const claim = claimOf(seen);
+  const claim = reportedModelOf(seen);
   if (claim === null) return { inSync: false };
   const contents = contentsOf?.(claim);
   if (contents !== undefined) return { inSync: false, contents };

@@ -36,7 +36,7 @@ import { kindOfHello, RouterMessages } from './messages.js';
 import { type Objection, objectionOf } from './objections.js';
 import { Presence, type RouterSummary } from './presence.js';
 import { RouterReports } from './reports.js';
-import type { Claim, RouterStates, Standing } from './router-record.js';
+import type { ReportedModel, RouterStates, Standing } from './router-record.js';
 
 export function createRouterService(options: RouterServiceOptions): RouterService {
   return new NatsRouterService(options);
@@ -127,7 +127,7 @@ class NatsRouterService implements RouterService {
     return this.#presence.summaries(this.#now());
   }
 
-  positions(): Iterable<Claim> {
+  positions(): Iterable<ReportedModel> {
     return this.#presence.positions();
   }
 

@@ -6,7 +6,7 @@ import test from 'ava';
 import type { Entity, ModelChange } from '../../../messaging/index.js';
 import { configIdsOf } from '../../../messaging/kinds/config.js';
 import { RouterModel } from '../../../messaging/router/model-view.js';
-import { partAfter, partOf } from '../../../messaging/router/part.js';
+import { partAfter, partOf } from '../../../messaging/router/sync/part.js';
 import { selectionOf, selects } from '../../../messaging/selection.js';
 import { SharedModel, type Wanted } from '../../../node/server/routers/shared-model.js';
 import { type Random, seededRandom } from '../../support/random.js';

@@ -11,7 +11,7 @@ import test, { type ExecutionContext } from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { QuorateEvent } from '../../../messaging/index.js';
 import { supportedVersions } from '../../../messaging/protocol.js';
-import { endpointFileName, readEndpointFile } from '../../../messaging/router/endpoint-file.js';
+import { endpointFileName, readEndpointFile } from '../../../messaging/router/disk/endpoint-file.js';
 import { endpointListSchema, heartbeatSchema } from '../../../messaging/schemas/router.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { type Launch, startCluster, startOperation, steadyLeader, type TestCluster } from '../../support/cluster.js';

@@ -6,7 +6,7 @@ import { entitiesSha256 } from '../../../messaging/entity-hash.js';
 import { RunningSum } from '../../../messaging/entity-sum.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { RouterView } from '../../../messaging/index.js';
-import { contains, partOf } from '../../../messaging/router/part.js';
+import { contains, partOf } from '../../../messaging/router/sync/part.js';
 import type { ContentsReport } from '../../../node/server/routers/expected-contents.js';
 import { RouterArrival } from '../../../node/server/routers/index.js';
 import { copyModel } from '../../../node/server/routers/model-copy.js';

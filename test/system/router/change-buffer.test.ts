@@ -1,7 +1,7 @@
 /** The buffer keeps changes that arrive early in order and without duplicates. Its holders do not affect each other. */
 import test from 'ava';
 import type { ModelChange } from '../../../messaging/index.js';
-import { type ChangeBuffer, noChanges } from '../../../messaging/router/change-buffer.js';
+import { type ChangeBuffer, noChanges } from '../../../messaging/router/sync/change-buffer.js';
 import { seededRandom } from '../../support/random.js';
 
 const change = (index: number): ModelChange => ({

@@ -1,6 +1,6 @@
 /** A `for await` loop gets each change once and in order, gets queued changes after the end, and ends if it is too slow. */
 import test from 'ava';
-import { ChangeQueue } from '../../../messaging/router/change-queue.js';
+import { ChangeQueue } from '../../../messaging/router/apply/change-queue.js';
 import { routerLimits } from '../../../messaging/router/limits.js';
 import type { RouterChange } from '../../../messaging/router/model-view.js';
 

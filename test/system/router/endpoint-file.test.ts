@@ -4,7 +4,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import { basename, dirname, join } from 'node:path';
 import test from 'ava';
 import type { EndpointList } from '../../../messaging/index.js';
-import { endpointFileName, readEndpointFile, writeEndpointFile } from '../../../messaging/router/endpoint-file.js';
+import { endpointFileName, readEndpointFile, writeEndpointFile } from '../../../messaging/router/disk/endpoint-file.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const list: EndpointList = {

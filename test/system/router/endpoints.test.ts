@@ -1,9 +1,9 @@
 /** Which lists of controllers are accepted: a table, and generated lists. */
 import test from 'ava';
 import type { Endpoint, EndpointList } from '../../../messaging/index.js';
-import { asEndpointList, decideEndpoints, type EndpointRule } from '../../../messaging/router/endpoints.js';
-import { initialState, reduce } from '../../../messaging/router/router-state.js';
-import { serverListsOf } from '../../../messaging/router/servers.js';
+import { serverListsOf } from '../../../messaging/router/connection/servers.js';
+import { asEndpointList, decideEndpoints, type EndpointRule } from '../../../messaging/router/sync/endpoints.js';
+import { initialState, reduce } from '../../../messaging/router/sync/router-state.js';
 import { endpointListSchema } from '../../../messaging/schemas/router.js';
 import { makeEndpointList } from '../../../node/server/routers/index.js';
 import { seededRandom } from '../../support/random.js';

@@ -11,6 +11,7 @@ import { RunningSum } from '../../../messaging/entity-sum.js';
 import { toQuorateError } from '../../../messaging/errors.js';
 import type { Entity, ModelChange } from '../../../messaging/index.js';
 import { comparable, type Position, relateTimelines } from '../../../messaging/position.js';
+import { RouterModel } from '../../../messaging/router/model-view.js';
 import {
   type Follow,
   type FollowEffect,
@@ -24,8 +25,7 @@ import {
   pause,
   resume,
   type SyncOutcome,
-} from '../../../messaging/router/follow.js';
-import { RouterModel } from '../../../messaging/router/model-view.js';
+} from '../../../messaging/router/sync/follow.js';
 import { type SyncRequest, syncReplySchema } from '../../../messaging/schemas/router.js';
 import { selectionOf, selects } from '../../../messaging/selection.js';
 import { SharedChanges } from '../../../node/server/routers/shared-changes.js';

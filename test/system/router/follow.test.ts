@@ -1,6 +1,7 @@
 /** How a router follows the model, as conversations of arriving messages and the router's reactions. */
 import test from 'ava';
 import type { Entity, ModelChange, Position, Timeline } from '../../../messaging/index.js';
+import { routerLimits } from '../../../messaging/router/limits.js';
 import {
   type Follow,
   type FollowCounter,
@@ -16,8 +17,7 @@ import {
   reload,
   resume,
   type SyncOutcome,
-} from '../../../messaging/router/follow.js';
-import { routerLimits } from '../../../messaging/router/limits.js';
+} from '../../../messaging/router/sync/follow.js';
 import { largeConfig } from '../../support/large-configs.js';
 
 const first: Timeline = { id: 'first', epoch: 1 };

@@ -1,10 +1,10 @@
 /** The queues of a router, and the pages that a controller keeps for routers, are limited in bytes. */
 import test from 'ava';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
-import { Applier } from '../../../messaging/router/applier.js';
-import { noChanges } from '../../../messaging/router/change-buffer.js';
-import { ChangeQueue } from '../../../messaging/router/change-queue.js';
+import { Applier } from '../../../messaging/router/apply/applier.js';
+import { ChangeQueue } from '../../../messaging/router/apply/change-queue.js';
 import { routerLimits } from '../../../messaging/router/limits.js';
+import { noChanges } from '../../../messaging/router/sync/change-buffer.js';
 import { jsonBytes } from '../../../messaging/util/json-size.js';
 import { serviceLimits } from '../../../node/server/routers/limits.js';
 import { PageBodies } from '../../../node/server/routers/page-bodies.js';

@@ -5,7 +5,7 @@ import test from 'ava';
 import * as z from 'zod';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { realClock } from '../../../messaging/router/clock.js';
-import { RouterLink } from '../../../messaging/router/link.js';
+import { RouterLink } from '../../../messaging/router/connection/link.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { startNatsServer } from '../../support/nats.js';
 import { clusterName } from './support/fake-cluster.js';

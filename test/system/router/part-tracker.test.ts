@@ -2,7 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
 import type { Entity } from '../../../messaging/index.js';
-import { Broadcasts } from '../../../messaging/router/broadcasts.js';
+import { Broadcasts } from '../../../messaging/router/sync/broadcasts.js';
 import { digestOfRouter, type PartDelta } from '../../../messaging/schemas/directed.js';
 import { PartLog } from '../../../node/server/routers/directed/part-log.js';
 import { PartTracker } from '../../../node/server/routers/directed/tracker.js';

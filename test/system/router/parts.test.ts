@@ -2,7 +2,7 @@
 import test from 'ava';
 import type { Entity } from '../../../messaging/index.js';
 import { RouterModel } from '../../../messaging/router/model-view.js';
-import { partAfter, partOf } from '../../../messaging/router/part.js';
+import { partAfter, partOf } from '../../../messaging/router/sync/part.js';
 import { syncReplySchema } from '../../../messaging/schemas/router.js';
 import { SharedModel, type Wanted } from '../../../node/server/routers/shared-model.js';
 import { bySpecification } from '../../support/parts.js';

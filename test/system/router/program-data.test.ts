@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { configOf, type Entity, type RouterChange } from '../../../messaging/index.js';
-import { copyOf } from '../../../messaging/router/program-copies.js';
+import { copyOf } from '../../../messaging/router/apply/program-copies.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { clusterFor, liveRouter, router } from './support/watched.js';

@@ -8,7 +8,7 @@ import { isDeepStrictEqual } from 'node:util';
 import ava from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { connectRouter } from '../../../messaging/router/client.js';
-import { endpointFileName, readEndpointFile } from '../../../messaging/router/endpoint-file.js';
+import { endpointFileName, readEndpointFile } from '../../../messaging/router/disk/endpoint-file.js';
 import { syncReplySchema } from '../../../messaging/schemas/router.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { serviceLimits } from '../../../node/server/routers/limits.js';

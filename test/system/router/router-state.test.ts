@@ -14,7 +14,7 @@ import {
   type RouterInput,
   type RouterState,
   reduce,
-} from '../../../messaging/router/router-state.js';
+} from '../../../messaging/router/sync/router-state.js';
 
 const list: EndpointList = {
   v: 1,

@@ -1,7 +1,7 @@
 /** Tests the record of verdicts for each version of an entity, and the merging of reports. */
 import test from 'ava';
 import type { Position } from '../../../messaging/index.js';
-import { mergeReports, replacedKeptMs, Verdicts } from '../../../messaging/router/verdicts.js';
+import { mergeReports, replacedKeptMs, Verdicts } from '../../../messaging/router/apply/verdicts.js';
 import { appliedSchema } from '../../../messaging/schemas/rollout.js';
 import { ManualClock } from './support/manual-clock.js';
 

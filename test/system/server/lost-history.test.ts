@@ -18,7 +18,7 @@ import { LostHistory, type LostHistoryParts } from '../../../node/server/leader/
 import { settleDivergences } from '../../../node/server/operations/divergence-actions.js';
 import type { WorkflowSources } from '../../../node/server/operations/sources.js';
 import { Alarms } from '../../../node/server/publish/alarms.js';
-import { type Claim, type RouterService, readerOf } from '../../../node/server/routers/index.js';
+import { type ReportedModel, type RouterService, readerOf } from '../../../node/server/routers/index.js';
 import { refuseLostMark } from '../../../node/server/routers/mark-check.js';
 import { epochStepMax, type Holding, isBeyond, objectionOf } from '../../../node/server/routers/objections.js';
 import { fakeContext, type Given } from '../../support/context.js';
@@ -46,7 +46,7 @@ class Cluster {
   readonly model = new MemoryModelStore();
   readonly told: string[] = [];
   leadership = 'first';
-  claims: readonly Claim[] = [];
+  claims: readonly ReportedModel[] = [];
   duringBarrier = (): unknown => undefined;
   #now = 0;
   readonly #clock = { now: () => this.#now, monotonicMs: () => this.#now, after: never, every: never };
@@ -87,7 +87,7 @@ class Cluster {
   }
 
   /** Makes one change under each leadership, and returns the claim of a router that has them all. */
-  write(...leaderships: readonly string[]): Claim & { readonly history: HistoryMark } {
+  write(...leaderships: readonly string[]): ReportedModel & { readonly history: HistoryMark } {
     for (const leadership of leaderships) {
       this.leadership = leadership;
       const name = `s${this.model.meta()?.position.index}`;
@@ -109,7 +109,7 @@ class Cluster {
   }
 
   /** Runs one check of these routers on a leader without any memory, and returns its alarms. */
-  async look(...claims: readonly Claim[]): Promise<readonly string[]> {
+  async look(...claims: readonly ReportedModel[]): Promise<readonly string[]> {
     this.claims = claims;
     const alarms = new Alarms(this.#clock, () => undefined);
     const state = { leadershipId: () => this.leadership };
@@ -183,7 +183,7 @@ for (const lost of ['a', 'b'])
 
 test('routers that stay ahead of a slow leader prove nothing, with or without a mark', async (t) => {
   const [leader, follower] = [new Cluster(), new Cluster()];
-  const both = (claim: Claim) => [claim, { ...claim, id: 'older', history: undefined }];
+  const both = (claim: ReportedModel) => [claim, { ...claim, id: 'older', history: undefined }];
   leader.duringBarrier = () => {
     leader.write('a');
     leader.claims = both(follower.write('a'));

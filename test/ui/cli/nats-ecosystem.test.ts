@@ -15,7 +15,7 @@ import { withNatsTools } from '../../../console/cli/config/nats-tools.js';
 import { resolveSettings, type Sources } from '../../../console/cli/config/resolve.js';
 import { sourcesOf } from '../../../console/cli/config/sources.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { serverListsOf } from '../../../messaging/router/servers.js';
+import { serverListsOf } from '../../../messaging/router/connection/servers.js';
 import { findingSchema } from '../../../messaging/schemas/operations.js';
 import { findTool, toolPath } from '../../support/checkout.js';
 import { callQuorate } from '../../support/cli.js';

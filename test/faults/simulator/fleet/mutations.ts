@@ -39,7 +39,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'only the list of controllers names the cluster',
-    file: 'messaging/router/router-state.js',
+    file: 'messaging/router/sync/router-state.js',
     find: 'origin: input.origin',
     replace: 'origin: undefined',
     why: 'A router with a damaged list drops its model for that of an empty cluster.',
@@ -60,7 +60,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'routers follow any higher epoch',
-    file: 'messaging/router/endpoints.js',
+    file: 'messaging/router/sync/endpoints.js',
     find: 'list.succeeds?.includes(held.clusterId) ?? true',
     replace: 'true',
     why: 'Routers drop their model for that of another cluster.',
@@ -74,7 +74,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'programs share the entities of their clients',
-    file: 'messaging/router/program-copies.js',
+    file: 'messaging/router/apply/program-copies.js',
     find: 'function clone(value) {',
     replace: 'function clone(value) { return value;',
     why: "A router's program changes the client's model.",
@@ -221,7 +221,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'every router takes the staged data of a rollout',
-    file: 'messaging/router/effective-config.js',
+    file: 'messaging/router/config/effective-config.js',
     find: 'next?.routers.includes(routerId) ?',
     replace: 'next ?',
     why: 'The first stage gives the change to all routers that use `onConfig`.',

@@ -112,7 +112,7 @@ export const scripts: readonly Script[] = [
     check: 'status silent',
     bug: {
       name: 'a restarted router forgets its kept files',
-      file: 'messaging/router/kept-models.js',
+      file: 'messaging/router/disk/kept-models.js',
       find: '.flatMap(reportOf)',
       replace: '.slice(0, 0)',
       why: 'Nothing tells the operator about the only copy of lost writes.',

@@ -1,0 +1,152 @@
+/** The handler that a program passes to `onConfig`, and the calls to it, each of which has a time limit. */
+import { QuorateError } from '../../errors.js';
+import type { JsonMap } from '../../kinds/document.js';
+import type { RouterHealth } from '../../schemas/rollout.js';
+import { formatDuration } from '../../util/words.js';
+import { reasonOf } from '../apply/verdicts.js';
+import type { RouterClock } from '../clock.js';
+import { routerLimits as limits } from '../limits.js';
+
+export interface ConfigContext {
+  /** Aborted when the call exceeds its time limit, the handler is removed, or the client is closed. */
+  readonly signal: AbortSignal;
+}
+
+export interface ConfigHandler<Data = JsonMap> {
+  /**
+   * Makes the program use `data`, or throws to reject it. `data` is undefined if the router has no config of this type,
+   * is disabled, or is not in the model. It is also called with the last good data, at the start and to go back.
+   */
+  apply(data: Data | undefined, context: ConfigContext): void | Promise<void>;
+  /** Throws, or returns false, if the program is unhealthy. */
+  health?(context: ConfigContext): unknown;
+  /** Time limit of `apply`. Default: 30 s. */
+  readonly applyTimeoutMs?: number;
+  /** Time limit of `health`. Default: 10 s. */
+  readonly healthTimeoutMs?: number;
+  /** Pause between health checks; at most 1 s during a probation. Default: 5 s. */
+  readonly healthIntervalMs?: number;
+  /** For this time after a change, failing health or repeated crashes make the router go back. Default: 60 s. */
+  readonly probationMs?: number;
+  /** The router goes back if no new connection reaches a controller within this time after a change. Default: 20 s. */
+  readonly contactTimeoutMs?: number;
+}
+
+const defaultTimes = {
+  applyTimeoutMs: 30_000,
+  healthTimeoutMs: 10_000,
+  healthIntervalMs: 5_000,
+  probationMs: 60_000,
+  contactTimeoutMs: 20_000,
+};
+type Times = typeof defaultTimes;
+/** Node runs a timer with a longer delay immediately. */
+const timerMaxMs = 2 ** 31 - 1;
+
+export interface CallFailure {
+  readonly reason: string;
+  readonly isTimeout: boolean;
+}
+
+export class HandlerCalls {
+  readonly times: Times = { ...defaultTimes };
+  readonly #handler: ConfigHandler;
+  readonly #clock: RouterClock;
+  readonly #stopping = new AbortController();
+
+  /** @throws QuorateError `invalid-config` */
+  constructor(handler: ConfigHandler, clock: RouterClock) {
+    this.#handler = handler;
+    this.#clock = clock;
+    if (typeof handler?.apply !== 'function') throw invalid('the handler has no function `apply`');
+    for (const name of Object.keys(defaultTimes) as (keyof Times)[]) {
+      const [value, min] = [handler[name] ?? defaultTimes[name], name === 'probationMs' ? 0 : 1];
+      if (!(typeof value === 'number' && value >= min && value <= timerMaxMs))
+        throw invalid(`${name} must be a number from ${min} to ${timerMaxMs}`);
+      this.times[name] = value;
+    }
+  }
+
+  get isStopped(): boolean {
+    return this.#stopping.signal.aborted;
+  }
+
+  /** Aborts the current call. From now on, every method rejects, which ends the work that awaits it. */
+  stop(): void {
+    this.#stopping.abort();
+  }
+
+  /**
+   * Resolves to null if the program has applied the data.
+   * @param onLateEnd called if a call that was given up ends after all, and may have overwritten later data
+   */
+  async apply(data: JsonMap | null, onLateEnd: () => void): Promise<CallFailure | null> {
+    let call: Promise<unknown> = Promise.resolve();
+    const failure = await this.#call('apply', this.times.applyTimeoutMs, (context) => {
+      call = Promise.resolve(this.#handler.apply(structuredClone(data) ?? undefined, context));
+      return call;
+    });
+    if (failure?.isTimeout !== true) return failure;
+    // Let the aborted call clean up before the next one begins.
+    const ended = call.catch(() => {}).then(() => true);
+    if ((await this.within(limits.abortGraceMs, ended)) === undefined) void ended.then(onLateEnd);
+    return failure;
+  }
+
+  /**
+   * Undefined if the handler has no health check.
+   * @param isPatient whether to repeat a failed check for a moment, because programs reload asynchronously
+   */
+  async health(isPatient: boolean): Promise<RouterHealth | undefined> {
+    if (this.#handler.health === undefined) return undefined;
+    const pauseMs = Math.min(limits.healthPauseMs, this.times.healthIntervalMs);
+    const untilMs = this.#clock.now() + limits.healthRepeatsMax * pauseMs;
+    for (let attempts = 1; ; attempts += 1) {
+      const failure = await this.#call('health', this.times.healthTimeoutMs, async (context) => {
+        if ((await this.#handler.health?.(context)) === false) throw new Error('the check returned false');
+      });
+      if (failure === null) return { healthy: true };
+      if (!isPatient || (attempts > 1 && this.#clock.now() >= untilMs))
+        return { healthy: false, reason: failure.reason };
+      await this.within(pauseMs);
+    }
+  }
+
+  /** Waits for `work`, and resolves to undefined if it has not ended in time. Without `work`, this is a pause. */
+  async within<T>(limitMs: number, work?: Promise<T>): Promise<T | undefined> {
+    const { signal } = this.#stopping;
+    const { promise, resolve, reject } = Promise.withResolvers<T | undefined>();
+    const giveUp = (): void => resolve(undefined);
+    work?.then(resolve, reject);
+    const cancel = this.#clock.after(limitMs, giveUp);
+    signal.addEventListener('abort', giveUp);
+    if (signal.aborted) giveUp();
+    const result = await promise.finally(() => {
+      cancel();
+      signal.removeEventListener('abort', giveUp);
+    });
+    signal.throwIfAborted();
+    return result;
+  }
+
+  async #call(name: string, limitMs: number, call: (context: ConfigContext) => unknown): Promise<CallFailure | null> {
+    this.#stopping.signal.throwIfAborted();
+    const own = new AbortController();
+    const work = (async () => call({ signal: own.signal }))().then(
+      () => null,
+      (error: unknown) => ({ reason: reasonOf(error), isTimeout: false }),
+    );
+    let outcome: CallFailure | null | undefined;
+    try {
+      outcome = await this.within(limitMs, work);
+    } finally {
+      if (outcome === undefined) own.abort();
+    }
+    if (outcome !== undefined) return outcome;
+    return { reason: `${name} did not finish within ${formatDuration(limitMs)}`, isTimeout: true };
+  }
+}
+
+function invalid(message: string): QuorateError {
+  return new QuorateError('invalid-config', message, { remedy: 'Correct the handler that is passed to onConfig.' });
+}

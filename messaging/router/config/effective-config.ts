@@ -1,0 +1,25 @@
+/** Finds the config that a router should run, which is the staged data once a rollout has reached the router. Pure. */
+import { configOf, nextOfConfig } from '../../kinds/config.js';
+import { isJsonMap, type JsonMap } from '../../kinds/document.js';
+import type { Entity } from '../../schemas/model.js';
+import type { ModelView } from '../model-view.js';
+
+export interface EffectiveConfig {
+  readonly config: Entity;
+  readonly data: JsonMap;
+}
+
+/** Undefined if the router has no config of this type, is disabled, or is not in the model. */
+export function effectiveConfig(
+  model: Pick<ModelView, 'get'>,
+  routerId: string,
+  type: string,
+): EffectiveConfig | undefined {
+  const router = model.get('router', routerId);
+  if (router?.spec['disabled'] === true) return undefined;
+  const config = configOf(model, router, type);
+  if (config === undefined) return undefined;
+  const next = nextOfConfig(config);
+  const data = next?.routers.includes(routerId) ? next.data : config.spec['data'];
+  return isJsonMap(data) ? { config, data } : undefined;
+}

@@ -1,0 +1,64 @@
+/**
+ * Notices that the controllers have fallen silent. A working connection to NATS does not show that a controller is
+ * behind it, and heartbeats are not normally answered. A router that hears nothing for a while therefore asks: first in
+ * a heartbeat, which is cheap but which only a current leader answers, and then with a hello.
+ */
+import type { RouterClock } from '../clock.js';
+import { routerLimits as limits } from '../limits.js';
+
+export interface ContactOptions {
+  readonly clock: RouterClock;
+  readonly ageMaxMs: number;
+  /** Asks the controllers for an answer. */
+  readonly onQuiet: () => void;
+  /** Called once if no controller has answered in time. */
+  readonly onSilent: (silentMs: number) => void;
+}
+
+export class ContactWatch {
+  readonly #options: ContactOptions;
+  readonly #quietMs: number;
+  #heardAtMs = 0;
+  #isWaitingForQuiet = false;
+  #cancel: () => void = () => {};
+
+  constructor(options: ContactOptions) {
+    this.#options = options;
+    // With a low age limit, ask more often, or a healthy router would find its model too old after a restart.
+    this.#quietMs = Math.max(limits.quietMinMs, Math.min(limits.quietMs, options.ageMaxMs / 4));
+  }
+
+  /** Records a message from a controller of the router's cluster. This runs for every change, so it rarely sets a timer. */
+  heard(): void {
+    this.#heardAtMs = this.#options.clock.now();
+    if (!this.#isWaitingForQuiet) this.#waitForQuiet();
+  }
+
+  /** Whether heartbeats ask for an answer. */
+  get isQuiet(): boolean {
+    return this.#options.clock.now() - this.#heardAtMs >= limits.quietHeartbeatShare * this.#quietMs;
+  }
+
+  close(): void {
+    this.#cancel();
+  }
+
+  #waitForQuiet(): void {
+    const { clock } = this.#options;
+    const sinceMs = this.#heardAtMs;
+    // All routers hear the last change at the same time, so spread their questions.
+    const dueAtMs = sinceMs + this.#quietMs * (1 - clock.random() / 4);
+    this.#cancel();
+    this.#isWaitingForQuiet = true;
+    this.#cancel = clock.after(Math.max(0, dueAtMs - clock.now()), () =>
+      this.#heardAtMs === sinceMs ? this.#ask() : this.#waitForQuiet(),
+    );
+  }
+
+  #ask(): void {
+    const { clock, onQuiet, onSilent } = this.#options;
+    this.#isWaitingForQuiet = false;
+    this.#cancel = clock.after(limits.unansweredMs, () => onSilent(clock.now() - this.#heardAtMs));
+    onQuiet();
+  }
+}

@@ -1,0 +1,342 @@
+/** The router's NATS connection and subscriptions. This module decodes and validates messages; decisions are made elsewhere. */
+import * as z from 'zod';
+import { parseJson } from '../../api-client.js';
+import { toQuorateError } from '../../errors.js';
+import {
+  type ConnectionOptions,
+  type Msg,
+  type NatsConnection,
+  NatsEvents,
+  openConnection,
+  type Subscription,
+} from '../../nats/connection.js';
+import { isOwnScopeKey } from '../../nats/creds.js';
+import type { Position } from '../../position.js';
+import { protocolVersion } from '../../protocol.js';
+import { broadcastSchema, partMessageSchema } from '../../schemas/directed.js';
+import { entityChangeEventSchema } from '../../schemas/events.js';
+import type { ModelChange } from '../../schemas/model.js';
+import { type RouterDirect, routerDirectSchema, type SyncRequest } from '../../schemas/router.js';
+import { type RouterVerb, subjectsOf } from '../../subjects.js';
+import { compiled } from '../../util/compiled-schema.js';
+import type { RouterClock } from '../clock.js';
+import { routerLimits as limits } from '../limits.js';
+import { Broadcasts } from '../sync/broadcasts.js';
+import type { Change } from '../sync/change-buffer.js';
+
+export interface LinkOptions {
+  readonly cluster: string;
+  readonly router: string;
+  readonly connection: Omit<ConnectionOptions, 'servers' | 'name' | 'waitForServer'>;
+  /** Default: `openConnection`. */
+  readonly open?: typeof openConnection;
+  /** The servers to try now: see `serverListsOf`. */
+  readonly servers: () => readonly (readonly string[])[];
+  readonly clock: RouterClock;
+  readonly handlers: LinkHandlers;
+}
+
+export interface LinkHandlers {
+  /** Called once the subscriptions are active, so that messages published from now on are received. */
+  connected(server: string): void;
+  disconnected(): void;
+  /** An attempt to connect failed; the link tries again. */
+  unreachable(error: Error): void;
+  change(change: Change): void;
+  /** Called for the first broadcast on a connection, with the leader's position. */
+  broadcastsHeard?(position: Position): void;
+  /** Called with a list of controllers that is not validated yet. `endpoints.ts` validates it. */
+  endpoints(list: unknown): void;
+  direct(direct: RouterDirect): void;
+  undecodable(subject: string): void;
+  /** An internal error: a message could not be handled. */
+  failed(error: Error): void;
+}
+
+/** The position for the trial request of a router without a model. Controllers refuse it, which is an answer too. */
+const nowhere: Position = { timeline: { id: 'none', epoch: 1 }, indexType: 'raft', index: 0 };
+
+export class RouterLink {
+  /** Whether the router's key has the scope `own`. */
+  readonly hasOwnKey: boolean;
+  readonly #options: LinkOptions;
+  readonly #subjects;
+  #connection: NatsConnection | null = null;
+  #serversInUse: readonly string[] = [];
+  #isUp = false;
+  #closed = false;
+  #cancelWait: () => void = () => {};
+  #attempt = 0;
+  #isDirected = false;
+  /** The subscription to the events of all entities, or to the broadcasts for directed routers. */
+  #changes: Subscription | undefined;
+  readonly #broadcasts: Broadcasts;
+
+  constructor(options: LinkOptions) {
+    this.#options = options;
+    this.hasOwnKey = isOwnScopeKey(options.connection);
+    this.#subjects = subjectsOf(options.cluster);
+    this.#broadcasts = new Broadcasts(options.router);
+  }
+
+  get hearsBroadcasts(): boolean {
+    return this.#broadcasts.areHeard;
+  }
+
+  /** Chooses the subjects of directed delivery, or those of the events of all entities. */
+  setDirected(isDirected: boolean): void {
+    this.#isDirected = isDirected;
+    this.#broadcasts.reset();
+    if (this.#connection === null || this.#connection.isClosed()) return;
+    this.#changes?.unsubscribe();
+    this.#subscribeToChanges(this.#connection);
+  }
+
+  #subjectOf(verb: RouterVerb, controller?: string): string {
+    const { router } = this.#options;
+    if (verb === 'sync' && this.#isDirected) return this.#subjects.routerRequest(router, 'hello');
+    return this.#subjects.routerRequest(router, verb, controller);
+  }
+
+  start(): void {
+    void this.#connect();
+  }
+
+  async close(): Promise<void> {
+    this.#closed = true;
+    this.#cancelWait();
+    const connection = this.#connection;
+    this.#connection = null;
+    if (connection === null) return;
+    if (this.#isUp) await connection.flush().catch(() => {});
+    await connection.close().catch(() => {});
+  }
+
+  /** Sends a request. Resolves to null if no answer arrives, or if the answer does not match the schema. */
+  async request<Schema extends z.ZodType>(
+    verb: RouterVerb,
+    body: object,
+    schema: Schema,
+    timeoutMs: number,
+    controller?: string,
+  ): Promise<z.output<Schema> | null> {
+    const subject = this.#subjectOf(verb, controller);
+    const connection = this.#connection;
+    if (connection === null) return null;
+    try {
+      const text = JSON.stringify(verb === 'sync' && this.#isDirected ? { ...body, controller } : body);
+      const message = await this.#answerTo(connection, subject, text, timeoutMs);
+      if (message === null) return null;
+      const parsed = compiled(schema).safeParse(parseJson(message));
+      if (parsed.success) return parsed.data;
+      this.#options.handlers.undecodable(subject);
+    } catch {
+      // No responders, a timeout and a lost connection are all handled alike: the caller retries.
+    }
+    return null;
+  }
+
+  /**
+   * Sends a request, and resolves to null if no answer arrives in time. Time during which this process was suspended or
+   * too busy to read must not count, so after the timeout it makes one round trip to the server. A connection delivers
+   * in order, so any answer that the server had already sent has arrived by then. Without this, thousands of routers on
+   * one busy machine would discard their answers and ask again.
+   */
+  async #answerTo(connection: NatsConnection, subject: string, body: string, timeoutMs: number): Promise<Msg | null> {
+    let cancel = (): void => undefined;
+    const answer = connection.request(subject, body, { timeout: timeoutMs + limits.lateAnswerMaxMs });
+    const tooLate = new Promise<null>((resolve) => {
+      cancel = this.#options.clock.after(timeoutMs, () => {
+        const giveUp = (): void => void setImmediate(() => resolve(null));
+        connection.flush().then(giveUp, giveUp);
+      });
+    });
+    try {
+      return await Promise.race([answer, tooLate]);
+    } finally {
+      cancel();
+      // The caller has given up, so ignore the outcome.
+      answer.catch(() => undefined);
+    }
+  }
+
+  publish(verb: RouterVerb, body: unknown): void {
+    const connection = this.#connection;
+    // Drop the message while disconnected. The library would buffer it and send it later, and an outdated heartbeat
+    // would be misleading.
+    if (connection === null || connection.isClosed() || !this.#isUp) return;
+    connection.publish(this.#subjects.routerRequest(this.#options.router, verb), JSON.stringify(body));
+  }
+
+  /**
+   * Whether a controller answers over a new connection. The existing connection proves nothing, because it survives
+   * many changes of firewalls, routes and name resolution. Any answer counts, even a refusal.
+   */
+  async probe(position: Position | null): Promise<boolean> {
+    const { router, servers } = this.#options;
+    const subject = this.#subjectOf('sync');
+    const want = { what: 'changes', after: position ?? nowhere } as const;
+    const body = JSON.stringify({ v: protocolVersion, router, want } satisfies SyncRequest);
+    for (const list of servers()) {
+      if (this.#closed) break;
+      const connection = await this.#open({ servers: list, connectTimeoutMs: limits.probeTimeoutMs }).catch(() => null);
+      if (connection === null) continue;
+      const answer = await connection.request(subject, body, { timeout: limits.probeTimeoutMs }).catch(() => null);
+      await connection.close().catch(() => {});
+      if (answer !== null) return true;
+    }
+    return false;
+  }
+
+  #open(options: Omit<ConnectionOptions, 'name'>): Promise<NatsConnection> {
+    const { connection: credentials, router, open = openConnection } = this.#options;
+    const inbox = this.#subjects.inbox('router', router);
+    return open({ ...credentials, inOrder: true, name: `quorate-router-${router}`, inbox, ...options });
+  }
+
+  async #connect(): Promise<void> {
+    const { handlers, clock, servers } = this.#options;
+    const lists = servers();
+    this.#serversInUse = lists[this.#attempt % lists.length] ?? [];
+    try {
+      const connection = await this.#open({
+        servers: this.#serversInUse,
+        provenEveryMs: limits.provenEveryMs,
+        patienceMs: () => limits.provenEveryMs,
+        // Report only outages of an established connection here. The `catch` below reports a failed initial attempt.
+        onConnectFailure: (failure) => {
+          if (this.#connection !== null && !this.#closed) handlers.unreachable(failure);
+        },
+      });
+      if (this.#closed) return await connection.close();
+      this.#attempt = 0;
+      this.#connection = connection;
+      this.#subscribe(connection);
+      void this.#watch(connection);
+      await this.#up(connection);
+    } catch (error) {
+      if (this.#closed) return;
+      handlers.unreachable(toQuorateError(error));
+      const waitMs = Math.min(limits.connectWaitMaxMs, limits.connectWaitMinMs * 2 ** Math.min(this.#attempt, 16));
+      this.#attempt += 1;
+      this.#cancelWait = clock.after(waitMs * (0.5 + clock.random() / 2), () => void this.#connect());
+    }
+  }
+
+  /** Reports the link as connected, after a flush has confirmed that the server has processed the subscriptions. */
+  async #up(connection: NatsConnection): Promise<void> {
+    await connection.flush().catch(() => {});
+    if (connection !== this.#connection || connection.isClosed()) return;
+    this.#isUp = true;
+    this.#options.handlers.connected(connection.getServer());
+  }
+
+  #down(): void {
+    this.#broadcasts.reset();
+    if (!this.#isUp) return;
+    this.#isUp = false;
+    this.#options.handlers.disconnected();
+  }
+
+  async #watch(connection: NatsConnection): Promise<void> {
+    void connection.closed().then(() => this.#onClosed(connection));
+    for await (const status of connection.status()) {
+      if (connection !== this.#connection) return;
+      if (status.type === NatsEvents.Disconnect) {
+        this.#down();
+        this.#cancelWait = this.#options.clock.after(limits.reconnectPatienceMs, () =>
+          this.#replaceIfOutdated(connection),
+        );
+      } else if (status.type === NatsEvents.Reconnect) {
+        this.#cancelWait();
+        await this.#up(connection);
+      }
+    }
+  }
+
+  /**
+   * Closes the connection if the list of servers has changed, so that a new connection tries all of them. The library
+   * tries only the servers that it was first given.
+   */
+  #replaceIfOutdated(connection: NatsConnection): void {
+    const servers = this.#options.servers().flat();
+    const isOutdated =
+      servers.length !== this.#serversInUse.length || servers.some((server) => !this.#serversInUse.includes(server));
+    if (isOutdated && !this.#isUp && !this.#closed && connection === this.#connection)
+      void connection.close().catch(() => {});
+  }
+
+  /**
+   * Opens a new connection after the old one was closed, either to replace it or because the library gave up. The
+   * library does that after repeated refusals of the credentials.
+   */
+  #onClosed(connection: NatsConnection): void {
+    if (this.#closed || connection !== this.#connection) return;
+    this.#connection = null;
+    this.#cancelWait();
+    this.#down();
+    void this.#connect();
+  }
+
+  #subscribe(connection: NatsConnection): void {
+    const { handlers, router } = this.#options;
+    this.#subscribeToChanges(connection);
+    this.#listen(connection, this.#subjects.endpoints(), (message) => handlers.endpoints(parseJson(message)));
+    this.#listen(connection, this.#subjects.routerDirect(router), (message) => {
+      const { data } = compiled(toRouterSchema).safeParse(parseJson(message));
+      if (data === undefined) handlers.undecodable(message.subject);
+      else if (data.what === 'part') for (const change of data.changes) handlers.change(change);
+      else handlers.direct(data);
+    });
+  }
+
+  #subscribeToChanges(connection: NatsConnection): void {
+    if (this.hasOwnKey) return;
+    this.#changes = this.#isDirected
+      ? this.#listen(connection, this.#subjects.routerBroadcast(), (message) => this.#onBroadcast(message))
+      : this.#listen(connection, this.#subjects.event('entityChange.>'), (message) => this.#onEvent(message));
+  }
+
+  #onEvent(message: Msg): void {
+    const { handlers } = this.#options;
+    const change = changeOf(parseJson(message));
+    if (change === null) handlers.undecodable(message.subject);
+    else handlers.change(change);
+  }
+
+  #onBroadcast(message: Msg): void {
+    const { handlers } = this.#options;
+    const { data } = compiled(broadcastSchema).safeParse(parseJson(message));
+    if (data === undefined) return handlers.undecodable(message.subject);
+    const isFirst = !this.#broadcasts.areHeard;
+    const change = this.#broadcasts.take(data);
+    if (change !== null) handlers.change(change);
+    if (isFirst) handlers.broadcastsHeard?.(data.position);
+  }
+
+  #listen(connection: NatsConnection, subject: string, handle: (message: Msg) => void): Subscription {
+    return connection.subscribe(subject, {
+      callback: (error, message) => {
+        if (error !== null || connection !== this.#connection) return;
+        try {
+          handle(message);
+        } catch (failure) {
+          // Do not let the exception escape, because the library would then close the connection.
+          this.#options.handlers.failed(toQuorateError(failure));
+        }
+      },
+    });
+  }
+}
+
+const toRouterSchema = z.discriminatedUnion('what', [partMessageSchema, ...routerDirectSchema.options]);
+
+/** The model change in an event; null if the event holds none that this version understands. */
+export function changeOf(event: unknown): ModelChange | null {
+  const parsed = compiled(entityChangeEventSchema).safeParse(event);
+  if (!parsed.success) return null;
+  const { eventType, position, previousIndex, initialState, finalState, history, previousHistory } = parsed.data;
+  const entity = eventType === 'deleted' ? (initialState ?? finalState) : finalState;
+  if (entity === null || entity === undefined) return null;
+  return { position, previousIndex, type: eventType, entity, ...(history && { history, previousHistory }) };
+}
