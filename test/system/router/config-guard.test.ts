@@ -1,0 +1,131 @@
+/** Each defence of `onConfig`, on injected time. The reason of a rejection shows which defence acted. */
+import test from 'ava';
+import { GuardedProgram, settledProgram } from './support/guarded-program.js';
+
+const hourMs = 3_600_000;
+
+for (const [is, attempts, reason] of [
+  ['throws', 4, 'refused'],
+  ['hangs', 1, 'apply did not finish within 30 s'],
+  ['sick', 1, 'health check failed (the check returned false)'],
+  ['blocks', 2, 'no controller answered over a new connection within 20 s'],
+] as const)
+  test(`data "${is}" is given up after ${attempts} attempts, until an operator asks for another`, async (t) => {
+    const program = await settledProgram();
+    await program.want(is, hourMs);
+    t.deepEqual(program.calls, Array.from({ length: attempts }, () => [is, 'good']).flat());
+    t.deepEqual(program.outcomeOf(is), { reason, ...(is !== 'throws' && { reverted: true }), final: true });
+    await program.crash();
+    program.calls.length = 0;
+    await program.want(is, 60_000);
+    t.is(program.calls.includes(is), is === 'throws', 'a restart repeats only data that was merely refused');
+    program[is].clear();
+    program.guard.retry();
+    await program.pass(5_000);
+    t.is(program.outcomeOf(is), null);
+  });
+
+for (const is of ['hangs', 'new'])
+  test(`data "${is}" is given up when the router has died of it three times`, async (t) => {
+    const program = await settledProgram();
+    for (let deaths = 0; deaths < 3; deaths += 1) {
+      await program.want(is);
+      t.is(program.calls.at(-1), is);
+      await program.crash();
+    }
+    program.calls.length = 0;
+    await program.want(is, 600_000);
+    t.deepEqual(program.calls, ['good']);
+    t.like(program.outcomeOf(is), { reason: 'the router stopped 3 times while it tried this config', final: true });
+  });
+
+test('the last good data is never given up, but after three deaths it lets a fix go first', async (t) => {
+  const program = await settledProgram();
+  for (let deaths = 0; deaths < 4; deaths += 1) await program.pass(1_000).then(() => program.crash());
+  program.calls.length = 0;
+  await program.pass(1_000);
+  t.deepEqual(program.calls, []);
+  await program.pass(120_000);
+  t.deepEqual([program.calls, program.saved.deaths], [['good'], []]);
+});
+
+test('data becomes the last good data only after its probation, and is then kept although it fails', async (t) => {
+  const program = await settledProgram();
+  await program.want('new', 55_000);
+  t.like(program.saved, { good: { data: { is: 'good' } }, latest: { data: { is: 'new' } } });
+  await program.pass(10_000);
+  t.like(program.saved, { good: { data: { is: 'new' } }, latest: null, suspect: null });
+  program.sick.add('new');
+  await program.pass(60_000);
+  t.deepEqual([program.calls, program.guard.health?.healthy], [['new'], false]);
+});
+
+test('data that fails during its probation is taken back one step', async (t) => {
+  const program = await settledProgram();
+  for (const is of ['second', 'third']) await program.want(is);
+  program.sick.add('third');
+  await program.pass(5_000);
+  t.deepEqual(program.calls, ['second', 'third', 'second']);
+  t.like(program.outcomeOf('third'), { reverted: true });
+});
+
+for (const trouble of ['sick', 'blocks'] as const)
+  test(`a router that already has the trouble "${trouble}" accepts data that does not end it`, async (t) => {
+    const program = await settledProgram();
+    program[trouble].add('good');
+    await program.want(trouble, 120_000);
+    t.deepEqual([program.calls, program.outcomeOf(trouble)], [[trouble], null]);
+  });
+
+test('data is not tried again while the controllers stay unreachable, and runs once they are back', async (t) => {
+  const program = await settledProgram();
+  await program.want('blocks');
+  program.blocks.add('good');
+  await program.pass(600_000);
+  program.blocks.clear();
+  await program.pass(60_000);
+  t.deepEqual([program.calls, program.outcomeOf('blocks')], [['blocks', 'good', 'blocks'], null]);
+});
+
+test('a call that ends long after its time limit is overwritten with the last good data', async (t) => {
+  const program = await settledProgram();
+  await program.want('hangs', 120_000);
+  program.release();
+  await program.pass(1_000);
+  t.deepEqual(program.calls, ['hangs', 'good', 'good']);
+});
+
+test('last good data that cannot be applied makes the router unhealthy, and is tried until it runs', async (t) => {
+  const program = await settledProgram();
+  program.throws.add('good');
+  await program.crash();
+  await program.want('good', 600_000);
+  t.deepEqual(program.guard.health, { healthy: false, reason: 'the last good config cannot be applied: refused' });
+  t.deepEqual(program.outcomeOf('good'), { reason: 'refused' });
+  program.throws.clear();
+  await program.pass(60_000);
+  t.is(program.outcomeOf('good'), null);
+});
+
+test('saved data that is too old waits for the model', async (t) => {
+  const program = await settledProgram();
+  await program.crash(true);
+  await program.pass(60_000);
+  t.deepEqual(program.calls, []);
+});
+
+for (const router of ['disabled', 'absent'] as const)
+  test(`a router that is ${router} stops, even if that cuts it off`, async (t) => {
+    const program = await settledProgram();
+    program.blocks.add('none');
+    await program.want('none', 120_000, router);
+    t.deepEqual(program.calls, ['none']);
+  });
+
+test('a first config that has worked is not exchanged for no config', async (t) => {
+  const program = new GuardedProgram();
+  await program.want('first');
+  program.sick.add('first');
+  await program.pass(120_000);
+  t.deepEqual(program.calls, ['first']);
+});

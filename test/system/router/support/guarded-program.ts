@@ -1,0 +1,111 @@
+/** A program under the guard of `onConfig`, on injected time and without a disk. Its data says how it behaves. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { ConfigGuard } from '../../../../messaging/router/config/config-guard.js';
+import { HandlerCalls } from '../../../../messaging/router/config/config-handler.js';
+import { type ConfigRecord, contentOf } from '../../../../messaging/router/config/config-store.js';
+import type { Outcome } from '../../../../messaging/router/config/config-versions.js';
+import { ManualClock } from './manual-clock.js';
+
+const position = { timeline: { id: 't', epoch: 1 }, indexType: 'raft', index: 1 } as const;
+const contentNamed = (is: string) => contentOf(is === 'none' ? null : { is });
+const stepMs = 250;
+
+export class GuardedProgram {
+  /** The data of each call of `apply`. */
+  readonly calls: string[] = [];
+  /** Data with which the health check fails, `apply` throws, `apply` hangs, or no controller is reachable. */
+  readonly sick = new Set(['sick']);
+  readonly throws = new Set(['throws']);
+  readonly hangs = new Set(['hangs']);
+  readonly blocks = new Set(['blocks']);
+  readonly clock = new ManualClock();
+  saved: ConfigRecord = { type: 't', good: null, latest: null, wanted: null, failures: [], suspect: null, deaths: [] };
+  /** Ends the last call that hangs. */
+  release = (): void => {};
+  guard: ConfigGuard;
+  readonly #outcomes = new Map<string, Outcome>();
+  #runs = 'none';
+  #isDisabled = false;
+  #work: Promise<unknown> | undefined;
+
+  constructor() {
+    this.guard = this.#start();
+  }
+
+  /** Null if the data was reported as applied. */
+  outcomeOf(is: string): Outcome | undefined {
+    return this.#outcomes.get(contentNamed(is).key);
+  }
+
+  async want(is: string, forMs = 5_000, router: 'enabled' | 'disabled' | 'absent' = 'enabled'): Promise<void> {
+    this.#isDisabled = router === 'disabled';
+    this.guard.want(contentNamed(is), position, router);
+    await this.pass(forMs);
+  }
+
+  async pass(ms: number): Promise<void> {
+    for (let passed = 0; passed < ms; passed += stepMs) {
+      const work = this.#work === undefined ? this.guard.next() : undefined;
+      if (work !== undefined && work.atMs <= this.clock.now())
+        this.#work = work
+          .run()
+          .catch(() => undefined)
+          .finally(() => (this.#work = undefined));
+      await nextTurn();
+      this.clock.advance(stepMs);
+    }
+  }
+
+  /** Kills the process, and starts another on what was saved. */
+  async crash(needsModel = false): Promise<void> {
+    const { suspect, deaths } = this.saved;
+    this.guard.stop();
+    await this.#work;
+    this.saved = { ...this.saved, suspect: null, deaths: suspect === null ? deaths : [...deaths, suspect.key] };
+    this.#runs = 'none';
+    this.guard = this.#start(needsModel);
+  }
+
+  #start(needsModel = false): ConfigGuard {
+    const record = structuredClone(this.saved);
+    const isDisabled = (): boolean => this.#isDisabled;
+    const calls = new HandlerCalls(
+      {
+        apply: async (data) => {
+          const is = String(data?.['is'] ?? 'none');
+          this.calls.push(is);
+          if (this.throws.has(is)) throw new Error('refused');
+          if (this.hangs.has(is)) await new Promise<void>((resolve) => (this.release = resolve));
+          this.#runs = is;
+        },
+        health: () => !this.sick.has(this.#runs),
+      },
+      this.clock,
+    );
+    return new ConfigGuard({
+      record,
+      store: {
+        get disabled() {
+          return isDisabled();
+        },
+        save: async () => {
+          this.saved = structuredClone(record);
+        },
+      },
+      calls,
+      clock: this.clock,
+      needsModel,
+      probe: async () => !this.blocks.has(this.#runs),
+      settle: (key, outcome) => this.#outcomes.set(key, outcome),
+      onChange: () => {},
+    });
+  }
+}
+
+/** A program whose data `good` has passed its probation. */
+export async function settledProgram(): Promise<GuardedProgram> {
+  const program = new GuardedProgram();
+  await program.want('good', 70_000);
+  program.calls.length = 0;
+  return program;
+}
