@@ -7,7 +7,12 @@ import { reasonOf } from '../apply/verdicts.js';
 import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
 
+/** `start`: saved data after a restart. `change`: data from the model. `revert`: earlier data, because a change failed. */
+export type ApplyReason = 'start' | 'change' | 'revert';
+
 export interface ConfigContext {
+  /** Why `apply` is called. Absent for `health`. */
+  readonly reason?: ApplyReason;
   /** Aborted when the call exceeds its time limit, the handler is removed, or the client is closed. */
   readonly signal: AbortSignal;
 }
@@ -80,10 +85,10 @@ export class HandlerCalls {
    * Resolves to null if the program has applied the data.
    * @param onLateEnd called if a call that was given up ends after all, and may have overwritten later data
    */
-  async apply(data: JsonMap | null, onLateEnd: () => void): Promise<CallFailure | null> {
+  async apply(data: JsonMap | null, reason: ApplyReason, onLateEnd: () => void): Promise<CallFailure | null> {
     let call: Promise<unknown> = Promise.resolve();
     const failure = await this.#call('apply', this.times.applyTimeoutMs, (context) => {
-      call = Promise.resolve(this.#handler.apply(structuredClone(data) ?? undefined, context));
+      call = Promise.resolve(this.#handler.apply(structuredClone(data) ?? undefined, { ...context, reason }));
       return call;
     });
     if (failure?.isTimeout !== true) return failure;

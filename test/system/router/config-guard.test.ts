@@ -129,3 +129,15 @@ test('a first config that has worked is not exchanged for no config', async (t) 
   await program.pass(120_000);
   t.deepEqual(program.calls, ['first']);
 });
+
+test('the handler is told why it is called', async (t) => {
+  const program = await settledProgram();
+  await program.crash();
+  await program.want('sick');
+  await program.want('new');
+  await program.crash();
+  await program.want('new');
+  await program.want('none', 1_000, 'disabled');
+  t.deepEqual(program.calls, ['good', 'sick', 'good', 'new', 'new', 'none']);
+  t.deepEqual(program.reasons.slice(1), ['start', 'change', 'revert', 'change', 'start', 'change']);
+});

@@ -13,6 +13,7 @@ const stepMs = 250;
 export class GuardedProgram {
   /** The data of each call of `apply`. */
   readonly calls: string[] = [];
+  readonly reasons: (string | undefined)[] = [];
   /** Data with which the health check fails, `apply` throws, `apply` hangs, or no controller is reachable. */
   readonly sick = new Set(['sick']);
   readonly throws = new Set(['throws']);
@@ -71,9 +72,10 @@ export class GuardedProgram {
     const isDisabled = (): boolean => this.#isDisabled;
     const calls = new HandlerCalls(
       {
-        apply: async (data) => {
+        apply: async (data, { reason }) => {
           const is = String(data?.['is'] ?? 'none');
           this.calls.push(is);
+          this.reasons.push(reason);
           if (this.throws.has(is)) throw new Error('refused');
           if (this.hangs.has(is)) await new Promise<void>((resolve) => (this.release = resolve));
           this.#runs = is;

@@ -1,0 +1,292 @@
+/**
+ * Decides which data a config handler runs, and goes back if new data does harm. Pure: the state names the call that
+ * is to be made, and its result comes back as an input.
+ *
+ * New data is first *tried*: it must be applied, pass a health check, and leave the controllers reachable. It is then
+ * reported as applied and is *on probation*, after which it becomes the *last good* data. Health and contact count
+ * against new data only if the router had them just before the change, so a router in trouble always accepts a fix.
+ * Data is given up for its health only on evidence: going back helped, or it made a healthy router unhealthy twice.
+ * If the earlier data fails as well, the model's data is tried again.
+ * Before each call of `apply`, the file names the data as the suspect, so that a restart can count a death against it.
+ */
+import type { Position } from '../../position.js';
+import type { RouterHealth } from '../../schemas/rollout.js';
+import { formatDuration } from '../../util/words.js';
+import { routerLimits as limits } from '../limits.js';
+import type { ApplyReason, CallFailure } from './config-handler.js';
+import type { Content, Failure } from './config-store.js';
+import type { Outcome } from './config-versions.js';
+import {
+  baseOf,
+  failureOf,
+  type GuardContext,
+  type GuardState,
+  noConfig,
+  outcomeOf,
+  type Phase,
+  type Revert,
+  reportedHealth,
+  type Trial,
+  withAttempt,
+  withFailure,
+  withFinal,
+  withGood,
+  withoutFailures,
+  withRecord,
+} from './guard-state.js';
+
+export type Task = { readonly type: 'restore' | 'check' } | { readonly type: 'try'; readonly content: Content };
+
+/** The result of the call of the current phase. Each phase fills in the fields that it has measured. */
+export interface CallResult {
+  readonly failure?: CallFailure | null;
+  readonly health?: RouterHealth | undefined;
+  readonly hasContact?: boolean;
+}
+
+export type GuardInput =
+  | {
+      readonly type: 'want';
+      readonly content: Content;
+      readonly position: Position;
+      readonly router: 'enabled' | 'disabled' | 'absent';
+    }
+  /** `retry` is an operator's request, and `plan` precedes the choice of the next task. */
+  | { readonly type: 'retry' | 'overwritten' | 'stop' | 'plan' }
+  | Task
+  | ({ readonly type: 'result' } & CallResult);
+
+export interface Verdict {
+  readonly key: string;
+  readonly outcome: Outcome;
+}
+
+type Step = readonly [GuardState, ...Verdict[]];
+
+const idle = (state: GuardState): GuardState => ({ ...state, phase: { name: 'idle' } });
+
+export function reduce(state: GuardState, input: GuardInput, context: GuardContext): Step {
+  switch (input.type) {
+    case 'want':
+      return [want(state, input)];
+    case 'retry':
+      return [{ ...withoutFailures(state), restore: { ...state.restore, atMs: 0 } }];
+    case 'overwritten':
+      return [{ ...state, isOverwritten: true }];
+    case 'stop':
+      // A router that is stopped during a probation has not died.
+      return [state.record.suspect?.isApplying === false ? withRecord(state, { suspect: null }) : state];
+    case 'plan':
+      return plan(state, context);
+    case 'restore':
+      return [restore(state, state.running === null ? state.restore.reason : 'change', null, context)];
+    case 'check':
+      return [{ ...state, phase: { name: 'checking', candidate: null, isResumed: false } }];
+    case 'try': {
+      const isResumed = input.content === state.resumed && !state.rejected.has(input.content.key);
+      return [{ ...state, phase: { name: 'checking', candidate: input.content, isResumed } }];
+    }
+    case 'result':
+      return takeResult(state, input, context);
+  }
+}
+
+/** The first task that is due, or else the one that is due next. */
+export function nextTask(state: GuardState, context: GuardContext): (Task & { readonly atMs: number }) | undefined {
+  const base = baseOf(state, context);
+  const tasks: (Task & { readonly atMs: number })[] = [];
+  if (base !== null && base.key !== state.running?.key) tasks.push({ type: 'restore', atMs: state.restore.atMs });
+  for (const content of context.isDisabled ? [] : [state.resumed, state.wanted])
+    if (content !== null && content.key !== base?.key)
+      tasks.push({ type: 'try', content, atMs: state.rejected.get(content.key)?.atMs ?? 0 });
+  if (state.running !== null) tasks.push({ type: 'check', atMs: state.checkAtMs });
+  return tasks.find(({ atMs }) => atMs <= context.nowMs) ?? tasks.sort((one, other) => one.atMs - other.atMs)[0];
+}
+
+function want(given: GuardState, { content, position, router }: Extract<GuardInput, { type: 'want' }>): GuardState {
+  let state: GuardState = { ...given, wanted: content, isDeleted: router === 'absent' };
+  // A disabled router keeps its records, and continues with them when it is enabled again.
+  if (router === 'disabled') return state;
+  const { key } = content;
+  if (state.record.wanted?.key !== key) state = withoutFailures(withRecord(state, { wanted: { key, position } }));
+  return key === state.record.good?.key ? { ...state, resumed: null } : state;
+}
+
+/** Returns the verdict on the wanted data, if there is one. */
+function plan(given: GuardState, { isDisabled }: GuardContext): Step {
+  let state = given.isOverwritten ? { ...given, running: null } : given;
+  // A deleted router must stop whatever the consequences, so it has nothing to go back to.
+  if (state.isDeleted || (state.record.good === null && state.wanted?.data === null)) state = withGood(state, noConfig);
+  const key = (isDisabled ? noConfig : state.wanted)?.key;
+  if (key === undefined) return [state];
+  const outcome = key === state.running?.key ? null : state.rejected.get(key)?.outcome;
+  return outcome === undefined ? [state] : [state, { key, outcome }];
+}
+
+function takeResult(state: GuardState, result: CallResult, context: GuardContext): Step {
+  const { phase } = state;
+  const { failure = null, health, hasContact = false } = result;
+  switch (phase.name) {
+    case 'idle':
+      return [state];
+    case 'checking': {
+      const checked = takeCheck(state, health, context);
+      return [checked.phase.name === 'idle' ? beginTrial(checked, phase, result, context) : checked];
+    }
+    case 'applying':
+      if (failure === null) return [{ ...state, phase: { name: 'testing-health', trial: phase.trial } }];
+      return [goBack(state, phase.trial, failure.isTimeout ? 'timeout' : 'threw', failure.reason, context)];
+    case 'testing-health': {
+      const { trial } = phase;
+      if ((trial.wasHealthy || trial.isRetry) && health?.healthy === false)
+        return [goBack(state, trial, 'unhealthy', unhealthyText(health), context)];
+      return trial.hadContact
+        ? [{ ...state, phase: { name: 'testing-contact', trial, health } }]
+        : pass(state, trial, health, context);
+    }
+    case 'testing-contact': {
+      if (hasContact) return pass(state, phase.trial, phase.health, context);
+      const limit = formatDuration(context.times.contactTimeoutMs);
+      return [
+        goBack(state, phase.trial, 'cut-off', `no controller answered over a new connection within ${limit}`, context),
+      ];
+    }
+    case 'restoring':
+      if (failure === null)
+        return [{ ...state, phase: { name: 'testing-base', base: phase.base, revert: phase.revert } }];
+      return failRestore(state, phase, failure.reason, context);
+    case 'testing-base':
+      return endRestore(withRunning(state, phase.base, health, context), phase.revert);
+    case 'confirming-cut-off':
+      return reject(state, phase.failure, hasContact);
+  }
+}
+
+/** Takes the health of whatever the program runs, and ends a probation in one way or the other. */
+function takeCheck(given: GuardState, health: RouterHealth | undefined, context: GuardContext): GuardState {
+  let state = given;
+  const { running } = state;
+  const trial = state.probation.find(({ content }) => content.key === running?.key);
+  if (health?.healthy === false) {
+    // If the model's data was given up for its health, going back no longer helps, so it gets further attempts.
+    const failure = failureOf(state, state.wanted?.key);
+    const key = failure?.cause === 'unhealthy' ? failure.key : '';
+    if (failure?.final === true) state = withFinal(state, key, false);
+    const isRetryDue = (state.rejected.get(key)?.atMs ?? Infinity) <= context.nowMs;
+    // Data that has worked is not exchanged for no config at all, which could serve nothing.
+    const hasEarlierData = state.probation.length > 1 || state.record.good?.data != null;
+    if (trial?.wasHealthy === true && hasEarlierData && !isRetryDue)
+      return goBack(state, trial, 'unhealthy', unhealthyText(health), context);
+  }
+  if (running !== null && context.nowMs >= state.probationEndsAtMs) {
+    const deaths = state.record.deaths.filter((key) => key !== running.key);
+    state = { ...withRecord(state, { suspect: null, deaths }), probationEndsAtMs: Infinity };
+    if (trial !== undefined) state = withGood(state, running);
+  }
+  return idle(withNextCheck(running?.data == null ? state : { ...state, health }, context));
+}
+
+function beginTrial(
+  state: GuardState,
+  { candidate: content, isResumed }: Extract<Phase, { name: 'checking' }>,
+  { health, hasContact = false }: CallResult,
+  { isDisabled, nowMs, times }: GuardContext,
+): GuardState {
+  // The model may have changed during the check.
+  if (content === null || isDisabled || (content.key !== state.wanted?.key && content !== state.resumed)) return state;
+  const cause = failureOf(state, content.key)?.cause;
+  if (cause === 'cut-off' && !hasContact)
+    return withAttempt(state, content.key, { atMs: nowMs + times.contactTimeoutMs });
+  const good = state.record.good ?? noConfig;
+  const wasHealthy = health?.healthy !== false || (isResumed && good.data !== null);
+  const trial = { content, wasHealthy, hadContact: hasContact, isRetry: cause === 'unhealthy' };
+  return apply(withRecord(state, { good }), content, {
+    name: 'applying',
+    trial,
+    reason: isResumed ? 'start' : 'change',
+  });
+}
+
+function apply(state: GuardState, { key }: Content, phase: Phase): GuardState {
+  return { ...withRecord(state, { suspect: { key, isApplying: true } }), phase, running: null, isOverwritten: false };
+}
+
+function pass(given: GuardState, trial: Trial, health: RouterHealth | undefined, context: GuardContext): Step {
+  const { content } = trial;
+  const earlier = given.probation.filter((each) => each.content.key !== content.key);
+  const probation = [...earlier, trial].slice(-limits.probationsMax);
+  const state = { ...withoutFailures(given, content.key), resumed: null, probation };
+  // A removal has no probation, or a restart would bring the removed config back for a moment.
+  const passed = content.data === null ? withGood(state, content) : state;
+  return [idle(withRunning(passed, content, health, context)), { key: content.key, outcome: null }];
+}
+
+/** Records that the program runs this data, and begins the time in which a death counts against it. */
+function withRunning(
+  state: GuardState,
+  running: Content,
+  health: RouterHealth | undefined,
+  context: GuardContext,
+): GuardState {
+  const suspect = running.data === null ? null : { key: running.key, isApplying: false };
+  const probationEndsAtMs = context.nowMs + context.times.probationMs;
+  const restore = { atMs: 0, attempts: 0, reason: 'revert' } as const;
+  return withNextCheck({ ...withRecord(state, { suspect }), running, health, probationEndsAtMs, restore }, context);
+}
+
+function withNextCheck(state: GuardState, { nowMs, times }: GuardContext): GuardState {
+  const pauseMs = Math.min(times.healthIntervalMs, state.probation.length > 0 ? limits.probationCheckMs : Infinity);
+  const checkAtMs = state.running?.data == null ? Infinity : Math.min(state.probationEndsAtMs, nowMs + pauseMs);
+  return { ...state, checkAtMs };
+}
+
+function goBack(
+  given: GuardState,
+  trial: Trial,
+  cause: Failure['cause'],
+  reason: string,
+  context: GuardContext,
+): GuardState {
+  const [state, failure] = withFailure(given, { key: trial.content.key, cause, reason }, context);
+  return restore(state, 'revert', { failure, isRepeated: trial.wasHealthy && trial.isRetry }, context);
+}
+
+function restore(state: GuardState, reason: ApplyReason, revert: Revert | null, context: GuardContext): GuardState {
+  const base = baseOf(state, context) ?? noConfig;
+  return apply(state, base, { name: 'restoring', base, reason, revert });
+}
+
+/** The base is tried for ever. */
+function failRestore(
+  state: GuardState,
+  { base, reason, revert }: Extract<Phase, { name: 'restoring' }>,
+  error: string,
+  { nowMs }: GuardContext,
+): Step {
+  const { attempts } = state.restore;
+  const atMs = nowMs + Math.min(limits.applyRetryMaxMs, limits.applyRetryMinMs * 2 ** attempts);
+  const failed = { ...withRecord(state, { suspect: null }), restore: { atMs, attempts: attempts + 1, reason, error } };
+  const [next, ...verdicts] = endRestore(failed, revert);
+  const onBase = base.key === state.wanted?.key ? [{ key: base.key, outcome: { reason: error } }] : [];
+  return [next, ...onBase, ...verdicts];
+}
+
+/** Failing health and lost contact may be coincidences, such as an outage of a backend or of the network. */
+function endRestore(state: GuardState, revert: Revert | null): Step {
+  if (revert === null) return [idle(state)];
+  const { failure, isRepeated } = revert;
+  if (failure.cause === 'cut-off' && failure.attempts > 1)
+    return [{ ...state, phase: { name: 'confirming-cut-off', failure } }];
+  const hasHelped = reportedHealth(state)?.healthy !== false;
+  return reject(state, failure, failure.cause === 'unhealthy' && (isRepeated || hasHelped));
+}
+
+function reject(state: GuardState, failure: Failure, isToBlame: boolean): Step {
+  const { key } = failure;
+  const outcome = outcomeOf({ ...failure, final: failure.final || isToBlame }, state.running !== null);
+  return [idle(withAttempt(isToBlame ? withFinal(state, key, true) : state, key, { outcome })), { key, outcome }];
+}
+
+function unhealthyText({ reason }: RouterHealth): string {
+  return `health check failed (${reason})`;
+}

@@ -1,0 +1,199 @@
+/** The state of the guard of one config handler, and the records that it keeps of failures. Pure. */
+import type { RouterHealth } from '../../schemas/rollout.js';
+import { reasonOf } from '../apply/verdicts.js';
+import { routerLimits as limits } from '../limits.js';
+import type { ApplyReason, HandlerCalls } from './config-handler.js';
+import { type ConfigRecord, type Content, contentOf, type Failure } from './config-store.js';
+import type { Outcome } from './config-versions.js';
+
+export const noConfig = contentOf(null);
+
+/** New data, with the condition of the router just before it was applied. */
+export interface Trial {
+  readonly content: Content;
+  readonly wasHealthy: boolean;
+  readonly hadContact: boolean;
+  /** Whether the data has failed a health check before. */
+  readonly isRetry: boolean;
+}
+
+/** The failure because of which the router goes back. */
+export interface Revert {
+  readonly failure: Failure;
+  /** Whether the data has made a healthy router unhealthy for the second time. */
+  readonly isRepeated: boolean;
+}
+
+/** In each phase but `idle`, the guard waits for the result of one call. */
+export type Phase =
+  | { readonly name: 'idle' }
+  /** Checks the running data. If there is a `candidate`, this is the condition before its trial. */
+  | { readonly name: 'checking'; readonly candidate: Content | null; readonly isResumed: boolean }
+  | { readonly name: 'applying'; readonly trial: Trial; readonly reason: ApplyReason }
+  | { readonly name: 'testing-health'; readonly trial: Trial }
+  | { readonly name: 'testing-contact'; readonly trial: Trial; readonly health: RouterHealth | undefined }
+  /** Applies the base: the newest data on probation, or else the last good data. */
+  | { readonly name: 'restoring'; readonly base: Content; readonly reason: ApplyReason; readonly revert: Revert | null }
+  | { readonly name: 'testing-base'; readonly base: Content; readonly revert: Revert | null }
+  /** Finds out whether going back has ended a loss of contact. */
+  | { readonly name: 'confirming-cut-off'; readonly failure: Failure };
+
+export interface GuardState {
+  readonly phase: Phase;
+  /** The part of the state that is saved. */
+  readonly record: Readonly<Omit<ConfigRecord, 'latest'>>;
+  /** The data that the model asks for; null until a model is known. */
+  readonly wanted: Content | null;
+  readonly isDeleted: boolean;
+  /** The data that the program runs; null if that is unknown. */
+  readonly running: Content | null;
+  /** Set if a call of `apply` has ended long after its time limit, and may have overwritten later data. */
+  readonly isOverwritten: boolean;
+  readonly health: RouterHealth | undefined;
+  readonly checkAtMs: number;
+  /** Oldest first. Going back takes one step down this list, and finally reaches the last good data. */
+  readonly probation: readonly Trial[];
+  readonly probationEndsAtMs: number;
+  /** Data that was on probation when the previous process ended. It runs first, even without a model. */
+  readonly resumed: Content | null;
+  /** The verdict on each rejected content, and the time of the next attempt. */
+  readonly rejected: ReadonlyMap<string, { readonly outcome: Outcome; readonly atMs: number }>;
+  /** The next attempt to apply the base, and the error of the last one. */
+  readonly restore: {
+    readonly atMs: number;
+    readonly attempts: number;
+    readonly reason: ApplyReason;
+    readonly error?: string;
+  };
+}
+
+export interface GuardContext {
+  readonly nowMs: number;
+  readonly times: HandlerCalls['times'];
+  readonly isDisabled: boolean;
+}
+
+export function initialState({ latest, ...saved }: ConfigRecord, context: GuardContext): GuardState {
+  // Data that was merely refused gets new attempts, because the restart may have removed the cause.
+  const failures = saved.failures.filter(({ cause }) => cause !== 'threw');
+  let state: GuardState = {
+    phase: { name: 'idle' },
+    record: { ...saved, failures },
+    wanted: null,
+    isDeleted: false,
+    running: null,
+    isOverwritten: false,
+    health: undefined,
+    checkAtMs: Infinity,
+    probation: [],
+    probationEndsAtMs: Infinity,
+    resumed: latest,
+    rejected: new Map(),
+    restore: { atMs: 0, attempts: 0, reason: 'start' },
+  };
+  for (const failure of failures) state = withRejection(state, failure, 0);
+  for (const [key, { length }] of Map.groupBy(saved.deaths, (each) => each)) {
+    if (length < limits.deathsMax) continue;
+    // The last good data is never given up, but it waits for a moment, so that a fix can arrive first.
+    if (key === saved.good?.key)
+      state = { ...state, restore: { ...state.restore, atMs: context.nowMs + limits.fixWaitMs } };
+    else
+      [state] = withFailure(
+        state,
+        { key, cause: 'died', reason: `the router stopped ${length} times while it tried this config` },
+        context,
+      );
+  }
+  return withRecord(state, { deaths: state.record.deaths.slice(-limits.deathsKeptMax) });
+}
+
+export function savedRecord({ record, resumed, probation }: GuardState): ConfigRecord {
+  return { ...record, latest: resumed ?? probation.at(-1)?.content ?? null };
+}
+
+/** Undefined if the program has no health check, or runs no config. */
+export function reportedHealth({ restore: { error }, running, health }: GuardState): RouterHealth | undefined {
+  if (error === undefined) return running?.data === null ? undefined : health;
+  return { healthy: false, reason: reasonOf(`the last good config cannot be applied: ${error}`) };
+}
+
+/** The data to run unless newer data proves itself. */
+export function baseOf(
+  { probation, record, resumed, rejected }: GuardState,
+  { isDisabled }: GuardContext,
+): Content | null {
+  if (isDisabled) return noConfig;
+  // A restart during a probation must not bring the earlier data back for a moment: its backends may be gone.
+  if (resumed !== null && !rejected.has(resumed.key)) return null;
+  return probation.at(-1)?.content ?? record.good;
+}
+
+export function withRecord(state: GuardState, change: Partial<GuardState['record']>): GuardState {
+  return { ...state, record: { ...state.record, ...change } };
+}
+
+export function withGood(state: GuardState, good: Content): GuardState {
+  return { ...withRecord(state, { good }), probation: [], resumed: null };
+}
+
+export function failureOf({ record }: GuardState, key: string | undefined): Failure | undefined {
+  return record.failures.find((each) => each.key === key);
+}
+
+/** Counts a failed attempt, and plans the next one. */
+export function withFailure(
+  state: GuardState,
+  { key, cause, reason }: Pick<Failure, 'key' | 'cause' | 'reason'>,
+  { nowMs, times }: GuardContext,
+): readonly [GuardState, Failure] {
+  const before = failureOf(state, key);
+  const attempts = before?.cause === cause ? before.attempts + 1 : 1;
+  const waitMs = retryWaitMs(cause, attempts, times);
+  const failure = { key, cause, reason, attempts, final: waitMs === undefined };
+  const recorded = withRecord(state, {
+    failures: [...state.record.failures.filter((each) => each !== before), failure],
+    deaths: state.record.deaths.filter((each) => each !== key),
+  });
+  const probation = state.probation.filter(({ content }) => content.key !== key);
+  return [withRejection({ ...recorded, probation }, failure, nowMs + (waitMs ?? 0)), failure];
+}
+
+/** The time until the next attempt; undefined if there is none. */
+function retryWaitMs(cause: Failure['cause'], attempts: number, times: GuardContext['times']): number | undefined {
+  if (cause === 'threw') return limits.refusedWaitsMs[attempts - 1];
+  if (cause === 'unhealthy') return times.healthIntervalMs * Math.min(2 ** (attempts - 1), limits.healthIntervalsMax);
+  if (cause === 'cut-off' && attempts < limits.cutOffsMax) return times.contactTimeoutMs * 2 ** (attempts - 1);
+  return undefined;
+}
+
+function withRejection(state: GuardState, failure: Failure, retryAtMs: number): GuardState {
+  const { key, final } = failure;
+  const rejected = new Map(state.rejected).set(key, {
+    outcome: outcomeOf(failure, true),
+    atMs: final ? Infinity : retryAtMs,
+  });
+  return { ...state, rejected, resumed: final && key === state.resumed?.key ? null : state.resumed };
+}
+
+/** Changes a rejection, unless it was forgotten in the meantime. */
+export function withAttempt(state: GuardState, key: string, change: { atMs?: number; outcome?: Outcome }): GuardState {
+  const held = state.rejected.get(key);
+  return held === undefined ? state : { ...state, rejected: new Map(state.rejected).set(key, { ...held, ...change }) };
+}
+
+/** Gives rejected data up, or allows it another attempt at once. */
+export function withFinal(state: GuardState, key: string, final: boolean): GuardState {
+  const failures = state.record.failures.map((each) => (each.key === key ? { ...each, final } : each));
+  return withAttempt(withRecord(state, { failures }), key, { atMs: final ? Infinity : 0 });
+}
+
+/** Forgets the failures of one content, or of all. */
+export function withoutFailures(state: GuardState, only?: string): GuardState {
+  const stays = (key: string): boolean => only !== undefined && key !== only;
+  const failures = state.record.failures.filter(({ key }) => stays(key));
+  return { ...withRecord(state, { failures }), rejected: new Map([...state.rejected].filter(([key]) => stays(key))) };
+}
+
+export function outcomeOf({ cause, reason, final }: Failure, wentBack: boolean): Outcome {
+  return { reason, ...(wentBack && cause !== 'threw' && { reverted: true }), ...(final && { final }) };
+}
