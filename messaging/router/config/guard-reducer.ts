@@ -213,8 +213,10 @@ function apply(state: GuardState, { key }: Content, phase: Phase): GuardState {
 
 function pass(given: GuardState, trial: Trial, health: RouterHealth | undefined, context: GuardContext): Step {
   const { content } = trial;
-  const earlier = given.probation.filter((each) => each.content.key !== content.key);
-  const probation = [...earlier, trial].slice(-limits.probationsMax);
+  // If the model returns to earlier data, what came in between was withdrawn, and the router must not go back to it.
+  const earlier = given.probation.findIndex((each) => each.content.key === content.key);
+  const kept = earlier < 0 ? given.probation : given.probation.slice(0, earlier);
+  const probation = content.key === given.record.good?.key ? [] : [...kept, trial].slice(-limits.probationsMax);
   const state = { ...withoutFailures(given, content.key), resumed: null, probation };
   // A removal has no probation, or a restart would bring the removed config back for a moment.
   const passed = content.data === null ? withGood(state, content) : state;

@@ -141,3 +141,14 @@ test('the handler is told why it is called', async (t) => {
   t.deepEqual(program.calls, ['good', 'sick', 'good', 'new', 'new', 'none']);
   t.deepEqual(program.reasons.slice(1), ['start', 'change', 'revert', 'change', 'start', 'change']);
 });
+
+test('a router never goes back to data that was undone', async (t) => {
+  for (const restored of ['good', 'second']) {
+    const program = await settledProgram();
+    for (const is of ['second', 'undone', restored]) await program.want(is);
+    program.calls.length = 0;
+    program.sick.add(restored);
+    await program.pass(10_000);
+    t.deepEqual(program.calls, restored === 'good' ? [] : ['good']);
+  }
+});

@@ -123,8 +123,9 @@ withNginx('a config that answers 502 reaches only the first stage, which goes ba
 });
 
 withNginx('a config that kills the agent reaches only the first stage, which recovers', async (t) => {
-  const { deaths, answers } = await rollOutBad(t, (await fleet()).upstream, killsAgent);
-  t.true(deaths > 0);
+  const { said, deaths, answers } = await rollOutBad(t, (await fleet()).upstream, killsAgent);
+  t.regex(said, /✖.*(lost|restarted|stopped 3 times)/, 'the deaths end the rollout, and not a timeout');
+  t.true(deaths > 0 && deaths <= 3, 'the agent gives the config up');
   t.deepEqual(answers, ['200 blue']);
 });
 
