@@ -256,6 +256,7 @@ export {
   appliedSchema,
   type Rejection,
   type Rejections,
+  type ReportSummary,
   type Rollout,
   reasonCharactersMax,
   rejectionSchema,

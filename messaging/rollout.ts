@@ -6,7 +6,7 @@
 import { canonicalJson } from './entity-hash.js';
 import { comparable, type Position } from './position.js';
 import type { Content } from './schemas/changes.js';
-import type { Rollout, UnhealthyRouters } from './schemas/rollout.js';
+import type { ReportSummary, Rollout, UnhealthyRouters } from './schemas/rollout.js';
 import type { RouterView } from './schemas/router.js';
 import { formatCount } from './util/words.js';
 
@@ -69,7 +69,13 @@ export function rolloutText({ counts, rejections, pending, offline }: Rollout): 
 }
 
 /** Like {@link rolloutText}, and names the lost routers too. */
-export function outcomeText({ counts, rejections, pending, offline, lost = [] }: Omit<Rollout, 'position'>): string {
+export function outcomeText({
+  counts,
+  rejections,
+  pending,
+  offline,
+  lost = [],
+}: Omit<ReportSummary, 'position'>): string {
   const causes = lost.map(({ router, cause }) => ({
     router,
     reason: cause === 'offline' ? 'went offline' : 'restarted',

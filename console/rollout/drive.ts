@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../messaging/api-client.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../messaging/errors.js';
 import { namesText, reasonsText } from '../../messaging/rollout.js';
-import type { Rollout } from '../../messaging/schemas/rollout.js';
+import type { ReportSummary } from '../../messaging/schemas/rollout.js';
 import { isUnfinished, type StagedRollout, type StageProgress } from '../../messaging/schemas/stages.js';
 import { formatDuration } from '../../messaging/util/words.js';
 
@@ -26,7 +26,7 @@ export const stageTimeoutDefaultMs = 120_000;
 const pollMinMs = 25;
 const pollMaxMs = 500;
 /** How long a request is retried. That is enough for an election, and for the pause of a migration. */
-const patienceMs = 60_000;
+const requestTimeoutMs = 60_000;
 
 /**
  * Returns the rollout once it has ended, by this call or by another operator.
@@ -38,7 +38,7 @@ export async function driveRollout(
   options: DriveOptions,
 ): Promise<StagedRollout> {
   const { id } = given;
-  const request = { signal: options.signal, timeoutMs: patienceMs };
+  const request = { signal: options.signal, timeoutMs: requestTimeoutMs };
   const end = (as: 'completed' | 'undone', reason?: string) =>
     client.request('rollout.end', { id, as, reason }, request);
   let rollout = given;
@@ -63,7 +63,7 @@ export async function driveRollout(
     }
     return isUnfinished(rollout) ? await end('undone') : rollout;
   } catch (error) {
-    throw toQuorateError(error).code === 'not-found' ? endedElsewhere() : error;
+    throw toQuorateError(error).code === 'not-found' ? endedElsewhereError() : error;
   }
 }
 
@@ -80,7 +80,7 @@ function isRefusedWrite(error: unknown): boolean {
   return !isRetryable(error) && refusals.includes(toQuorateError(error).code);
 }
 
-function endedElsewhere(): QuorateError {
+function endedElsewhereError(): QuorateError {
   return new QuorateError(
     'rollout-failed',
     'the rollout is no longer in the model: a restore or another operator has ended it',
@@ -104,10 +104,10 @@ async function watchStage(
     const { rollout, progress } = await client.request(
       'rollout.get',
       { drives: true },
-      { signal, timeoutMs: patienceMs },
+      { signal, timeoutMs: requestTimeoutMs },
     );
     signal.throwIfAborted();
-    if (rollout?.id !== begun.id) throw endedElsewhere();
+    if (rollout?.id !== begun.id) throw endedElsewhereError();
     if (rollout.state !== 'running') return [rollout, null];
     if (rollout.stage !== known.stage) onEvent?.({ type: 'stage', rollout });
     known = rollout;
@@ -116,13 +116,13 @@ async function watchStage(
       await client.request(
         'rollout.advance',
         { id: rollout.id, stage: rollout.stage },
-        { signal, timeoutMs: patienceMs },
+        { signal, timeoutMs: requestTimeoutMs },
       );
-    else if (progress.state === 'failed') return [rollout, failureOf(progress.routers)];
+    else if (progress.state === 'failed') return [rollout, stageFailureText(progress.routers)];
     else onEvent?.({ type: progress.state === 'passed' ? 'passed' : 'progress', rollout, progress });
     if (progress?.state === 'passed') return [rollout, null];
     if (progress?.state === 'waiting' && waitedMs >= timeoutMs)
-      return [rollout, timeoutOf(progress.routers, timeoutMs)];
+      return [rollout, timeoutText(progress.routers, timeoutMs)];
     const leftMs = progress?.state === 'baking' ? progress.bakeLeftMs : (performance.now() - startedAtMs) / 10;
     const pauseMs = Math.min(pollMaxMs, Math.max(pollMinMs, leftMs));
     // The time without a leader, or in which this process was suspended, is not the routers' fault.
@@ -133,7 +133,7 @@ async function watchStage(
 }
 
 /** Names the routers that made a stage fail, such as `edge-7 went back to its previous config: health check failed`. */
-export function failureOf({ counts, rejections, lost = [], unhealthy }: Rollout): string {
+export function stageFailureText({ counts, rejections, lost = [], unhealthy }: ReportSummary): string {
   const rejected = rejections.map((each) =>
     each.reverted ? each : { ...each, reason: `rejected the change: ${each.reason}` },
   );
@@ -149,9 +149,9 @@ export function failureOf({ counts, rejections, lost = [], unhealthy }: Rollout)
   return `the health check fails on ${reasonsText(unhealthy.routers, unhealthy.count)}`;
 }
 
-function timeoutOf(routers: Rollout, timeoutMs: number): string {
+function timeoutText(routers: ReportSummary, timeoutMs: number): string {
   const { counts, pending } = routers;
-  if (counts.rejected > 0) return failureOf(routers);
+  if (counts.rejected > 0) return stageFailureText(routers);
   const who =
     counts.pending > 0 ? `${namesText(pending, counts.pending)} did not confirm` : 'no router was online to confirm';
   return `${who} the change within ${formatDuration(timeoutMs)}`;

@@ -74,8 +74,7 @@ export function planStages(input: StageInput): StagePlan | null {
   };
   const online = all.filter((id) => views.get(id)?.online === true);
   const affected = online.filter((id) => staged.has(id));
-  if (!(affected.length > 0 ? affected : online).some(canTakePart))
-    throw nobodyConfirms(online.length, affected.length);
+  if (!(affected.length > 0 ? affected : online).some(canTakePart)) throw noCanaryError(online.length, affected.length);
   const unhealthy = online.filter((id) => views.get(id)?.applied?.health?.healthy === false);
   const changesOf = (id: string): string =>
     (staged.get(id) ?? []).flatMap(({ step, placement }) => (placement.type === 'shared' ? step.entity.id : [])).join();
@@ -90,7 +89,7 @@ export function planStages(input: StageInput): StagePlan | null {
   const away = all.filter((id) => staged.has(id) && views.get(id)?.online !== true && canTakePart(id));
   const stages = chooseStages(input, all, candidates, away);
   const stopped = stoppedAmong(online, input);
-  if (stopped.length > (stages[0]?.length ?? 0)) throw stopsMany(stopped);
+  if (stopped.length > (stages[0]?.length ?? 0)) throw tooManyStoppedError(stopped);
   const writes = assignStages(placed, stages);
   const plan = { stages, writes };
   refuseLargePlan(plan);
@@ -179,7 +178,7 @@ function chooseStages(
     if (size.type === 'selector') {
       const matches = (id: string): boolean => [entities.get(id) ?? []].flat().some(size.selects);
       if (stages.length === 0 ? !free.some(matches) : ![...entities.keys()].some(matches))
-        throw selectsNobody(size.text, stages.length === 0);
+        throw emptySelectorError(size.text, stages.length === 0);
       stage = [...free, ...(stages.length === 0 ? [] : away.filter((id) => !taken.has(id)))].filter(matches);
     } else {
       const wanted = size.type === 'count' ? size.amount : Math.ceil((all.length * size.amount) / 100);
@@ -224,7 +223,7 @@ function assignStages(placed: readonly Placed[], stages: readonly (readonly stri
   });
 }
 
-function nobodyConfirms(online: number, affected: number): QuorateError {
+function noCanaryError(online: number, affected: number): QuorateError {
   const cause =
     online === 0
       ? 'none of the routers that it concerns is online'
@@ -237,7 +236,7 @@ function nobodyConfirms(online: number, affected: number): QuorateError {
   });
 }
 
-function stopsMany(routers: readonly string[]): QuorateError {
+function tooManyStoppedError(routers: readonly string[]): QuorateError {
   const names = namesText(routers, routers.length);
   return new QuorateError(
     'check-failed',
@@ -249,7 +248,7 @@ function stopsMany(routers: readonly string[]): QuorateError {
   );
 }
 
-function selectsNobody(selector: string, isFirst: boolean): QuorateError {
+function emptySelectorError(selector: string, isFirst: boolean): QuorateError {
   const what = isFirst ? 'no online router that the change concerns and that can confirm it' : 'no router';
   return new QuorateError('check-failed', `the stage ${selector} selects ${what}`, {
     remedy: 'Nothing was changed. Try the selector with `quorate routers -l SELECTOR`, or give other stages.',

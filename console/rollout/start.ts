@@ -8,12 +8,12 @@ import type { Step } from '../model-files/apply/apply-plan.js';
 import { plural } from '../presentation/format.js';
 import type { StagePlan } from './stage-plan.js';
 
-export interface Unfinished extends Required<Pick<RolloutView, 'details'>> {
+export interface UnfinishedRollout extends Required<Pick<RolloutView, 'details'>> {
   readonly rollout: StagedRollout;
 }
 
 /** Asks only a leader whose status shows a rollout, so this works with earlier releases and their credentials. */
-export async function unfinishedRollout(client: ApiClient, leader: NodeStatus): Promise<Unfinished | null> {
+export async function unfinishedRollout(client: ApiClient, leader: NodeStatus): Promise<UnfinishedRollout | null> {
   if (leader.rollout === undefined) return null;
   const { rollout, details } = await client.request('rollout.get', { details: true });
   return rollout !== null && details !== undefined && isUnfinished(rollout) ? { rollout, details } : null;

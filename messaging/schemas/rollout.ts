@@ -153,6 +153,8 @@ export const rolloutSchema = z.object({
   /** The ids that `list` asked for. Absent if they exceed 256 KiB, or if the leader is older than 0.4.0. */
   listed: z.array(z.string()).optional(),
 });
+export type ReportSummary = z.infer<typeof rolloutSchema>;
+/** @deprecated Use {@link ReportSummary}. A rollout in stages is a `StagedRollout`. */
 export type Rollout = z.infer<typeof rolloutSchema>;
 
 export const rolloutParamsSchema = z.object({

@@ -4,7 +4,7 @@ import { Box, useIsScreenReaderEnabled } from 'ink';
 import type { WireError } from '../../../messaging/errors.js';
 import { isWithoutHistory } from '../../../messaging/history/read.js';
 import { formatPosition } from '../../../messaging/position.js';
-import type { Rollout } from '../../../messaging/schemas/rollout.js';
+import type { ReportSummary } from '../../../messaging/schemas/rollout.js';
 import {
   type EndedRollout,
   isUnfinished,
@@ -138,7 +138,7 @@ const fills: readonly (readonly [RolloutState, string])[] = [
 ];
 
 /** The bar of the counts. Every state that occurs gets at least one cell, even for a single router among thousands. */
-function barSpans(rollout: Rollout, width: number): Spans {
+function barSpans(rollout: ReportSummary, width: number): Spans {
   const counts = countsOf(rollout);
   const present = fills.filter(([state]) => counts[state] > 0);
   const total = present.reduce((sum, [state]) => sum + counts[state], 0);
@@ -152,7 +152,7 @@ function barSpans(rollout: Rollout, width: number): Spans {
   return [{ text: ' ' }, ...parts];
 }
 
-function countSpans(rollout: Rollout, hasLegend: boolean, isUndo: boolean): Spans {
+function countSpans(rollout: ReportSummary, hasLegend: boolean, isUndo: boolean): Spans {
   const counts = { ...countsOf(rollout), ...(isUndo && { applied: 0, undone: rollout.counts.applied }) };
   const present = fills.filter(([state]) => counts[state] > 0);
   const { unconcerned } = rollout.counts;
@@ -166,6 +166,6 @@ function countSpans(rollout: Rollout, hasLegend: boolean, isUndo: boolean): Span
     : [...spans, { text: ` ${formatCount(unconcerned)} not concerned`, tone: 'dim' }];
 }
 
-function countsOf({ counts }: Rollout): Readonly<Record<RolloutState, number>> {
+function countsOf({ counts }: ReportSummary): Readonly<Record<RolloutState, number>> {
   return { ...counts, superseded: counts.superseded ?? 0, lost: counts.lost ?? 0, waiting: 0, undone: 0 };
 }

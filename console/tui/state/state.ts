@@ -13,7 +13,7 @@ import type {
 } from '../../../messaging/index.js';
 import type { KeyState } from '../../../messaging/key-register.js';
 import type { KeyEntry } from '../../../messaging/schemas/keys.js';
-import type { Rejections, Rollout } from '../../../messaging/schemas/rollout.js';
+import type { Rejections, ReportSummary } from '../../../messaging/schemas/rollout.js';
 import type { RolloutView } from '../../../messaging/schemas/stages.js';
 import type { Moment } from '../../../messaging/util/steady-time.js';
 import type { EventRow } from '../../presentation/event-row.js';
@@ -55,7 +55,7 @@ export interface RouterEntities extends Poll {
 export interface RolloutData extends Poll {
   /** The change that is followed; null to follow the newest change. */
   readonly of: Position | null;
-  readonly value: Rollout | null;
+  readonly value: ReportSummary | null;
   /** The staged rollout that the screen shows, or that has ended while it was shown. */
   readonly staged?: RolloutView | undefined;
 }

@@ -40,8 +40,8 @@ import { pageBytesMax, type Reading } from '../limits/answers.js';
 import type { OperationService } from '../operations/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
 import type { LocalReplica } from '../replica/local-replica.js';
-import { Rollouts } from '../rollouts/report-counts.js';
-import type { Leading, StagedRollouts } from '../rollouts/staged-rollouts.js';
+import { ReportCounter } from '../rollouts/report-counter.js';
+import type { LeaderContext, StagedRollouts } from '../rollouts/staged-rollouts.js';
 import type { RouterService } from '../routers/index.js';
 import type { Bootstrapper } from '../start/bootstrap-expect.js';
 import type { Recovery } from '../start/recovery.js';
@@ -138,7 +138,7 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
   const controllerKey = new ControllerKey(context, parts.replica);
   const serverTrials = new ServerTrials(context);
   const repeats = new Idempotency(resultsRememberedMax);
-  const rollouts = new Rollouts(storage.model, () => clock.monotonicMs());
+  const counter = new ReportCounter(storage.model, () => clock.monotonicMs());
   const hashes = new ModelHashes(context, { replica });
 
   /** Waits until the model reflects everything that was committed before the call, unless a stale read is allowed. */
@@ -180,10 +180,10 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
     partOf: partOfStamp(context.requestId, context.partOf),
   });
 
-  const leading = ({ from }: RequestContext): Leading => ({
+  const leading = ({ from }: RequestContext): LeaderContext => ({
     replica: replica(),
     reports: routerService().reports,
-    rollouts,
+    counter,
     schemas: writes.schemas,
     write: (command) => write(command, true),
     by: from,
@@ -221,9 +221,9 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
     },
     'routers.rollout': async (params) => {
       await readBarrier(replica());
-      return rollouts.rollout(routerService().reports, params);
+      return counter.summarize(routerService().reports, params);
     },
-    'routers.rejections': () => rollouts.rejections(routerService().reports),
+    'routers.rejections': () => counter.rejections(routerService().reports),
     'routers.retry': ({ routers }) => ({ asked: routerService().reports.retry(routers) }),
 
     'rollout.start': (params, context) => parts.stagedRollouts.start(leading(context), params),

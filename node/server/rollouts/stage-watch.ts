@@ -5,7 +5,7 @@
  */
 import type { Position } from '../../../messaging/position.js';
 import { hasReached, unhealthyOf } from '../../../messaging/rollout.js';
-import { type LostRouter, type Rollout, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
+import { type LostRouter, type ReportSummary, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
 import type { StagedRollout, StageProgress } from '../../../messaging/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
 
@@ -65,19 +65,19 @@ export class StageWatch {
   }
 
   /**
-   * @param outcome the state of the routers of the stages so far
+   * @param summary the state of the routers of the stages so far
    * @returns the progress, and the routers that must be heard from before the stage can pass
    */
   judge(
     { bakeMs }: StagedRollout,
-    outcome: Rollout,
+    summary: ReportSummary,
     routers: readonly Progress[],
     nowMs: number,
   ): { readonly progress: StageProgress; readonly unheard: readonly string[] } {
     const online = routers.filter(({ presence }) => presence === 'online');
     // The health of a router that is still pending may be the very fault that the change corrects.
-    const reached = online.filter(({ applied }) => hasReached(applied?.position ?? null, outcome.position));
-    const judged = { ...outcome, unhealthy: unhealthyOf(reached, rolloutListedMax) };
+    const reached = online.filter(({ applied }) => hasReached(applied?.position ?? null, summary.position));
+    const judged = { ...summary, unhealthy: unhealthyOf(reached, rolloutListedMax) };
     const verdict = this.#verdict(judged, nowMs);
     this.#bakingSinceMs = verdict === 'good' ? (this.#bakingSinceMs ?? nowMs) : undefined;
     const bakeLeftMs = Math.max(0, Math.ceil((this.#bakingSinceMs ?? nowMs) + bakeMs - nowMs));
@@ -97,7 +97,7 @@ export class StageWatch {
     return result(unheard.length === 0 ? 'passed' : 'baking', unheard);
   }
 
-  #verdict({ counts, rejections, unhealthy }: Rollout, nowMs: number): 'good' | 'waiting' | 'failed' {
+  #verdict({ counts, rejections, unhealthy }: ReportSummary, nowMs: number): 'good' | 'waiting' | 'failed' {
     this.#rejectedSinceMs = counts.rejected > 0 ? (this.#rejectedSinceMs ?? nowMs) : undefined;
     const hasLasted = nowMs - (this.#rejectedSinceMs ?? nowMs) >= unreportedRetryMs;
     // A router that went back has been harmed, and another attempt would harm it again.

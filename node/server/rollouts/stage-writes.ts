@@ -33,7 +33,7 @@ export interface StageWriteParts {
 }
 
 /** Maximum number of writes in flight. */
-const underWayMax = 256;
+const inFlightMax = 256;
 const keptListedMax = 20;
 
 /** Converts a planned write to a command. The entity is locked, so the command expects no version. */
@@ -67,7 +67,7 @@ export class StageWrites {
     // Each batch has one kind, because the check of a config needs its type in the model.
     let batch: EntityCommand[] = [];
     for (const command of due) {
-      if (batch.length === underWayMax || subjectOf(batch[0] ?? command).kind !== subjectOf(command).kind) {
+      if (batch.length === inFlightMax || subjectOf(batch[0] ?? command).kind !== subjectOf(command).kind) {
         await this.#writeAll(batch);
         batch = [];
       }
@@ -93,8 +93,8 @@ export class StageWrites {
         return write(this.#keepingRevocation(command));
       throw new QuorateError('still-referenced', `the new router ${router.name} stays, because it records keys`);
     };
-    for (let from = 0; from < commands.length; from += underWayMax)
-      await Promise.all(commands.slice(from, from + underWayMax).map((command) => revert(command).catch(keep)));
+    for (let from = 0; from < commands.length; from += inFlightMax)
+      await Promise.all(commands.slice(from, from + inFlightMax).map((command) => revert(command).catch(keep)));
     // The staged data must go even if the journal no longer has the rollout's writes.
     for (const [at, { id, shared }] of this.#plan.writes.entries())
       if (shared === true && model.get('config', id)?.spec['next'] !== undefined)

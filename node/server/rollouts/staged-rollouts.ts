@@ -26,16 +26,16 @@ import { lastChangeOf } from '../../model/transition.js';
 import { changesBack, firstOf, metaOf } from '../api/past-changes.js';
 import type { EventPublisher } from '../publish/events.js';
 import type { RouterReports } from '../routers/index.js';
-import type { Rollouts } from './report-counts.js';
-import { outcomeOfStage } from './stage-outcome.js';
+import type { ReportCounter } from './report-counter.js';
+import { reportsOfStage } from './stage-reports.js';
 import { StageWatch } from './stage-watch.js';
 import { commandOf, type StageWriteParts, StageWrites } from './stage-writes.js';
 
 /** What a request needs of the running controller. */
-export interface Leading extends Omit<StageWriteParts, 'model'> {
+export interface LeaderContext extends Omit<StageWriteParts, 'model'> {
   readonly replica: Replica;
   readonly reports: RouterReports;
-  readonly rollouts: Rollouts;
+  readonly counter: ReportCounter;
   /** The operator who made the request. */
   readonly by: string;
 }
@@ -78,7 +78,7 @@ export class StagedRollouts {
     };
   }
 
-  start(leading: Leading, { plan, ...given }: ApiParsedParams<'rollout.start'>): Promise<StagedRollout> {
+  start(leading: LeaderContext, { plan, ...given }: ApiParsedParams<'rollout.start'>): Promise<StagedRollout> {
     return this.#inTurn(leading, async () => {
       if (this.#storage.model.record('gate', 'staged-rollouts') === undefined)
         throw new QuorateError('gate-closed', 'stages need the feature staged-rollouts, which is not enabled yet');
@@ -93,7 +93,7 @@ export class StagedRollouts {
     });
   }
 
-  advance(leading: Leading, { id, stage }: ApiParsedParams<'rollout.advance'>): Promise<StagedRollout> {
+  advance(leading: LeaderContext, { id, stage }: ApiParsedParams<'rollout.advance'>): Promise<StagedRollout> {
     return this.#inTurn(leading, async () => {
       const rollout = this.#named(id);
       if (rollout.state !== 'running' || stage < rollout.stage) return rollout;
@@ -103,7 +103,7 @@ export class StagedRollouts {
     });
   }
 
-  end(leading: Leading, { id, as, reason }: ApiParsedParams<'rollout.end'>): Promise<StagedRollout> {
+  end(leading: LeaderContext, { id, as, reason }: ApiParsedParams<'rollout.end'>): Promise<StagedRollout> {
     return this.#inTurn(leading, async () => {
       let rollout = this.#named(id);
       if (!isUnfinished(rollout)) return rollout;
@@ -120,7 +120,7 @@ export class StagedRollouts {
     });
   }
 
-  async view(leading: Leading, { drives, details }: ApiParsedParams<'rollout.get'>): Promise<RolloutView> {
+  async view(leading: LeaderContext, { drives, details }: ApiParsedParams<'rollout.get'>): Promise<RolloutView> {
     await readBarrier(leading.replica);
     const rollout = this.#storage.model.record('rollout', rolloutKey) ?? null;
     if (rollout === null || !isUnfinished(rollout)) return { rollout, driven: false, progress: null };
@@ -131,7 +131,7 @@ export class StagedRollouts {
     return { rollout, driven: this.#isDriven(), progress, ...more };
   }
 
-  async #writeThrough(leading: Leading, given: StagedRollout, stage: number): Promise<StagedRollout> {
+  async #writeThrough(leading: LeaderContext, given: StagedRollout, stage: number): Promise<StagedRollout> {
     let rollout = given;
     this.#watch = this.#newWatch(leading, { ...rollout, stage });
     if (stage > rollout.stage) {
@@ -147,7 +147,7 @@ export class StagedRollouts {
     return this.#update(leading, rollout, { written: stage, position: await this.#lastWrite(rollout) });
   }
 
-  async #progress(leading: Leading, rollout: StagedRollout, drives: boolean): Promise<StageProgress> {
+  async #progress(leading: LeaderContext, rollout: StagedRollout, drives: boolean): Promise<StageProgress> {
     const nowMs = this.#clock.monotonicMs();
     const key = this.#keyOf(leading, rollout);
     const watch = this.#watch?.covers(key, nowMs) ? this.#watch : this.#newWatch(leading, rollout);
@@ -156,18 +156,18 @@ export class StagedRollouts {
       watch.asked(nowMs);
     }
     const stage = { rollout, plan: this.#planOf(rollout), watch, model: this.#storage.model };
-    const { outcome, routers } = await outcomeOfStage(leading, stage, drives && watch.shouldPrompt(nowMs));
-    const { progress, unheard } = watch.judge(rollout, outcome, routers, nowMs);
+    const { summary, routers } = await reportsOfStage(leading, stage, drives && watch.shouldPrompt(nowMs));
+    const { progress, unheard } = watch.judge(rollout, summary, routers, nowMs);
     if (drives) leading.reports.prompt(unheard);
     return progress;
   }
 
-  #newWatch(leading: Leading, rollout: StagedRollout): StageWatch {
+  #newWatch(leading: LeaderContext, rollout: StagedRollout): StageWatch {
     const start = { atMs: this.#clock.monotonicMs(), position: lastChangeOf(metaOf(this.#storage.model)) };
     return new StageWatch(this.#keyOf(leading, rollout), leading.reports.progress(), start);
   }
 
-  #keyOf({ replica }: Leading, { id, stage }: StagedRollout): string {
+  #keyOf({ replica }: LeaderContext, { id, stage }: StagedRollout): string {
     return [id, stage, replica.leadership().term, metaOf(this.#storage.model).position.timeline.id].join(' ');
   }
 
@@ -194,20 +194,20 @@ export class StagedRollouts {
     return plan;
   }
 
-  #writesOf({ schemas, write, by }: Leading, rollout: StagedRollout): StageWrites {
+  #writesOf({ schemas, write, by }: LeaderContext, rollout: StagedRollout): StageWrites {
     const parts = { model: this.#storage.model, schemas, write };
     return new StageWrites(parts, rollout, this.#planOf(rollout), { at: this.#clock.now(), by });
   }
 
-  #inTurn<Result>({ replica }: Leading, work: () => Promise<Result>): Promise<Result> {
+  #inTurn<Result>({ replica }: LeaderContext, work: () => Promise<Result>): Promise<Result> {
     return this.#queue.run(() => readBarrier(replica).then(work));
   }
 
-  #update(leading: Leading, rollout: StagedRollout, changes: Partial<StagedRollout>): Promise<StagedRollout> {
+  #update(leading: LeaderContext, rollout: StagedRollout, changes: Partial<StagedRollout>): Promise<StagedRollout> {
     return this.#put(leading, { ...rollout, ...changes, revision: rollout.revision + 1 }, null);
   }
 
-  async #put({ replica }: Leading, rollout: StagedRollout, plan: RolloutPlan | null): Promise<StagedRollout> {
+  async #put({ replica }: LeaderContext, rollout: StagedRollout, plan: RolloutPlan | null): Promise<StagedRollout> {
     const before = this.#storage.model.record('rollout', rolloutKey);
     const data = encodeCommand({ type: 'rollout.put', rollout, plan });
     const proposed = await new Promise<ProposalOutcome>((resolve) =>

@@ -2,7 +2,7 @@
 
 import type { State } from '../../../console/tui/state/state.js';
 import { endOfRollout } from '../../../messaging/rollout-events.js';
-import type { Rejections, Rollout } from '../../../messaging/schemas/rollout.js';
+import type { Rejections, ReportSummary } from '../../../messaging/schemas/rollout.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import type { RolloutView, StagedRollout } from '../../../messaging/schemas/stages.js';
 import { answerOf, at, healthyState, keys, routerOf, type size, stateAfter, statusOf, tick } from './fixtures.js';
@@ -28,7 +28,7 @@ export const fleet: readonly RouterView[] = [
   }),
 ];
 
-export const rollout: Rollout = {
+export const rollout: ReportSummary = {
   position: change,
   counts: { applied: 1, received: 1, rejected: 1, pending: 1, offline: 2 },
   rejections: [{ ...entity, router: 'edge-7', name: entity.id, reason }],

@@ -3,24 +3,24 @@
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { namesText, outcomeText } from '../../../../messaging/rollout.js';
-import type { Rollout } from '../../../../messaging/schemas/rollout.js';
+import type { ReportSummary } from '../../../../messaging/schemas/rollout.js';
 import type { StagedRollout } from '../../../../messaging/schemas/stages.js';
 import { plural } from '../../../presentation/format.js';
 import { causeText, progressText, sparedText, stageText, undoneText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
 import { type DriveEvent, driveRollout, stageTimeoutDefaultMs } from '../../../rollout/drive.js';
+import { followWrite } from '../../../rollout/follow-write.js';
 import { type CommandContext, followUp } from '../command.js';
 import { takeBack } from '../model/take-back.js';
 import { ifInterrupted } from '../routers/wait.js';
-import { followWrite } from '../routers/wait-follow.js';
-import { RolloutLine } from '../routers/wait-progress.js';
+import { ProgressLine } from '../routers/wait-progress.js';
 
 type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
 
-export interface Followed {
+export interface CompletedRollout {
   readonly rollout: StagedRollout;
   /** The state of the routers when the last stage passed. Absent if another operator completed the rollout. */
-  readonly routers: Rollout | undefined;
+  readonly routers: ReportSummary | undefined;
 }
 
 /** How long to wait for the routers to confirm the state after an undo. */
@@ -41,14 +41,14 @@ export async function followRollout(
   client: ApiClient,
   { rollout, stages }: { readonly rollout: StagedRollout; readonly stages: readonly (readonly string[])[] },
   timeoutMs = stageTimeoutDefaultMs,
-): Promise<Followed> {
+): Promise<CompletedRollout> {
   const { out, signal } = context;
-  const line = new RolloutLine(out);
+  const line = new ProgressLine(out);
   const print = (text: string): void => {
     line.end();
     if (!out.json) out.print(text);
   };
-  let [routers, hasFailed]: [Rollout | undefined, boolean] = [undefined, false];
+  let [routers, hasFailed]: [ReportSummary | undefined, boolean] = [undefined, false];
   const onEvent = (event: DriveEvent): void => {
     if (event.type === 'failed') {
       hasFailed = true;
@@ -98,7 +98,7 @@ export async function followUndo(
   client: ApiClient,
   { position, stage, kept = [] }: StagedRollout,
   stages: readonly (readonly string[])[],
-): Promise<{ readonly text: string; readonly routers: Rollout | null; readonly isConfirmed: boolean }> {
+): Promise<{ readonly text: string; readonly routers: ReportSummary | null; readonly isConfirmed: boolean }> {
   for (const cause of kept) out.warn(`not undone: ${clean(cause)}`);
   if (position === null) return { text: 'Nothing had been written.', routers: null, isConfirmed: true };
   const following = followWrite(client, {
@@ -110,11 +110,11 @@ export async function followUndo(
   const outcome = await out.during('Waiting for the routers', following).catch(() => null);
   if (outcome === null)
     return { text: "The routers' reports cannot be read; see `quorate routers`.", routers: null, isConfirmed: false };
-  const { counts, unhealthy } = outcome.rollout;
+  const { counts, unhealthy } = outcome.summary;
   const isConfirmed = outcome.result === 'settled' && counts.offline === 0 && unhealthy === undefined;
   const sick = unhealthy === undefined ? '' : `; ${plural(unhealthy.count, 'router')} still unhealthy`;
   const text = isConfirmed
     ? `The previous state is confirmed by ${plural(counts.applied + counts.received, 'router')}.`
-    : `After the undo: ${clean(outcomeText(outcome.rollout))}${sick}. See \`quorate routers --offline\`.`;
-  return { text, routers: outcome.rollout, isConfirmed };
+    : `After the undo: ${clean(outcomeText(outcome.summary))}${sick}. See \`quorate routers --offline\`.`;
+  return { text, routers: outcome.summary, isConfirmed };
 }

@@ -8,8 +8,8 @@ import { refuseReadOnly } from '../../../admin/read-only.js';
 import { plural } from '../../../presentation/format.js';
 import { bakeText, causeText, progressText, sparedText, stageText, undoneText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
-import { failureOf } from '../../../rollout/drive.js';
-import type { Unfinished } from '../../../rollout/start.js';
+import { stageFailureText } from '../../../rollout/drive.js';
+import type { UnfinishedRollout } from '../../../rollout/start.js';
 import { clientSettings, understoodSetting, watchSetting, yesSetting } from '../../config/common.js';
 import { confirm, refuseWrongName } from '../../output/confirm.js';
 import { watch } from '../../output/watch.js';
@@ -17,7 +17,7 @@ import { always, type CommandContext, defineCommand, defineGroup, inTarget } fro
 import { takeBack } from '../model/take-back.js';
 import { prepareWait, waitForRouters, waitSettings } from '../routers/wait.js';
 import { withSession } from '../session.js';
-import { type Followed, followUndo, rolloutCommand } from './follow.js';
+import { type CompletedRollout, followUndo, rolloutCommand } from './follow.js';
 import { continueRollout } from './stages.js';
 
 const group = defineGroup({
@@ -82,7 +82,7 @@ const promoteCommand = defineCommand({
       refuseWrongName(given.understood, given.cluster);
       const { rejected = 0, lost = 0 } = progress?.routers.counts ?? {};
       if (progress !== null && rejected + lost > 0 && given.understood === undefined)
-        throw new QuorateError('check-failed', `${clean(failureOf(progress.routers))}; nothing was changed`, {
+        throw new QuorateError('check-failed', `${clean(stageFailureText(progress.routers))}; nothing was changed`, {
           remedy: `Undo the rollout with \`${rolloutCommand(context, 'abort')}\`. To give the change to all routers anyway, add ${shellOption('i-understand', given.cluster)}.`,
         });
       const rest = stages.slice(stage).reduce((sum, count) => sum + count, 0);
@@ -134,7 +134,11 @@ const abortCommand = defineCommand({
 export const rolloutCommands = [group, statusCommand, resumeCommand, promoteCommand, abortCommand];
 
 /** Prints the outcome of a rollout that is complete. `more` is added to the JSON. */
-export function printCompleted(context: CommandContext, { rollout, routers }: Followed, more: object = {}): void {
+export function printCompleted(
+  context: CommandContext,
+  { rollout, routers }: CompletedRollout,
+  more: object = {},
+): void {
   const { out } = context;
   const { position, title } = rollout;
   if (out.json) return out.printJson({ ...more, position, routers, rollout });
@@ -144,7 +148,7 @@ export function printCompleted(context: CommandContext, { rollout, routers }: Fo
   if (position !== null) out.print(out.style('dim', `  ${takeBack(context, position)}`));
 }
 
-async function unfinished(client: ApiClient): Promise<Unfinished & Pick<RolloutView, 'progress'>> {
+async function unfinished(client: ApiClient): Promise<UnfinishedRollout & Pick<RolloutView, 'progress'>> {
   const { rollout, details, progress } = await client.request('rollout.get', { details: true });
   if (rollout !== null && details !== undefined) return { rollout, details, progress };
   const last = rollout === null ? '' : `; that of ${rollout.title} was ${rollout.state} by ${rollout.endedBy}`;
@@ -176,7 +180,9 @@ function statusLines(context: CommandContext, { rollout, driven, progress, detai
     `${head}: ${how}, ${bakeText(rollout.bakeMs)}`,
     ...rows,
     ...(progress === null ? [] : [`  ${clean(progressText(progress, driven))}`]),
-    ...(progress?.state === 'failed' ? [`  ${out.style('bad', '✖')} ${clean(failureOf(progress.routers))}`] : []),
+    ...(progress?.state === 'failed'
+      ? [`  ${out.style('bad', '✖')} ${clean(stageFailureText(progress.routers))}`]
+      : []),
     ...(driven
       ? []
       : ['No command is driving it. Run one of these:', ...verbs.map((verb) => `  ${rolloutCommand(context, verb)}`)]),

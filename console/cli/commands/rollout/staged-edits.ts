@@ -6,7 +6,7 @@ import { unfinishedRollout } from '../../../rollout/start.js';
 import type { SettingValues } from '../../config/setting.js';
 import { type CommandContext, usageError } from '../command.js';
 import { PlanView } from '../model/apply-view.js';
-import type { Followed } from './follow.js';
+import type { CompletedRollout } from './follow.js';
 import { printCompleted } from './rollout.js';
 import {
   continueRollout,
@@ -45,9 +45,9 @@ export async function rollOutEdits(
   const { out, signal } = context;
   const leader = await client.request('status.get', {}, { node: 'leader' });
   const [unfinished, input] = [await unfinishedRollout(client, leader), inputOfEdits(edits)];
-  const report = async (followed: Followed): Promise<true> => {
+  const report = async (completed: CompletedRollout): Promise<true> => {
     const [{ kind = '', id = '' } = {}] = edits;
-    printCompleted(context, followed, { entity: (await client.request('model.get', { kind, id })).entity });
+    printCompleted(context, completed, { entity: (await client.request('model.get', { kind, id })).entity });
     return true;
   };
   if (unfinished?.rollout.input === input)

@@ -12,11 +12,11 @@ import { clean } from '../../../presentation/text.js';
 import { planLines } from '../../../rollout/plan-text.js';
 import { planStages, type StageInput, type StagePlan } from '../../../rollout/stage-plan.js';
 import { defaultBakeMs, parseStages, type StageSize } from '../../../rollout/stage-sizes.js';
-import { requireStages, startRollout, type Unfinished } from '../../../rollout/start.js';
+import { requireStages, startRollout, type UnfinishedRollout } from '../../../rollout/start.js';
 import { setting } from '../../config/common.js';
 import { durationMs, formatDuration, type SettingTable, type SettingValues } from '../../config/setting.js';
 import { type CommandContext, usageError } from '../command.js';
-import { type Followed, followRollout, rolloutCommand } from './follow.js';
+import { type CompletedRollout, followRollout, rolloutCommand } from './follow.js';
 
 /** Undefined if the setting is not given, and null for `none`. A YAML list is read like text with commas. */
 const stagesSchema = z
@@ -93,9 +93,9 @@ export function stagingOf(
 export function continueRollout(
   context: CommandContext,
   client: ApiClient,
-  { rollout, details }: Unfinished,
+  { rollout, details }: UnfinishedRollout,
   timeoutMs: number | undefined,
-): Promise<Followed> {
+): Promise<CompletedRollout> {
   const at = stageText(rollout.stage, rollout.stages.length);
   context.out.note(`Continuing the rollout of ${clean(rollout.title)} at ${at}, with its own stages and bake time.`);
   return followRollout(context, client, { rollout, stages: details.stages }, timeoutMs);
@@ -104,7 +104,7 @@ export function continueRollout(
 /** Refuses steps before any of them is written, if the unfinished rollout would refuse one, or if they need stages too. */
 export function refuseConflict(
   context: CommandContext,
-  unfinished: Unfinished | null,
+  unfinished: UnfinishedRollout | null,
   steps: readonly Step[],
   needsStages: boolean,
 ): void {
@@ -165,7 +165,7 @@ export class StagedChange {
   }
 
   /** @param input a hash of the command's input */
-  async run(context: CommandContext, client: ApiClient, input: string): Promise<Followed> {
+  async run(context: CommandContext, client: ApiClient, input: string): Promise<CompletedRollout> {
     const { bakeMs, timeoutMs } = this.#staging;
     const rollout = await startRollout(client, this.#steps, this.#planned, { input, bakeMs });
     return followRollout(context, client, { rollout, stages: this.#planned.plan.stages }, timeoutMs);

@@ -3,13 +3,13 @@
  * printed occasionally.
  */
 import { outcomeText } from '../../../../messaging/rollout.js';
-import type { Rollout } from '../../../../messaging/schemas/rollout.js';
+import type { ReportSummary } from '../../../../messaging/schemas/rollout.js';
 import { clean, cut } from '../../../presentation/text.js';
 import type { Output } from '../../output/output.js';
 
-const elsewhereEveryMs = 5_000;
+const logEveryMs = 5_000;
 
-export class RolloutLine {
+export class ProgressLine {
   readonly #out: Output;
   #printedAtMs = performance.now();
   #isDrawn = false;
@@ -18,8 +18,8 @@ export class RolloutLine {
     this.#out = out;
   }
 
-  show(rollout: Rollout): void {
-    this.showText(`Waiting for routers: ${outcomeText(rollout)}`);
+  show(summary: ReportSummary): void {
+    this.showText(`Waiting for routers: ${outcomeText(summary)}`);
   }
 
   showText(given: string): void {
@@ -30,7 +30,7 @@ export class RolloutLine {
       // Cut the line to the terminal's width, because a wrapped line could not be overwritten.
       io.stderr.write(`\r${cut(text, (io.stderr.columns ?? 80) - 1)}\u001b[K`);
       this.#isDrawn = true;
-    } else if (performance.now() - this.#printedAtMs >= elsewhereEveryMs) {
+    } else if (performance.now() - this.#printedAtMs >= logEveryMs) {
       this.#printedAtMs = performance.now();
       io.stderr.write(`${text}\n`);
     }

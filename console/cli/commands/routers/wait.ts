@@ -5,16 +5,16 @@ import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { newRequestId, revertIdPrefix } from '../../../../messaging/identifiers.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import { outcomeText, reasonsText } from '../../../../messaging/rollout.js';
-import type { Rollout } from '../../../../messaging/schemas/rollout.js';
+import type { ReportSummary } from '../../../../messaging/schemas/rollout.js';
 import { plural } from '../../../../messaging/util/words.js';
 import { clean } from '../../../presentation/text.js';
+import { type FollowOptions, followWrite, type WriteOutcome } from '../../../rollout/follow-write.js';
+import { Baseline, keepsWrittenValues } from '../../../rollout/older-leader.js';
 import { setting } from '../../config/common.js';
 import { durationMs, formatDuration, onOff, type SettingTable, type SettingValues } from '../../config/setting.js';
 import { type CommandContext, followUp } from '../command.js';
 import { takeBack } from '../model/take-back.js';
-import { Baseline, isUnrelated } from './wait-baseline.js';
-import { type FollowOptions, followWrite, type WriteOutcome } from './wait-follow.js';
-import { RolloutLine } from './wait-progress.js';
+import { ProgressLine } from './wait-progress.js';
 
 export const waitDefaultMs = 60_000;
 
@@ -102,17 +102,17 @@ export async function waitForRouters(
   given: WaitSettings,
   position: Position | null,
   lostAfter?: Position,
-): Promise<Rollout | undefined> {
+): Promise<ReportSummary | undefined> {
   if (!isWaiting(given)) return undefined;
   const timeoutMs = given.waitTimeoutMs ?? waitDefaultMs;
   const baseline = baselines.get(client);
   baselines.delete(client);
   const following = () => follow(context, client, { position, timeoutMs, baseline, lost: 'unconfirmed', lostAfter });
-  const { result, rollout: routers } = await (position === null
+  const { result, summary: routers } = await (position === null
     ? following()
     : ifInterrupted(context, 'the change stays in the model, unconfirmed', takeBack(context, position), following));
   if (result === 'settled') {
-    warnAbout(context, routers);
+    warnIfUnproven(context, routers);
     return routers;
   }
   const details = { position, routers, undone: null };
@@ -148,21 +148,25 @@ export async function waitForRouters(
   const restored = await ifInterrupted(context, 'the change was undone, unconfirmed', 'See `quorate routers`.', () =>
     follow(context, client, { position: undone, timeoutMs }),
   );
-  const doubt = doubtAbout(restored.rollout, routers);
-  throw new QuorateError(code, `${message}, so it was undone${doubt === null ? '' : `; ${doubt} the restored state`}`, {
-    remedy: `${doubt === null ? 'The routers accepted the restored state.' : 'Check them with `quorate routers --offline`.'} Remove the cause, and make the change again.`,
-    details: { position, routers, undone, restored: restored.rollout },
-  });
+  const problem = undoProblemText(restored.summary, routers);
+  throw new QuorateError(
+    code,
+    `${message}, so it was undone${problem === null ? '' : `; ${problem} the restored state`}`,
+    {
+      remedy: `${problem === null ? 'The routers accepted the restored state.' : 'Check them with `quorate routers --offline`.'} Remove the cause, and make the change again.`,
+      details: { position, routers, undone, restored: restored.summary },
+    },
+  );
 }
 
 /** A router that only refused the change tries again by itself. */
-function retryAdvice(context: Context, { rejections }: Rollout): string {
+function retryAdvice(context: Context, { rejections }: ReportSummary): string {
   const router = rejections.find(({ final, reverted }) => final === true && reverted === true)?.router;
   if (router === undefined) return '';
   return `\nOr remove the cause, and ask for another attempt: ${followUp(context, 'routers retry', router)}`;
 }
 
-function failureText({ counts, rejections }: Rollout, result: 'lost' | 'rejected', isEarlier: boolean): string {
+function failureText({ counts, rejections }: ReportSummary, result: 'lost' | 'rejected', isEarlier: boolean): string {
   if (result === 'lost')
     return `${plural(counts.lost ?? 0, 'router')} went offline or restarted before confirming the change`;
   const what = isEarlier ? `an earlier change of the ${rejections[0]?.kind} ${rejections[0]?.name}` : 'the change';
@@ -170,14 +174,14 @@ function failureText({ counts, rejections }: Rollout, result: 'lost' | 'rejected
 }
 
 /** Says which routers have not accepted the state after an undo; null if all have. */
-function doubtAbout({ counts }: Rollout, failed: Rollout): string | null {
+function undoProblemText({ counts }: ReportSummary, failed: ReportSummary): string | null {
   if (counts.rejected > 0) return `${plural(counts.rejected, 'router')} also rejected`;
   const silent = counts.pending + (counts.superseded ?? 0) + Math.max(0, counts.offline - failed.counts.offline);
   return silent === 0 ? null : `${plural(silent, 'router')} did not confirm`;
 }
 
 /** Warns about what does not fail the command, but must not be taken for a confirmation either. */
-function warnAbout({ out }: Context, { counts, unconfirmed, unhealthy }: Rollout): void {
+function warnIfUnproven({ out }: Context, { counts, unconfirmed, unhealthy }: ReportSummary): void {
   const reached = counts.applied + counts.received + (counts.superseded ?? 0);
   if (unconfirmed === true || (reached === 0 && counts.offline > 0))
     out.warn('nobody has confirmed the change: none of the routers that it concerns is online');
@@ -227,7 +231,7 @@ export async function undoWrite(client: ApiClient, given: WaitSettings, position
       const { obstacles, position: planned } = await client.request('model.plan-undo', { change });
       if (obstacles.length >= obstaclesListedMax) throw error;
       for (const obstacle of obstacles)
-        if (!(await isUnrelated(client, position, obstacle, false))) throw QuorateError.fromWire(obstacle.error);
+        if (!(await keepsWrittenValues(client, position, obstacle, false))) throw QuorateError.fromWire(obstacle.error);
       overwrite = planned.index;
     }
   }
@@ -243,13 +247,13 @@ async function follow(
   client: ApiClient,
   options: Omit<FollowOptions, 'signal' | 'onProgress'>,
 ): Promise<WriteOutcome> {
-  const line = new RolloutLine(out);
-  const outcome = await followWrite(client, { ...options, signal, onProgress: (rollout) => line.show(rollout) })
+  const line = new ProgressLine(out);
+  const outcome = await followWrite(client, { ...options, signal, onProgress: (summary) => line.show(summary) })
     .catch((error: unknown) => {
-      throw signal.aborted || options.position === null ? error : notFollowed(error, options.position);
+      throw signal.aborted || options.position === null ? error : reportsUnreadableError(error, options.position);
     })
     .finally(() => line.end());
-  if (!out.json) out.print(`  ${clean(outcomeText(outcome.rollout))}`);
+  if (!out.json) out.print(`  ${clean(outcomeText(outcome.summary))}`);
   return outcome;
 }
 
@@ -257,7 +261,7 @@ async function follow(
  * Returns the error for a failure to read the routers' reports. It states that the change was written, so that the
  * operator does not conclude that the write failed.
  */
-function notFollowed(error: unknown, position: Position): QuorateError {
+function reportsUnreadableError(error: unknown, position: Position): QuorateError {
   const { code, message } = toQuorateError(error);
   return QuorateError.fromWire({
     code,

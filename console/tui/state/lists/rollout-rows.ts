@@ -4,7 +4,7 @@
  */
 import { formatPosition } from '../../../../messaging/position.js';
 import { hasReached } from '../../../../messaging/rollout.js';
-import type { Rollout, RouterHealth } from '../../../../messaging/schemas/rollout.js';
+import type { ReportSummary, RouterHealth } from '../../../../messaging/schemas/rollout.js';
 import type { RouterView } from '../../../../messaging/schemas/router.js';
 import { type Column, stateCell } from '../../../presentation/columns/column.js';
 import { applyLevels } from '../../../presentation/columns/routers.js';
@@ -13,7 +13,7 @@ import { followsUndo } from '../data/rollout.js';
 import type { State } from '../state.js';
 
 /** Only a staged rollout has lost routers, routers that are `waiting` for their stage, and an undo. */
-export type RolloutState = Exclude<keyof Rollout['counts'], 'unconcerned'> | 'waiting' | 'undone';
+export type RolloutState = Exclude<keyof ReportSummary['counts'], 'unconcerned'> | 'waiting' | 'undone';
 
 /** Routers that need attention come first. */
 const order: readonly RolloutState[] = [
@@ -46,7 +46,10 @@ export interface RolloutRow {
 
 const noRows: readonly RolloutRow[] = [];
 /** Caches the rows, so that thousands of routers are not evaluated again for every frame. */
-const cached = new WeakMap<Rollout, { readonly views: readonly RouterView[]; readonly rows: readonly RolloutRow[] }>();
+const cached = new WeakMap<
+  ReportSummary,
+  { readonly views: readonly RouterView[]; readonly rows: readonly RolloutRow[] }
+>();
 
 export function rolloutRows(state: State): readonly RolloutRow[] {
   const [{ value, staged }, { views }] = [state.rollout, state.routers];
@@ -70,7 +73,7 @@ export function rolloutRows(state: State): readonly RolloutRow[] {
 
 const neverConnected = { state: 'offline', detail: 'has not connected yet' } as const;
 
-function plainRows(views: readonly RouterView[], rollout: Rollout): readonly RolloutRow[] {
+function plainRows(views: readonly RouterView[], rollout: ReportSummary): readonly RolloutRow[] {
   const listed = new Set(views.map(({ id }) => id));
   const absent = rollout.offline.filter((id) => !listed.has(id));
   const unconcerned = new Set(rollout.listed);
@@ -80,7 +83,7 @@ function plainRows(views: readonly RouterView[], rollout: Rollout): readonly Rol
 
 function stagedRows(
   views: readonly RouterView[],
-  rollout: Rollout,
+  rollout: ReportSummary,
   stages: readonly (readonly string[])[],
   current: number,
 ): readonly RolloutRow[] {
@@ -97,7 +100,7 @@ function stagedRows(
   );
 }
 
-function rowOf(view: RouterView, rollout: Rollout): RolloutRow {
+function rowOf(view: RouterView, rollout: ReportSummary): RolloutRow {
   const { id, applied, position } = view;
   const health = view.online ? applied?.health : undefined;
   const row = (state: RolloutState, detail = health?.reason ?? ''): RolloutRow => ({ id, state, detail, health });

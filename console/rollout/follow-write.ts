@@ -1,9 +1,9 @@
 /** Follows a write through the routers until its outcome is certain. It prints nothing, and changes nothing. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import type { Position } from '../../../../messaging/position.js';
-import type { Rollout } from '../../../../messaging/schemas/rollout.js';
-import { type Baseline, withoutLaterVerdicts } from './wait-baseline.js';
+import type { ApiClient } from '../../messaging/api-client.js';
+import type { Position } from '../../messaging/position.js';
+import type { ReportSummary } from '../../messaging/schemas/rollout.js';
+import { type Baseline, withoutLaterVerdicts } from './older-leader.js';
 
 export interface FollowOptions {
   /** Position of the command's last write. If null, the whole model is awaited, and every rejection counts. */
@@ -18,13 +18,13 @@ export interface FollowOptions {
   readonly lostAfter?: Position | undefined;
   /** The routers that were online before the write. Without it, only the leader's knowledge is used. */
   readonly baseline?: Baseline | undefined;
-  readonly onProgress?: (rollout: Rollout) => void;
+  readonly onProgress?: (summary: ReportSummary) => void;
 }
 
 export interface WriteOutcome {
   /** `settled`: no router is pending, rejects or is lost. The counts show how many have applied the change, if any. */
   readonly result: 'settled' | 'rejected' | 'lost' | 'timeout';
-  readonly rollout: Rollout;
+  readonly summary: ReportSummary;
 }
 
 const pollMinMs = 25;
@@ -52,22 +52,22 @@ export async function followWrite(client: ApiClient, options: FollowOptions): Pr
   let comparedAtMs = 0;
   for (;;) {
     const prompt = performance.now() - startedAtMs >= promptAfterMs;
-    let rollout = await client.request(
+    let summary = await client.request(
       'routers.rollout',
       { position, allRejections, prompt, routers, lost, lostAfter },
       { signal },
     );
     const elapsedMs = performance.now() - startedAtMs;
-    position = rollout.position;
-    const isOlderLeader = lost !== undefined && rollout.lost === undefined;
-    const mayEnd = rollout.counts.pending === 0 || elapsedMs >= timeoutMs || failedAtMs !== undefined;
+    position = summary.position;
+    const isOlderLeader = lost !== undefined && summary.lost === undefined;
+    const mayEnd = summary.counts.pending === 0 || elapsedMs >= timeoutMs || failedAtMs !== undefined;
     if (baseline !== undefined && (mayEnd || (isOlderLeader && elapsedMs - comparedAtMs >= compareEveryMs))) {
       comparedAtMs = elapsedMs;
-      rollout = await baseline.completed(client, rollout, routers);
+      summary = await baseline.completed(client, summary, routers);
     }
-    if (isOlderLeader && !allRejections && (mayEnd || rollout.counts.rejected > 0))
-      rollout = await withoutLaterVerdicts(client, rollout);
-    const { counts, rejections } = rollout;
+    if (isOlderLeader && !allRejections && (mayEnd || summary.counts.rejected > 0))
+      summary = await withoutLaterVerdicts(client, summary);
+    const { counts, rejections } = summary;
     rejectingSince = new Map(rejections.map(({ router }) => [router, rejectingSince.get(router) ?? elapsedMs]));
     const isRejected = rejections.some(
       ({ router, final }) => final ?? elapsedMs - (rejectingSince.get(router) ?? elapsedMs) >= unreportedRetryMs,
@@ -76,15 +76,15 @@ export async function followWrite(client: ApiClient, options: FollowOptions): Pr
     failedAtMs = hasFailed ? (failedAtMs ?? elapsedMs) : undefined;
     const endMs = Math.min(timeoutMs, (failedAtMs ?? Infinity) + afterFailureMs);
     if (elapsedMs >= endMs || (counts.pending === 0 && (hasFailed || counts.rejected === 0)))
-      return { result: resultOf(rollout, isRejected), rollout };
-    options.onProgress?.(rollout);
+      return { result: resultOf(summary, isRejected), summary };
+    options.onProgress?.(summary);
     await sleep(Math.min(endMs - elapsedMs, pollMaxMs, Math.max(pollMinMs, elapsedMs / 10)));
     signal.throwIfAborted();
   }
 }
 
 /** A rejection that still stands when the time is over counts, even if the router has not tried again. */
-function resultOf({ counts }: Rollout, isRejected: boolean): WriteOutcome['result'] {
+function resultOf({ counts }: ReportSummary, isRejected: boolean): WriteOutcome['result'] {
   if (counts.lost !== undefined && !isRejected) return 'lost';
   if (counts.rejected > 0) return 'rejected';
   return counts.pending > 0 ? 'timeout' : 'settled';

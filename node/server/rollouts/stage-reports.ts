@@ -1,11 +1,11 @@
-/** Determines the state of the routers in the stages so far, as `routers.rollout` does for an ordinary change. */
+/** Counts the reports of the routers in the stages so far, as `routers.rollout` does for an ordinary change. */
 import { configIdsOf, nextOfConfig, typeOfConfig } from '../../../messaging/kinds/config.js';
 import { comparable } from '../../../messaging/position.js';
-import { type Rollout, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
+import { type ReportSummary, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
 import type { RolloutPlan, StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { ModelStore } from '../../model/index.js';
 import type { Progress, RouterReports } from '../routers/index.js';
-import type { Rollouts } from './report-counts.js';
+import type { ReportCounter } from './report-counter.js';
 import type { StageWatch } from './stage-watch.js';
 
 interface Stage {
@@ -16,11 +16,11 @@ interface Stage {
 }
 
 /** @param prompt whether to ask the pending routers for their reports */
-export async function outcomeOfStage(
-  { rollouts, reports }: { readonly rollouts: Rollouts; readonly reports: RouterReports },
+export async function reportsOfStage(
+  { counter, reports }: { readonly counter: ReportCounter; readonly reports: RouterReports },
   stage: Stage,
   prompt: boolean,
-): Promise<{ readonly outcome: Rollout; readonly routers: readonly Progress[] }> {
+): Promise<{ readonly summary: ReportSummary; readonly routers: readonly Progress[] }> {
   const { rollout, plan, watch } = stage;
   const ids = new Set(plan.stages.slice(0, rollout.stage).flat());
   // The controllers refuse a router that the rollout itself disables, so it goes offline without being lost.
@@ -37,20 +37,20 @@ export async function outcomeOfStage(
   );
   // After a migration or a recovery, rejections can no longer be traced to the rollout's writes, so all of them count.
   const written = rollout.position !== null && comparable(rollout.position, watch.position) ? rollout.position : null;
-  const judged = await rollouts.rollout(reports, {
+  const counted = await counter.summarize(reports, {
     position: written ?? watch.position,
     allRejections: written === null,
     prompt,
     routers: [...ids].filter((id) => !gone.has(id) && !unproven.has(id)),
   });
-  const { counts } = judged;
-  const outcome = {
-    ...judged,
+  const { counts } = counted;
+  const summary = {
+    ...counted,
     counts: { ...counts, pending: counts.pending + unproven.size, ...(lost.length > 0 && { lost: lost.length }) },
-    pending: [...judged.pending, ...unproven].slice(0, rolloutListedMax),
+    pending: [...counted.pending, ...unproven].slice(0, rolloutListedMax),
     lost: lost.slice(0, rolloutListedMax),
   };
-  return { outcome, routers: present() };
+  return { summary, routers: present() };
 }
 
 /**

@@ -4,14 +4,14 @@
  * The command therefore compares the routers with a list that it read before the write.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { ApiClient } from '../../../../messaging/api-client.js';
-import { entityKey } from '../../../../messaging/model/entity-key.js';
-import { formatPosition, isSamePosition, type Position } from '../../../../messaging/position.js';
-import { hasReached, keepsChange } from '../../../../messaging/rollout.js';
-import type { UndoObstacle } from '../../../../messaging/schemas/changes.js';
-import { type LostRouter, type Rollout, rolloutListedMax } from '../../../../messaging/schemas/rollout.js';
-import type { RouterView } from '../../../../messaging/schemas/router.js';
-import { allRouters } from '../../../model-files/cluster/read-routers.js';
+import type { ApiClient } from '../../messaging/api-client.js';
+import { entityKey } from '../../messaging/model/entity-key.js';
+import { formatPosition, isSamePosition, type Position } from '../../messaging/position.js';
+import { hasReached, keepsChange } from '../../messaging/rollout.js';
+import type { UndoObstacle } from '../../messaging/schemas/changes.js';
+import { type LostRouter, type ReportSummary, rolloutListedMax } from '../../messaging/schemas/rollout.js';
+import type { RouterView } from '../../messaging/schemas/router.js';
+import { allRouters } from '../model-files/cluster/read-routers.js';
 
 /** How long a router has to contact a leader that has not heard from it yet: three heartbeats. */
 const unheardMaxMs = 15_000;
@@ -36,11 +36,11 @@ export class Baseline {
   }
 
   /** Adds the lost routers that the leader does not know of. */
-  async completed(client: ApiClient, rollout: Rollout, only?: readonly string[]): Promise<Rollout> {
-    const isOlder = rollout.lost === undefined;
-    const { counts } = rollout;
+  async completed(client: ApiClient, summary: ReportSummary, only?: readonly string[]): Promise<ReportSummary> {
+    const isOlder = summary.lost === undefined;
+    const { counts } = summary;
     const total = Object.values(counts).reduce<number>((sum, count) => sum + (count ?? 0), 0);
-    if (!isOlder && counts.offline === 0 && total >= (only?.length ?? this.#awaited.size)) return rollout;
+    if (!isOlder && counts.offline === 0 && total >= (only?.length ?? this.#awaited.size)) return summary;
     const views = new Map((await allRouters(client)).map((view) => [view.id, view]));
     const wanted = only && new Set(only);
     const unheard: string[] = [];
@@ -50,27 +50,31 @@ export class Baseline {
       if (now === undefined || (!now.online && now.position === null && now.protocolVersion === null)) unheard.push(id);
       else if (now.refused !== null) this.#awaited.delete(id);
       else if (isOlder && before !== null && hasRestarted(before, now)) this.#lost.set(id, 'restarted');
-      else if (hasConfirmed(now, rollout.position)) this.#awaited.delete(id);
+      else if (hasConfirmed(now, summary.position)) this.#awaited.delete(id);
       else if (isOlder && !now.online) this.#lost.set(id, 'offline');
     }
     this.#unheardSinceMs = unheard.length === 0 ? undefined : (this.#unheardSinceMs ?? performance.now());
     if (performance.now() - (this.#unheardSinceMs ?? Infinity) > unheardMaxMs)
       for (const id of unheard.splice(0)) this.#lost.set(id, 'offline');
-    return this.#recounted(rollout, views, unheard);
+    return this.#recounted(summary, views, unheard);
   }
 
-  #recounted(rollout: Rollout, views: ReadonlyMap<string, RouterView>, unheard: readonly string[]): Rollout {
-    const counts = { ...rollout.counts };
-    const [pending, offline] = [new Set(rollout.pending), new Set(rollout.offline)];
-    const lost = [...(rollout.lost ?? [])];
-    const named = new Set([...lost, ...rollout.rejections].map(({ router }) => router));
+  #recounted(
+    summary: ReportSummary,
+    views: ReadonlyMap<string, RouterView>,
+    unheard: readonly string[],
+  ): ReportSummary {
+    const counts = { ...summary.counts };
+    const [pending, offline] = [new Set(summary.pending), new Set(summary.offline)];
+    const lost = [...(summary.lost ?? [])];
+    const named = new Set([...lost, ...summary.rejections].map(({ router }) => router));
     const uncount = (id: string): void => {
       const view = views.get(id);
       const isOffline = offline.delete(id) || view?.online === false;
       if (pending.delete(id)) counts.pending -= 1;
       else if (isOffline) counts.offline = Math.max(0, counts.offline - 1);
       else if (view !== undefined) {
-        const state = !hasConfirmed(view, rollout.position) ? 'pending' : view.applied ? 'applied' : 'received';
+        const state = !hasConfirmed(view, summary.position) ? 'pending' : view.applied ? 'applied' : 'received';
         counts[state] = Math.max(0, counts[state] - 1);
       }
     };
@@ -86,7 +90,7 @@ export class Baseline {
       pending.add(id);
     }
     const listed = <T>(all: Iterable<T>): T[] => [...all].slice(0, rolloutListedMax);
-    return { ...rollout, counts, pending: listed(pending), offline: listed(offline), lost: listed(lost) };
+    return { ...summary, counts, pending: listed(pending), offline: listed(offline), lost: listed(lost) };
   }
 }
 
@@ -104,33 +108,33 @@ function hasRestarted(before: RouterView, now: RouterView): boolean {
  * Corrects the answer of a leader of 0.3.0, which gives the verdicts on an entity's newest version. They say nothing
  * about the command's version if a later change has replaced its values.
  */
-export async function withoutLaterVerdicts(client: ApiClient, rollout: Rollout): Promise<Rollout> {
-  const { position, counts } = rollout;
+export async function withoutLaterVerdicts(client: ApiClient, summary: ReportSummary): Promise<ReportSummary> {
+  const { position, counts } = summary;
   if (isSamePosition((await client.request('routers.rollout', { allRejections: true })).position, position))
-    return rollout;
+    return summary;
   const plan = await client.request('model.plan-undo', { change: formatPosition(position) });
   const replaced = new Set<string>();
   for (const obstacle of plan.obstacles)
     if (
       obstacle.later !== undefined &&
-      !(obstacle.kind === 'config' && (await isUnrelated(client, position, obstacle, true)))
+      !(obstacle.kind === 'config' && (await keepsWrittenValues(client, position, obstacle, true)))
     )
       replaced.add(entityKey(obstacle));
   // An empty plan means that a later change has restored the earlier values.
-  if (replaced.size === 0 && plan.counts.length > 0) return rollout;
-  const rejections = rollout.rejections.filter(
+  if (replaced.size === 0 && plan.counts.length > 0) return summary;
+  const rejections = summary.rejections.filter(
     ({ kind, id }) => plan.counts.length > 0 && !replaced.has(entityKey({ kind, id })),
   );
-  const rejected = rejections.length === 0 ? 0 : counts.rejected - (rollout.rejections.length - rejections.length);
+  const rejected = rejections.length === 0 ? 0 : counts.rejected - (summary.rejections.length - rejections.length);
   const superseded = counts.applied + counts.rejected - rejected;
-  return { ...rollout, counts: { ...counts, applied: 0, rejected, ...(superseded > 0 && { superseded }) }, rejections };
+  return { ...summary, counts: { ...counts, applied: 0, rejected, ...(superseded > 0 && { superseded }) }, rejections };
 }
 
 /**
  * Whether the later changes of an entity have left the values that the command at `position` gave it.
  * @param needsSameSpec if true, they must also have left every other field of the spec
  */
-export async function isUnrelated(
+export async function keepsWrittenValues(
   client: ApiClient,
   position: Position,
   { kind, id, later }: UndoObstacle,

@@ -10,7 +10,7 @@ import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import {
   type LostRouter,
   type Rejections,
-  type Rollout,
+  type ReportSummary,
   rolloutListedMax,
 } from '../../../messaging/schemas/rollout.js';
 import { BoundedMap } from '../../../messaging/util/bounded-map.js';
@@ -18,11 +18,11 @@ import type { ModelStore } from '../../model/index.js';
 import { listRemedy, metaOf } from '../api/past-changes.js';
 import { described, type LastChange, lastChangeOf, listRejections } from '../api/rejections.js';
 import { type Progress, type RouterReports, readerOf, serviceLimits } from '../routers/index.js';
-import { Command, stateAt, type Verdict } from './rollout-command.js';
+import { CommandChanges, type RouterVerdict, stateAt } from './command-changes.js';
 
 type Params = ApiParsedParams<'routers.rollout'>;
 type Outcome =
-  | Verdict
+  | RouterVerdict
   | { readonly state: 'offline' }
   | { readonly state: 'lost'; readonly cause: LostRouter['cause'] };
 
@@ -31,10 +31,10 @@ const searchesKeptMax = 64;
 /** The ids of the model's routers are read again after this time, or when their number changes. */
 const routerIdsKeptMs = 10_000;
 
-export class Rollouts {
+export class ReportCounter {
   readonly #model: ModelStore;
   readonly #now: () => number;
-  readonly #commands = new BoundedMap<string, Promise<Command>>(searchesKeptMax);
+  readonly #commands = new BoundedMap<string, Promise<CommandChanges>>(searchesKeptMax);
   readonly #lastChanges = new BoundedMap<string, Promise<LastChange | undefined>>(searchesKeptMax);
   #routerIds: { readonly ids: readonly string[]; readonly atMs: number } | null = null;
 
@@ -43,14 +43,14 @@ export class Rollouts {
     this.#now = now;
   }
 
-  async rollout(reports: RouterReports, params: Params): Promise<Rollout> {
+  async summarize(reports: RouterReports, params: Params): Promise<ReportSummary> {
     const position = this.#target(params.position);
     const wanted = params.routers && new Set(params.routers);
     const unconcerned = await this.#unconcerned(reports, position, params);
     const routers = [...reports.progress((id) => wanted?.has(id) ?? !unconcerned.has(id))];
     const known = new Set(routers.map(({ id }) => id));
     const absent = [...(wanted ?? this.#routersOfModel())].filter((id) => !unconcerned.has(id) && !known.has(id));
-    const needsJournal = absent.length > 0 || routers.some((router) => !isPlain(router, position));
+    const needsJournal = absent.length > 0 || routers.some((router) => !isDecidedByPosition(router, position));
     const command = needsJournal && !params.allRejections ? await this.#commandAt(position) : null;
     const outcomes = routers.map((router) => ({ id: router.id, ...outcomeOf(router, position, command, params) }));
     const idsOf = (state: Outcome['state']) => outcomes.filter((each) => each.state === state).map(({ id }) => id);
@@ -91,7 +91,7 @@ export class Rollouts {
       const { kind, id, version } = rejection;
       const held = this.#model.get(kind, id);
       const key = [metaOf(this.#model).position.timeline.id, kind, id, version, held?.version, held?.updatedAt];
-      return remembered(this.#lastChanges, key.join('/'), () => lastChangeOf(this.#model, rejection));
+      return cached(this.#lastChanges, key.join('/'), () => lastChangeOf(this.#model, rejection));
     });
   }
 
@@ -121,9 +121,9 @@ export class Rollouts {
     });
   }
 
-  async #commandAt(position: Position): Promise<Command> {
+  async #commandAt(position: Position): Promise<CommandChanges> {
     const key = `${position.timeline.id}/${position.index}`;
-    const command = await remembered(this.#commands, key, () => Command.at(this.#model, position));
+    const command = await cached(this.#commands, key, () => CommandChanges.at(this.#model, position));
     await command.catchUp();
     return command;
   }
@@ -138,13 +138,18 @@ export class Rollouts {
 }
 
 /** Whether the router's state follows from its positions alone, whatever the command changed. */
-function isPlain({ presence, position, applied, ended }: Progress, target: Position): boolean {
+function isDecidedByPosition({ presence, position, applied, ended }: Progress, target: Position): boolean {
   const hasMovedOn = hasReached(position, { ...target, index: target.index + 1 });
   return presence === 'online' && ended.length === 0 && !hasMovedOn && !applied?.rejectedCount && !applied?.replaced;
 }
 
-/** @param command null if the request is about the whole model, or if every router {@link isPlain} */
-function outcomeOf(router: Progress, target: Position, command: Command | null, { lost, lostAfter }: Params): Outcome {
+/** @param command null if the request is about the whole model, or if every router {@link isDecidedByPosition} */
+function outcomeOf(
+  router: Progress,
+  target: Position,
+  command: CommandChanges | null,
+  { lost, lostAfter }: Params,
+): Outcome {
   const isOffline = router.presence === 'offline';
   if (command === null) return isOffline ? { state: 'offline' } : verdictOnModel(router, target);
   const present: Outcome = isOffline ? { state: 'offline' } : command.verdictOf(router);
@@ -161,7 +166,7 @@ function outcomeOf(router: Progress, target: Position, command: Command | null, 
 }
 
 /** Counts every rejection, whichever change caused it. */
-function verdictOnModel(router: Progress, target: Position): Verdict {
+function verdictOnModel(router: Progress, target: Position): RouterVerdict {
   const state = stateAt(target, router);
   const rejection = state === 'applied' ? router.applied?.rejected[0] : undefined;
   if (rejection === undefined) return { state };
@@ -174,14 +179,14 @@ function verdictOnModel(router: Progress, target: Position): Verdict {
 }
 
 /** Whether routers are concerned, and all of them are offline. */
-function areAllOffline(command: Command | null, offline: readonly string[], total: number): boolean {
+function areAllOffline(command: CommandChanges | null, offline: readonly string[], total: number): boolean {
   if (offline.length === 0) return false;
   if (offline.length === total) return true;
   const concerned = command?.concerned();
   return concerned != null && concerned.size > 0 && offline.filter((id) => concerned.has(id)).length === concerned.size;
 }
 
-function listOf(listed: string[]): Pick<Rollout, 'listed'> {
+function listOf(listed: string[]): Pick<ReportSummary, 'listed'> {
   return JSON.stringify(listed).length <= serviceLimits.replyBytesMax ? { listed } : {};
 }
 
@@ -189,7 +194,7 @@ function certaintyOf({ final }: { readonly final: boolean | undefined }): number
   return final === undefined ? 1 : final ? 2 : 0;
 }
 
-function remembered<T>(known: Map<string, Promise<T>>, key: string, search: () => Promise<T>): Promise<T> {
+function cached<T>(known: Map<string, Promise<T>>, key: string, search: () => Promise<T>): Promise<T> {
   const found = known.get(key);
   if (found !== undefined) return found;
   const searching = search();

@@ -11,7 +11,7 @@ import { type ChangeRow, commandIdOf, contentBefore, type ModelStore } from '../
 import { changesBack, metaOf } from '../api/past-changes.js';
 import { type Report, serviceLimits } from '../routers/index.js';
 
-export type Verdict =
+export type RouterVerdict =
   | { readonly state: 'applied' | 'received' | 'pending' | 'superseded' }
   | { readonly state: 'rejected'; readonly rejection: Rejection; readonly final: boolean | undefined };
 
@@ -33,7 +33,7 @@ interface Written extends Pick<ChangeRow, 'index' | 'type'> {
 /** Changes of these kinds can bring existing entities into a router's own part. */
 const selectingKinds: ReadonlySet<string> = new Set(['router', 'service', 'policy']);
 
-export class Command {
+export class CommandChanges {
   /** The indexes of the command's changes. */
   readonly indexes = new Set<number>();
   readonly #model: ModelStore;
@@ -52,8 +52,8 @@ export class Command {
   }
 
   /** Reads the command that wrote the change at `target`, up to that change. */
-  static async at(model: ModelStore, target: Position): Promise<Command> {
-    const command = new Command(model, target);
+  static async at(model: ModelStore, target: Position): Promise<CommandChanges> {
+    const command = new CommandChanges(model, target);
     const last = rowAtIndex(model, target.index);
     if (last === undefined) return command;
     const id = commandIdOf(last);
@@ -93,7 +93,7 @@ export class Command {
     return routers;
   }
 
-  verdictOf(report: Report): Verdict {
+  verdictOf(report: Report): RouterVerdict {
     const state = stateAt(this.#target, report);
     const { applied, position } = report;
     if (state !== 'applied' || applied === undefined || position === null) return { state };
