@@ -1,30 +1,24 @@
-/**
- * Drives a staged rollout: asks the leader for each stage, waits for its verdict, and ends the rollout. All state is in
- * the model, so any process can take over from one that was killed. It prints nothing.
- */
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../messaging/api-client.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../messaging/errors.js';
-import { namesText, reasonsText } from '../../messaging/rollout.js';
+import { judgeReports, stageFailureText } from '../../messaging/report-verdict.js';
+import { namesText } from '../../messaging/rollout.js';
 import type { ReportSummary } from '../../messaging/schemas/rollout.js';
 import { isUnfinished, type StagedRollout, type StageProgress } from '../../messaging/schemas/stages.js';
 import { formatDuration } from '../../messaging/util/words.js';
+import { pauseMaxMs, pollReports, type ReportPolling } from './poll-reports.js';
 
 export type DriveEvent =
   | { readonly type: 'stage'; readonly rollout: StagedRollout }
   | { readonly type: 'progress' | 'passed'; readonly rollout: StagedRollout; readonly progress: StageProgress }
   | { readonly type: 'failed'; readonly reason: string };
 
-export interface DriveOptions {
+export interface DriveOptions extends ReportPolling {
   /** How long the routers of a stage may take to apply the change. */
   readonly timeoutMs: number;
-  readonly signal: AbortSignal;
   readonly onEvent?: (event: DriveEvent) => void;
 }
 
 export const stageTimeoutDefaultMs = 120_000;
-const pollMinMs = 25;
-const pollMaxMs = 500;
 /** How long a request is retried. That is enough for an election, and for the pause of a migration. */
 const requestTimeoutMs = 60_000;
 
@@ -91,68 +85,43 @@ function endedElsewhereError(): QuorateError {
   );
 }
 
-/** Waits until the stage has passed or failed, or the rollout has ended. Returns the newest record, and the failure. */
-async function watchStage(
-  client: ApiClient,
-  begun: StagedRollout,
-  { timeoutMs, signal, onEvent }: DriveOptions,
-): Promise<readonly [StagedRollout, string | null]> {
-  const startedAtMs = performance.now();
-  let waitedMs = 0;
-  for (let known = begun; ; ) {
-    const askedAtMs = performance.now();
-    const { rollout, progress } = await client.request(
-      'rollout.get',
-      { drives: true },
-      { signal, timeoutMs: requestTimeoutMs },
-    );
+type StageEnd = readonly [newest: StagedRollout, failure: string | null];
+
+/** Waits until the stage has passed or failed, or the rollout has ended. */
+function watchStage(client: ApiClient, begun: StagedRollout, options: DriveOptions): Promise<StageEnd> {
+  const { timeoutMs, signal, onEvent } = options;
+  const request = { signal, timeoutMs: requestTimeoutMs };
+  let { stage } = begun;
+  let [waitedMs, answeredAtMs] = [0, 0];
+  return pollReports<StageEnd>(async (elapsedMs) => {
+    const { rollout, progress } = await client.request('rollout.get', { drives: true }, request);
     signal.throwIfAborted();
     if (rollout?.id !== begun.id) throw endedElsewhereError();
-    if (rollout.state !== 'running') return [rollout, null];
-    if (rollout.stage !== known.stage) onEvent?.({ type: 'stage', rollout });
-    known = rollout;
-    // Another command has begun the next stage, and may have been killed before its writes were complete.
-    if (progress === null)
-      await client.request(
-        'rollout.advance',
-        { id: rollout.id, stage: rollout.stage },
-        { signal, timeoutMs: requestTimeoutMs },
-      );
-    else if (progress.state === 'failed') return [rollout, stageFailureText(progress.routers)];
-    else onEvent?.({ type: progress.state === 'passed' ? 'passed' : 'progress', rollout, progress });
-    if (progress?.state === 'passed') return [rollout, null];
-    if (progress?.state === 'waiting' && waitedMs >= timeoutMs)
-      return [rollout, timeoutText(progress.routers, timeoutMs)];
-    const leftMs = progress?.state === 'baking' ? progress.bakeLeftMs : (performance.now() - startedAtMs) / 10;
-    const pauseMs = Math.min(pollMaxMs, Math.max(pollMinMs, leftMs));
+    if (rollout.state !== 'running') return { result: [rollout, null] };
+    if (rollout.stage !== stage) onEvent?.({ type: 'stage', rollout });
+    stage = rollout.stage;
     // The time without a leader, or in which this process was suspended, is not the routers' fault.
-    const spentMs = Math.min(performance.now() - askedAtMs, pollMaxMs) + pauseMs;
-    waitedMs = progress?.state === 'waiting' ? waitedMs + spentMs : 0;
-    await sleep(pauseMs, undefined, { signal });
-  }
-}
-
-/** Names the routers that made a stage fail, such as `edge-7 went back to its previous config: health check failed`. */
-export function stageFailureText({ counts, rejections, lost = [], unhealthy }: ReportSummary): string {
-  const rejected = rejections.map((each) =>
-    each.reverted ? each : { ...each, reason: `rejected the change: ${each.reason}` },
-  );
-  const gone = lost.map(({ router, cause }) => ({
-    router,
-    reason: cause === 'offline' ? 'went offline' : 'restarted',
-  }));
-  const parts = [
-    ...(rejected.length > 0 ? [reasonsText(rejected, counts.rejected)] : []),
-    ...(gone.length > 0 ? [reasonsText(gone, counts.lost ?? 0)] : []),
-  ];
-  if (parts.length > 0 || unhealthy === undefined) return parts.join('; ');
-  return `the health check fails on ${reasonsText(unhealthy.routers, unhealthy.count)}`;
+    waitedMs = progress?.state === 'waiting' ? waitedMs + Math.min(elapsedMs() - answeredAtMs, 2 * pauseMaxMs) : 0;
+    answeredAtMs = elapsedMs();
+    if (progress === null) {
+      // Another command has begun the next stage, and may have been killed before its writes were complete.
+      await client.request('rollout.advance', { id: rollout.id, stage }, request);
+      return { dueInMs: Infinity };
+    }
+    if (progress.state === 'failed') return { result: [rollout, stageFailureText(progress.routers)] };
+    onEvent?.({ type: progress.state === 'passed' ? 'passed' : 'progress', rollout, progress });
+    if (progress.state === 'passed') return { result: [rollout, null] };
+    if (progress.state === 'baking') return { dueInMs: progress.bakeLeftMs, isIdle: true };
+    if (waitedMs >= timeoutMs) return { result: [rollout, timeoutText(progress.routers, timeoutMs)] };
+    return { dueInMs: timeoutMs - waitedMs };
+  }, options);
 }
 
 function timeoutText(routers: ReportSummary, timeoutMs: number): string {
   const { counts, pending } = routers;
-  if (counts.rejected > 0) return stageFailureText(routers);
+  const { verdict } = judgeReports(routers);
+  if (verdict === 'retrying') return stageFailureText(routers);
   const who =
-    counts.pending > 0 ? `${namesText(pending, counts.pending)} did not confirm` : 'no router was online to confirm';
+    verdict === 'pending' ? `${namesText(pending, counts.pending)} did not confirm` : 'no router was online to confirm';
   return `${who} the change within ${formatDuration(timeoutMs)}`;
 }

@@ -1,21 +1,71 @@
 /**
- * Completes the answer of a leader that cannot tell the whole outcome of a change. A leader of 0.3.0 knows neither lost
- * routers nor replaced versions, and a leader that has started since the write does not know who was online before it.
- * The command therefore compares the routers with a list that it read before the write.
+ * Emulates what an older or newly started leader cannot do, so that callers can treat every leader alike.
+ *
+ * A leader of 0.3.0 knows neither lost routers nor replaced versions, and a leader that has started since the write does
+ * not know who was online before it. The command therefore compares the routers with a list that it read earlier.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiClient } from '../../messaging/api-client.js';
 import { entityKey } from '../../messaging/model/entity-key.js';
 import { formatPosition, isSamePosition, type Position } from '../../messaging/position.js';
+import { promotionRefusal } from '../../messaging/report-verdict.js';
 import { hasReached, keepsChange } from '../../messaging/rollout.js';
+import type { ApiParams } from '../../messaging/schemas/api.js';
 import type { UndoObstacle } from '../../messaging/schemas/changes.js';
 import { type LostRouter, type ReportSummary, rolloutListedMax } from '../../messaging/schemas/rollout.js';
 import type { RouterView } from '../../messaging/schemas/router.js';
+import type { StagedRollout } from '../../messaging/schemas/stages.js';
 import { allRouters } from '../model-files/cluster/read-routers.js';
 
 /** How long a router has to contact a leader that has not heard from it yet: three heartbeats. */
 const unheardMaxMs = 15_000;
 
+/** How often the routers are compared with the baseline while some are pending. */
+const compareEveryMs = 1_000;
+
+/** Reads the reports about one change repeatedly, and corrects the answers that are incomplete. */
+export class ReportReader {
+  readonly #client: ApiClient;
+  readonly #baseline: Baseline | undefined;
+  #comparedAtMs = 0;
+
+  constructor(client: ApiClient, baseline: Baseline | undefined) {
+    this.#client = client;
+    this.#baseline = baseline;
+  }
+
+  /** The corrections are expensive, so most are made only for an answer that may be the last one (`isEnding`). */
+  async read(
+    params: ApiParams<'routers.rollout'>,
+    {
+      signal,
+      elapsedMs,
+      isEnding,
+    }: { readonly signal: AbortSignal; readonly elapsedMs: number; readonly isEnding: boolean },
+  ): Promise<ReportSummary> {
+    let summary = await this.#client.request('routers.rollout', params, { signal });
+    const isOlder = params.lost !== undefined && summary.lost === undefined;
+    const mayEnd = isEnding || summary.counts.pending === 0;
+    if (this.#baseline !== undefined && (mayEnd || (isOlder && elapsedMs - this.#comparedAtMs >= compareEveryMs))) {
+      this.#comparedAtMs = elapsedMs;
+      summary = await this.#baseline.addLostRouters(this.#client, summary, params.routers);
+    }
+    const needsHistory = isOlder && !params.allRejections && (mayEnd || summary.counts.rejected > 0);
+    return needsHistory ? withoutLaterVerdicts(this.#client, summary) : summary;
+  }
+}
+
+/**
+ * Completes a rollout at once. A leader of 0.4.0 ignores `unlessFailing`, so the routers are also judged here.
+ * @throws QuorateError `check-failed`
+ */
+export async function promoteRollout(client: ApiClient, id: string, unlessFailing: boolean): Promise<StagedRollout> {
+  const refusal = unlessFailing ? promotionRefusal(await client.request('rollout.get', {})) : null;
+  if (refusal !== null) throw refusal;
+  return client.request('rollout.end', { id, as: 'completed', unlessFailing });
+}
+
+/** The routers that were online before a write. */
 export class Baseline {
   /** The routers that were online, and have not been seen to confirm the change. */
   readonly #awaited: Map<string, RouterView | null>;
@@ -36,7 +86,7 @@ export class Baseline {
   }
 
   /** Adds the lost routers that the leader does not know of. */
-  async completed(client: ApiClient, summary: ReportSummary, only?: readonly string[]): Promise<ReportSummary> {
+  async addLostRouters(client: ApiClient, summary: ReportSummary, only?: readonly string[]): Promise<ReportSummary> {
     const isOlder = summary.lost === undefined;
     const { counts } = summary;
     const total = Object.values(counts).reduce<number>((sum, count) => sum + (count ?? 0), 0);
@@ -108,7 +158,7 @@ function hasRestarted(before: RouterView, now: RouterView): boolean {
  * Corrects the answer of a leader of 0.3.0, which gives the verdicts on an entity's newest version. They say nothing
  * about the command's version if a later change has replaced its values.
  */
-export async function withoutLaterVerdicts(client: ApiClient, summary: ReportSummary): Promise<ReportSummary> {
+async function withoutLaterVerdicts(client: ApiClient, summary: ReportSummary): Promise<ReportSummary> {
   const { position, counts } = summary;
   if (isSamePosition((await client.request('routers.rollout', { allRejections: true })).position, position))
     return summary;

@@ -12,6 +12,7 @@ import { findKind } from '../../messaging/kinds/index.js';
 import { entityKey, nameKey } from '../../messaging/model/entity-key.js';
 import { patchBetween } from '../../messaging/model/patch.js';
 import { namesText } from '../../messaging/rollout.js';
+import { type RouterEffect, routerEffects } from '../../messaging/router-effects.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { RouterView } from '../../messaging/schemas/router.js';
 import { type PlannedWrite, type RolloutPlan, refuseLargePlan } from '../../messaging/schemas/stages.js';
@@ -74,7 +75,11 @@ export function planStages(input: StageInput): StagePlan | null {
   };
   const online = all.filter((id) => views.get(id)?.online === true);
   const affected = online.filter((id) => staged.has(id));
-  if (!(affected.length > 0 ? affected : online).some(canTakePart)) throw noCanaryError(online.length, affected.length);
+  const effects = routerEffects(input.before, input.after);
+  const known = all.filter((id) => staged.has(id) && views.has(id));
+  const canaries = canariesAmong(known, input.steps, effects);
+  const witnesses = affected.length > 0 ? affected.filter((id) => canaries.has(id)) : online;
+  if (!witnesses.some(canTakePart)) throw noCanaryError(witnesses.length, affected.length);
   const unhealthy = online.filter((id) => views.get(id)?.applied?.health?.healthy === false);
   const changesOf = (id: string): string =>
     (staged.get(id) ?? []).flatMap(({ step, placement }) => (placement.type === 'shared' ? step.entity.id : [])).join();
@@ -87,9 +92,10 @@ export function planStages(input: StageInput): StagePlan | null {
     ),
   );
   const away = all.filter((id) => staged.has(id) && views.get(id)?.online !== true && canTakePart(id));
-  const stages = chooseStages(input, all, candidates, away);
-  const stopped = stoppedAmong(online, input);
-  if (stopped.length > (stages[0]?.length ?? 0)) throw tooManyStoppedError(stopped);
+  const bystanders = new Set(known.filter((id) => !canaries.has(id)));
+  const stages = chooseStages(input, { all, candidates, away, bystanders });
+  const stopped = online.filter((id) => effects.get(id)?.stops);
+  if (stopped.length > firstStageSize(input, online)) throw tooManyStoppedError(stopped);
   const writes = assignStages(placed, stages);
   const plan = { stages, writes };
   refuseLargePlan(plan);
@@ -107,18 +113,38 @@ export function planStages(input: StageInput): StagePlan | null {
   };
 }
 
-/** The routers that are disabled or deleted by the change, or lose their config of a type. */
-function stoppedAmong(ids: readonly string[], { before, after }: StageInput): readonly string[] {
-  const [was, will] = [configTypesRun(before), configTypesRun(after)];
-  const loses = (id: string, types: readonly string[]): boolean => types.some((type) => !will.get(id)?.includes(type));
-  return ids.filter((id) => was.has(id) && (!will.has(id) || loses(id, was.get(id) ?? [])));
+/**
+ * Returns the routers whose reports say most about the change: those that get new config data, or else those that keep
+ * serving with another spec. Only if there are neither does any router qualify, because then there is nothing to test.
+ */
+function canariesAmong(
+  ids: readonly string[],
+  steps: readonly Step[],
+  effects: ReadonlyMap<string, RouterEffect>,
+): ReadonlySet<string> {
+  const changesSpec = ({ kind, fields }: Step): boolean =>
+    kind === 'router' && fields.some(({ field }) => field.startsWith('spec.'));
+  const withNewSpec = new Set(steps.filter(changesSpec).map(({ entity }) => entity.id));
+  const choices = [
+    ids.filter((id) => effects.get(id)?.getsNewData),
+    ids.filter((id) => withNewSpec.has(id) && !effects.get(id)?.stops),
+  ];
+  return new Set(choices.find((choice) => choice.length > 0) ?? ids);
 }
 
-/** The types of the configs of each router that is enabled. */
-function configTypesRun(model: readonly Entity[]): ReadonlyMap<string, readonly string[]> {
-  const types = new Map(model.flatMap((each) => (each.kind === 'config' ? [[each.id, typeOfConfig(each)]] : [])));
-  const enabled = model.filter(({ kind, spec }) => kind === 'router' && spec['disabled'] !== true);
-  return new Map(enabled.map((router) => [router.id, configIdsOf(router).flatMap((id) => types.get(id) ?? [])]));
+/**
+ * The size that the operator gave the first stage. The planned first stage is no measure: it has all routers if none
+ * can go early, as when they are all deleted.
+ */
+function firstStageSize({ sizes: [size], before }: StageInput, online: readonly string[]): number {
+  if (size === undefined) return online.length;
+  if (size.type !== 'selector') return size.type === 'count' ? size.amount : percentOf(online.length, size.amount);
+  const ids = new Set(online);
+  return before.filter((each) => each.kind === 'router' && ids.has(each.id) && size.selects(each)).length;
+}
+
+function percentOf(count: number, percent: number): number {
+  return Math.ceil((count * percent) / 100);
 }
 
 const byNumbers = new Intl.Collator('en', { numeric: true }).compare;
@@ -159,30 +185,41 @@ function interleaved(ids: readonly string[], groupOf: (id: string) => string): r
     .map(({ id }) => id);
 }
 
-/**
- * @param candidates the online routers that can confirm a stage, in the order in which they are chosen
- * @param away the offline routers that could. Only a selector puts them into an early stage.
- */
+interface ConcernedRouters {
+  readonly all: readonly string[];
+  /** The online routers that can confirm a stage, in the order in which they are chosen. */
+  readonly candidates: readonly string[];
+  /** The offline routers that could. Only a selector puts them into an early stage. */
+  readonly away: readonly string[];
+  /** The routers whose own change, such as a tag, says nothing about that of the others. None is in the first stage. */
+  readonly bystanders: ReadonlySet<string>;
+}
+
 function chooseStages(
   { sizes, after }: StageInput,
-  all: readonly string[],
-  candidates: readonly string[],
-  away: readonly string[],
+  { all, candidates, away, bystanders }: ConcernedRouters,
 ): string[][] {
+  const canaries = candidates.filter((id) => !bystanders.has(id));
   const entities = new Map(after.flatMap((entity) => (entity.kind === 'router' ? [[entity.id, entity]] : [])));
   const taken = new Set<string>();
   const stages: string[][] = [];
   for (const size of candidates.length === 0 ? [] : sizes) {
-    const free = candidates.filter((id) => !taken.has(id));
+    const others = stages.length === 0 ? [] : candidates.filter((id) => bystanders.has(id));
+    const free = [...canaries, ...others].filter((id) => !taken.has(id));
     let stage: string[];
     if (size.type === 'selector') {
       const matches = (id: string): boolean => [entities.get(id) ?? []].flat().some(size.selects);
       if (stages.length === 0 ? !free.some(matches) : ![...entities.keys()].some(matches))
         throw emptySelectorError(size.text, stages.length === 0);
       stage = [...free, ...(stages.length === 0 ? [] : away.filter((id) => !taken.has(id)))].filter(matches);
-    } else {
-      const wanted = size.type === 'count' ? size.amount : Math.ceil((all.length * size.amount) / 100);
-      stage = free.slice(0, Math.max(0, wanted - taken.size));
+    } else if (size.type === 'count') stage = free.slice(0, Math.max(0, size.amount - taken.size));
+    else {
+      // Each group has its own percentage, so that many changed tags do not enlarge the stage of a changed config.
+      const share = (group: readonly string[], total: number): string[] => {
+        const open = group.filter((id) => !taken.has(id));
+        return open.slice(0, Math.max(0, percentOf(total, size.amount) - (group.length - open.length)));
+      };
+      stage = [...share(canaries, all.length - bystanders.size), ...share(others, bystanders.size)];
     }
     for (const id of stage) taken.add(id);
     if (stage.length > 0) stages.push(stage);
@@ -226,7 +263,7 @@ function assignStages(placed: readonly Placed[], stages: readonly (readonly stri
 function noCanaryError(online: number, affected: number): QuorateError {
   const cause =
     online === 0
-      ? 'none of the routers that it concerns is online'
+      ? `none of the routers that ${affected === 0 ? 'it concerns' : 'could test it'} is online`
       : affected === 0
         ? 'none of the routers that it concerns reports what it applies'
         : 'none of the online routers that it concerns takes its config through `onConfig` or the agent';

@@ -197,7 +197,16 @@ export const apiVerbs = {
     takesLong: true,
     changes: true,
     since: 8,
-    params: z.object({ id: z.string(), as: z.enum(['completed', 'undone']), reason: z.string().max(2_000).optional() }),
+    params: z.object({
+      id: z.string(),
+      as: z.enum(['completed', 'undone']),
+      reason: z.string().max(2_000).optional(),
+      /**
+       * Refuses `completed` with `check-failed` if a router of the stages so far rejects the change, is lost or is
+       * unhealthy. Leaders older than 0.5.0 ignore this.
+       */
+      unlessFailing: z.boolean().optional(),
+    }),
     result: stagedRolloutSchema,
   },
   'rollout.get': {

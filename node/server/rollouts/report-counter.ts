@@ -190,7 +190,9 @@ function listOf(listed: string[]): Pick<ReportSummary, 'listed'> {
   return JSON.stringify(listed).length <= serviceLimits.replyBytesMax ? { listed } : {};
 }
 
-function certaintyOf({ final }: { readonly final: boolean | undefined }): number {
+/** Ranks the rejections that decide the verdict first, so that the limit of the list cannot hide them. */
+function certaintyOf({ final, rejection }: Extract<RouterVerdict, { state: 'rejected' }>): number {
+  if (rejection.reverted === true) return 2;
   return final === undefined ? 1 : final ? 2 : 0;
 }
 

@@ -4,6 +4,7 @@
  * time.
  */
 import type { Position } from '../../../messaging/position.js';
+import { hasFailed, type Judgement, judgeReports } from '../../../messaging/report-verdict.js';
 import { hasReached, unhealthyOf } from '../../../messaging/rollout.js';
 import { type LostRouter, type ReportSummary, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
 import type { StagedRollout, StageProgress } from '../../../messaging/schemas/stages.js';
@@ -11,8 +12,6 @@ import type { Progress } from '../routers/index.js';
 
 /** A command that has not asked for this long no longer drives its rollout. */
 const drivenForMs = 10_000;
-/** How long a rejection must last if the router does not report its retries. Routers of 0.3.0 retry after a second. */
-const unreportedRetryMs = 3_000;
 /** Routers normally report without being asked. After this time, the leader prompts those that have not. */
 const promptAfterMs = 1_000;
 
@@ -25,9 +24,9 @@ export class StageWatch {
   /** The sessions of routers that had ended before this watch began. */
   readonly #endedBefore: WeakSet<object>;
   #askedAtMs: number;
-  #rejectedSinceMs: number | undefined;
+  #judgement: Judgement | undefined;
   #bakingSinceMs: number | undefined;
-  /** When each router had last been heard as the bake time ended. */
+  /** The time of each router's last message, recorded when the bake time ended. */
   #heardAtEnd: ReadonlyMap<string, number> | undefined;
 
   constructor(key: string, routers: Iterable<Progress>, start: { readonly atMs: number; readonly position: Position }) {
@@ -78,16 +77,17 @@ export class StageWatch {
     // The health of a router that is still pending may be the very fault that the change corrects.
     const reached = online.filter(({ applied }) => hasReached(applied?.position ?? null, summary.position));
     const judged = { ...summary, unhealthy: unhealthyOf(reached, rolloutListedMax) };
-    const verdict = this.#verdict(judged, nowMs);
-    this.#bakingSinceMs = verdict === 'good' ? (this.#bakingSinceMs ?? nowMs) : undefined;
+    this.#judgement = judgeReports(judged, nowMs, this.#judgement);
+    const { verdict } = this.#judgement;
+    this.#bakingSinceMs = verdict === 'confirmed' ? (this.#bakingSinceMs ?? nowMs) : undefined;
     const bakeLeftMs = Math.max(0, Math.ceil((this.#bakingSinceMs ?? nowMs) + bakeMs - nowMs));
     const result = (state: StageProgress['state'], unheard: readonly string[] = []) => ({
       progress: { state, bakeLeftMs, routers: judged },
       unheard,
     });
-    if (verdict !== 'good' || bakeLeftMs > 0) {
+    if (verdict !== 'confirmed' || bakeLeftMs > 0) {
       this.#heardAtEnd = undefined;
-      return result(verdict === 'good' ? 'baking' : verdict);
+      return result(verdict === 'confirmed' ? 'baking' : hasFailed(verdict) ? 'failed' : 'waiting');
     }
     if (bakeMs === 0) return result('passed');
     // A router that has died counts as online for three more heartbeats, so its silence proves nothing.
@@ -95,17 +95,5 @@ export class StageWatch {
     this.#heardAtEnd = heardAtEnd;
     const unheard = online.filter(({ id, heardAt }) => heardAt === heardAtEnd.get(id)).map(({ id }) => id);
     return result(unheard.length === 0 ? 'passed' : 'baking', unheard);
-  }
-
-  #verdict({ counts, rejections, unhealthy }: ReportSummary, nowMs: number): 'good' | 'waiting' | 'failed' {
-    this.#rejectedSinceMs = counts.rejected > 0 ? (this.#rejectedSinceMs ?? nowMs) : undefined;
-    const hasLasted = nowMs - (this.#rejectedSinceMs ?? nowMs) >= unreportedRetryMs;
-    // A router that went back has been harmed, and another attempt would harm it again.
-    const isRejected = rejections.some(({ reverted, final }) => reverted === true || (final ?? hasLasted));
-    if (counts.lost !== undefined || isRejected) return 'failed';
-    if (counts.rejected > 0) return 'waiting';
-    if (unhealthy !== undefined) return 'failed';
-    const isConfirmed = counts.applied + counts.received + (counts.superseded ?? 0) > 0 || counts.offline === 0;
-    return counts.pending === 0 && isConfirmed ? 'good' : 'waiting';
   }
 }

@@ -5,6 +5,7 @@
 import { QuorateError } from '../../../messaging/errors.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
 import type { Position } from '../../../messaging/position.js';
+import { promotionRefusal } from '../../../messaging/report-verdict.js';
 import { endOfRollout, rolloutEventOf } from '../../../messaging/rollout-events.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import {
@@ -103,12 +104,16 @@ export class StagedRollouts {
     });
   }
 
-  end(leading: LeaderContext, { id, as, reason }: ApiParsedParams<'rollout.end'>): Promise<StagedRollout> {
+  end(
+    leading: LeaderContext,
+    { id, as, reason, unlessFailing }: ApiParsedParams<'rollout.end'>,
+  ): Promise<StagedRollout> {
     return this.#inTurn(leading, async () => {
       let rollout = this.#named(id);
       if (!isUnfinished(rollout)) return rollout;
       const endedBy = leading.by;
       if (as === 'completed' && rollout.state === 'running') {
+        if (unlessFailing === true) await this.#refuseFailing(leading, rollout);
         rollout = await this.#writeThrough(leading, rollout, rollout.stages.length);
         return this.#update(leading, rollout, { state: 'completed', endedBy });
       }
@@ -129,6 +134,14 @@ export class StagedRollouts {
     const progress = isWritten ? await this.#progress(leading, rollout, drives) : null;
     const more = details ? { details: { stages, entities: writes.map(entityKey) } } : {};
     return { rollout, driven: this.#isDriven(), progress, ...more };
+  }
+
+  /** Judges the stages whose writes are complete, which excludes a stage that was interrupted. */
+  async #refuseFailing(leading: LeaderContext, rollout: StagedRollout): Promise<void> {
+    if (rollout.written === 0) return;
+    const progress = await this.#progress(leading, { ...rollout, stage: rollout.written }, false);
+    const refusal = promotionRefusal({ rollout, progress });
+    if (refusal !== null) throw refusal;
   }
 
   async #writeThrough(leading: LeaderContext, given: StagedRollout, stage: number): Promise<StagedRollout> {

@@ -89,15 +89,21 @@ test('the undo key aborts a staged rollout, after the name of the cluster is typ
   t.like(effects[0], { request: { verb: 'rollout.end', params: { id: stagedRollout.id, as: 'undone' } } });
 });
 
-test('a rollout is not completed at once while a router rejects the change or is lost', (t) => {
-  const promoting = (given: { readonly rejected?: number; readonly lost?: number }): string => {
-    const view = structuredClone(stagedView);
-    Object.assign(view.progress?.routers.counts ?? {}, given);
-    return frameOf(beginRolloutAction(watching(view), 'promote')[0]);
-  };
-  t.regex(promoting({ lost: 1 }), /A router was lost with this change\. Bring it back, or abort the rollout\./u);
-  t.regex(promoting({ rejected: 1 }), /A router rejects this change/u);
-  t.notRegex(promoting({}), /A router (was lost|rejects)/u);
+test('a promotion is judged before its dialog, at the confirmation, and by the leader', (t) => {
+  const sick = structuredClone(stagedView);
+  Object.assign(sick.progress?.routers ?? {}, {
+    unhealthy: { count: 1, routers: [{ router: 'edge-1', reason: 'down' }] },
+  });
+  const [refused] = beginRolloutAction(watching(sick), 'promote');
+  t.is(refused.view.overlay, null);
+  t.regex(frameOf(refused), /health check fails on edge-1: down/u);
+
+  const [asking] = beginRolloutAction(watching(), 'promote');
+  const confirming = [...typing(asking.cluster), ...keys('enter')];
+  t.like(reduceAll(asking, confirming)[1][0], { request: { params: { as: 'completed', unlessFailing: true } } });
+  const [late, effects] = reduceAll({ ...asking, rollout: watching(sick).rollout }, confirming);
+  t.deepEqual(effects, []);
+  t.regex(frameOf(late), /not done[\s\S]*health check fails on edge-1[\s\S]*Abort the rollout/u);
 });
 
 test('the undo key does nothing on the Rollout tab once the rollout has ended', (t) => {

@@ -1,9 +1,11 @@
 /** How a change is divided into stages. */
 import test from 'ava';
+import { needsStages, stagingOfEdits } from '../../../console/cli/commands/rollout/staged-edits.js';
 import type { Step } from '../../../console/model-files/apply/apply-plan.js';
 import { fieldChanges } from '../../../console/presentation/field-changes.js';
 import { planStages } from '../../../console/rollout/stage-plan.js';
 import { parseStages } from '../../../console/rollout/stage-sizes.js';
+import { routerEffects } from '../../../messaging/router-effects.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import { routerOf } from '../console/fixtures.js';
@@ -20,7 +22,7 @@ const reporting = { position: null, rejected: [], rejectedCount: 0 };
 const able = (id: string, more: Partial<RouterView> = {}): RouterView =>
   routerOf(id, { applied: { ...reporting, configTypes: ['web.v1'] }, ...more });
 
-function planOf(before: readonly Entity[], changed: readonly Entity[], routers: readonly RouterView[], stages: string) {
+function changeOf(before: readonly Entity[], changed: readonly Entity[]) {
   const same = (one: Entity) => (other: Entity) => one.kind === other.kind && one.id === other.id;
   const steps = changed.map((after): Step => {
     const held = before.find(same(after)) ?? null;
@@ -35,7 +37,11 @@ function planOf(before: readonly Entity[], changed: readonly Entity[], routers: 
     };
   });
   const after = [...before.filter((each) => !changed.some(same(each))), ...changed];
-  return planStages({ steps, before, after, routers, sizes: parseStages(stages) ?? [] });
+  return { steps, before, after };
+}
+
+function planOf(before: readonly Entity[], changed: readonly Entity[], routers: readonly RouterView[], stages: string) {
+  return planStages({ ...changeOf(before, changed), routers, sizes: parseStages(stages) ?? [] });
 }
 
 const ids = Array.from({ length: 12 }, (_, at) => `edge-${at + 1}`);
@@ -143,4 +149,86 @@ test('a change may stop only as many routers as the first stage has, because a s
   }
   const moved = [config('next', 81), ...ids.map((id) => router(id, ['next']))];
   t.deepEqual(planOf(fleet, moved, everyone, '1,100%')?.stopped, []);
+});
+
+test('deleted routers count against the size that was given for the first stage', (t) => {
+  const pruning = (count: number, stages: string) => {
+    const steps = fleet
+      .slice(-count)
+      .map((each): Step => ({ type: 'deleted', kind: 'router', entity: each, before: each, fields: [], version: 1 }));
+    return planStages({
+      steps,
+      before: fleet,
+      after: fleet.slice(0, -count),
+      routers: everyone,
+      sizes: parseStages(stages) ?? [],
+    });
+  };
+  for (const stages of ['1,100%', '11', '50%', 'site=lab'])
+    t.throws(() => pruning(12, stages), { message: /deletes 12 online routers/ }, stages);
+  for (const stages of ['2', 'site=lab', '100%']) t.is(pruning(2, stages)?.stopped.length, 2);
+});
+
+test('a router that gets no new data is no canary for those that do', (t) => {
+  const moved = [config('new', 81), config('copy', 80), ...ids.slice(8).map((id) => router(id, ['new']))];
+  for (const first of [router('edge-1', ['web'], 'x'), router('edge-1', []), router('edge-1', ['copy'])])
+    t.deepEqual(planOf(fleet, [...moved, first], everyone, '1')?.plan.stages[0], ['edge-9']);
+  const tagged = ids.slice(0, 8).map((id) => router(id, ['web'], 'x'));
+  const both = [...moved, ...tagged];
+  t.deepEqual(planOf(fleet, both, everyone, '25%,50%')?.plan.stages.slice(0, 2), [
+    ['edge-9'],
+    ['edge-10', ...ids.slice(0, 4)],
+  ]);
+  t.throws(() => planOf(fleet, both, everyone, 'site=x'), { message: /selects no online router/ });
+  const away = ids.map((id, at) => able(id, { online: at < 8 }));
+  t.throws(() => planOf(fleet, both, away, '1'), { message: /none of the routers that could test it is online/ });
+  const costly = entity('router', 'edge-9', { configs: ['web'], cost: 5 });
+  t.deepEqual(planOf(fleet, [...tagged, costly], everyone, '1')?.plan.stages[0], ['edge-9']);
+  t.deepEqual(planOf(fleet, tagged, everyone, '1')?.plan.stages[0], ['edge-1'], 'tags alone are still staged');
+});
+
+test('the effect on a router follows from the data that it runs', (t) => {
+  const before = [
+    config('web', 80),
+    config('copy', 80),
+    config('new', 81),
+    entity('config', 'dns', { type: 'dns.v1' }),
+    router('a', ['web']),
+  ];
+  const staged = (id: string) =>
+    entity('config', 'web', { ...config('web', 80).spec, next: { data: {}, routers: [id] } });
+  const [stops, changes] = [
+    { stops: true, getsNewData: false },
+    { stops: false, getsNewData: true },
+  ];
+  const table = [
+    [router('a', ['web'], 'lab'), undefined],
+    [router('a', ['copy']), undefined],
+    [{ ...config('web', 80), tags: { a: 'b' } }, undefined],
+    [config('new', 82), undefined],
+    [staged('b'), undefined],
+    [staged('a'), changes],
+    [config('web', 81), changes],
+    [router('a', ['new']), changes],
+    [router('a', ['web', 'dns']), changes],
+    [router('a', []), stops],
+    [entity('router', 'a', { configs: ['new'], disabled: true }), stops],
+    [router('a', ['dns']), { stops: true, getsNewData: true }],
+  ] as const;
+  for (const [changed, effect] of table)
+    t.deepEqual(routerEffects(before, changeOf(before, [changed]).after).get('a'), effect, JSON.stringify(changed));
+  t.deepEqual([routerEffects(before, []).get('a'), routerEffects([], before).get('a')], [stops, changes]);
+});
+
+test('an update keeps its stages if it points routers at another config', (t) => {
+  const staged = (changed: Entity) =>
+    [false, true].map((isDefault) => needsStages(changeOf([...fleet, config('new', 81)], [changed]), { isDefault }));
+  t.deepEqual(staged(router('edge-1', ['new'])), [true, true]);
+  t.deepEqual(staged(entity('router', 'edge-1', { configs: ['web'], disabled: true })), [true, false]);
+  t.deepEqual(staged(router('edge-1', ['web'], 'x')), [false, false]);
+  const given = { stages: undefined, defaultStages: [], bakeMs: 0, defaultBakeMs: 0, waitTimeoutMs: 1 };
+  const update = { kind: 'router', patch: { spec: { configs: ['new'] } } };
+  t.is(stagingOfEdits(given, [update]), null);
+  t.like(stagingOfEdits(given, [update, update]), { isDefault: true });
+  t.like(stagingOfEdits({ ...given, stages: [] }, [update]), { isDefault: false });
 });

@@ -180,10 +180,7 @@ export const modelUpdateCommand = defineCommand({
       const patch = { name: each.name, tags, spec: each.spec };
       return { kind, ref, version: given.version ?? each.version, patch, unquoted: each.unquoted };
     });
-    const staging = stagingOfEdits(
-      given,
-      updates.map(({ kind }) => kind),
-    );
+    const staging = stagingOfEdits(given, updates);
     return withSession(context, given, async ({ client }) => {
       if (updates.length > 1) {
         const checking = precheckUpdates(updates, precheckOptions(context, client, given, documents));
@@ -239,7 +236,7 @@ export const modelEditCommand = defineCommand({
   settings: { requestId: requestIdSetting, ...stageSettings, ...waitSettings, ...clientSettings, yes: yesSetting },
   examples: [{ comment: 'With nano', line: 'EDITOR=nano quorate model edit service web' }],
   async run(context, given) {
-    const staging = stagingOfEdits(given, [given.kind]);
+    const staging = stagingOfEdits(given, [{ kind: given.kind }]);
     return withSession(context, given, async ({ client }) => {
       const { entity } = await context.out.during('Asking the leader', getEntity(client, given.kind, given.ref));
       const report = await reporter(context, client, given, 1);

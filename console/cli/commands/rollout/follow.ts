@@ -2,6 +2,7 @@
 
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
+import { judgeReports } from '../../../../messaging/report-verdict.js';
 import { namesText, outcomeText } from '../../../../messaging/rollout.js';
 import type { ReportSummary } from '../../../../messaging/schemas/rollout.js';
 import type { StagedRollout } from '../../../../messaging/schemas/stages.js';
@@ -111,7 +112,7 @@ export async function followUndo(
   if (outcome === null)
     return { text: "The routers' reports cannot be read; see `quorate routers`.", routers: null, isConfirmed: false };
   const { counts, unhealthy } = outcome.summary;
-  const isConfirmed = outcome.result === 'settled' && counts.offline === 0 && unhealthy === undefined;
+  const isConfirmed = judgeReports(outcome.summary).verdict === 'confirmed' && counts.offline === 0;
   const sick = unhealthy === undefined ? '' : `; ${plural(unhealthy.count, 'router')} still unhealthy`;
   const text = isConfirmed
     ? `The previous state is confirmed by ${plural(counts.applied + counts.received, 'router')}.`

@@ -1,6 +1,7 @@
 /** `quorate rollout`: shows a staged rollout, and continues, completes or undoes it from any machine. */
 import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError } from '../../../../messaging/errors.js';
+import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
+import { promotionRefusal, stageFailureText } from '../../../../messaging/report-verdict.js';
 import { namesText } from '../../../../messaging/rollout.js';
 import { isUnfinished, type RolloutView } from '../../../../messaging/schemas/stages.js';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
@@ -8,7 +9,7 @@ import { refuseReadOnly } from '../../../admin/read-only.js';
 import { plural } from '../../../presentation/format.js';
 import { bakeText, causeText, progressText, sparedText, stageText, undoneText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
-import { stageFailureText } from '../../../rollout/drive.js';
+import { promoteRollout } from '../../../rollout/older-leader.js';
 import type { UnfinishedRollout } from '../../../rollout/start.js';
 import { clientSettings, understoodSetting, watchSetting, yesSetting } from '../../config/common.js';
 import { confirm, refuseWrongName } from '../../output/confirm.js';
@@ -71,7 +72,10 @@ const promoteCommand = defineCommand({
     waitTimeoutMs: waitSettings.waitTimeoutMs,
     ...clientSettings,
     yes: yesSetting,
-    understood: understoodSetting('CLUSTER', 'Complete it although a router rejects the change or was lost'),
+    understood: understoodSetting(
+      'CLUSTER',
+      'Complete it although a router rejects the change, was lost or is unhealthy',
+    ),
   },
   examples: [{ comment: 'Give the change to all routers now', line: 'quorate rollout promote' }],
   async run(context, given) {
@@ -80,11 +84,12 @@ const promoteCommand = defineCommand({
       const { rollout: found, progress } = await unfinished(client);
       const { id, title, stage, stages } = found;
       refuseWrongName(given.understood, given.cluster);
-      const { rejected = 0, lost = 0 } = progress?.routers.counts ?? {};
-      if (progress !== null && rejected + lost > 0 && given.understood === undefined)
-        throw new QuorateError('check-failed', `${clean(stageFailureText(progress.routers))}; nothing was changed`, {
-          remedy: `Undo the rollout with \`${rolloutCommand(context, 'abort')}\`. To give the change to all routers anyway, add ${shellOption('i-understand', given.cluster)}.`,
-        });
+      const unlessFailing = given.understood === undefined;
+      const refuse = (error: unknown): never => {
+        throw withPromoteRemedy(context, given.cluster, error);
+      };
+      const refusal = promotionRefusal({ rollout: found, progress });
+      if (unlessFailing && refusal !== null) refuse(refusal);
       const rest = stages.slice(stage).reduce((sum, count) => sum + count, 0);
       if (!given.yes) await refuseReadOnly(connection, given);
       const purpose = `give ${clean(title)} to ${plural(rest, 'more router')} at once${inTarget(context)}`;
@@ -92,7 +97,7 @@ const promoteCommand = defineCommand({
       const waiting = { wait: true, undoOnReject: false, waitTimeoutMs: given.waitTimeoutMs };
       // A router that restarted while the rollout stood still was not lost to the remaining changes.
       const lostAfter = await prepareWait(client, waiting);
-      const rollout = await client.request('rollout.end', { id, as: 'completed' });
+      const rollout = await promoteRollout(client, id, unlessFailing).catch(refuse);
       if (rollout.state !== 'completed')
         throw new QuorateError(
           'rollout-failed',
@@ -146,6 +151,15 @@ export function printCompleted(
     `${routers === undefined ? ' ' : out.style('good', '✔')} The rollout of ${clean(title)} is complete${inTarget(context)}`,
   );
   if (position !== null) out.print(out.style('dim', `  ${takeBack(context, position)}`));
+}
+
+/** Adds the commands of the shell to the refusal of a promotion. Returns other errors unchanged. */
+function withPromoteRemedy(context: CommandContext, cluster: string, error: unknown): unknown {
+  const { code, message } = toQuorateError(error);
+  if (code !== 'check-failed') return error;
+  return new QuorateError('check-failed', clean(message), {
+    remedy: `Undo the rollout with \`${rolloutCommand(context, 'abort')}\`. To give the change to all routers anyway, add ${shellOption('i-understand', cluster)}.`,
+  });
 }
 
 async function unfinished(client: ApiClient): Promise<UnfinishedRollout & Pick<RolloutView, 'progress'>> {

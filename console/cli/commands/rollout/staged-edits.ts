@@ -1,7 +1,9 @@
 /** Rolls out the edits of `quorate model update` and `quorate model edit` in stages. */
 
 import type { ApiClient } from '../../../../messaging/api-client.js';
+import { routerEffects } from '../../../../messaging/router-effects.js';
 import { type Edit, inputOfEdits, stepsOfEdits } from '../../../rollout/edit-plan.js';
+import type { StageInput } from '../../../rollout/stage-plan.js';
 import { unfinishedRollout } from '../../../rollout/start.js';
 import type { SettingValues } from '../../config/setting.js';
 import { type CommandContext, usageError } from '../command.js';
@@ -18,16 +20,18 @@ import {
 } from './stages.js';
 
 /**
- * Returns the stages for updates of these kinds, or null. The default in the config file applies only if a config is
- * among them, so that it never delays the disabling of a router.
+ * Returns the stages for these updates, or null. The default in the config file applies only if they edit a config or
+ * assign configs to several routers, so that it never delays the disabling of a router.
  * @throws QuorateError `usage`
  */
 export function stagingOfEdits(
   given: SettingValues<typeof stageSettings> & { readonly waitTimeoutMs: number | undefined },
-  kinds: readonly string[],
+  updates: readonly (Pick<Edit, 'kind'> & Partial<Pick<Edit, 'patch'>>)[],
 ): Staging | null {
   const staging = stagingOf(given);
-  if (kinds.includes('config')) return staging;
+  const kinds = updates.map(({ kind }) => kind);
+  const reassigned = updates.filter(({ kind, patch }) => kind === 'router' && patch?.spec?.['configs'] !== undefined);
+  if (kinds.includes('config') || reassigned.length > (given.stages == null ? 1 : 0)) return staging;
   if (given.stages == null) return null;
   throw usageError(
     `an edit of a ${kinds[0]} cannot be staged`,
@@ -35,7 +39,7 @@ export function stagingOfEdits(
   );
 }
 
-/** Returns false, and writes nothing, if the edits change no config's data, or concern no router. */
+/** Returns false, and writes nothing, if the edits need no stages. */
 export async function rollOutEdits(
   context: CommandContext,
   client: ApiClient,
@@ -55,11 +59,23 @@ export async function rollOutEdits(
   const change = await out.during('Reading the model', stepsOfEdits(client, edits, signal));
   const { steps, before, after } = change;
   refuseConflict(context, unfinished, steps, false);
-  if (!steps.some(({ fields }) => fields.some(({ field }) => field === 'spec.data'))) return false;
+  if (!needsStages(change, staging)) {
+    out.note('No stages: the change gives no router another config.');
+    return false;
+  }
   const staged = await StagedChange.plan(context, client, leader, change, staging);
   if (staged === null) return false;
   refuseConflict(context, unfinished, steps, true);
   const view = new PlanView({ steps, writes: steps, unchanged: 0, notes: [], after }, before);
   if (!out.json) out.print([...view.lines(out), ...staged.lines()].join('\n'));
   return report(await staged.run(context, client, input));
+}
+
+export function needsStages(
+  { steps, before, after }: Pick<StageInput, 'steps' | 'before' | 'after'>,
+  { isDefault }: Pick<Staging, 'isDefault'>,
+): boolean {
+  const changes = (name: string): boolean => steps.some(({ fields }) => fields.some(({ field }) => field === name));
+  if (changes('spec.data')) return true;
+  return routerEffects(before, after).size > 0 && (!isDefault || changes('spec.configs'));
 }

@@ -70,6 +70,8 @@ export const stageSettings = {
 } as const satisfies SettingTable;
 
 export interface Staging {
+  /** True if the stages come from the config file, not from `--stages`. */
+  readonly isDefault: boolean;
   readonly sizes: readonly StageSize[];
   readonly bakeMs: number;
   readonly timeoutMs: number | undefined;
@@ -86,7 +88,12 @@ export function stagingOf(
   if (sizes === undefined && given.bakeMs !== undefined)
     throw usageError('--bake needs --stages', 'Add stages, such as --stages 1,25%,100%.');
   if (sizes == null) return null;
-  return { sizes, bakeMs: given.bakeMs ?? given.defaultBakeMs ?? defaultBakeMs, timeoutMs: given.waitTimeoutMs };
+  return {
+    isDefault: given.stages === undefined,
+    sizes,
+    bakeMs: given.bakeMs ?? given.defaultBakeMs ?? defaultBakeMs,
+    timeoutMs: given.waitTimeoutMs,
+  };
 }
 
 /** Continues the rollout that an earlier run of the same command left unfinished. */

@@ -2,14 +2,15 @@
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
+import { judgeReports } from '../../../../messaging/report-verdict.js';
 import { namesText, reasonsText } from '../../../../messaging/rollout.js';
 import { retriedAtOnceMax } from '../../../../messaging/schemas/rollout.js';
 import type { RouterView } from '../../../../messaging/schemas/router.js';
-import { pollLast } from '../../../../messaging/util/poll.js';
 import { allRouters } from '../../../model-files/cluster/read-routers.js';
 import { isRejecting } from '../../../presentation/columns/routers.js';
 import { plural } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
+import { pollReports } from '../../../rollout/poll-reports.js';
 import { clientSettings, yesSetting } from '../../config/common.js';
 import { formatDuration, text } from '../../config/setting.js';
 import { done } from '../auth/common.js';
@@ -17,7 +18,8 @@ import { always, argument, defineCommand } from '../command.js';
 import { withSession } from '../session.js';
 import { waitDefaultMs, waitSettings } from './wait.js';
 
-const pollEveryMs = 250;
+/** Each attempt lists all routers. */
+const pauseMinMs = 250;
 
 interface Outcome {
   readonly applied: string[];
@@ -48,14 +50,17 @@ export const routersRetryCommand = defineCommand({
     const { out, signal } = context;
     const timeoutMs = given.waitTimeoutMs ?? waitDefaultMs;
     return withSession(context, given, async ({ client }) => {
-      const before = chosen(await allRouters(client), given.id);
+      const before = routersToRetry(await allRouters(client), given.id);
       await ask(client, before);
       const outcome = await out.during(
         'Waiting for the routers',
-        pollLast(
-          async () => outcomeOf(before, await allRouters(client)),
-          ({ pending }) => pending.length === 0,
-          { timeoutMs, everyMs: pollEveryMs, signal },
+        pollReports<Outcome>(
+          async (elapsedMs) => {
+            const result = outcomeOf(before, await allRouters(client));
+            const dueInMs = timeoutMs - elapsedMs();
+            return result.pending.length === 0 || dueInMs <= 0 ? { result } : { dueInMs };
+          },
+          { signal, pauseMinMs },
         ),
       );
       refuseFailure(outcome, timeoutMs);
@@ -67,7 +72,7 @@ export const routersRetryCommand = defineCommand({
   },
 });
 
-function chosen(routers: readonly RouterView[], id: string | undefined): readonly RouterView[] {
+function routersToRetry(routers: readonly RouterView[], id: string | undefined): readonly RouterView[] {
   const named = routers.filter((each) => each.online && (id === undefined || each.id === id));
   if (id !== undefined && named.length === 0)
     throw new QuorateError('not-found', `no router with the id ${id} is online`, { remedy: 'See `quorate routers`.' });
@@ -99,9 +104,14 @@ function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[])
 }
 
 function refuseFailure(outcome: Outcome, timeoutMs: number): void {
-  const { rejected, pending } = outcome;
+  const { applied, rejected, pending } = outcome;
+  const { verdict } = judgeReports({
+    counts: { applied: applied.length, rejected: rejected.length, pending: pending.length, received: 0, offline: 0 },
+    // These routers have made the attempt that the command waits for.
+    rejections: rejected.map((each) => ({ ...each, final: true })),
+  });
   const details = { ...outcome };
-  if (rejected.length > 0)
+  if (verdict === 'rejected')
     throw new QuorateError(
       'change-rejected',
       clean(
@@ -109,7 +119,7 @@ function refuseFailure(outcome: Outcome, timeoutMs: number): void {
       ),
       { remedy: 'Remove the cause, or correct the change. See `quorate status`.', details },
     );
-  if (pending.length > 0)
+  if (verdict === 'pending')
     throw new QuorateError(
       'timeout',
       `no new attempt was reported within ${formatDuration(timeoutMs)} by ${namesText(pending, pending.length)}`,

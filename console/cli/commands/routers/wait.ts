@@ -4,6 +4,7 @@ import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { newRequestId, revertIdPrefix } from '../../../../messaging/identifiers.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
+import { judgeReports } from '../../../../messaging/report-verdict.js';
 import { outcomeText, reasonsText } from '../../../../messaging/rollout.js';
 import type { ReportSummary } from '../../../../messaging/schemas/rollout.js';
 import { plural } from '../../../../messaging/util/words.js';
@@ -159,9 +160,9 @@ export async function waitForRouters(
   );
 }
 
-/** A router that only refused the change tries again by itself. */
+/** Suggests `routers retry` for a router that went back. A router that only refused the change retries by itself. */
 function retryAdvice(context: Context, { rejections }: ReportSummary): string {
-  const router = rejections.find(({ final, reverted }) => final === true && reverted === true)?.router;
+  const router = rejections.find(({ reverted }) => reverted === true)?.router;
   if (router === undefined) return '';
   return `\nOr remove the cause, and ask for another attempt: ${followUp(context, 'routers retry', router)}`;
 }
@@ -180,10 +181,9 @@ function undoProblemText({ counts }: ReportSummary, failed: ReportSummary): stri
   return silent === 0 ? null : `${plural(silent, 'router')} did not confirm`;
 }
 
-/** Warns about what does not fail the command, but must not be taken for a confirmation either. */
-function warnIfUnproven({ out }: Context, { counts, unconfirmed, unhealthy }: ReportSummary): void {
-  const reached = counts.applied + counts.received + (counts.superseded ?? 0);
-  if (unconfirmed === true || (reached === 0 && counts.offline > 0))
+/** Warns about offline, superseded and unhealthy routers. They neither fail the command nor confirm the change. */
+function warnIfUnproven({ out }: Context, { counts, rejections, unconfirmed, unhealthy }: ReportSummary): void {
+  if (unconfirmed === true || judgeReports({ counts, rejections }).verdict === 'unconfirmed')
     out.warn('nobody has confirmed the change: none of the routers that it concerns is online');
   if (counts.superseded !== undefined)
     out.warn(`a later change replaced this one before ${plural(counts.superseded, 'router')} had confirmed it`);

@@ -1,4 +1,7 @@
 /** The dialog that starts the rollout of an edited config, or continues, completes or aborts the unfinished one. */
+
+import type { QuorateError } from '../../../../messaging/errors.js';
+import { promotionRefusal } from '../../../../messaging/report-verdict.js';
 import { isUnfinished, type StagedRollout } from '../../../../messaging/schemas/stages.js';
 import { patchOf } from '../../../model-files/formats/entity-document.js';
 import {
@@ -87,12 +90,14 @@ export function beginRolloutAction(state: State, type: 'resume' | 'promote' | 'a
     return [flash(state, 'info', 'There is no unfinished rollout, so nothing was changed.', remedy), []];
   }
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
-  const { rejected = 0, lost = 0 } = state.rollout.staged?.progress?.routers.counts ?? {};
-  if (type === 'promote' && lost > 0)
-    return flashed(state, 'warn', 'A router was lost with this change. Bring it back, or abort the rollout.');
-  if (type === 'promote' && rejected > 0)
-    return flashed(state, 'warn', 'A router rejects this change, so it is not given to all. Abort the rollout.');
+  const refusal = type === 'promote' ? shownRefusal(state) : null;
+  if (refusal !== null) return [flash(state, 'warn', refusal.message, refusal.remedy), []];
   return [opening(state, { type, rollout }, { step: 'shown' })[0], []];
+}
+
+/** Judges a promotion by the reports on the screen. A leader of 0.4.0 does not judge it again when it writes. */
+function shownRefusal({ rollout: { staged } }: State): QuorateError | null {
+  return staged == null ? null : promotionRefusal(staged);
 }
 
 function opening(state: State, aim: StagesOverlay['aim'], phase: StagesOverlay['phase']): readonly [State, number] {
@@ -125,7 +130,11 @@ export function confirmStages(state: State, dialog: StagesOverlay): Step<State> 
     return aim.prepared === null ? [state, []] : [sending, [{ type: 'start-rollout', number, prepared: aim.prepared }]];
   if (aim.type === 'resume')
     return [withView(state, { overlay: null }), [{ type: 'drive-rollout', rollout: aim.rollout }]];
-  const params = { id: aim.rollout.id, as: aim.type === 'abort' ? 'undone' : 'completed' } as const;
+  const refusal = aim.type === 'promote' ? shownRefusal(state) : null;
+  if (refusal !== null) return [refused(state, dialog, { ok: false, error: refusal.toWire() }), []];
+  const { id } = aim.rollout;
+  const params =
+    aim.type === 'abort' ? ({ id, as: 'undone' } as const) : ({ id, as: 'completed', unlessFailing: true } as const);
   const request = { verb: 'rollout.end', params, number, requestId: `${state.nonce}-${number}` } as const;
   return [sending, [{ type: 'request', request, timeoutMs: undoTimeoutMs }]];
 }

@@ -1,0 +1,120 @@
+/** The conditions under which the leader lets a stage pass, on injected time. */
+import test from 'ava';
+import type { PlannedWrite } from '../../../messaging/schemas/stages.js';
+import { reportsOfStage } from '../../../node/server/rollouts/stage-reports.js';
+import { StageWatch } from '../../../node/server/rollouts/stage-watch.js';
+import type { Progress } from '../../../node/server/routers/index.js';
+import { firstStage, rejecting, summaryOf, unhealthy, written } from '../../support/reports.js';
+
+const applied = { position: written, rejected: [], rejectedCount: 0, configTypes: ['web.v1'] };
+const sick = { ...applied, health: { healthy: false, reason: 'down' } };
+const restart = { cause: 'restarted' } as Progress['ended'][number];
+const router = (given: Partial<Progress> = {}): Progress => ({
+  id: 'a',
+  position: written,
+  applied,
+  ended: [],
+  heardAt: 0,
+  presence: 'online',
+  ...given,
+});
+const watchOf = (routers = [router()]) => new StageWatch('key', routers, { atMs: 0, position: written });
+
+function judging(rollout = firstStage) {
+  const watch = watchOf();
+  return (nowMs: number, given: Partial<Progress> = {}, summary = summaryOf({ applied: 1 })) => {
+    const { progress, unheard } = watch.judge(rollout, summary, [router({ heardAt: nowMs, ...given })], nowMs);
+    return { ...progress, unheard };
+  };
+}
+
+test('a stage passes only once its routers are heard after the bake time', (t) => {
+  const at = judging();
+  t.like(at(0), { state: 'baking', bakeLeftMs: 1_000 });
+  t.like(at(999), { state: 'baking', bakeLeftMs: 1 });
+  t.like(at(1_000), { state: 'baking', unheard: ['a'] });
+  t.like(at(5_000, { heardAt: 1_000 }), { state: 'baking', unheard: ['a'] });
+  t.is(at(5_001).state, 'passed');
+});
+
+test('a stage without a bake time passes as soon as it is confirmed', (t) => {
+  const at = judging({ ...firstStage, bakeMs: 0 });
+  t.is(at(0, {}, summaryOf({ offline: 1 })).state, 'waiting');
+  t.is(at(1).state, 'passed');
+});
+
+test('a router that is pending again restarts the bake time, and must be heard again', (t) => {
+  const at = judging();
+  at(0);
+  at(1_000);
+  t.is(at(1_100, {}, summaryOf({ pending: 1 })).state, 'waiting');
+  t.like(at(1_200), { state: 'baking', bakeLeftMs: 1_000 });
+  t.like(at(2_200), { state: 'baking', unheard: ['a'] });
+});
+
+test('an unhealthy router fails its stage, but only while it is online with the change', (t) => {
+  t.like(judging()(0, { applied: sick }), { state: 'failed', routers: { unhealthy } });
+  t.is(judging()(0, { applied: { ...sick, position: null } }, summaryOf({ pending: 1 })).state, 'waiting');
+  t.is(judging()(0, { applied: sick, presence: 'offline' }).state, 'baking');
+});
+
+test('a rejection holds its stage, and fails it once it has lasted', (t) => {
+  const at = judging();
+  t.deepEqual(
+    [0, 2_999, 3_000].map((nowMs) => at(nowMs, {}, rejecting({})).state),
+    ['waiting', 'waiting', 'failed'],
+  );
+});
+
+test('a watch ends with its stage or leadership, or when no command has asked for ten seconds', (t) => {
+  const watch = watchOf();
+  watch.asked(5_000);
+  t.deepEqual(
+    [watch.covers('key', 14_999), watch.covers('key', 15_000), watch.covers('other', 5_000)],
+    [true, false, false],
+  );
+  t.deepEqual([watch.shouldPrompt(999), watch.shouldPrompt(1_000)], [false, true]);
+});
+
+/** Judges the first stage, which has the router `a`. The counter takes every router that it is asked about as applied. */
+async function stageWith(
+  routers: readonly Progress[],
+  { watch = watchOf(), offline = [] as string[], configs = ['web'], disabled = false } = {},
+) {
+  const counter = {
+    summarize: async (_: unknown, asked: { routers: string[] }) => summaryOf({ applied: asked.routers.length }),
+  };
+  const reports = { progress: (wants: (id: string) => boolean) => routers.filter(({ id }) => wants(id)) };
+  const config = { type: 'web.v1', next: { data: {}, routers: ['a'] } };
+  const model = {
+    get: (kind: string, id: string) => ({ id, spec: kind === 'config' ? config : { configs } }) as never,
+  };
+  const writes: PlannedWrite[] = [
+    { stage: 1, type: 'updated', kind: 'router', id: 'a', patch: { spec: { disabled } } },
+    { stage: 2, type: 'updated', kind: 'config', id: 'web', patch: {}, shared: true },
+  ];
+  const stage = { rollout: { ...firstStage, offline }, plan: { stages: [['a'], ['b']], writes }, watch, model };
+  const counted = await reportsOfStage({ counter, reports } as never, stage, false);
+  return watch.judge(stage.rollout, counted.summary, counted.routers, 0).progress;
+}
+
+test('a router that restarts during its stage fails it', async (t) => {
+  const restarted = [router({ ended: [restart] })];
+  t.like(await stageWith(restarted), { state: 'failed', routers: { lost: [{ router: 'a', cause: 'restarted' }] } });
+  t.is((await stageWith(restarted, { watch: watchOf(restarted) })).state, 'baking', 'before the stage');
+  t.is((await stageWith([router(), router({ id: 'b', ended: [restart] })])).state, 'baking', 'in a later stage');
+});
+
+test('an offline router fails its stage, unless it was offline before or the rollout disables it', async (t) => {
+  const gone = [router({ presence: 'offline' })];
+  t.like(await stageWith(gone), { state: 'failed', routers: { lost: [{ router: 'a', cause: 'offline' }] } });
+  t.deepEqual((await stageWith(gone, { offline: ['a'] })).routers.lost, []);
+  t.deepEqual((await stageWith(gone, { disabled: true })).routers.lost, []);
+});
+
+test('a stage waits for a router that the leader has not heard of, or that does not use the staged data', async (t) => {
+  const waiting = { state: 'waiting', routers: { pending: ['a'], counts: { applied: 0 } } };
+  t.like(await stageWith([]), waiting);
+  t.like(await stageWith([router({ applied: { ...applied, configTypes: [] } })]), waiting);
+  t.like(await stageWith([router()], { configs: ['other'] }), waiting);
+});
