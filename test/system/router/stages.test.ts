@@ -235,6 +235,10 @@ test.serial('a change that the first stage rejects is not completed by mistake',
   await eventually(async () => (await view()).progress?.state === 'failed', { what: 'the router to go back' });
   const promotion = { id: (await view()).rollout?.id ?? '', as: 'completed', unlessFailing: true } as const;
   await t.throwsAsync(api.request('rollout.end', promotion), { code: 'check-failed', message: /edge-1 went back/ });
+  await t.throwsAsync(api.request('rollout.advance', { id: promotion.id, stage: 3 }), {
+    message: /not the next stage/,
+  });
+  await t.throwsAsync(api.request('rollout.end', { id: 'other', as: 'completed' }), { message: /no rollout other/ });
   const { code, stderr } = await quorate('rollout', 'promote', '--yes');
   t.regex(stderr, /edge-1 went back.*nothing was changed.*\n.*--i-understand/);
   t.deepEqual([code, having(19), (await quorate('rollout', 'abort')).code], [1, ['edge-1'], 0]);

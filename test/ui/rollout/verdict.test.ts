@@ -85,8 +85,8 @@ test('an operator can promote a rollout that fails', async (t) => {
 test('a stage that fails or times out is undone, with its cause', async (t) => {
   for (const [state, routers, reason] of [
     ['failed', summaryOf({}, { unhealthy }), 'the health check fails on a: down'],
-    ['waiting', summaryOf({ pending: 1 }, { pending: ['a'] }), 'a did not confirm the change within 1m'],
-    ['waiting', summaryOf({ offline: 1 }), 'no router was online to confirm the change within 1m'],
+    ['waiting', summaryOf({ pending: 1 }, { pending: ['a'] }), 'a did not confirm the change within 60 s'],
+    ['waiting', summaryOf({ offline: 1 }), 'no router was online to confirm the change within 60 s'],
     ['waiting', rejecting({ final: false }), 'a: rejected the change: bad'],
   ] as const)
     t.like(
