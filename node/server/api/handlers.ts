@@ -29,6 +29,11 @@ import { type Configuration, membersOf } from '../../raft/index.js';
 import { type CataloguedSnapshot, listSnapshots, type Storage } from '../../storage/index.js';
 import { inWords } from '../../workflows/index.js';
 import type { SnapshotDownloads } from '../backups/downloads.js';
+import { EntityWrites, partOfStamp } from '../changes/entity-writes.js';
+import { failedBefore } from '../changes/failed-changes.js';
+import { Idempotency } from '../changes/idempotency.js';
+import { answerHistory } from '../changes/past-changes.js';
+import { planUndo, runUndo } from '../changes/undo.js';
 import type { Context } from '../context/index.js';
 import { ControllerKey } from '../enrolment/controller-key.js';
 import type { KeyRegister } from '../enrolment/register.js';
@@ -47,12 +52,7 @@ import type { Bootstrapper } from '../start/bootstrap-expect.js';
 import type { Recovery } from '../start/recovery.js';
 import type { Watches } from '../watch/index.js';
 import type { ApiHandlers } from './dispatch.js';
-import { EntityWrites, partOfStamp } from './entity-writes.js';
-import { failedBefore } from './failed-changes.js';
-import { Idempotency } from './idempotency.js';
 import { ModelHashes } from './model-hashes.js';
-import { answerHistory } from './past-changes.js';
-import { planUndo, runUndo } from './undo.js';
 
 /** The parts of a controller that answer requests. */
 export interface HandlerParts {

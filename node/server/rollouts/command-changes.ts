@@ -8,7 +8,7 @@ import { comparable, type Position } from '../../../messaging/position.js';
 import { hasReached, keepsChange } from '../../../messaging/rollout.js';
 import type { Applied, Rejection, ReplacedVersion } from '../../../messaging/schemas/rollout.js';
 import { type ChangeRow, commandIdOf, contentBefore, type ModelStore } from '../../model/index.js';
-import { changesBack, metaOf } from '../api/past-changes.js';
+import { changesBack, metaOf } from '../changes/past-changes.js';
 import { type Report, serviceLimits } from '../routers/index.js';
 
 export type RouterVerdict =

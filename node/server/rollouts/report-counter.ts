@@ -15,8 +15,8 @@ import {
 } from '../../../messaging/schemas/rollout.js';
 import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import type { ModelStore } from '../../model/index.js';
-import { listRemedy, metaOf } from '../api/past-changes.js';
-import { described, type LastChange, lastChangeOf, listRejections } from '../api/rejections.js';
+import { listRemedy, metaOf } from '../changes/past-changes.js';
+import { described, type LastChange, lastChangeOf, listRejections } from '../changes/rejections.js';
 import { type Progress, type RouterReports, readerOf, serviceLimits } from '../routers/index.js';
 import { CommandChanges, type RouterVerdict, stateAt } from './command-changes.js';
 

@@ -20,10 +20,10 @@ import {
   subjectOf,
   writerOf,
 } from '../../model/index.js';
-import { partOfStamp } from '../api/entity-writes.js';
-import { changesBack, firstOf } from '../api/past-changes.js';
-import { needsSchemaCheck, type SchemaChecks } from '../api/schema-checks.js';
-import { planUndo } from '../api/undo.js';
+import { partOfStamp } from '../changes/entity-writes.js';
+import { changesBack, firstOf } from '../changes/past-changes.js';
+import { needsSchemaCheck, type SchemaChecks } from '../changes/schema-checks.js';
+import { planUndo } from '../changes/undo.js';
 
 export interface StageWriteParts {
   readonly model: ModelStore;

@@ -24,7 +24,7 @@ import type { Clock } from '../../member/clock.js';
 import type { ProposalOutcome, Replica } from '../../member/replica.js';
 import { encodeCommand, type ModelStore, positionOfRow, rolloutKey, writerOf } from '../../model/index.js';
 import { lastChangeOf } from '../../model/transition.js';
-import { changesBack, firstOf, metaOf } from '../api/past-changes.js';
+import { changesBack, firstOf, metaOf } from '../changes/past-changes.js';
 import type { EventPublisher } from '../publish/events.js';
 import type { RouterReports } from '../routers/index.js';
 import type { ReportCounter } from './report-counter.js';

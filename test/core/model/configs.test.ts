@@ -9,9 +9,9 @@ import {
   prepareCreate,
   prepareUpdate,
 } from '../../../node/model/index.js';
-import { answerHistory } from '../../../node/server/api/past-changes.js';
-import { SchemaChecks } from '../../../node/server/api/schema-checks.js';
-import { planUndo } from '../../../node/server/api/undo.js';
+import { answerHistory } from '../../../node/server/changes/past-changes.js';
+import { SchemaChecks } from '../../../node/server/changes/schema-checks.js';
+import { planUndo } from '../../../node/server/changes/undo.js';
 import { inShort, Model, refusal, stamp } from './support.js';
 
 const checks = new SchemaChecks();

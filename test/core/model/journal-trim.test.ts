@@ -16,8 +16,8 @@ import {
   trimSliceBytes,
 } from '../../../node/model/index.js';
 import { LargeChanges } from '../../../node/model/large-changes.js';
-import { answerHistory } from '../../../node/server/api/past-changes.js';
-import { planUndo } from '../../../node/server/api/undo.js';
+import { answerHistory } from '../../../node/server/changes/past-changes.js';
+import { planUndo } from '../../../node/server/changes/undo.js';
 import { readerOf } from '../../../node/server/routers/model-reader.js';
 import { SqliteModelStore } from '../../../node/storage/model/model-store.js';
 import { once } from '../../support/shared-setup.js';

@@ -17,7 +17,7 @@ import {
   prepareUpdate,
 } from '../../../node/model/index.js';
 import { type ApiHandlers, dispatch } from '../../../node/server/api/dispatch.js';
-import { planUndo } from '../../../node/server/api/undo.js';
+import { planUndo } from '../../../node/server/changes/undo.js';
 import { changeEvent } from '../../../node/server/publish/events.js';
 import { type Random, seededRandom } from '../../support/random.js';
 import { Model, stamp, timeline } from './support.js';

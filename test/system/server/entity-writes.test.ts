@@ -2,7 +2,7 @@
 import test from 'ava';
 import type { Replica } from '../../../node/member/replica.js';
 import { type GateCache, type ModelStore, prepareCreate, prepareImport } from '../../../node/model/index.js';
-import { EntityWrites } from '../../../node/server/api/entity-writes.js';
+import { EntityWrites } from '../../../node/server/changes/entity-writes.js';
 import { metaAt } from '../../core/storage/model-store-contract.js';
 
 test('a create and an import are refused during a pause without a proposal', async (t) => {

@@ -1,5 +1,5 @@
 import test from 'ava';
-import { Idempotency } from '../../../node/server/api/idempotency.js';
+import { Idempotency } from '../../../node/server/changes/idempotency.js';
 
 test('a request that is repeated while in flight or afterwards runs only once', async (t) => {
   const requests = new Idempotency(8);

@@ -5,8 +5,8 @@ import type { Msg } from '../../../messaging/nats/connection.js';
 import { jsonBytes } from '../../../messaging/util/json-size.js';
 import type { Replica } from '../../../node/member/replica.js';
 import { type GateCache, prepareDelete } from '../../../node/model/index.js';
-import { configBytesInFlightMax, EntityWrites } from '../../../node/server/api/entity-writes.js';
 import { Replies, unsentBytesMax } from '../../../node/server/api/replies.js';
+import { configBytesInFlightMax, EntityWrites } from '../../../node/server/changes/entity-writes.js';
 import {
   attemptsMax,
   type ReadRequest,

@@ -3,7 +3,7 @@ import type { Worker } from 'node:worker_threads';
 import test from 'ava';
 import { toQuorateError } from '../../../messaging/errors.js';
 import { prepareCreate } from '../../../node/model/index.js';
-import { SchemaChecks } from '../../../node/server/api/schema-checks.js';
+import { SchemaChecks } from '../../../node/server/changes/schema-checks.js';
 import { entity } from '../../core/storage/model-store-contract.js';
 
 const type = { ...entity('configType', 'site'), spec: { schema: { required: ['port'] } } };

@@ -14,7 +14,7 @@ import { SchemaChecker } from '../../../messaging/kinds/json-schema.js';
 import { entityDraftSchema } from '../../../messaging/schemas/model.js';
 import { softwareVersion } from '../../../messaging/version.js';
 import { prepareCreate } from '../../../node/model/index.js';
-import { SchemaChecks } from '../../../node/server/api/schema-checks.js';
+import { SchemaChecks } from '../../../node/server/changes/schema-checks.js';
 import { Model, stamp } from '../../core/model/support.js';
 import { openZitiFile } from './openziti-fixture.js';
 

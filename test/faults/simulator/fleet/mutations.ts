@@ -95,14 +95,14 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'contents of a repeated request are not compared',
-    file: 'node/server/api/idempotency.js',
+    file: 'node/server/changes/idempotency.js',
     find: 'canonicalJson(known.contents) !== canonicalJson(contents)',
     replace: 'false',
     why: 'The second of two writes with one request id is acknowledged, and never made.',
   },
   {
     name: 'an undo ignores later changes',
-    file: 'node/server/api/undo.js',
+    file: 'node/server/changes/undo.js',
     find: 'if (since !== undefined && (',
     replace: 'if (false && (',
     why: 'An undo overwrites an acknowledged update.',
@@ -116,7 +116,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'an undo misses changes made while it is planned',
-    file: 'node/server/api/undo.js',
+    file: 'node/server/changes/undo.js',
     find: 'if (position.index > this.seenThrough.index)',
     replace: 'if (false)',
     why: 'An undo overwrites an update that was acknowledged during its planning.',
