@@ -27,8 +27,9 @@ function namesOf(above: readonly string[], key: string, value: unknown): readonl
   const names = [...above, ...key.split('.')];
   if (!startsWith(names, rulesKey) || names.length <= rulesKey.length + 1) return names;
   if (above.length > rulesKey.length) return [...above, key];
-  // A rule is a map, so any other value belongs to a field, whose name follows that of the rule.
-  const ruleEnd = isJsonMap(value) || value === null ? names.length : -1;
+  // A rule is a map. Any other value, and the map of a rule's files, belongs to a field, whose name follows the rule's.
+  const isRule = isJsonMap(value) && (names.at(-1) !== 'files' || 'reload' in value);
+  const ruleEnd = isRule || value === null ? names.length : -1;
   return [...rulesKey, names.slice(rulesKey.length, ruleEnd).join('.'), ...names.slice(ruleEnd)];
 }
 

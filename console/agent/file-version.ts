@@ -54,3 +54,29 @@ export function permittedOwner(uid: number, gid: number): { readonly uid: number
   if (own === 0) return { uid, gid };
   return { uid: uid === own ? uid : -1, gid: process.getgroups?.().includes(gid) === true ? gid : -1 };
 }
+
+/** The versions of files, by path. */
+export type FileSet = Readonly<Record<string, FileVersion | null>>;
+
+export async function readSet(paths: readonly string[]): Promise<FileSet> {
+  return Object.fromEntries(await Promise.all(paths.map(async (path) => [path, await readVersion(path)])));
+}
+
+/** The paths at which `present` has other contents, permissions or owners than `wanted`. */
+export function differingPaths(wanted: FileSet, present: FileSet): readonly string[] {
+  const isSame = (one: FileVersion | null = null, other: FileVersion | null = null): boolean => {
+    if (one === null || other === null) return one === other;
+    const { uid, gid } = permittedOwner(one.uid, one.gid);
+    return (
+      one.base64 === other.base64 &&
+      one.mode === other.mode &&
+      [-1, other.uid].includes(uid) &&
+      [-1, other.gid].includes(gid)
+    );
+  };
+  return Object.keys(wanted).filter((path) => !isSame(wanted[path], present[path]));
+}
+
+export function hasOtherContents(wanted: FileSet, present: FileSet): boolean {
+  return Object.keys(wanted).some((path) => wanted[path]?.base64 !== present[path]?.base64);
+}

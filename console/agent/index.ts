@@ -1,12 +1,13 @@
 /**
- * The agent applies a router's configs to any program, by writing a file and running commands. `router.onConfig` decides
- * which data to apply and when to go back. The agent needs one rule for each config type, from the local config file.
- * Data from the model reaches a command only on standard input or in the file, and never in a command line, a variable
+ * The agent applies a router's configs to any program, by writing files and running commands. `router.onConfig` decides
+ * which data to apply and when to go back. The agent needs one rule for each program, from the local config file.
+ * Data from the model reaches a command only on standard input or in the files, and never in a command line, a variable
  * or a path.
  */
 import { resolve } from 'node:path';
+import type { RenderingHandler } from '../../messaging/router/config/config-handler.js';
 import type { RouterClient, RouterLog } from '../../messaging/router/index.js';
-import { ManagedFile } from './managed-file.js';
+import { ManagedFiles } from './managed-files.js';
 import type { ApplyRules } from './rule.js';
 
 export interface AgentOptions {
@@ -16,47 +17,48 @@ export interface AgentOptions {
   readonly log: RouterLog;
 }
 
-/** One attempt runs at most render, check, reload, and a second reload for the previous file. */
-const commandsPerAttemptMax = 4;
+/** Besides a render for each file, one attempt runs at most check, reload, and a second reload for the previous files. */
+const otherCommandsMax = 3;
 /** Time for writing the files of one attempt, and for ending a command that has exceeded its limit. */
 const overheadMs = 15_000;
 
 export class Agent {
-  readonly #files: ReadonlyMap<string, ManagedFile>;
+  readonly #managed: readonly ManagedFiles[];
 
   /** @throws QuorateError `invalid-config` if a rule cannot work on this machine. */
-  constructor(rules: ApplyRules, { routerId, dataDirectory, env, log }: AgentOptions) {
-    const shared = { ...withoutOwnSettings(env), QUORATE_ROUTER_ID: routerId };
-    this.#files = new Map(
-      Object.entries(rules).map(([type, rule]) => {
-        const folder = resolve(dataDirectory, 'agent', type);
-        return [type, new ManagedFile(rule, { type, folder, env: shared, log })];
-      }),
+  constructor(rules: ApplyRules, { dataDirectory, ...shared }: AgentOptions) {
+    this.#managed = Object.entries(rules).map(
+      ([name, rule]) => new ManagedFiles(rule, { ...shared, name, folder: resolve(dataDirectory, 'agent', name) }),
     );
   }
 
   attach(router: RouterClient): void {
-    for (const [type, file] of this.#files) {
-      const { health, timeout, healthDelay, healthInterval, probation, contactTimeout } = file.rule;
-      router.onConfig(type, {
-        apply: (data, { signal }) => file.apply(data, signal),
-        ...(health === undefined ? {} : { health: ({ signal }) => file.checkHealth(signal) }),
-        applyTimeoutMs: commandsPerAttemptMax * timeout + healthDelay + overheadMs,
-        healthTimeoutMs: timeout + overheadMs,
-        ...(contactTimeout === undefined ? {} : { contactTimeoutMs: contactTimeout }),
-        ...(healthInterval === undefined ? {} : { healthIntervalMs: healthInterval }),
-        ...(probation === undefined ? {} : { probationMs: probation }),
-      });
+    for (const files of this.#managed) {
+      // A failure recurs in the first call of the handler, which reports it.
+      files.open().catch(() => undefined);
+      const { types } = files.rule;
+      if (typeof types === 'string') router.onConfig(types, handlerFor(files));
+      else router.onConfig(types, handlerFor(files));
     }
   }
 
-  /** Resolves when no file is being changed. An attempt that was aborted first puts the previous file back. */
+  /** Resolves when no file is being changed. An attempt that was aborted first puts the previous files back. */
   async idle(): Promise<void> {
-    for (const file of this.#files.values()) await file.idle();
+    for (const files of this.#managed) await files.idle();
   }
 }
 
-/** These variables can hold the router's credentials, and the output of a command is sent to the controllers. */
-function withoutOwnSettings(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  return Object.fromEntries(Object.entries(env).filter(([name]) => !/^(QUORATE|NATS)_/.test(name)));
+function handlerFor(managed: ManagedFiles): RenderingHandler {
+  const { files, health, timeout, healthDelay, healthInterval, probation, contactTimeout, onRemove } = managed.rule;
+  return {
+    apply: (data, call) => managed.apply(data, call),
+    health: health === undefined ? undefined : ({ signal }) => managed.checkHealth(signal),
+    rendering: managed,
+    onRemove,
+    applyTimeoutMs: (files.length + otherCommandsMax) * timeout + healthDelay + overheadMs,
+    healthTimeoutMs: timeout + overheadMs,
+    contactTimeoutMs: contactTimeout,
+    healthIntervalMs: healthInterval,
+    probationMs: probation,
+  };
 }

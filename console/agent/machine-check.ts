@@ -4,7 +4,7 @@ import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { reasonOf } from '../../messaging/util/text-file.js';
 import { idOf } from '../deploy/system.js';
 import { permittedOwner, refuseUnmanageable } from './file-version.js';
-import type { ApplyRule } from './rule.js';
+import type { FileRule } from './rule.js';
 
 /** The ids that a rule sets. */
 export interface Owner {
@@ -13,9 +13,9 @@ export interface Owner {
 }
 
 /** Returns the ids of the rule's owner. @throws QuorateError `invalid-config` */
-export function checkRule(type: string, { file, owner = '' }: ApplyRule): Owner {
+export function checkFileRule(rule: string, { path: file, owner = '' }: FileRule): Owner {
   const invalid = (key: string, message: string, remedy: string): QuorateError =>
-    new QuorateError('invalid-config', `router.apply.${type}.${key}: ${message}`, { remedy });
+    new QuorateError('invalid-config', `router.apply.${rule}.${key}: ${message}`, { remedy });
   try {
     refuseUnmanageable(file);
   } catch (error) {

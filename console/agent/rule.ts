@@ -1,14 +1,22 @@
-/** How the configs of one type are applied: an entry of `router.apply` in the config file. Times are in milliseconds. */
-export interface ApplyRule {
+import type { ConfigTypes } from '../../messaging/router/config/effective-config.js';
+
+export interface FileRule {
   /** An absolute path. */
-  readonly file: string;
+  readonly path: string;
   readonly render?: string | undefined;
-  readonly check?: string | undefined;
-  readonly reload: string;
-  readonly health?: string | undefined;
   readonly mode?: number | undefined;
   /** `USER`, `USER:GROUP` or `:GROUP`, by name or by number. */
   readonly owner?: string | undefined;
+}
+
+/** How the configs of one program are applied: an entry of `router.apply` in the config file. Times are in milliseconds. */
+export interface ApplyRule {
+  readonly types: ConfigTypes;
+  readonly files: readonly FileRule[];
+  readonly check?: string | undefined;
+  readonly reload: string;
+  readonly health?: string | undefined;
+  readonly onRemove?: 'restore' | 'keep' | undefined;
   /** Time limit of each command. */
   readonly timeout: number;
   /** Time between a reload and the next health check. */
@@ -18,5 +26,5 @@ export interface ApplyRule {
   readonly contactTimeout?: number | undefined;
 }
 
-/** The rules by config type. */
+/** The rules by name. */
 export type ApplyRules = Readonly<Record<string, ApplyRule>>;

@@ -102,6 +102,11 @@ export interface RouterClient {
    */
   onConfig<Data = JsonMap>(type: string, handler: ConfigHandler<Data>): () => void;
   /**
+   * Runs the configs of several types as one. The data maps each type that the router has to the data of its config, and
+   * is undefined if it has none of them.
+   */
+  onConfig<Data = Partial<Record<string, JsonMap>>>(types: readonly string[], handler: ConfigHandler<Data>): () => void;
+  /**
    * Every change from now on, each once and in order, for `for await`. The iteration ends when the client is closed, and throws
    * `overloaded` when the loop falls more than 65,536 changes behind.
    */

@@ -331,7 +331,7 @@ class NatsRouterClient implements RouterClient {
     this.#reporter.onApply((change) => handleCopy(change, handler));
   }
 
-  onConfig<Data>(type: string, handler: ConfigHandler<Data>): () => void {
+  onConfig<Data>(type: string | readonly string[], handler: ConfigHandler<Data>): () => void {
     return this.#closing === null ? this.#reporter.configs.add(type, handler as ConfigHandler) : () => {};
   }
 

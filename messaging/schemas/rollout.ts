@@ -8,6 +8,7 @@ import { entityIdSchema, entityKindSchema } from './model.js';
 export const rejectionsReportedMax = 16;
 /** A router refers to at most this many configs, so it needs no more handlers. */
 export const configTypesReportedMax = 32;
+export const driftReportedMax = 4;
 export const reasonCharactersMax = 256;
 /** Maximum number of routers or entities that an answer lists. The counts always include all of them. */
 export const rolloutListedMax = 20;
@@ -75,6 +76,12 @@ export const appliedSchema = z.object({
   health: routerHealthSchema.optional(),
   /** The config types for which the program uses the staged data in `spec.next`. Only such routers get it early. */
   configTypes: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
+  /** True if the program does nothing with configs of other types, so that those do not count as applied. */
+  ignoresOtherTypes: z.boolean().optional(),
+  /** The types of which the program has lost its config, so that it serves nothing for them. */
+  notServing: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
+  /** Up to four files of an agent that somebody else has changed or deleted. A `retry` message writes them again. */
+  drift: z.array(z.string().max(reasonCharactersMax)).max(driftReportedMax).optional(),
 });
 export type Applied = z.infer<typeof appliedSchema>;
 

@@ -157,6 +157,7 @@ function mergeTwo(one: Applied, other: Applied): Applied {
     ...(replaced.length > 0 && { replaced }),
     ...(one.completeAfter &&
       other.completeAfter && { completeAfter: [one.completeAfter, other.completeAfter, ...dropped].reduce(later) }),
+    ...(one.notServing && { notServing: one.notServing }),
     ...(one.configTypes && { configTypes: one.configTypes }),
     ...((one.health ?? other.health) && { health: health ?? other.health }),
   };

@@ -8,7 +8,15 @@ import type { ApplyReason, HandlerCalls } from './config-handler.js';
 import type { ConfigRecord, ConfigStore, Content } from './config-store.js';
 import type { Outcome } from './config-versions.js';
 import { type CallResult, type GuardInput, nextTask, reduce, type Task, type Verdict } from './guard-reducer.js';
-import { type GuardContext, type GuardState, initialState, reportedHealth, savedRecord } from './guard-state.js';
+import {
+  type GuardContext,
+  type GuardState,
+  initialState,
+  passedContents,
+  reportedHealth,
+  savedRecord,
+} from './guard-state.js';
+import { dataKeyOf, revisionOf } from './variants.js';
 
 export interface ConfigGuardOptions {
   readonly record: ConfigRecord;
@@ -31,15 +39,28 @@ interface Work {
 
 export class ConfigGuard {
   readonly #options: ConfigGuardOptions;
+  readonly #random: number;
   #state: GuardState;
+  #drift: readonly string[] = [];
 
   constructor(options: ConfigGuardOptions) {
     this.#options = options;
+    this.#random = options.clock.random();
     this.#state = initialState(options.record, this.#context());
   }
 
   get health(): RouterHealth | undefined {
     return reportedHealth(this.#state);
+  }
+
+  get drift(): readonly string[] {
+    return this.#drift;
+  }
+
+  /** Whether the program has had a config, and now runs without one although the router is enabled. */
+  get hasLostConfig(): boolean {
+    const { record, running } = this.#state;
+    return record.hasRun === true && running?.data === null && !this.#options.store.disabled;
   }
 
   /** Sets the data that the model asks for. */
@@ -61,14 +82,15 @@ export class ConfigGuard {
   next(): Work | undefined {
     const { store, needsModel, settle } = this.#options;
     if (needsModel && this.#state.wanted === null && !store.disabled) return undefined;
-    for (const { key, outcome } of this.#reduce({ type: 'plan' })) settle(key, outcome);
+    for (const { key, outcome } of this.#reduce({ type: 'plan' })) settle(dataKeyOf(key), outcome);
     const task = nextTask(this.#state, this.#context());
     return task && { atMs: task.atMs, run: () => this.#run(task) };
   }
 
   #context(): GuardContext {
     const { clock, calls, store } = this.#options;
-    return { nowMs: clock.now(), times: calls.times, isDisabled: store.disabled };
+    const { times, renders, keepsRemoved } = calls;
+    return { nowMs: clock.now(), random: this.#random, times, renders, keepsRemoved, isDisabled: store.disabled };
   }
 
   #reduce(input: GuardInput): readonly Verdict[] {
@@ -85,9 +107,12 @@ export class ConfigGuard {
       const before = this.health;
       const verdicts = this.#reduce({ type: 'result', ...(await this.#call(this.#state)) });
       await this.#save();
-      for (const { key, outcome } of verdicts) settle(key, outcome);
+      for (const { key, outcome } of verdicts) settle(dataKeyOf(key), outcome);
       if (!isDeepStrictEqual(before, this.health)) onChange();
     }
+    const [known, found] = [this.#drift, await this.#options.calls.drift()];
+    this.#drift = found;
+    if (!isDeepStrictEqual(known, found)) onChange();
   }
 
   async #call({ phase, running, wanted, health }: GuardState): Promise<CallResult> {
@@ -100,10 +125,14 @@ export class ConfigGuard {
         const [hasContact, found] = await Promise.all([
           // Resumed data has passed the test of contact before, and the program should not wait for the network.
           phase.candidate !== null && !phase.isResumed && probe(),
-          hasConfig || wanted?.data != null ? calls.health(hasConfig && health?.healthy !== false) : undefined,
+          hasConfig || wanted?.data != null
+            ? calls.health(hasConfig && health?.healthy !== false, hasConfig ? revisionOf(running.key) : undefined)
+            : undefined,
         ]);
         return { hasContact, health: found };
       }
+      case 'refreshing':
+        return { fingerprint: await calls.fingerprint(phase.running.data ?? {}) };
       case 'applying':
         return this.#apply(phase.trial.content, phase.reason);
       case 'restoring':
@@ -118,17 +147,18 @@ export class ConfigGuard {
     }
   }
 
-  async #apply({ data }: Content, reason: ApplyReason): Promise<CallResult> {
+  async #apply({ key, data }: Content, reason: ApplyReason): Promise<CallResult> {
     await this.#save();
-    const failure = await this.#options.calls.apply(data, reason, () => {
+    const passed = passedContents(this.#state).map((each) => each.key);
+    const failure = await this.#options.calls.apply(data, { reason, revision: revisionOf(key), key, passed }, () => {
       this.#reduce({ type: 'overwritten' });
       this.#options.onChange();
     });
     return { failure };
   }
 
-  async #testHealth({ data }: Content): Promise<CallResult> {
-    return data === null ? {} : { health: await this.#options.calls.health(true) };
+  async #testHealth({ key, data }: Content): Promise<CallResult> {
+    return data === null ? {} : { health: await this.#options.calls.health(true, revisionOf(key)) };
   }
 
   async #regainsContact(): Promise<boolean> {

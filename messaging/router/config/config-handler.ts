@@ -13,6 +13,8 @@ export type ApplyReason = 'start' | 'change' | 'revert';
 export interface ConfigContext {
   /** Why `apply` is called. Absent for `health`. */
   readonly reason?: ApplyReason;
+  /** A short name of the data that is applied, or that should be running. `health` can ask the program for it. */
+  readonly revision?: string | undefined;
   /** Aborted when the call exceeds its time limit, the handler is removed, or the client is closed. */
   readonly signal: AbortSignal;
 }
@@ -25,6 +27,8 @@ export interface ConfigHandler<Data = JsonMap> {
   apply(data: Data | undefined, context: ConfigContext): void | Promise<void>;
   /** Throws, or returns false, if the program is unhealthy. */
   health?(context: ConfigContext): unknown;
+  /** With `keep`, the program keeps its data if the config or the router is deleted. Default: `restore`, which calls `apply`. */
+  readonly onRemove?: 'restore' | 'keep';
   /** Time limit of `apply`. Default: 30 s. */
   readonly applyTimeoutMs?: number;
   /** Time limit of `health`. Default: 10 s. */
@@ -35,6 +39,26 @@ export interface ConfigHandler<Data = JsonMap> {
   readonly probationMs?: number;
   /** The router goes back if no new connection reaches a controller within this time after a change. Default: 20 s. */
   readonly contactTimeoutMs?: number;
+}
+
+export interface ApplyCall {
+  readonly reason: ApplyReason;
+  readonly revision: string;
+  /** Identifies what is applied. */
+  readonly key: string;
+  /** The keys that have passed their trial, and that a later call may return to. */
+  readonly passed: readonly string[];
+}
+
+/** A handler whose result depends on more than the data: see variants.ts. */
+export interface RenderingHandler extends ConfigHandler {
+  readonly rendering?: {
+    /** Renders the running data again. Returns a hash of the result, or undefined if the program has exactly that. */
+    fingerprint(data: JsonMap, signal: AbortSignal): Promise<string | undefined>;
+    /** The files that somebody else has changed. */
+    drift(): Promise<readonly string[]>;
+  };
+  apply(data: JsonMap | undefined, context: ConfigContext & ApplyCall): void | Promise<void>;
 }
 
 const defaultTimes = {
@@ -55,21 +79,30 @@ export interface CallFailure {
 
 export class HandlerCalls {
   readonly times: Times = { ...defaultTimes };
-  readonly #handler: ConfigHandler;
+  readonly #handler: RenderingHandler;
   readonly #clock: RouterClock;
   readonly #stopping = new AbortController();
 
   /** @throws QuorateError `invalid-config` */
-  constructor(handler: ConfigHandler, clock: RouterClock) {
+  constructor(handler: RenderingHandler, clock: RouterClock) {
     this.#handler = handler;
     this.#clock = clock;
     if (typeof handler?.apply !== 'function') throw invalid('the handler has no function `apply`');
+    if (![undefined, 'restore', 'keep'].includes(handler.onRemove)) throw invalid('onRemove must be restore or keep');
     for (const name of Object.keys(defaultTimes) as (keyof Times)[]) {
       const [value, min] = [handler[name] ?? defaultTimes[name], name === 'probationMs' ? 0 : 1];
       if (!(typeof value === 'number' && value >= min && value <= timerMaxMs))
         throw invalid(`${name} must be a number from ${min} to ${timerMaxMs}`);
       this.times[name] = value;
     }
+  }
+
+  get renders(): boolean {
+    return this.#handler.rendering !== undefined;
+  }
+
+  get keepsRemoved(): boolean {
+    return this.#handler.onRemove === 'keep';
   }
 
   get isStopped(): boolean {
@@ -85,10 +118,10 @@ export class HandlerCalls {
    * Resolves to null if the program has applied the data.
    * @param onLateEnd called if a call that was given up ends after all, and may have overwritten later data
    */
-  async apply(data: JsonMap | null, reason: ApplyReason, onLateEnd: () => void): Promise<CallFailure | null> {
+  async apply(data: JsonMap | null, about: ApplyCall, onLateEnd: () => void): Promise<CallFailure | null> {
     let call: Promise<unknown> = Promise.resolve();
     const failure = await this.#call('apply', this.times.applyTimeoutMs, (context) => {
-      call = Promise.resolve(this.#handler.apply(structuredClone(data) ?? undefined, { ...context, reason }));
+      call = Promise.resolve(this.#handler.apply(structuredClone(data) ?? undefined, { ...context, ...about }));
       return call;
     });
     if (failure?.isTimeout !== true) return failure;
@@ -102,19 +135,34 @@ export class HandlerCalls {
    * Undefined if the handler has no health check.
    * @param isPatient whether to repeat a failed check for a moment, because programs reload asynchronously
    */
-  async health(isPatient: boolean): Promise<RouterHealth | undefined> {
+  async health(isPatient: boolean, revision: string | undefined): Promise<RouterHealth | undefined> {
     if (this.#handler.health === undefined) return undefined;
     const pauseMs = Math.min(limits.healthPauseMs, this.times.healthIntervalMs);
     const untilMs = this.#clock.now() + limits.healthRepeatsMax * pauseMs;
     for (let attempts = 1; ; attempts += 1) {
       const failure = await this.#call('health', this.times.healthTimeoutMs, async (context) => {
-        if ((await this.#handler.health?.(context)) === false) throw new Error('the check returned false');
+        if ((await this.#handler.health?.({ ...context, revision })) === false)
+          throw new Error('the check returned false');
       });
       if (failure === null) return { healthy: true };
       if (!isPatient || (attempts > 1 && this.#clock.now() >= untilMs))
         return { healthy: false, reason: failure.reason };
       await this.within(pauseMs);
     }
+  }
+
+  async fingerprint(data: JsonMap): Promise<string | undefined> {
+    let found: string | undefined;
+    const failure = await this.#call('render', this.times.applyTimeoutMs, async ({ signal }) => {
+      found = await this.#handler.rendering?.fingerprint(data, signal);
+    });
+    // The trial renders again, and reports the cause.
+    return failure === null ? found : 'failed';
+  }
+
+  async drift(): Promise<readonly string[]> {
+    const { rendering } = this.#handler;
+    return (rendering && (await this.within(this.times.healthTimeoutMs, rendering.drift()))) ?? [];
   }
 
   /** Waits for `work`, and resolves to undefined if it has not ended in time. Without `work`, this is a pause. */

@@ -5,7 +5,7 @@
 import { QuorateError, validate } from '../../errors.js';
 import type { Position } from '../../position.js';
 import { entityIdSchema } from '../../schemas/model.js';
-import { type Applied, configTypesReportedMax } from '../../schemas/rollout.js';
+import { type Applied, configTypesReportedMax, driftReportedMax } from '../../schemas/rollout.js';
 import { isBefore, mergeReports, reasonOf, type Subject } from '../apply/verdicts.js';
 import type { RouterLog } from '../client-api.js';
 import type { RouterClock } from '../clock.js';
@@ -16,6 +16,7 @@ import { ConfigGuard } from './config-guard.js';
 import { type ConfigHandler, HandlerCalls } from './config-handler.js';
 import { ConfigStore, type ConfigStoreOptions } from './config-store.js';
 import { ConfigVersions } from './config-versions.js';
+import type { ConfigTypes } from './effective-config.js';
 
 export interface ConfigRunnerOptions extends ConfigStoreOptions {
   readonly model: ModelView;
@@ -41,7 +42,7 @@ interface Handled {
 export class ConfigRunner {
   readonly #options: ConfigRunnerOptions;
   readonly #store: ConfigStore;
-  readonly #handled = new Map<string, Handled>();
+  readonly #handled = new Map<ConfigTypes, Handled>();
   #loading: Promise<void> | null = null;
   #cancelWait = (): void => {};
   #isRunning = false;
@@ -52,14 +53,17 @@ export class ConfigRunner {
   }
 
   /** Returns a function that removes the handler. */
-  add(type: string, handler: ConfigHandler): () => void {
-    validate(entityIdSchema, type, 'invalid-config', 'the config type');
-    if (this.#handled.has(type) || this.#handled.size >= configTypesReportedMax)
+  add(given: ConfigTypes, handler: ConfigHandler): () => void {
+    const type = Array.isArray(given)
+      ? validate(entityIdSchema.array().min(1), given, 'invalid-config', 'the config types')
+      : validate(entityIdSchema, given, 'invalid-config', 'the config type');
+    const all = [...this.#handled.keys(), type].flat();
+    if (new Set(all).size < all.length || all.length > configTypesReportedMax)
       throw new QuorateError('invalid-config', `the router cannot add a handler for the config type ${type}`, {
         remedy: `Call onConfig once for each type, and for at most ${configTypesReportedMax} types.`,
       });
     const calls = new HandlerCalls(handler, this.#options.clock);
-    const handled: Handled = { calls, versions: new ConfigVersions({ ...this.#options, type }) };
+    const handled: Handled = { calls, versions: new ConfigVersions({ ...this.#options, types: type }) };
     this.#handled.set(type, handled);
     this.#loading ??= this.#store.load();
     void this.#loading.then(() => this.#begin(type, handled));
@@ -95,7 +99,21 @@ export class ConfigRunner {
         ...(guard?.health && { health: guard.health }),
       })),
     );
-    return merged && { ...merged, configTypes: [...this.#handled.keys()] };
+    if (merged === undefined) return undefined;
+    const all = [...this.#handled];
+    const drift = all
+      .flatMap(([, { guard }]) => guard?.drift ?? [])
+      .slice(0, driftReportedMax)
+      .map(reasonOf);
+    const notServing = all.flatMap(([types, { guard }]) => (guard?.hasLostConfig === true ? types : []));
+    return {
+      ...merged,
+      configTypes: [...this.#handled.keys()].flat(),
+      // Any other program may read further configs with `config()`.
+      ...(all.some(([, { calls }]) => calls.renders) && { ignoresOtherTypes: true }),
+      ...(drift.length > 0 && { drift }),
+      ...(notServing.length > 0 && { notServing }),
+    };
   }
 
   async close(): Promise<void> {
@@ -104,13 +122,13 @@ export class ConfigRunner {
     await this.#loading?.then(() => this.#store.save());
   }
 
-  #remove(type: string, { calls, guard }: Handled): void {
+  #remove(type: ConfigTypes, { calls, guard }: Handled): void {
     this.#handled.delete(type);
     calls.stop();
     guard?.stop();
   }
 
-  #begin(type: string, handled: Handled): void {
+  #begin(type: ConfigTypes, handled: Handled): void {
     const { calls, versions } = handled;
     if (calls.isStopped) return;
     const { clock, probe, isTooOld, onProgress } = this.#options;

@@ -13,6 +13,7 @@ import { isNotFound, parseOrUndefined, replaceFile } from '../../util/atomic-fil
 import { SerialQueue } from '../../util/serial-queue.js';
 import type { NewAlarm } from '../alerts.js';
 import { reasonOf } from '../apply/verdicts.js';
+import type { ConfigTypes } from './effective-config.js';
 
 export const configFileName = 'quorate-configs.json';
 const ignoredFileName = 'quorate-configs.ignored.json';
@@ -35,7 +36,10 @@ const failureSchema = z.object({
 export type Failure = Readonly<z.infer<typeof failureSchema>>;
 
 const recordSchema = z.object({
+  /** The config type, or the types of a list, each followed by a space. */
   type: z.string(),
+  /** Whether the program has ever run a config. */
+  hasRun: z.boolean().optional(),
   /** The newest data that has passed its probation. */
   good: contentSchema.nullable(),
   /** Newer data that was reported as applied, but is still on probation. */
@@ -103,9 +107,18 @@ export class ConfigStore {
   }
 
   /** The caller changes the record in place, and then calls {@link save}. */
-  recordOf(type: string): ConfigRecord {
-    const found = this.#records.find((record) => record.type === type);
-    if (found !== undefined) return found;
+  recordOf(types: ConfigTypes): ConfigRecord {
+    const isList = typeof types !== 'string';
+    const type = isList ? types.map((each) => `${each} `).join('') : types;
+    // A list keeps its last good data when a type is added to it or dropped.
+    const overlaps = (record: ConfigRecord): boolean =>
+      isList &&
+      record.type
+        .split(' ')
+        .slice(0, -1)
+        .some((each) => types.includes(each));
+    const found = this.#records.find((record) => record.type === type) ?? this.#records.find(overlaps);
+    if (found !== undefined) return Object.assign(found, { type });
     const record = { type, good: null, latest: null, wanted: null, failures: [], suspect: null, deaths: [] };
     this.#records.push(record);
     return record;

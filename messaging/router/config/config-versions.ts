@@ -1,7 +1,8 @@
 /**
- * Follows the router's config of one type through the model, and turns verdicts on data into verdicts on versions of
- * entities. A verdict belongs to the config, or to the router's own entity if the router has no config.
+ * Follows the router's configs of one handler through the model, and turns verdicts on data into verdicts on versions of
+ * entities. A verdict belongs to the configs that have changed, or to the router's own entity if it has only lost one.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { JsonMap } from '../../kinds/document.js';
 import type { Position } from '../../position.js';
 import type { Entity } from '../../schemas/model.js';
@@ -11,21 +12,30 @@ import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
 import type { ModelView, RouterChange } from '../model-view.js';
 import { type Content, contentOf } from './config-store.js';
-import { effectiveConfig } from './effective-config.js';
+import { type ConfigTypes, effectiveConfig, effectiveData } from './effective-config.js';
 
 /** Null if the data is applied. Each failed attempt has its own object. */
 export type Outcome = Pick<Rejection, 'reason' | 'reverted' | 'final'> | null;
 
-interface Version {
+/** The config of one type; without one, `entity` is the router. */
+interface Part {
   readonly entity: Entity | undefined;
+  readonly data: JsonMap | null;
   readonly subject: Subject;
+}
+
+interface Version {
+  /** One for each type. */
+  readonly parts: readonly Part[];
+  /** For each part, whether its data differs from that of the last other content that was applied. */
+  readonly changed: readonly boolean[];
   readonly content: Content;
   /** The last position at which this was the router's config. */
   until: Position;
 }
 
 export interface ConfigVersionsOptions {
-  readonly type: string;
+  readonly types: ConfigTypes;
   readonly router: string;
   readonly model: ModelView;
   readonly clock: RouterClock;
@@ -47,21 +57,33 @@ export class ConfigVersions {
 
   /** Looks at the model, which stands at `position`, and returns the data that it asks for. */
   follow(position: Position, source?: RouterChange['source']): Content {
-    const { model, router, type } = this.#options;
+    const { model, router, types } = this.#options;
     if (source === 'model') this.#verdicts.skippedUpTo(position);
-    const effective = effectiveConfig(model, router, type);
-    const entity = effective?.config ?? model.get('router', router);
-    const data: JsonMap | null = effective?.data ?? null;
     const newest = this.#open.at(-1) ?? this.#settled?.version;
-    if (newest !== undefined && newest.entity === entity && newest.content.data === data) {
+    const parts = [types].flat().map((type, at): Part => {
+      const effective = effectiveConfig(model, router, type);
+      const [entity, data, before] = [
+        effective?.config ?? model.get('router', router),
+        effective?.data ?? null,
+        newest?.parts[at],
+      ];
+      if (before !== undefined && before.entity === entity && before.data === data) return before;
+      const { kind, id, version } = entity ?? { kind: 'router', id: router, version: 1 };
+      return { entity, data, subject: { kind, id, version, position: newest && position } };
+    });
+    if (newest !== undefined && parts.every((part, at) => part === newest.parts[at])) {
       newest.until = position;
       if (this.#open.length === 0) this.#reach(position);
       return newest.content;
     }
-    const { kind, id, version } = entity ?? { kind: 'router', id: router, version: 1 };
-    const subject = { kind, id, version, position: newest && position };
-    const content = contentOf(data);
-    this.#open.push({ entity, subject, content, until: position });
+    const content = contentOf(effectiveData(model, router, types));
+    const isAfterApplied =
+      this.#open.length === 0 && this.#settled?.outcome === null && newest?.content.key !== content.key;
+    const changed = parts.map(
+      ({ data }, at) =>
+        !isDeepStrictEqual(data, newest?.parts[at]?.data) || (!isAfterApplied && newest?.changed[at] === true),
+    );
+    this.#open.push({ parts, changed, content, until: position });
     this.#skip(this.#open.length - limits.openVersionsMax);
     if (this.#open.length === 1 && this.#settled?.version.content.key === content.key)
       this.settle(content.key, this.#settled.outcome);
@@ -75,11 +97,13 @@ export class ConfigVersions {
     const before = this.#settled;
     const version = index >= 0 ? this.#open.shift() : before?.version;
     if (version?.content.key !== key || (version === before?.version && outcome === before.outcome)) return;
-    if (before !== null && before.version !== version) this.#verdicts.withdrawn(before.version.subject);
+    const subjects = subjectsOf(version);
+    for (const each of subjectsOf(before?.version)) if (!subjects.includes(each)) this.#verdicts.withdrawn(each);
     this.#settled = { version, outcome };
-    if (outcome === null) this.#verdicts.accepted(version.subject);
-    else if (this.#verdicts.rejected(version.subject, outcome))
-      this.#options.onRejected(version.subject, outcome.reason);
+    for (const subject of subjects) {
+      if (outcome === null) this.#verdicts.accepted(subject);
+      else if (this.#verdicts.rejected(subject, outcome)) this.#options.onRejected(subject, outcome.reason);
+    }
     this.#reach(version.until);
   }
 
@@ -88,11 +112,20 @@ export class ConfigVersions {
   }
 
   #skip(count: number): void {
-    for (const { subject } of this.#open.splice(0, count)) this.#verdicts.skipped(subject);
+    const skipped = new Set(this.#open.splice(0, count).flatMap(subjectsOf));
+    // A config is not skipped if it was tried before, or will be tried together with a later change of another one.
+    for (const each of [this.#settled?.version, this.#open[0]].flatMap(subjectsOf)) skipped.delete(each);
+    for (const subject of skipped) this.#verdicts.skipped(subject);
   }
 
   #reach(position: Position): void {
     this.#verdicts.reached(position);
     this.#options.onProgress();
   }
+}
+
+function subjectsOf(version: Version | undefined): readonly Subject[] {
+  const changed = version?.parts.filter((_part, at) => version.changed[at]) ?? [];
+  const configs = changed.filter(({ data }) => data !== null);
+  return (configs.length > 0 ? configs : changed.slice(0, 1)).map(({ subject }) => subject);
 }

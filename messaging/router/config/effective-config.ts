@@ -4,6 +4,9 @@ import { isJsonMap, type JsonMap } from '../../kinds/document.js';
 import type { Entity } from '../../schemas/model.js';
 import type { ModelView } from '../model-view.js';
 
+/** The config type of a handler, or a list of types whose configs are applied together. */
+export type ConfigTypes = string | readonly string[];
+
 export interface EffectiveConfig {
   readonly config: Entity;
   readonly data: JsonMap;
@@ -22,4 +25,11 @@ export function effectiveConfig(
   const next = nextOfConfig(config);
   const data = next?.routers.includes(routerId) ? next.data : config.spec['data'];
   return isJsonMap(data) ? { config, data } : undefined;
+}
+
+/** The data for a handler; null without a config. For a list, it maps each type that the router has to its data. */
+export function effectiveData(model: Pick<ModelView, 'get'>, routerId: string, types: ConfigTypes): JsonMap | null {
+  if (typeof types === 'string') return effectiveConfig(model, routerId, types)?.data ?? null;
+  const present = types.map((type) => [type, effectiveData(model, routerId, type)]).filter(([, data]) => data !== null);
+  return present.length === 0 ? null : Object.fromEntries(present);
 }

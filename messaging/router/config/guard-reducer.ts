@@ -5,7 +5,7 @@
  * New data is first *tried*: it must be applied, pass a health check, and leave the controllers reachable. It is then
  * reported as applied and is *on probation*, after which it becomes the *last good* data. Health and contact count
  * against new data only if the router had them just before the change, so a router in trouble always accepts a fix.
- * Data is given up for its health only on evidence: going back helped, or it made a healthy router unhealthy twice.
+ * Data is given up for its health only on evidence: it failed again in a second attempt, and going back helped.
  * If the earlier data fails as well, the model's data is tried again.
  * Before each call of `apply`, the file names the data as the suspect, so that a restart can count a death against it.
  */
@@ -24,6 +24,7 @@ import {
   noConfig,
   outcomeOf,
   type Phase,
+  passedContents,
   type Revert,
   reportedHealth,
   type Trial,
@@ -34,14 +35,18 @@ import {
   withoutFailures,
   withRecord,
 } from './guard-state.js';
+import { distinctFrom, hasSameData, isVariant, variantOf } from './variants.js';
 
-export type Task = { readonly type: 'restore' | 'check' } | { readonly type: 'try'; readonly content: Content };
+export type Task =
+  | { readonly type: 'restore' | 'check' | 'refresh' }
+  | { readonly type: 'try'; readonly content: Content };
 
 /** The result of the call of the current phase. Each phase fills in the fields that it has measured. */
 export interface CallResult {
   readonly failure?: CallFailure | null;
   readonly health?: RouterHealth | undefined;
   readonly hasContact?: boolean;
+  readonly fingerprint?: string | undefined;
 }
 
 export type GuardInput =
@@ -68,9 +73,9 @@ const idle = (state: GuardState): GuardState => ({ ...state, phase: { name: 'idl
 export function reduce(state: GuardState, input: GuardInput, context: GuardContext): Step {
   switch (input.type) {
     case 'want':
-      return [want(state, input)];
+      return [want(state, input, context)];
     case 'retry':
-      return [{ ...withoutFailures(state), restore: { ...state.restore, atMs: 0 } }];
+      return [{ ...withoutFailures(state), isRefreshDue: true, restore: { ...state.restore, atMs: 0 } }];
     case 'overwritten':
       return [{ ...state, isOverwritten: true }];
     case 'stop':
@@ -79,7 +84,9 @@ export function reduce(state: GuardState, input: GuardInput, context: GuardConte
     case 'plan':
       return plan(state, context);
     case 'restore':
-      return [restore(state, state.running === null ? state.restore.reason : 'change', null, context)];
+      return [restore(state, restoreReason(state, context), null, context)];
+    case 'refresh':
+      return [{ ...state, isRefreshDue: false, phase: { name: 'refreshing', running: state.running ?? noConfig } }];
     case 'check':
       return [{ ...state, phase: { name: 'checking', candidate: null, isResumed: false } }];
     case 'try': {
@@ -96,6 +103,7 @@ export function nextTask(state: GuardState, context: GuardContext): (Task & { re
   const base = baseOf(state, context);
   const tasks: (Task & { readonly atMs: number })[] = [];
   if (base !== null && base.key !== state.running?.key) tasks.push({ type: 'restore', atMs: state.restore.atMs });
+  if (context.renders && mayRefresh(state)) tasks.push({ type: 'refresh', atMs: 0 });
   for (const content of context.isDisabled ? [] : [state.resumed, state.wanted])
     if (content !== null && content.key !== base?.key)
       tasks.push({ type: 'try', content, atMs: state.rejected.get(content.key)?.atMs ?? 0 });
@@ -103,13 +111,30 @@ export function nextTask(state: GuardState, context: GuardContext): (Task & { re
   return tasks.find(({ atMs }) => atMs <= context.nowMs) ?? tasks.sort((one, other) => one.atMs - other.atMs)[0];
 }
 
-function want(given: GuardState, { content, position, router }: Extract<GuardInput, { type: 'want' }>): GuardState {
-  let state: GuardState = { ...given, wanted: content, isDeleted: router === 'absent' };
+function mayRefresh({ isRefreshDue, running, wanted, record }: GuardState): boolean {
+  if (!isRefreshDue || running?.data == null || !hasSameData(running, wanted)) return false;
+  // A template that prints the time gives a new variant at each start, which would hide that it keeps killing the router.
+  return running.key === record.good?.key || !isVariant(running) || !record.deaths.includes(running.key);
+}
+
+function want(
+  given: GuardState,
+  { content, position, router }: Extract<GuardInput, { type: 'want' }>,
+  context: GuardContext,
+): GuardState {
   // A disabled router keeps its records, and continues with them when it is enabled again.
-  if (router === 'disabled') return state;
+  if (router === 'disabled') return { ...given, wanted: content, isDeleted: false };
   const { key } = content;
-  if (state.record.wanted?.key !== key) state = withoutFailures(withRecord(state, { wanted: { key, position } }));
-  return key === state.record.good?.key ? { ...state, resumed: null } : state;
+  let state =
+    given.record.wanted?.key === key ? given : withoutFailures(withRecord(given, { wanted: { key, position } }));
+  const isKept = content.data === null && context.keepsRemoved && passedContents(state).at(-1)?.data != null;
+  const isUndone = hasSameData(state.record.good, content) && !hasSameData(state.resumed, content);
+  if (isUndone && !isKept) state = { ...state, resumed: null };
+  const passed = passedContents(state);
+  const asked = isKept ? (passed.at(-1) ?? content) : content;
+  const known = [state.wanted, passed.at(-1)].find((each) => hasSameData(each, asked));
+  const wanted = known ?? (context.renders && asked.data !== null ? distinctFrom(passed, asked) : asked);
+  return { ...state, wanted, isKept, isDeleted: router === 'absent' && !isKept };
 }
 
 /** Returns the verdict on the wanted data, if there is one. */
@@ -119,6 +144,7 @@ function plan(given: GuardState, { isDisabled }: GuardContext): Step {
   if (state.isDeleted || (state.record.good === null && state.wanted?.data === null)) state = withGood(state, noConfig);
   const key = (isDisabled ? noConfig : state.wanted)?.key;
   if (key === undefined) return [state];
+  if (state.isKept && !isDisabled) return [state, { key: noConfig.key, outcome: null }];
   const outcome = key === state.running?.key ? null : state.rejected.get(key)?.outcome;
   return outcome === undefined ? [state] : [state, { key, outcome }];
 }
@@ -132,6 +158,14 @@ function takeResult(state: GuardState, result: CallResult, context: GuardContext
     case 'checking': {
       const checked = takeCheck(state, health, context);
       return [checked.phase.name === 'idle' ? beginTrial(checked, phase, result, context) : checked];
+    }
+    case 'refreshing': {
+      const { running } = phase;
+      if (!hasSameData(state.wanted, running)) return [idle(state)];
+      const { fingerprint } = result;
+      const wanted =
+        fingerprint === undefined ? running : distinctFrom(passedContents(state), variantOf(running, fingerprint));
+      return [idle({ ...state, wanted })];
     }
     case 'applying':
       if (failure === null) return [{ ...state, phase: { name: 'testing-health', trial: phase.trial } }];
@@ -156,7 +190,7 @@ function takeResult(state: GuardState, result: CallResult, context: GuardContext
         return [{ ...state, phase: { name: 'testing-base', base: phase.base, revert: phase.revert } }];
       return failRestore(state, phase, failure.reason, context);
     case 'testing-base':
-      return endRestore(withRunning(state, phase.base, health, context), phase.revert);
+      return endRestore(withRunning(state, phase.base, health, context), phase.revert, context);
     case 'confirming-cut-off':
       return reject(state, phase.failure, hasContact);
   }
@@ -171,7 +205,7 @@ function takeCheck(given: GuardState, health: RouterHealth | undefined, context:
     // If the model's data was given up for its health, going back no longer helps, so it gets further attempts.
     const failure = failureOf(state, state.wanted?.key);
     const key = failure?.cause === 'unhealthy' ? failure.key : '';
-    if (failure?.final === true) state = withFinal(state, key, false);
+    if (failure?.final === true || state.health?.healthy !== false) state = withFinal(state, key, false);
     const isRetryDue = (state.rejected.get(key)?.atMs ?? Infinity) <= context.nowMs;
     // Data that has worked is not exchanged for no config at all, which could serve nothing.
     const hasEarlierData = state.probation.length > 1 || state.record.good?.data != null;
@@ -214,10 +248,18 @@ function apply(state: GuardState, { key }: Content, phase: Phase): GuardState {
 function pass(given: GuardState, trial: Trial, health: RouterHealth | undefined, context: GuardContext): Step {
   const { content } = trial;
   // If the model returns to earlier data, what came in between was withdrawn, and the router must not go back to it.
-  const earlier = given.probation.findIndex((each) => each.content.key === content.key);
-  const kept = earlier < 0 ? given.probation : given.probation.slice(0, earlier);
+  const earlier = given.probation.findLastIndex((each) => hasSameData(each.content, content));
+  const isReturn = earlier >= 0 || hasSameData(given.record.good, content);
+  const kept = given.probation
+    .slice(0, isReturn ? earlier + 1 : undefined)
+    .filter((each) => each.content.key !== content.key);
   const probation = content.key === given.record.good?.key ? [] : [...kept, trial].slice(-limits.probationsMax);
-  const state = { ...withoutFailures(given, content.key), resumed: null, probation };
+  const state = {
+    ...withoutFailures(given, content.key),
+    resumed: null,
+    probation,
+    isRefreshDue: content === given.resumed,
+  };
   // A removal has no probation, or a restart would bring the removed config back for a moment.
   const passed = content.data === null ? withGood(state, content) : state;
   return [idle(withRunning(passed, content, health, context)), { key: content.key, outcome: null }];
@@ -233,7 +275,16 @@ function withRunning(
   const suspect = running.data === null ? null : { key: running.key, isApplying: false };
   const probationEndsAtMs = context.nowMs + context.times.probationMs;
   const restore = { atMs: 0, attempts: 0, reason: 'revert' } as const;
-  return withNextCheck({ ...withRecord(state, { suspect }), running, health, probationEndsAtMs, restore }, context);
+  return withNextCheck(
+    {
+      ...withRecord(state, { suspect, ...(running.data !== null && { hasRun: true }) }),
+      running,
+      health,
+      probationEndsAtMs,
+      restore,
+    },
+    context,
+  );
 }
 
 function withNextCheck(state: GuardState, { nowMs, times }: GuardContext): GuardState {
@@ -249,13 +300,27 @@ function goBack(
   reason: string,
   context: GuardContext,
 ): GuardState {
-  const [state, failure] = withFailure(given, { key: trial.content.key, cause, reason }, context);
+  const { key } = trial.content;
+  // The data itself has run before, so the operator must look at the router.
+  const origin = isVariant(trial.content) ? 'rendered again on the router: ' : '';
+  const [state, failure] = withFailure(given, { key, cause, reason: origin + reason }, context);
   return restore(state, 'revert', { failure, isRepeated: trial.wasHealthy && trial.isRetry }, context);
+}
+
+function restoreReason(state: GuardState, context: GuardContext): ApplyReason {
+  const { reason, error } = state.restore;
+  const isWanted = context.isDisabled || baseOf(state, context)?.key === state.wanted?.key;
+  return state.running !== null || (reason === 'revert' && error !== undefined && isWanted) ? 'change' : reason;
 }
 
 function restore(state: GuardState, reason: ApplyReason, revert: Revert | null, context: GuardContext): GuardState {
   const base = baseOf(state, context) ?? noConfig;
-  return apply(state, base, { name: 'restoring', base, reason, revert });
+  return apply({ ...state, isRefreshDue: state.isRefreshDue || reason !== 'revert' }, base, {
+    name: 'restoring',
+    base,
+    reason,
+    revert,
+  });
 }
 
 /** The base is tried for ever. */
@@ -263,24 +328,31 @@ function failRestore(
   state: GuardState,
   { base, reason, revert }: Extract<Phase, { name: 'restoring' }>,
   error: string,
-  { nowMs }: GuardContext,
+  context: GuardContext,
 ): Step {
   const { attempts } = state.restore;
-  const atMs = nowMs + Math.min(limits.applyRetryMaxMs, limits.applyRetryMinMs * 2 ** attempts);
+  const atMs = context.nowMs + Math.min(limits.applyRetryMaxMs, limits.applyRetryMinMs * 2 ** attempts);
   const failed = { ...withRecord(state, { suspect: null }), restore: { atMs, attempts: attempts + 1, reason, error } };
-  const [next, ...verdicts] = endRestore(failed, revert);
+  const [next, ...verdicts] = endRestore(failed, revert, context);
   const onBase = base.key === state.wanted?.key ? [{ key: base.key, outcome: { reason: error } }] : [];
   return [next, ...onBase, ...verdicts];
 }
 
 /** Failing health and lost contact may be coincidences, such as an outage of a backend or of the network. */
-function endRestore(state: GuardState, revert: Revert | null): Step {
+function endRestore(state: GuardState, revert: Revert | null, { nowMs, times, random }: GuardContext): Step {
   if (revert === null) return [idle(state)];
   const { failure, isRepeated } = revert;
   if (failure.cause === 'cut-off' && failure.attempts > 1)
     return [{ ...state, phase: { name: 'confirming-cut-off', failure } }];
-  const hasHelped = reportedHealth(state)?.healthy !== false;
-  return reject(state, failure, failure.cause === 'unhealthy' && (isRepeated || hasHelped));
+  const { key, cause, final } = failure;
+  const retriedAt = (atMs: number): Step =>
+    reject(withAttempt(withFinal(state, key, false), key, { atMs }), { ...failure, final: false }, false);
+  // A program that refuses the earlier data too, for example because it is not running, says nothing about the new data.
+  if (cause === 'threw' && final && state.running === null) return retriedAt(state.restore.atMs);
+  if (cause !== 'unhealthy' || reportedHealth(state)?.healthy === false) return reject(state, failure, false);
+  if (isRepeated) return reject(state, failure, true);
+  // The second attempts of a fleet are spread out, so that bad data does not stop all routers at once again.
+  return retriedAt(nowMs + (times.healthIntervalMs * limits.healthIntervalsMax * (1 + random)) / 2);
 }
 
 function reject(state: GuardState, failure: Failure, isToBlame: boolean): Step {

@@ -20,7 +20,7 @@ export interface Trial {
 /** The failure because of which the router goes back. */
 export interface Revert {
   readonly failure: Failure;
-  /** Whether the data has made a healthy router unhealthy for the second time. */
+  /** Whether the data has failed a health check before, and has now made a healthy router unhealthy. */
   readonly isRepeated: boolean;
 }
 
@@ -29,6 +29,8 @@ export type Phase =
   | { readonly name: 'idle' }
   /** Checks the running data. If there is a `candidate`, this is the condition before its trial. */
   | { readonly name: 'checking'; readonly candidate: Content | null; readonly isResumed: boolean }
+  /** Asks the handler whether the running data would now be rendered differently. */
+  | { readonly name: 'refreshing'; readonly running: Content }
   | { readonly name: 'applying'; readonly trial: Trial; readonly reason: ApplyReason }
   | { readonly name: 'testing-health'; readonly trial: Trial }
   | { readonly name: 'testing-contact'; readonly trial: Trial; readonly health: RouterHealth | undefined }
@@ -45,6 +47,9 @@ export interface GuardState {
   /** The data that the model asks for; null until a model is known. */
   readonly wanted: Content | null;
   readonly isDeleted: boolean;
+  /** Whether `wanted` is earlier data, which is kept although the model has no config. */
+  readonly isKept: boolean;
+  readonly isRefreshDue: boolean;
   /** The data that the program runs; null if that is unknown. */
   readonly running: Content | null;
   /** Set if a call of `apply` has ended long after its time limit, and may have overwritten later data. */
@@ -71,6 +76,10 @@ export interface GuardContext {
   readonly nowMs: number;
   readonly times: HandlerCalls['times'];
   readonly isDisabled: boolean;
+  readonly renders: boolean;
+  readonly keepsRemoved: boolean;
+  /** From 0 to below 1. */
+  readonly random: number;
 }
 
 export function initialState({ latest, ...saved }: ConfigRecord, context: GuardContext): GuardState {
@@ -81,6 +90,8 @@ export function initialState({ latest, ...saved }: ConfigRecord, context: GuardC
     record: { ...saved, failures },
     wanted: null,
     isDeleted: false,
+    isKept: false,
+    isRefreshDue: true,
     running: null,
     isOverwritten: false,
     health: undefined,
@@ -126,6 +137,11 @@ export function baseOf(
   // A restart during a probation must not bring the earlier data back for a moment: its backends may be gone.
   if (resumed !== null && !rejected.has(resumed.key)) return null;
   return probation.at(-1)?.content ?? record.good;
+}
+
+/** The contents that the router may return to, oldest first. */
+export function passedContents({ record, probation, resumed }: GuardState): readonly Content[] {
+  return [record.good, ...probation.map(({ content }) => content), resumed].filter((each) => each !== null);
 }
 
 export function withRecord(state: GuardState, change: Partial<GuardState['record']>): GuardState {

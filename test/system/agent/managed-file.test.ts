@@ -2,8 +2,9 @@
 import * as fs from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { ManagedFile } from '../../../console/agent/managed-file.js';
-import type { ApplyRule } from '../../../console/agent/rule.js';
+import { ManagedFiles } from '../../../console/agent/managed-files.js';
+import type { ApplyRule, FileRule } from '../../../console/agent/rule.js';
+import { noConfig } from '../../../messaging/router/config/guard-state.js';
 import { isAlive, signalIfThere } from '../../support/children.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
@@ -13,19 +14,38 @@ const asRoot = process.getuid?.() === 0 ? test : test.skip;
 /** Appends the file that the program would load to `loads`. */
 const load = '{ cat "$QUORATE_FILE" || echo none; } >>"$HERE/loads" 2>&-';
 
-function machine(rule: Partial<ApplyRule> = {}) {
+type Given = Partial<ApplyRule & FileRule>;
+
+function machine(rule: Given = {}) {
   const here = temporaryDirectory('agent');
   const at = (name: string): string => path.join(here, name);
   const file = at('conf.d/site.conf');
   const read = (name: string): string => (fs.existsSync(at(name)) ? fs.readFileSync(at(name), 'utf8') : '');
+  /** As with the guard, the last two values that were applied count as having passed. */
+  let passed = [noConfig.key];
   /** Each call stands for a new start of the agent. */
-  const start = (changed: Partial<ApplyRule> = {}) => {
-    const managed = new ManagedFile(
-      { file, render: "tr -d '\"'", reload: load, timeout: 60_000, healthDelay: 0, ...rule, ...changed },
-      { type: 'site.v1', folder: at('data'), env: { PATH: process.env['PATH'], HERE: here }, log: () => undefined },
+  const start = (changed: Given = {}) => {
+    const given = {
+      path: file,
+      render: "tr -d '\"'",
+      reload: load,
+      timeout: 60_000,
+      healthDelay: 0,
+      ...rule,
+      ...changed,
+    };
+    const env = { PATH: process.env['PATH'], HERE: here };
+    const managed = new ManagedFiles(
+      { types: 'site.v1', files: [given], ...given },
+      { name: 'site.v1', folder: at('data'), routerId: 'edge', env, log: () => undefined },
     );
     return {
-      apply: (data: unknown, signal = never) => managed.apply(data, signal),
+      managed,
+      async apply(data: unknown, signal = never, key = data === undefined ? noConfig.key : JSON.stringify(data)) {
+        const reason = data !== undefined && passed.includes(key) ? 'revert' : 'change';
+        await managed.apply(data, { signal, key, passed, reason, revision: 'r1' });
+        passed = passed.includes(key) ? passed.slice(0, passed.indexOf(key) + 1) : [...passed, key].slice(-2);
+      },
       health: () => managed.checkHealth(never),
     };
   };
@@ -126,7 +146,7 @@ test('without a config, a hand-written file returns exactly, and a file that the
 test('a damaged record causes a reload, and never removes the file', async (t) => {
   const { start, loads, at, site } = machine();
   await start().apply('one');
-  fs.writeFileSync(at('data/record.json'), '{');
+  fs.writeFileSync(at('data/files.json'), '{');
   await start().apply('one');
   await start().apply(undefined);
   t.deepEqual([loads(), site()], [['one', 'one'], 'one\n']);
@@ -200,7 +220,7 @@ asRoot('mode and owner are kept unless the rule sets them, and changing them cau
   fs.chownSync(file, 1234, 5678);
   await start().apply('one');
   t.deepEqual(seen(), [0o600, 1234, 5678]);
-  await start({ mode: 0o640, owner: 'root:99' }).apply('one');
+  await start({ mode: 0o640, owner: 'root:99' }).apply('one', never, 'variant');
   t.deepEqual([seen(), loads()], [[0o640, 0, 99], ['one']]);
 });
 
@@ -208,9 +228,64 @@ test('a rule that cannot work on this machine is refused at the start', (t) => {
   const { start, at, writeByHand } = machine();
   writeByHand('');
   for (const [rule, message] of [
-    [{ file: at('conf.d') }, /site\.v1\.file: .*conf\.d is not a regular file/],
+    [{ path: at('conf.d') }, /site\.v1\.file: .*conf\.d is not a regular file/],
     [{ owner: 'no-such-user' }, /site\.v1\.owner: this machine has no user "no-such-user"/],
     [{ owner: ':no-such-group' }, /has no group "no-such-group"/],
   ] as const)
     t.throws(() => start(rule), { code: 'invalid-config', message });
 });
+
+/** A rule with a certificate and its key, in two folders. */
+function withPair(rule: Given = {}) {
+  const made = machine({ reload: 'cat "$QUORATE_DIR"/*/site.* | xargs >>"$HERE/loads"', ...rule });
+  const files = ['certs/site.crt', 'keys/site.key'].map((name) => ({ path: made.at(name), render: "tr -d '\"'" }));
+  const pair = (): string => made.read('certs/site.crt') + made.read('keys/site.key');
+  return { ...made, pair, start: (changed: Given = {}) => made.start({ files, ...changed }) };
+}
+
+test('several files have one check, which sees them all, and one reload', async (t) => {
+  const check = 'cd "$QUORATE_DIR" && cmp certs/site.crt keys/site.key && ! grep bad keys/site.key';
+  const { start, loads, pair } = withPair({ check });
+  for (const word of ['one', 'two']) await start().apply(word);
+  await t.throwsAsync(start().apply('bad'), { message: /^check failed/ });
+  t.deepEqual([loads(), pair()], [['one one', 'two two'], 'two\ntwo\n']);
+});
+
+test('after a kill between two files, the next start puts the whole previous set back', async (t) => {
+  const { start, pair, at } = withPair();
+  await start().apply('one');
+  await start({ reload: 'cp "$HERE/data/files.json" "$HERE/killed"' }).apply('two');
+  fs.copyFileSync(at('killed'), at('data/files.json'));
+  fs.writeFileSync(at('keys/site.key'), 'one\n');
+  await start().managed.open();
+  t.is(pair(), 'one\none\n');
+});
+
+test('an edit by hand is drift, and going back uses the bytes that passed instead', async (t) => {
+  const { start, site, writeByHand, file } = machine();
+  const { apply, managed } = start();
+  await apply('one');
+  t.deepEqual([await managed.drift(), await managed.fingerprint('one', never)], [[], undefined]);
+  writeByHand('edited\n');
+  t.deepEqual(await managed.drift(), [file]);
+  t.truthy(await managed.fingerprint('one', never));
+  for (const word of ['two', 'one']) await apply(word);
+  t.deepEqual([site(), await managed.drift()], ['one\n', []]);
+  fs.rmSync(file);
+  t.deepEqual(await managed.drift(), [file]);
+});
+
+for (const [title, health, reload, left] of [
+  ['a dead program keeps the fix', 'false', 'false', 'fix\n'],
+  ['a program that the change has killed goes back', 'true', 'false', 'old\n'],
+  ['an unhealthy program that refuses only the change goes back', 'false', 'grep old "$QUORATE_FILE"', 'old\n'],
+] as const)
+  test(`after a failed reload, ${title}`, async (t) => {
+    const { start, site } = machine();
+    await start().apply('old');
+    const agent = start({ health, reload });
+    await agent.health().catch(() => undefined);
+    await t.throwsAsync(agent.apply('fix'), { message: /reload failed/ });
+    await agent.apply('old').catch(() => undefined);
+    t.is(site(), left);
+  });

@@ -7,7 +7,7 @@ const hourMs = 3_600_000;
 for (const [is, attempts, reason] of [
   ['throws', 4, 'refused'],
   ['hangs', 1, 'apply did not finish within 30 s'],
-  ['sick', 1, 'health check failed (the check returned false)'],
+  ['sick', 2, 'health check failed (the check returned false)'],
   ['blocks', 2, 'no controller answered over a new connection within 20 s'],
 ] as const)
   test(`data "${is}" is given up after ${attempts} attempts, until an operator asks for another`, async (t) => {
@@ -152,3 +152,84 @@ test('a router never goes back to data that was undone', async (t) => {
     t.deepEqual(program.calls, restored === 'good' ? [] : ['good']);
   }
 });
+
+for (const outageMs of [3_000, 4_000, 30_000, 600_000])
+  test(`after an outage of ${outageMs} ms during the probation, the router ends on the wanted data`, async (t) => {
+    const program = await settledProgram();
+    await program.want('new');
+    program.sick.add('new').add('good');
+    await program.pass(outageMs);
+    program.sick.clear();
+    await program.pass(60_000);
+    t.deepEqual([program.calls.at(-1), program.outcomeOf('new')], ['new', null]);
+    t.true(program.calls.length <= 7 + outageMs / 20_000, 'attempts are few');
+  });
+
+test('the first failure is reported at once, and the second attempt waits', async (t) => {
+  const program = await settledProgram();
+  await program.want('sick', 20_000);
+  t.like(program.outcomeOf('sick'), { reverted: true, final: undefined });
+  t.deepEqual(program.calls, ['sick', 'good']);
+});
+
+test('data is not given up while the program refuses the earlier data too', async (t) => {
+  const program = await settledProgram();
+  program.throws.add('good').add('fix');
+  await program.want('fix', 600_000);
+  program.throws.delete('fix');
+  await program.pass(60_000);
+  t.deepEqual([program.calls.at(-1), program.outcomeOf('fix')], ['fix', null]);
+});
+
+for (const template of ['sick', 'blocks', 'hangs'])
+  test(`a template that renders "${template}" is taken back, and a mended one is accepted`, async (t) => {
+    const program = await settledProgram({ renders: true });
+    const restartWith = async (next: string): Promise<void> => {
+      program.template = next;
+      program.calls.length = 0;
+      await program.crash();
+      await program.want('good', 600_000);
+    };
+    await restartWith(template);
+    t.deepEqual(program.calls.slice(0, 3), ['good', template, 'good']);
+    t.regex(program.outcomeOf('good')?.reason ?? '', /^rendered again on the router: /);
+    await restartWith(template);
+    t.deepEqual([program.calls, program.outcomeOf('good')?.final], [['good'], true]);
+    await restartWith('mended');
+    t.deepEqual([program.calls, program.outcomeOf('good')], [['good', 'mended'], null]);
+  });
+
+test('deaths count against a rendering, even if the template gives another at each start', async (t) => {
+  const program = await settledProgram({ renders: true });
+  for (const template of ['first', 'second', 'third', 'fourth']) {
+    program.template = template;
+    await program.crash();
+    await program.want('good');
+  }
+  t.deepEqual(program.calls.slice(0, 5), ['good', 'first', 'first', 'first', 'good']);
+});
+
+test('data that returns is rendered again, and can go back to the rendering that passed', async (t) => {
+  const program = await settledProgram({ renders: true });
+  await program.want('second');
+  program.template = 'other';
+  await program.want('good');
+  program.sick.add('other');
+  await program.pass(5_000);
+  t.deepEqual(program.calls, ['second', 'other', 'good']);
+});
+
+for (const onRemove of ['restore', 'keep'] as const)
+  for (const router of ['enabled', 'absent'] as const)
+    test(`with onRemove ${onRemove}, an ${router} router without its config reports whether it serves`, async (t) => {
+      const program = await settledProgram({ onRemove });
+      await program.want('none', 5_000, router);
+      await program.crash();
+      await program.want('none', 5_000, router);
+      const { hasLostConfig, health } = program.guard;
+      t.deepEqual(
+        [program.calls.at(-1), hasLostConfig, health?.healthy],
+        onRemove === 'keep' ? ['good', false, true] : ['none', true, undefined],
+      );
+      t.is(program.outcomeOf('none'), null);
+    });

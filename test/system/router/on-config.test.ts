@@ -68,20 +68,22 @@ test.serial('a router goes back from unhealthy data, reports why, and tries agai
   t.like(await appliedOf('a'), { configTypes: ['site.v1'], health: { healthy: true }, rejectedCount: 0 });
 
   const position = await set('a', 'sick');
-  await rejectionOf('a', 1);
+  await rejectionOf('a', 2);
   t.like(await api.request('routers.rollout', { position }), {
     rejections: [{ kind: 'config', id: 'a', reason: 'health check failed (502)', reverted: true, final: true }],
   });
-  t.deepEqual(calls, ['good', 'sick', 'good']);
+  t.deepEqual(calls, ['good', 'sick', 'good', 'sick', 'good']);
 
   await eventually(async () => (await quorate('status')).stdout.includes('routers retry a'), { what: 'the remedy' });
   const again = await quorate('routers retry a');
   t.is(again.code, 1);
   t.regex(again.stderr, /rejected the change again \(a went back/);
   t.regex((await quorate('routers retry nobody')).stderr, /no router with the id nobody is online/);
+  await rejectionOf('a', 4);
+  calls.length = 0;
   isCured = true;
   t.deepEqual(JSON.parse((await quorate('routers retry --json')).stdout), { applied: ['a'] });
-  t.deepEqual(calls, ['good', 'sick', 'good', 'sick', 'good', 'sick']);
+  t.deepEqual(calls, ['sick']);
   t.deepEqual((await api.request('routers.rollout', {})).position, position);
 });
 
@@ -174,11 +176,11 @@ test.serial(
   async (t) => {
     const calls = await onProbation(t, 'g', ['second', 'third']);
     down.add('third');
-    await rejectionOf('g', 1);
+    await rejectionOf('g', 2);
     down.delete('third');
     down.add('second');
     await runsHealthily('g', calls, 'third');
-    t.deepEqual(calls, ['good', 'second', 'third', 'second', 'third']);
+    t.deepEqual(calls, ['good', 'second', 'third', 'second', 'third', 'second', 'third']);
   },
 );
 
@@ -200,6 +202,33 @@ test.serial('a restart during a probation continues with that data, and can stil
   await runsHealthily('h', third.calls, 'newer');
   t.teardown(() => down.clear());
   down.add('newer');
-  await rejectionOf('h', 1);
-  t.deepEqual(third.calls, ['newer', 'good']);
+  await rejectionOf('h', 2);
+  t.deepEqual(third.calls, ['newer', 'good', 'newer', 'good']);
+});
+
+test.serial('a list of types is applied as one, and only the config that changed is blamed', async (t) => {
+  await create('i');
+  await api.request('model.create', { kind: 'configType', name: 'more.v1', spec: { schema: {} } });
+  await api.request('model.create', { kind: 'config', name: 'more', spec: { type: 'more.v1', data: { is: 'good' } } });
+  const router = await connectRouterWith(openConnection, cluster.routerOptions('i'));
+  t.teardown(() => router.close());
+  let runs: unknown;
+  router.onConfig(['site.v1', 'more.v1'], {
+    apply(data) {
+      if (data?.['more.v1']?.['is'] === 'bad') throw new Error('bad');
+      runs = data;
+    },
+  });
+  t.throws(() => router.onConfig('more.v1', { apply: () => {} }), { code: 'invalid-config' });
+  const assign = async (configs: string) =>
+    t.is((await quorate(`model update router i --set configs=[${configs}] --wait`)).code, 0);
+  await cluster.settled({ except: [...'abcdefgh'] });
+  t.deepEqual(runs, { 'site.v1': { is: 'good' } });
+  await assign('i,more');
+  t.deepEqual(runs, { 'site.v1': { is: 'good' }, 'more.v1': { is: 'good' } });
+  t.is((await quorate('model update config more --set data.is=bad --wait')).code, 1);
+  t.like(await appliedOf('i'), { rejectedCount: 1, rejected: [{ id: 'more' }] });
+  await assign('');
+  t.is(runs, undefined);
+  t.like(await appliedOf('i'), { rejectedCount: 0, notServing: ['site.v1', 'more.v1'] });
 });

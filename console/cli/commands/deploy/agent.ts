@@ -17,7 +17,7 @@ export async function agentToInstall(given: string | undefined): Promise<AgentIn
   if (given === undefined && !existsSync(hostConfigPaths.router)) return null;
   const path = given ?? hostConfigPaths.router;
   readTextFile(path, { remedy: 'Correct the path given with --agent.' });
-  const [{ checkRule }, { targetOf }] = await Promise.all([
+  const [{ checkFileRule }, { targetOf }] = await Promise.all([
     import('../../../agent/machine-check.js'),
     import('../../../agent/file-version.js'),
   ]);
@@ -30,16 +30,17 @@ export async function agentToInstall(given: string | undefined): Promise<AgentIn
     });
   const section = file.get('router.apply');
   for (const [type, rule] of Object.entries(rules)) {
-    if (!isAbsolute(String(Object(section)[type].file)))
+    const { file: only, files = { [only]: null } } = Object(section)[type];
+    if (!Object.keys(files).every(isAbsolute))
       throw new QuorateError(
         'invalid-config',
         `${file.where('router.apply', [type, 'file'])}: router.apply.${type}.file is not an absolute path`,
         { remedy: 'Give the whole path, because the service runs in another working directory.' },
       );
-    checkRule(type, rule);
+    for (const each of rule.files) checkFileRule(type, each);
   }
   return {
-    files: Object.values(rules).map((rule) => targetOf(rule.file)),
+    files: Object.values(rules).flatMap((rule) => rule.files.map((each) => targetOf(each.path))),
     section: given === undefined ? undefined : section,
   };
 }

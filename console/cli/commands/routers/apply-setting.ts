@@ -5,7 +5,7 @@ import { entityIdSchema } from '../../../../messaging/schemas/model.js';
 import type { ApplyRules } from '../../../agent/rule.js';
 import { didYouMean } from '../../../presentation/suggest.js';
 import { setting } from '../../config/common.js';
-import { durationMs, path, text } from '../../config/setting.js';
+import { choice, durationMs, list, path, text } from '../../config/setting.js';
 
 const hourMs = 3_600_000;
 
@@ -18,21 +18,25 @@ const command = text(
 const modeError = 'must be three octal digits, such as 0640';
 const ownerError = 'must be USER, USER:GROUP or :GROUP';
 
-const fields = {
-  file: z
-    .unknown()
-    .refine((raw): boolean => raw !== undefined, 'is missing')
-    .pipe(path)
-    .refine((file) => !file.endsWith('/'), 'must name a file, not a folder')
-    .transform((file) => resolve(file)),
+const filePath = path.refine((file) => !file.endsWith('/'), 'must name a file, not a folder');
+
+const fileFields = {
   render: command.optional(),
-  check: command.optional(),
-  reload: command,
-  health: command.optional(),
   mode: text(z.string({ error: modeError }).regex(/^(0o?)?[0-7]{3}$/, modeError))
     .transform((digits) => Number.parseInt(digits.slice(-3), 8))
     .optional(),
   owner: text(z.string({ error: ownerError }).regex(/^(?=.)(\w[\w.@-]*)?(:\w[\w.@-]*)?$/, ownerError)).optional(),
+};
+
+const fields = {
+  types: list(entityIdSchema).optional(),
+  file: filePath.optional(),
+  ...fileFields,
+  files: z.record(filePath, strictMap(fileFields, 'must be a map with render, mode or owner').nullable()).optional(),
+  check: command.optional(),
+  reload: command,
+  health: command.optional(),
+  onRemove: choice(['restore', 'keep']).optional(),
   timeout: durationMs(100, hourMs).default(15_000),
   healthDelay: durationMs(0, hourMs).default(1_000),
   healthInterval: durationMs(100, hourMs).optional(),
@@ -40,35 +44,52 @@ const fields = {
   contactTimeout: durationMs(1_000, hourMs).optional(),
 };
 
-// Unknown keys are reported first, because a misspelt key also makes the intended one look missing.
-const rule = z
-  .record(z.string(), z.unknown(), {
-    error: 'must be a map with the keys file and reload, below the name of a config type',
-  })
-  .superRefine((given, context) => {
-    const known = Object.keys(fields);
+/** Unknown keys are reported first, because a misspelt key also makes the intended one look missing. */
+function strictMap<Shape extends z.ZodRawShape>(shape: Shape, error: string) {
+  const known = Object.keys(shape);
+  const keys: z.ZodType<unknown> = z.record(z.string(), z.unknown(), { error }).superRefine((given, context) => {
     for (const key of Object.keys(given).filter((each) => !known.includes(each))) {
       const hint = didYouMean(key, known) ?? `The keys are ${known.join(', ')}.`;
       context.addIssue({ code: 'custom', path: [key], message: `is not a known key. ${hint}` });
     }
-  })
-  .pipe(z.object(fields));
+  });
+  return keys.pipe(z.object(shape));
+}
+
+const rule = strictMap(
+  fields,
+  'must be a map with the keys file and reload, below the name of a config type',
+).transform(({ file, files, render, mode, owner, ...others }, context) => {
+  const refuse = (key: string, message: string): void => context.addIssue({ code: 'custom', path: [key], message });
+  const given = Object.entries(files ?? (file === undefined ? {} : { [file]: { render } }));
+  if (given.length === 0) refuse('file', 'is missing');
+  if (files !== undefined && (file ?? render) !== undefined)
+    refuse(file === undefined ? 'render' : 'file', 'cannot be combined with files; move it there');
+  return { ...others, files: given.map(([name, own]) => ({ path: resolve(name), mode, owner, ...own })) };
+});
 
 const rules: z.ZodType<ApplyRules> = z
   .record(entityIdSchema, rule)
   .refine((all) => Object.keys(all).length > 0, 'must name at least one config type')
-  .superRefine((all, context) => {
-    const entries = Object.entries(all);
-    for (const [type, { file }] of entries) {
-      const [first] = entries.find(([, other]) => other.file === file) ?? [];
-      if (first !== type)
-        context.addIssue({ code: 'custom', path: [type, 'file'], message: `is also the file of ${first}` });
+  .transform((all, context) => {
+    const named = Object.entries(all).map(([name, each]) => [name, { ...each, types: each.types ?? name }] as const);
+    const owners = new Map<string, string>();
+    for (const [name, { types, files }] of named) {
+      const claim = (what: string, key: string, message: string): void => {
+        if (owners.has(what))
+          context.addIssue({ code: 'custom', path: [name, key], message: `${message} ${owners.get(what)}` });
+        owners.set(what, name);
+      };
+      for (const each of files)
+        claim(each.path, 'file', `${files.length > 1 ? `${each.path} ` : ''}is also the file of`);
+      for (const type of [types].flat()) claim(type, 'types', `has ${type}, which already belongs to`);
     }
+    return Object.fromEntries(named);
   });
 
 export const applySetting = setting({
   key: 'router.apply',
   group: 'Options',
-  describe: 'The file and the commands for each config type, as described in docs/guides/agent.md',
+  describe: 'The files and the commands for each program, as described in docs/guides/agent.md',
   schema: rules.optional(),
 });

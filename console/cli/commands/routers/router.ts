@@ -4,11 +4,13 @@ import { ExpiryWatch, expiryLookEveryMs, expiryRemedy } from '../../../../messag
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { isOwnScopeKey } from '../../../../messaging/nats/creds.js';
 import { spokenVersions } from '../../../../messaging/protocol.js';
+import type { RouterOptions } from '../../../../messaging/router/index.js';
 import { type LogFields, type LogLevel, logLevels, logLine } from '../../../../messaging/util/log-line.js';
 import { makeDirectory } from '../../../../messaging/util/make-directory.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import {
   connectionSettings,
+  dryRunSetting,
   logFormatSetting,
   logSettings,
   parentSetting,
@@ -25,7 +27,7 @@ export const routerCommand = defineCommand({
   path: ['router'],
   summary: 'Run a router that follows the model, and can apply its configs to any program',
   description:
-    'Runs until SIGTERM or Ctrl-C. It keeps its model and the last good list of controllers in its data directory, and logs every change of the model to stderr: as JSON lines, or as short lines on a terminal.\nWith `router.apply` in the config file, it is an agent: it writes each config to a file, reloads your program, checks its health, and restores the previous file after a failure. See docs/guides/agent.md.',
+    'Runs until SIGTERM or Ctrl-C. It keeps its model and the last good list of controllers in its data directory, and logs every change of the model to stderr: as JSON lines, or as short lines on a terminal.\nWith `router.apply` in the config file, it is an agent: it writes the configs to files, reloads your program, checks its health, and restores the previous files after a failure. See docs/guides/agent.md.',
   runsUntilStopped: true,
   settings: {
     id: setting({
@@ -60,6 +62,7 @@ export const routerCommand = defineCommand({
       schema: durationMs(1, 3_650 * 86_400_000).optional(),
     }),
     apply: applySetting,
+    dryRun: dryRunSetting("Render and check the agent's files, show how they differ, and change nothing"),
     logFormat: logFormatSetting('router.logFormat'),
     exitWithParent: parentSetting,
     ...connectionSettings,
@@ -77,7 +80,21 @@ export const routerCommand = defineCommand({
   ],
   async run(context, given) {
     const { servers, ...credentials } = connectionOptions(given);
+    const options: RouterOptions = {
+      cluster: given.cluster,
+      id: given.id,
+      servers,
+      credentials,
+      dataDirectory: given.dataDirectory,
+      version: softwareVersion,
+      protocol: spokenVersions(context.env),
+      scope: isOwnScopeKey(credentials) ? 'own' : given.scope,
+      modelAgeMaxMs: given.modelAgeMaxMs,
+    };
+    const { dryRun, recordPid } = await import('./router-dry-run.js');
+    if (given.dryRun) return dryRun(context, given.apply, options);
     makeDirectory(given.dataDirectory);
+    await recordPid(given.dataDirectory);
     await runDaemon(context, given, async (daemon) => {
       const log = routerLog(daemon, { cluster: given.cluster, router: given.id }, given.logLevel);
       const expiry = new ExpiryWatch({
@@ -94,15 +111,7 @@ export const routerCommand = defineCommand({
       const { id: routerId, dataDirectory } = given;
       const agent = new Agent(given.apply ?? {}, { routerId, dataDirectory, env: context.env, log });
       await runRouterAgent({
-        cluster: given.cluster,
-        id: given.id,
-        servers,
-        credentials,
-        dataDirectory: given.dataDirectory,
-        version: softwareVersion,
-        protocol: spokenVersions(context.env),
-        scope: isOwnScopeKey(credentials) ? 'own' : given.scope,
-        modelAgeMaxMs: given.modelAgeMaxMs,
+        ...options,
         signal: daemon.stop,
         log,
         onClient: (client) => agent.attach(client),

@@ -1,7 +1,8 @@
 /** A program under the guard of `onConfig`, on injected time and without a disk. Its data says how it behaves. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { JsonMap } from '../../../../messaging/kinds/document.js';
 import { ConfigGuard } from '../../../../messaging/router/config/config-guard.js';
-import { HandlerCalls } from '../../../../messaging/router/config/config-handler.js';
+import { HandlerCalls, type RenderingHandler } from '../../../../messaging/router/config/config-handler.js';
 import { type ConfigRecord, contentOf } from '../../../../messaging/router/config/config-store.js';
 import type { Outcome } from '../../../../messaging/router/config/config-versions.js';
 import { ManualClock } from './manual-clock.js';
@@ -9,6 +10,10 @@ import { ManualClock } from './manual-clock.js';
 const position = { timeline: { id: 't', epoch: 1 }, indexType: 'raft', index: 1 } as const;
 const contentNamed = (is: string) => contentOf(is === 'none' ? null : { is });
 const stepMs = 250;
+
+interface Options extends Pick<RenderingHandler, 'onRemove'> {
+  readonly renders?: boolean;
+}
 
 export class GuardedProgram {
   /** The data of each call of `apply`. */
@@ -23,13 +28,20 @@ export class GuardedProgram {
   saved: ConfigRecord = { type: 't', good: null, latest: null, wanted: null, failures: [], suspect: null, deaths: [] };
   /** Ends the last call that hangs. */
   release = (): void => {};
+  /** If set, all data is rendered as this. */
+  template: string | undefined;
   guard: ConfigGuard;
   readonly #outcomes = new Map<string, Outcome>();
   #runs = 'none';
   #isDisabled = false;
   #work: Promise<unknown> | undefined;
 
-  constructor() {
+  readonly #handler: Partial<RenderingHandler>;
+  readonly #rendered = new Map<string, string>();
+
+  constructor({ renders = false, onRemove }: Options = {}) {
+    const fingerprint = async (data: JsonMap) => (this.#render(data) === this.#runs ? undefined : this.#render(data));
+    this.#handler = { onRemove, rendering: renders ? { fingerprint, drift: async () => [] } : undefined };
     this.guard = this.#start();
   }
 
@@ -67,13 +79,19 @@ export class GuardedProgram {
     this.guard = this.#start(needsModel);
   }
 
+  #render(data: JsonMap | undefined): string {
+    return data === undefined ? 'none' : (this.template ?? String(data['is']));
+  }
+
   #start(needsModel = false): ConfigGuard {
     const record = structuredClone(this.saved);
     const isDisabled = (): boolean => this.#isDisabled;
     const calls = new HandlerCalls(
       {
-        apply: async (data, { reason }) => {
-          const is = String(data?.['is'] ?? 'none');
+        ...this.#handler,
+        apply: async (data, { reason, key, passed }) => {
+          const is = (passed.includes(key) ? this.#rendered.get(key) : undefined) ?? this.#render(data);
+          this.#rendered.set(key, is);
           this.calls.push(is);
           this.reasons.push(reason);
           if (this.throws.has(is)) throw new Error('refused');
@@ -105,8 +123,8 @@ export class GuardedProgram {
 }
 
 /** A program whose data `good` has passed its probation. */
-export async function settledProgram(): Promise<GuardedProgram> {
-  const program = new GuardedProgram();
+export async function settledProgram(options?: Options): Promise<GuardedProgram> {
+  const program = new GuardedProgram(options);
   await program.want('good', 70_000);
   program.calls.length = 0;
   return program;

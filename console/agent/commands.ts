@@ -1,0 +1,127 @@
+/** Runs the commands of one rule. Each method throws an error whose message is the reason for a rejection. */
+import { promises } from 'node:fs';
+import { basename, dirname, join, relative, sep } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { RouterLog } from '../../messaging/router/index.js';
+import { makeDirectory } from '../../messaging/util/make-directory.js';
+import type { FileSet, FileVersion } from './file-version.js';
+import { checkFileRule, type Owner } from './machine-check.js';
+import type { ApplyRule, FileRule } from './rule.js';
+import { runShell, type ShellOptions } from './shell.js';
+
+export interface RuleContext {
+  readonly name: string;
+  /** A private folder for the record, and for the files that `check` sees. */
+  readonly folder: string;
+  readonly routerId: string;
+  readonly env: NodeJS.ProcessEnv;
+  readonly log: RouterLog;
+}
+
+interface Call extends Omit<ShellOptions, 'env' | 'timeoutMs'> {
+  readonly revision: string;
+  /** Default: the first file of the rule, and the folder that contains all its files. */
+  readonly file?: string;
+  readonly directory?: string;
+}
+
+const newFileMode = 0o644;
+/** Leaves room for the words around the output, within the 256 characters of a reason. */
+const saidCharactersMax = 170;
+
+export class RuleCommands {
+  readonly paths: readonly string[];
+  readonly #rule: ApplyRule;
+  readonly #context: RuleContext;
+  readonly #files: readonly (FileRule & Owner)[];
+  readonly #directory: string;
+
+  /** @throws QuorateError `invalid-config` */
+  constructor(rule: ApplyRule, context: RuleContext) {
+    this.#rule = rule;
+    this.#context = context;
+    this.#files = rule.files.map((file) => ({ ...file, ...checkFileRule(context.name, file) }));
+    this.paths = rule.files.map(({ path }) => path);
+    this.#directory = this.paths.map(dirname).reduce(commonFolder);
+  }
+
+  /** A file keeps the mode and the owner that it has in `present`, unless the rule sets them. */
+  async render(data: unknown, present: FileSet, call: Call): Promise<FileSet> {
+    const rendered: Record<string, FileVersion> = {};
+    for (const file of this.#files) {
+      const held = present[file.path];
+      rendered[file.path] = {
+        base64: (await this.#renderOne(file, data, call)).toString('base64'),
+        mode: file.mode ?? held?.mode ?? newFileMode,
+        uid: file.uid ?? held?.uid ?? -1,
+        gid: file.gid ?? held?.gid ?? -1,
+      };
+    }
+    return rendered;
+  }
+
+  /** The unchecked files stay out of the program's folder, where a pattern such as `conf.d/*` could include them. */
+  async check(files: FileSet, call: Call): Promise<void> {
+    const { check } = this.#rule;
+    if (check === undefined) return;
+    const directory = join(this.#context.folder, 'new');
+    const copyOf = (path = ''): string => join(directory, relative(this.#directory, path));
+    const remove = () => promises.rm(directory, { recursive: true, force: true });
+    await remove();
+    try {
+      for (const [path, version] of Object.entries(files)) {
+        makeDirectory(dirname(copyOf(path)), 0o700);
+        await promises.writeFile(copyOf(path), version?.base64 ?? '', { encoding: 'base64', mode: 0o600 });
+      }
+      await this.#run('check', check, { ...call, directory, file: copyOf(this.paths[0]) });
+    } finally {
+      await remove();
+    }
+  }
+
+  async reload(call: Call): Promise<void> {
+    const { reload, health, healthDelay } = this.#rule;
+    await this.#run('reload', reload, { ...call, mayStartDaemon: true });
+    // Most reload commands only send a signal, so an immediate health check would still test the old config.
+    if (health !== undefined) await sleep(healthDelay, undefined, { signal: call.signal }).catch(() => undefined);
+  }
+
+  async health(call: Call): Promise<void> {
+    const result = await runShell(this.#rule.health ?? 'true', this.#optionsFor(call));
+    if (!result.isOk) throw new Error(endOf(result.said) || result.ending);
+  }
+
+  async #renderOne({ path, render }: FileRule, data: unknown, call: Call): Promise<Buffer> {
+    if (render === undefined) return Buffer.from(`${JSON.stringify(data, null, 2)}\n`);
+    const name = this.paths.length === 1 ? 'render' : `render of ${basename(path)}`;
+    const output = await this.#run(name, render, { ...call, file: path, input: `${JSON.stringify(data)}\n` });
+    // A pipeline whose first command fails still exits with 0, and most programs accept an empty file.
+    if (!/\S/.test(output.toString('latin1'))) throw new Error(`${name} printed nothing`);
+    return output;
+  }
+
+  async #run(name: string, line: string, call: Call): Promise<Buffer> {
+    const result = await runShell(line, this.#optionsFor(call));
+    if (result.isOk) return result.output;
+    const failure = `${name} failed (${result.ending})`;
+    this.#context.log('info', failure, { type: this.#context.name, output: result.said });
+    const said = endOf(result.said.replaceAll(`${call.directory ?? this.#directory}${sep}`, ''));
+    throw new Error(said === '' ? failure : `${failure}: ${said}`);
+  }
+
+  #optionsFor({ revision, file = this.paths[0], directory = this.#directory, ...options }: Call): ShellOptions {
+    const { env, routerId } = this.#context;
+    // These variables can hold the router's credentials, and the output of a command is sent to the controllers.
+    const inherited = Object.entries(env).filter(([name]) => !/^(QUORATE|NATS)_/.test(name));
+    const own = { QUORATE_ROUTER_ID: routerId, QUORATE_FILE: file, QUORATE_DIR: directory, QUORATE_REVISION: revision };
+    return { ...options, env: { ...Object.fromEntries(inherited), ...own }, timeoutMs: this.#rule.timeout };
+  }
+}
+
+function commonFolder(one: string, other: string): string {
+  return join(other, sep).startsWith(join(one, sep)) ? one : commonFolder(dirname(one), other);
+}
+
+function endOf(text: string): string {
+  return text.length <= saidCharactersMax ? text : `…${text.slice(-saidCharactersMax).toWellFormed()}`;
+}

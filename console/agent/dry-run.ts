@@ -1,0 +1,70 @@
+/** Renders and checks the files of a rule, and compares them with the present ones. It changes none of them. */
+import { promises } from 'node:fs';
+import { join } from 'node:path';
+import type { JsonMap } from '../../messaging/kinds/document.js';
+import { contentOf } from '../../messaging/router/config/config-store.js';
+import { dataKeyOf, revisionOf } from '../../messaging/router/config/variants.js';
+import { reasonOf } from '../../messaging/util/text-file.js';
+import { RuleCommands, type RuleContext } from './commands.js';
+import { differingPaths, type FileVersion, readSet } from './file-version.js';
+import { readRecord } from './record.js';
+import type { ApplyRule } from './rule.js';
+import { runShell } from './shell.js';
+
+export interface RulePreview {
+  readonly rule: string;
+  readonly hasConfig: boolean;
+  /** Why the agent would reject the config; null if it would not. */
+  readonly error: string | null;
+  readonly files: readonly {
+    readonly path: string;
+    readonly change: 'created' | 'updated' | 'none';
+    readonly diff: string;
+  }[];
+}
+
+/** `context.folder` is a temporary one, and `recordFolder` is that of the agent. */
+export async function previewRule(
+  rule: ApplyRule,
+  data: JsonMap | null,
+  context: RuleContext & { readonly recordFolder: string; readonly signal: AbortSignal },
+): Promise<RulePreview> {
+  const commands = new RuleCommands(rule, context);
+  const files: RulePreview['files'][number][] = [];
+  const preview = { rule: context.name, hasConfig: data !== null, error: null, files };
+  if (data === null) return preview;
+  const present = await readSet(commands.paths);
+  const { loaded, sets } = await readRecord(context.recordFolder, commands.paths);
+  const { key } = contentOf(data);
+  // The revision of running data must not show as a difference.
+  const running = loaded !== null && dataKeyOf(loaded) === key ? sets[loaded]?.revision : undefined;
+  const call = { signal: context.signal, revision: running || revisionOf(key) };
+  try {
+    const rendered = await commands.render(data, present, call);
+    const differing = differingPaths(rendered, present);
+    for (const [path, after] of Object.entries(rendered)) {
+      const before = present[path] ?? null;
+      if (after === null || !differing.includes(path)) files.push({ path, change: 'none', diff: '' });
+      else
+        files.push({
+          path,
+          change: before === null ? 'created' : 'updated',
+          diff: await diffOf(before, after, context),
+        });
+    }
+    await commands.check(rendered, call);
+    return preview;
+  } catch (error) {
+    return { ...preview, error: reasonOf(error) };
+  }
+}
+
+async function diffOf(before: FileVersion | null, after: FileVersion, { folder, env }: RuleContext): Promise<string> {
+  if (before?.base64 === after.base64) return 'Only the mode or the owner differs.';
+  if ((after.mode & 0o044) === 0) return 'The contents are not shown, because only the owner may read the file.';
+  for (const [name, version] of Object.entries({ present: before, new: after }))
+    await promises.writeFile(join(folder, name), version?.base64 ?? '', 'base64');
+  const line = 'cd "$FOLDER" && diff -u -L present -L new present new; status=$?; rm present new; test $status -le 1';
+  const result = await runShell(line, { env: { PATH: env['PATH'], FOLDER: folder }, timeoutMs: 60_000, input: '' });
+  return result.isOk ? result.output.toString().trimEnd() : `The difference cannot be shown: ${result.said}`;
+}
