@@ -61,7 +61,8 @@ export async function previewRule(
 
 async function diffOf(before: FileVersion | null, after: FileVersion, { folder, env }: RuleContext): Promise<string> {
   if (before?.base64 === after.base64) return 'Only the mode or the owner differs.';
-  if ((after.mode & 0o044) === 0) return 'The contents are not shown, because only the owner may read the file.';
+  if ([before, after].some((version) => version !== null && (version.mode & 0o044) === 0))
+    return 'The contents are not shown, because only the owner may read the file.';
   for (const [name, version] of Object.entries({ present: before, new: after }))
     await promises.writeFile(join(folder, name), version?.base64 ?? '', 'base64');
   const line = 'cd "$FOLDER" && diff -u -L present -L new present new; status=$?; rm present new; test $status -le 1';

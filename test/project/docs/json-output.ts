@@ -24,6 +24,27 @@ const routersRetrySchema = z.object({
   applied: z.array(z.string()),
 });
 
+const routerDryRunSchema = z.object({
+  /** The position of the model that was rendered. */
+  position: positionSchema.nullable(),
+  rules: z.array(
+    z.object({
+      rule: z.string(),
+      hasConfig: z.boolean(),
+      /** Why `render` or `check` has failed. */
+      error: z.string().nullable(),
+      files: z.array(
+        z.object({
+          path: z.string(),
+          change: z.enum(['created', 'updated', 'none']),
+          /** A unified diff, or a sentence that says why there is none. Empty for an unchanged file. */
+          diff: z.string(),
+        }),
+      ),
+    }),
+  ),
+});
+
 export interface JsonOutput {
   readonly schema: z.ZodType;
   /** Name of the schema in this file, for finding the comments of its fields. */
@@ -393,6 +414,7 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
     source: 'authLeafSchema',
     withFlag: { 'drop-old': local.authLeafDropSchema },
   },
+  router: { schema: routerDryRunSchema, source: 'routerDryRunSchema', note: 'Only `--dry-run` prints a result.' },
   'router rotate': { schema: local.routerRotateSchema, source: 'routerRotateSchema' },
   'routers retry': { schema: routersRetrySchema, source: 'routersRetrySchema' },
   'routers retire': { schema: local.routersRetireSchema, source: 'routersRetireSchema', withFlag: keyChecks },

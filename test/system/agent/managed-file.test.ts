@@ -3,6 +3,7 @@ import * as fs from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { ManagedFiles } from '../../../console/agent/managed-files.js';
+import { legacyKeyOf } from '../../../console/agent/record.js';
 import type { ApplyRule, FileRule } from '../../../console/agent/rule.js';
 import { noConfig } from '../../../messaging/router/config/guard-state.js';
 import { isAlive, signalIfThere } from '../../support/children.js';
@@ -242,6 +243,21 @@ function withPair(rule: Given = {}) {
   const pair = (): string => made.read('certs/site.crt') + made.read('keys/site.key');
   return { ...made, pair, start: (changed: Given = {}) => made.start({ files, ...changed }) };
 }
+
+test('the record of release 0.4.0 causes no reload, and still has the previous and the original file', async (t) => {
+  const { at, file, start, loads, writeByHand } = machine({ render: 'false' });
+  const version = (text: string) => ({ base64: btoa(text), mode: 0o644, uid: -1, gid: -1 });
+  const previous = { hash: legacyKeyOf('one'), file: version('one\n') };
+  const record = { path: file, original: version('by hand\n'), hash: legacyKeyOf('two'), previous, isReloadDue: false };
+  fs.mkdirSync(at('data'));
+  fs.writeFileSync(at('data/record.json'), JSON.stringify(record));
+  writeByHand('two\n');
+  const { managed, apply } = start();
+  for (const key of ['two', 'one'])
+    await managed.apply(key, { signal: never, key, passed: ['one', 'two'], reason: 'start', revision: 'r1' });
+  await apply(undefined);
+  t.deepEqual(loads(), ['one', 'by hand']);
+});
 
 test('several files have one check, which sees them all, and one reload', async (t) => {
   const check = 'cd "$QUORATE_DIR" && cmp certs/site.crt keys/site.key && ! grep bad keys/site.key';

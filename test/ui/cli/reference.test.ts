@@ -8,7 +8,7 @@ import { byCodeUnit } from '../../../node/model/index.js';
 import { jsonOutputs } from '../../project/docs/json-output.js';
 
 test('every command that prints JSON has a schema for it, and no other has', (t) => {
-  const withoutJson = ['console', 'node', 'router', 'auth serve', 'completion', 'man'];
+  const withoutJson = ['console', 'node', 'auth serve', 'completion', 'man'];
   const printing = commands
     .filter((each) => each.execute !== undefined)
     .map((each) => each.path.join(' '))

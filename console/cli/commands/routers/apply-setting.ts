@@ -62,7 +62,10 @@ const rule = strictMap(
 ).transform(({ file, files, render, mode, owner, ...others }, context) => {
   const refuse = (key: string, message: string): void => context.addIssue({ code: 'custom', path: [key], message });
   const given = Object.entries(files ?? (file === undefined ? {} : { [file]: { render } }));
-  if (given.length === 0) refuse('file', 'is missing');
+  if (files === undefined && file === undefined) refuse('file', 'is missing');
+  else if (given.length === 0) refuse('files', 'must name at least one file');
+  const repeated = others.types?.find((type, at, all) => all.indexOf(type) < at);
+  if (repeated !== undefined) refuse('types', `has ${repeated} twice`);
   if (files !== undefined && (file ?? render) !== undefined)
     refuse(file === undefined ? 'render' : 'file', 'cannot be combined with files; move it there');
   return { ...others, files: given.map(([name, own]) => ({ path: resolve(name), mode, owner, ...own })) };

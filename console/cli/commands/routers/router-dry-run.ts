@@ -2,11 +2,13 @@
 import { mkdtempSync, promises, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { effectiveData } from '../../../../messaging/router/config/effective-config.js';
 import { readModelFile } from '../../../../messaging/router/disk/model-file.js';
 import { connectRouter, type RouterOptions } from '../../../../messaging/router/index.js';
+import { routerLimits } from '../../../../messaging/router/limits.js';
 import type { ModelView } from '../../../../messaging/router/model-view.js';
 import { pollUntil } from '../../../../messaging/util/poll.js';
 import { previewRule, type RulePreview } from '../../../agent/dry-run.js';
@@ -18,6 +20,7 @@ import { type CommandContext, usageError } from '../command.js';
 type Model = Pick<ModelView, 'get' | 'position'>;
 
 const connectMaxMs = 15_000;
+const saveMaxMs = 1_500;
 const pidFileIn = (directory: string): string => join(directory, 'router.pid');
 
 /** Lets a dry run find this process, so that it does not connect under the same id. */
@@ -75,7 +78,9 @@ async function readModel({ out, signal }: CommandContext, router: RouterOptions,
   const { cluster, id, scope = 'whole', dataDirectory: directory } = router;
   const pid = Number(await promises.readFile(pidFileIn(directory), 'utf8').catch(() => undefined));
   const isRunning = pid > 0 && pid !== process.pid && commandLineOf(pid).includes('router');
-  if (!isRunning) {
+  // The router may not have saved the latest change yet, and it cannot be asked.
+  if (isRunning) await sleep(routerLimits.saveDelayMs + saveMaxMs, undefined, { signal });
+  else {
     const client = await connectRouter({ ...router, dataDirectory: folder, saveModel: false });
     await pollUntil(() => signal.aborted || ['live', 'refused'].includes(client.phase), {
       timeoutMs: connectMaxMs,
