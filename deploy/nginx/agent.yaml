@@ -5,4 +5,5 @@ router:
       render: jq -rf /etc/quorate/site.jq
       check: /etc/quorate/check-site "$QUORATE_FILE"
       reload: systemctl reload nginx
-      health: curl -fsS -o /dev/null --max-time 3 http://127.0.0.1:8080/healthz
+      health: /etc/quorate/site-health http://127.0.0.1:8080/healthz
+      onRemove: keep

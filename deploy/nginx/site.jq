@@ -2,6 +2,7 @@
 server {
   listen 8080;
   server_name \(.serverName // "_");
+  add_header X-Revision '\($ENV.QUORATE_REVISION)';
   location / {
     proxy_pass http://\(.upstream);
   }

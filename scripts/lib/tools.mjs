@@ -134,6 +134,18 @@ export const tools = [
     remedies: ['Debian, Ubuntu: apt-get install nginx', 'macOS: brew install nginx'],
   },
   {
+    name: 'haproxy',
+    variable: 'HAPROXY_COMMAND',
+    versionArguments: ['-v'],
+    versionPattern: /version (\d+)\.(\d+)/,
+    versionMin: [2, 4],
+    package: { name: 'haproxy', dependencies: /^lib(lua|opentracing|jemalloc)/ },
+    file: 'usr/sbin/haproxy',
+    onRequest: true,
+    without: 'the tests that configure a real HAProxy are skipped',
+    remedies: ['Debian, Ubuntu: apt-get install haproxy', 'macOS: brew install haproxy'],
+  },
+  {
     name: 'sshd',
     variable: 'SSHD',
     versionArguments: ['-V'],

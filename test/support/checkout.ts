@@ -12,6 +12,7 @@ export type ToolName =
   | 'kube-apiserver'
   | 'kubectl'
   | 'nginx'
+  | 'haproxy'
   | 'age'
   | 'age-keygen'
   | 'spin'

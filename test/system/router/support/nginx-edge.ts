@@ -26,13 +26,13 @@ export const guideFolder = path.join(checkoutRoot, 'deploy', 'nginx');
 const requestEveryMs = 50;
 const waitMs = 60_000;
 
-export function guideFile(name: string, replacements: Readonly<Record<string, string>>): string {
+export function guideFile(name: string, replacements: Readonly<Record<string, string>>, folder = guideFolder): string {
   return Object.entries(replacements).reduce(
     (result, [from, to]) => {
       if (!result.includes(from)) throw new Error(`${name} does not contain ${from}`);
       return result.replaceAll(from, () => to);
     },
-    readFileSync(path.join(guideFolder, name), 'utf8'),
+    readFileSync(path.join(folder, name), 'utf8'),
   );
 }
 
@@ -160,6 +160,7 @@ export class Edge {
       '/etc/nginx/conf.d': this.#at('conf.d'),
       '/etc/quorate/site.jq': this.#at('site.jq'),
       '/etc/quorate/check-site': `cat "$QUORATE_FILE" >>${this.#at('checked')}; ${path.join(guideFolder, 'check-site')}`,
+      '/etc/quorate/site-health': path.join(guideFolder, 'site-health'),
       'systemctl reload nginx': reload.join('; '),
       '127.0.0.1:8080': address,
     });
