@@ -57,6 +57,11 @@ export function unhealthyOf(
   return all.length === 0 ? undefined : { count: all.length, routers };
 }
 
+/** Whether the report shows something that a `retry` message can resolve: a rejection, or drift. */
+export function needsRetry(applied: RouterView['applied']): boolean {
+  return Boolean(applied?.rejectedCount || applied?.drift?.length);
+}
+
 export function healthReasonOf(applied: RouterView['applied']): string {
   return applied?.health?.reason || 'no reason was given';
 }

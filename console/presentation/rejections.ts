@@ -1,4 +1,4 @@
-/** Turns rejecting, stuck and unhealthy routers into health reasons, for the console and `quorate status`. Pure. */
+/** Turns the problems of routers into health reasons, for the console and `quorate status`. Pure. */
 
 import { worstFirst } from '../../messaging/health/judge.js';
 import { type ClusterFacts, isFresh, leaderOf } from '../../messaging/health/members.js';
@@ -29,14 +29,14 @@ export interface RouterCommands {
   /** @param only whether the other changes of the same command must be left alone */
   readonly undo: (change: string, only: boolean) => string;
   readonly list: string;
-  /** Without a router, the command asks all that reject a change. */
+  /** Without a router, the command asks all that reject a change or have drifted. */
   readonly retry: (router?: string) => string;
   /** The command that shows, continues or undoes a staged rollout. */
   readonly rollout: (verb: 'status' | 'resume' | 'abort') => string;
 }
 
 /**
- * Adds an unfinished rollout, and the routers that reject a change, are stuck or are unhealthy, to `reasons`.
+ * Adds an unfinished rollout, and the routers that are stuck or report a problem, to `reasons`.
  * @param entities the rejected entities. The leader's status is newer, and decides whether they are shown.
  */
 export function withRouterReasons(
@@ -45,7 +45,7 @@ export function withRouterReasons(
   entities: Rejections['entities'],
   commands: RouterCommands,
 ): readonly Reason[] {
-  const { rejecting = 0, stuck, unhealthy } = servingStatus(facts)?.routers ?? {};
+  const { rejecting = 0, stuck, unhealthy, notServing, drifted } = servingStatus(facts)?.routers ?? {};
   const found: Reason[] = rejecting === 0 ? [] : entities.map((entity) => rejectionReason(entity, commands));
   const add = (code: string, sentence: string, remedy: string) =>
     found.push({ code, level: 'warn', node: null, sentence, remedy });
@@ -63,9 +63,38 @@ export function withRouterReasons(
       `${who(unhealthy.count, 'is', 'are')} unhealthy (${reasonsText(unhealthy.routers, unhealthy.count)}).`,
       `Check the service that the router's health check tests. See ${commands.list}.`,
     );
+  if (notServing !== undefined) found.push(notServingReason(notServing, commands));
+  if (drifted !== undefined) found.push(driftReason(drifted, commands));
   const rollout = servingStatus(facts)?.rollout;
   if (rollout !== undefined) found.unshift(rolloutReason(rollout, commands));
   return found.length === 0 ? reasons : worstFirst([...reasons, ...found]);
+}
+
+type RouterTroubles = NodeStatus['routers'];
+
+function notServingReason(
+  { count, routers }: NonNullable<RouterTroubles['notServing']>,
+  { list }: RouterCommands,
+): Reason {
+  const causes = routers.map(({ router, types }) => ({ router, reason: `no config of type ${types.join(' or ')}` }));
+  return {
+    code: 'routers-not-serving',
+    level: 'bad',
+    node: null,
+    sentence: `${who(count, 'is', 'are')} not serving (${reasonsText(causes, count)}).`,
+    remedy: `Assign a config of that type again, or disable a router that should serve nothing. See ${list}.`,
+  };
+}
+
+function driftReason({ count, routers }: NonNullable<RouterTroubles['drifted']>, { retry }: RouterCommands): Reason {
+  const causes = routers.map(({ router, files }) => ({ router, reason: files.join(', ') }));
+  return {
+    code: 'routers-drifted',
+    level: 'warn',
+    node: null,
+    sentence: `${who(count, 'has', 'have')} files that were changed or deleted outside the agent (${reasonsText(causes, count)}).`,
+    remedy: `Copy any edit that you need into the config, then overwrite the files with ${retry(count === 1 ? routers[0]?.router : undefined)}.`,
+  };
 }
 
 function rolloutReason(

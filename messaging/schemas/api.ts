@@ -164,7 +164,8 @@ export const apiVerbs = {
     result: rejectionsSchema,
   },
   'routers.retry': {
-    summary: 'Asks routers to try the changes that they reject again. It does not change the model.',
+    summary:
+      'Asks routers to try the changes that they reject again, and to render drifted files again. It does not change the model.',
     to: 'leader',
     changes: true,
     since: 8,

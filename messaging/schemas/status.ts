@@ -199,6 +199,14 @@ export const nodeStatusSchema = z.object({
     stuck: z.object({ count: z.int(), routers: z.array(z.string()) }).optional(),
     /** The routers whose health check fails: their number, and the first three. */
     unhealthy: unhealthyRoutersSchema.optional(),
+    /** The routers whose program has lost its config: their number, and the first three with the config types. */
+    notServing: z
+      .object({ count: z.int(), routers: z.array(z.object({ router: z.string(), types: z.array(z.string()) })) })
+      .optional(),
+    /** The routers with files that were changed or deleted by hand: their number, and the first three with the files. */
+    drifted: z
+      .object({ count: z.int(), routers: z.array(z.object({ router: z.string(), files: z.array(z.string()) })) })
+      .optional(),
   }),
   /** The unfinished staged rollout. Only the leader reports it. */
   rollout: rolloutSummarySchema.optional(),

@@ -67,20 +67,34 @@ export function isRejecting(router: RouterView): boolean {
   return router.online && applyStateOf(router) === 'rejected';
 }
 
-export function hasHealthCheck({ online, applied }: RouterView): boolean {
-  return online && applied?.health !== undefined;
+export function reportsHealth(router: RouterView): boolean {
+  return healthFindings(router).length > 0;
+}
+
+export function isNotServing({ online, applied }: RouterView): boolean {
+  return online && Boolean(applied?.notServing?.length);
+}
+
+export function hasDrifted({ online, applied }: RouterView): boolean {
+  return online && Boolean(applied?.drift?.length);
 }
 
 export function isUnhealthy({ online, applied }: RouterView): boolean {
   return online && applied?.health?.healthy === false;
 }
 
-/** The result of the router's own health check, with the reason for a failure. It is unknown while the router is offline. */
+/** What the router reports about its program, worst first. Nothing is known while the router is offline. */
+export function healthFindings(router: RouterView): readonly Cell[] {
+  const { online, applied } = router;
+  const found: Cell[] = [];
+  if (isNotServing(router)) found.push(stateCell('bad', `not serving: ${applied?.notServing?.join(', ')}`));
+  if (isUnhealthy(router)) found.push(stateCell('bad', `unhealthy: ${healthReasonOf(applied)}`));
+  if (hasDrifted(router)) found.push(stateCell('warn', `drift: ${applied?.drift?.join(', ')}`));
+  return found.length === 0 && online && applied?.health !== undefined ? [stateCell('ok', 'healthy')] : found;
+}
+
 export function routerHealth(router: RouterView): Cell {
-  if (!hasHealthCheck(router)) return none;
-  return isUnhealthy(router)
-    ? stateCell('bad', `unhealthy: ${healthReasonOf(router.applied)}`)
-    : stateCell('ok', 'healthy');
+  return healthFindings(router)[0] ?? none;
 }
 
 /** The newest rejection, such as `config web: port 8443 is in use (and 2 more)`; empty if there is none. */

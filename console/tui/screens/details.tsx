@@ -9,10 +9,9 @@ import { joinPhrases, volatile } from '../../../messaging/util/phrase.js';
 import { entityYaml } from '../../model-files/formats/entity-document.js';
 import { memberState } from '../../presentation/columns/members.js';
 import {
-  hasHealthCheck,
+  healthFindings,
   newestChange,
   routerBehind,
-  routerHealth,
   routerState,
   routerSync,
 } from '../../presentation/columns/routers.js';
@@ -148,9 +147,7 @@ function routerFields(facts: Facts, routers: RouterData, view: RouterView): read
   const since = view.lastContactMs + Math.max(0, facts.now - (routers.readAt ?? facts.now));
   return [
     { name: 'Model', value: routerSync(view).text, tone: routerSync(view).tone },
-    ...(hasHealthCheck(view)
-      ? [{ name: 'Health', value: routerHealth(view).text, tone: routerHealth(view).tone }]
-      : []),
+    ...healthFindings(view).map(({ text, tone }, index) => ({ name: index === 0 ? 'Health' : '', value: text, tone })),
     {
       name: 'Applied',
       value:

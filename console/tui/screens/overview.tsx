@@ -1,8 +1,10 @@
 /** The overview of the cluster: reasons for attention, controllers, rates, routers and recent events. */
+
 import { Box, useIsScreenReaderEnabled } from 'ink';
 import { configurationOf, lastLeaderOf, leaderOf, membersOf } from '../../../messaging/health/members.js';
 import { phraseOf } from '../../../messaging/health/reason.js';
 import { joinPhrases, volatile } from '../../../messaging/util/phrase.js';
+import { isNotServing } from '../../presentation/columns/routers.js';
 import { formatCount, formatDuration, formatLatency, formatRate, plural } from '../../presentation/format.js';
 import { glyphs } from '../../presentation/tones.js';
 import type { QuickFix } from '../state/actions/quick-fixes.js';
@@ -237,6 +239,8 @@ export function routersInfo(facts: Facts, { views, readAt, error }: RouterData):
       tone: well ? 'dim' : 'warn',
     },
   ];
+  const notServing = views.filter(isNotServing).length;
+  if (notServing > 0) counts.push({ text: `  ${glyphs.bad} ${formatCount(notServing)} not serving`, tone: 'bad' });
   if (refused > 0) counts.push({ text: `  ${glyphs.bad} ${formatCount(refused)} refused`, tone: 'bad' });
   if (rejecting > 0) counts.push({ text: `  ${glyphs.bad} ${formatCount(rejecting)} rejecting`, tone: 'bad' });
   return [...counts, ...ageSpans(facts, readAt, error?.message ?? null)];

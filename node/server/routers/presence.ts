@@ -11,7 +11,7 @@
 
 import type { WireError } from '../../../messaging/errors.js';
 import { comparable, type Position } from '../../../messaging/position.js';
-import { type ApplyState, applyStateOf } from '../../../messaging/rollout.js';
+import { type ApplyState, applyStateOf, needsRetry } from '../../../messaging/rollout.js';
 import type { Applied } from '../../../messaging/schemas/rollout.js';
 import type { Heartbeat, HelloRequest, RouterView } from '../../../messaging/schemas/router.js';
 import { lifted } from './directed/lifted.js';
@@ -97,7 +97,7 @@ export class Presence {
   #ids: readonly string[] | null = null;
   /** Routers whose seen state differs from the published one. */
   readonly #differing = new Set<Seen>();
-  /** Routers that reject a change, are unhealthy or are pending, so that a status need not read every record. */
+  /** Routers that report a problem or are pending, so that a status need not read every record. */
   readonly #troubled = new Set<Seen>();
   /** The listening clock: the total time during which this member could receive messages. */
   #listenedMs = 0;
@@ -537,7 +537,11 @@ export class Presence {
   #changed(seen: Seen): void {
     const { online, incarnation, refused, applied, sessions } = seen;
     sessions.observe({ online, incarnation, refused, ...this.#lifted(seen) }, this.#model, this.#listenedMs);
-    const isTroubled = sessions.isPending || Boolean(applied?.rejectedCount) || applied?.health?.healthy === false;
+    const isTroubled =
+      sessions.isPending ||
+      needsRetry(applied) ||
+      Boolean(applied?.notServing?.length) ||
+      applied?.health?.healthy === false;
     if (online && isTroubled) this.#troubled.add(seen);
     else this.#troubled.delete(seen);
     this.#compare(seen);

@@ -5,7 +5,7 @@
 
 import { entityKey } from '../../../messaging/model/entity-key.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
-import { type ApplyState, unhealthyOf } from '../../../messaging/rollout.js';
+import { type ApplyState, needsRetry, unhealthyOf } from '../../../messaging/rollout.js';
 import type { RouterEvent } from '../../../messaging/schemas/events.js';
 import type { Rejection } from '../../../messaging/schemas/rollout.js';
 import type { RouterDirect } from '../../../messaging/schemas/router.js';
@@ -68,16 +68,22 @@ export class RouterReports {
     return this.#options.presence.applyStates(this.#options.standing());
   }
 
-  /** The routers that reject an entity, are stuck or are unhealthy, for the leader's status. */
-  troubles(): Pick<NodeStatus['routers'], 'rejecting' | 'stuck' | 'unhealthy'> {
+  /** The routers that are stuck or report a problem, for the leader's status. */
+  troubles(): Omit<NodeStatus['routers'], 'online' | 'known'> {
     const all = [...this.#options.presence.reporting('troubled')];
     const rejecting = all.filter(({ applied }) => applied.rejectedCount > 0).length;
     const stuck = all.filter((each) => each.stuck).map(({ id }) => id);
     const unhealthy = unhealthyOf(all, namedInStatusMax);
+    const notServing = all.flatMap(({ id, applied: { notServing: types } }) =>
+      types?.length ? { router: id, types } : [],
+    );
+    const drifted = all.flatMap(({ id, applied: { drift: files } }) => (files?.length ? { router: id, files } : []));
     return {
       ...(rejecting > 0 && { rejecting }),
-      ...(stuck.length > 0 && { stuck: { count: stuck.length, routers: stuck.slice(0, namedInStatusMax) } }),
+      ...(stuck.length > 0 && { stuck: summaryOf(stuck) }),
       ...(unhealthy && { unhealthy }),
+      ...(notServing.length > 0 && { notServing: summaryOf(notServing) }),
+      ...(drifted.length > 0 && { drifted: summaryOf(drifted) }),
     };
   }
 
@@ -89,9 +95,9 @@ export class RouterReports {
     return counts;
   }
 
-  /** Asks those of the routers that are online and reject a change for another attempt, and returns their ids. */
+  /** Asks those of the online routers that reject a change or have drifted for another attempt, and returns their ids. */
   retry(routers: readonly string[]): string[] {
-    const asked = [...new Set(routers)].filter((id) => this.#options.presence.appliedOf(id)?.rejectedCount);
+    const asked = [...new Set(routers)].filter((id) => needsRetry(this.#options.presence.appliedOf(id)));
     for (const router of asked) this.#options.tell(router, { v: protocolVersion, what: 'retry' });
     return asked;
   }
@@ -141,6 +147,10 @@ export class RouterReports {
       ...details,
     });
   }
+}
+
+function summaryOf<Router>(routers: readonly Router[]): { count: number; routers: Router[] } {
+  return { count: routers.length, routers: routers.slice(0, namedInStatusMax) };
 }
 
 function versionKeyOf(rejection: Rejection): string {

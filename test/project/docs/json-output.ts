@@ -20,7 +20,7 @@ import { nodeStatusSchema } from '../../../messaging/schemas/status.js';
 import * as local from './json-output-local.js';
 
 const routersRetrySchema = z.object({
-  /** The routers that were asked, and now reject nothing. */
+  /** The routers that were asked, and now reject nothing and report no drift. */
   applied: z.array(z.string()),
 });
 

@@ -1,13 +1,13 @@
-/** `quorate routers retry`: asks routers for another attempt at the changes that they reject, and reports the outcome. */
+/** `quorate routers retry`: asks routers for another attempt at rejected changes and drifted files, and reports the outcome. */
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { judgeReports } from '../../../../messaging/report-verdict.js';
-import { namesText, reasonsText } from '../../../../messaging/rollout.js';
+import { namesText, needsRetry, reasonsText } from '../../../../messaging/rollout.js';
 import { retriedAtOnceMax } from '../../../../messaging/schemas/rollout.js';
 import type { RouterView } from '../../../../messaging/schemas/router.js';
 import { allRouters } from '../../../model-files/cluster/read-routers.js';
-import { isRejecting } from '../../../presentation/columns/routers.js';
+import { hasDrifted } from '../../../presentation/columns/routers.js';
 import { plural } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
 import { pollReports } from '../../../rollout/poll-reports.js';
@@ -25,26 +25,28 @@ interface Outcome {
   readonly applied: string[];
   readonly rejected: { readonly router: string; readonly reason: string; readonly reverted?: boolean | undefined }[];
   readonly pending: string[];
+  /** The pending routers that still report drift. The reason names the files. */
+  readonly drifted: { readonly router: string; readonly reason: string }[];
 }
 
 export const routersRetryCommand = defineCommand({
   path: ['routers', 'retry'],
-  summary: 'Ask routers to try a rejected change again',
+  summary: 'Ask routers to try a rejected change again, or to repair drift',
   description:
-    'A router does not keep retrying a config that has harmed it. Use this command after you have removed the cause. It waits for the outcome, and does not change the model.',
+    'A router does not keep retrying a config that has harmed it. Use this command after you have removed the cause. An agent also renders files again that were changed or deleted by hand, which overwrites the edits. The command waits for the outcome, and does not change the model.',
   changes: always,
   args: {
     id: argument({
       placeholder: 'ID',
       required: false,
-      describe: 'Id of the router; by default, all online routers that reject a change',
+      describe: 'Id of the router; by default, all online routers that reject a change or have drifted',
       schema: text(identifierSchema).optional(),
     }),
   },
   settings: { waitTimeoutMs: waitSettings.waitTimeoutMs, ...clientSettings, yes: yesSetting },
   examples: [
     { comment: 'One router first', line: 'quorate routers retry edge-7' },
-    { comment: 'All that reject a change', line: 'quorate routers retry' },
+    { comment: 'All that reject a change or have drifted', line: 'quorate routers retry' },
   ],
   async run(context, given) {
     const { out, signal } = context;
@@ -65,9 +67,15 @@ export const routersRetryCommand = defineCommand({
       );
       refuseFailure(outcome, timeoutMs);
       const { applied } = outcome;
+      const repaired = before.some(hasDrifted) ? '; the drift is gone' : '';
       if (out.json) out.printJson({ applied });
-      else if (applied.length > 0) out.print(done(out, `applied by ${namesText(applied, applied.length)}`));
-      else out.print(given.id === undefined ? 'No online router rejects a change.' : `${given.id} rejects nothing.`);
+      else if (applied.length > 0) out.print(done(out, `applied by ${namesText(applied, applied.length)}${repaired}`));
+      else
+        out.print(
+          given.id === undefined
+            ? 'No online router rejects a change or reports drift.'
+            : `${given.id} rejects nothing and reports no drift.`,
+        );
     });
   },
 });
@@ -76,7 +84,7 @@ function routersToRetry(routers: readonly RouterView[], id: string | undefined):
   const named = routers.filter((each) => each.online && (id === undefined || each.id === id));
   if (id !== undefined && named.length === 0)
     throw new QuorateError('not-found', `no router with the id ${id} is online`, { remedy: 'See `quorate routers`.' });
-  return named.filter(isRejecting);
+  return named.filter(({ applied }) => needsRetry(applied));
 }
 
 async function ask(client: ApiClient, routers: readonly RouterView[]): Promise<void> {
@@ -88,7 +96,7 @@ async function ask(client: ApiClient, routers: readonly RouterView[]): Promise<v
 /** A router keeps a rejection in its report during the attempt, and then removes it or counts the attempt. */
 function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[]): Outcome {
   const reports = new Map(routers.filter(({ online }) => online).map(({ id, applied }) => [id, applied]));
-  const outcome: Outcome = { applied: [], rejected: [], pending: [] };
+  const outcome: Outcome = { applied: [], rejected: [], pending: [], drifted: [] };
   for (const { id: router, applied: before } of asked) {
     const report = reports.get(router);
     const again = report?.rejected.find(
@@ -97,14 +105,17 @@ function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[])
     );
     if (again !== undefined) outcome.rejected.push({ router, reason: again.reason, reverted: again.reverted });
     // A process that has just started reports no rejections until it has handled its model.
-    else if (report?.rejectedCount === 0 && report.position !== null) outcome.applied.push(router);
-    else outcome.pending.push(router);
+    else if (report?.position != null && !needsRetry(report)) outcome.applied.push(router);
+    else {
+      outcome.pending.push(router);
+      if (report?.drift?.length) outcome.drifted.push({ router, reason: report.drift.join(', ') });
+    }
   }
   return outcome;
 }
 
 function refuseFailure(outcome: Outcome, timeoutMs: number): void {
-  const { applied, rejected, pending } = outcome;
+  const { applied, rejected, pending, drifted } = outcome;
   const { verdict } = judgeReports({
     counts: { applied: applied.length, rejected: rejected.length, pending: pending.length, received: 0, offline: 0 },
     // These routers have made the attempt that the command waits for.
@@ -118,6 +129,14 @@ function refuseFailure(outcome: Outcome, timeoutMs: number): void {
         `${plural(rejected.length, 'router')} rejected the change again (${reasonsText(rejected, rejected.length)})`,
       ),
       { remedy: 'Remove the cause, or correct the change. See `quorate status`.', details },
+    );
+  if (verdict === 'pending' && drifted.length > 0)
+    throw new QuorateError(
+      'timeout',
+      clean(
+        `${plural(drifted.length, 'router')} still reported drift after ${formatDuration(timeoutMs)} (${reasonsText(drifted, drifted.length)})`,
+      ),
+      { remedy: "Read the agent's log, and check that no other program writes these files.", details },
     );
   if (verdict === 'pending')
     throw new QuorateError(

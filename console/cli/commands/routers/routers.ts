@@ -4,10 +4,12 @@ import { allRouters, routerEntities } from '../../../model-files/cluster/read-ro
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { labelColumn } from '../../../presentation/columns/entities.js';
 import {
-  hasHealthCheck,
+  hasDrifted,
+  isNotServing,
   isRejecting,
   isUnhealthy,
   type RouterReading,
+  reportsHealth,
   routerColumns,
 } from '../../../presentation/columns/routers.js';
 import { byText, plural } from '../../../presentation/format.js';
@@ -52,7 +54,8 @@ export const routersCommand = defineCommand({
     offline: setting({
       flag: 'offline',
       group: 'Options',
-      describe: 'Only routers that are offline, refused, unhealthy or not in sync, or that reject a change',
+      describe:
+        'Only routers that are offline, refused, unhealthy, drifted, not serving or not in sync, or that reject a change',
       schema: onOff,
     }),
     watch: watchSetting,
@@ -94,14 +97,18 @@ function shown(
         !each.inSync ||
         each.refused !== null ||
         isRejecting(each) ||
-        isUnhealthy(each)),
+        isUnhealthy(each) ||
+        isNotServing(each) ||
+        hasDrifted(each)),
   );
   const online = all.filter((each) => each.online).length;
   const inSync = all.filter((each) => each.online && each.inSync).length;
   const troubles = Object.entries({
+    'not serving': all.filter(isNotServing).length,
     'rejecting a change': all.filter(isRejecting).length,
     stuck: all.filter((each) => each.stuck).length,
     unhealthy: all.filter(isUnhealthy).length,
+    drifted: all.filter(hasDrifted).length,
   }).flatMap(([trouble, count]) => (count === 0 ? [] : [`, ${count} ${trouble}`]));
   const json = { known: all.length, online, inSync, routers: routers.map(withoutEntity) };
   const head =
@@ -114,7 +121,7 @@ function shown(
       : tableLines(
           out,
           routers.toSorted((a, b) => byText(a.id, b.id)),
-          columns(out, tagColumnsOf(given), all.some(hasHealthCheck)),
+          columns(out, tagColumnsOf(given), all.some(reportsHealth)),
         );
   if (out.format === 'name') return { json, lines: table };
   return { json, lines: [head, ...(table.length === 0 ? [] : ['', ...table])] };

@@ -19,7 +19,7 @@ import { memberColumns, memberRole, memberState } from '../../../presentation/co
 import { operationColumns } from '../../../presentation/columns/operations.js';
 import {
   behindColumn,
-  hasHealthCheck,
+  reportsHealth,
   routerApplied,
   routerColumns,
   routerHealth,
@@ -113,7 +113,7 @@ const routersWithTags: Table<LabelledRouter> = {
   select: (rows, selectors) => selectedRouters(rows, parsedSelectors(selectors)),
   columns: ({ view, routers: { views } }) => {
     const columns = withTagColumns(view.tagColumns.get('router') ?? []);
-    return views.some(hasHealthCheck) ? [...columns, healthColumn] : columns;
+    return views.some(reportsHealth) ? [...columns, healthColumn] : columns;
   },
 };
 
@@ -188,8 +188,7 @@ export const tables = {
     rows: (state: State) => rolloutRows(state),
     id: (row: RolloutRow) => row.id,
     search: (row: RolloutRow) => `${row.id} ${row.state} ${row.detail}`,
-    columns: ({ routers }) =>
-      rolloutColumns.filter(({ key }) => key !== 'health' || routers.views.some(hasHealthCheck)),
+    columns: ({ routers }) => rolloutColumns.filter(({ key }) => key !== 'health' || routers.views.some(reportsHealth)),
     follows: true,
     empty: (state: State) => unansweredText(state, state.rollout) ?? '',
   } satisfies Table<RolloutRow>,

@@ -3,7 +3,7 @@ import type { HostRow } from '../../../../messaging/health/hosts.js';
 import type { RouterView } from '../../../../messaging/schemas/router.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { hostColumns } from '../../../presentation/columns/hosts.js';
-import { isRejecting, isUnhealthy } from '../../../presentation/columns/routers.js';
+import { hasDrifted, isNotServing, isRejecting, isUnhealthy } from '../../../presentation/columns/routers.js';
 import type { Tone } from '../../../presentation/tones.js';
 import type { State } from '../state.js';
 
@@ -36,9 +36,9 @@ export function troubledFirstIfLong<Row>(
 
 /** Being behind counts only once the router is stuck, because every write would otherwise reorder the list. */
 export function routerTrouble(router: RouterView): Trouble {
-  if (router.refused !== null || router.contents === 'differs' || isRejecting(router) || isUnhealthy(router))
-    return 'bad';
-  return !router.online || router.stuck === true ? 'warn' : undefined;
+  if (router.refused !== null || router.contents === 'differs') return 'bad';
+  if (isRejecting(router) || isUnhealthy(router) || isNotServing(router)) return 'bad';
+  return !router.online || router.stuck === true || hasDrifted(router) ? 'warn' : undefined;
 }
 
 /** The trouble of the machine itself, without that of its controller and its backups. */

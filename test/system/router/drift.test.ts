@@ -1,0 +1,79 @@
+/** Follows reports of drift and of a lost config through a real controller to the commands that show them. */
+import test, { type ExecutionContext } from 'ava';
+import { routerTrouble } from '../../../console/tui/state/lists/trouble.js';
+import { connectRouter } from '../../../messaging/router/client.js';
+import type { RenderingHandler } from '../../../messaging/router/config/config-handler.js';
+import { startCluster } from '../../../messaging/testing/index.js';
+import { callQuorate } from '../../support/cli.js';
+import { eventually } from '../../support/wait.js';
+
+const cluster = await startCluster({
+  controllers: 1,
+  model: [{ kind: 'configType', name: 'site.v1', spec: { schema: { type: 'object' } } }],
+});
+const { api } = cluster;
+test.after.always(() => cluster.close());
+
+const { servers, cluster: name } = cluster.routerOptions('a');
+const quorate = (line: string) => callQuorate([...line.split(' '), '--nats', servers[0] ?? '', '--cluster', name]);
+const troubleOf = async (id: string) =>
+  (await api.request('routers.list', {})).routers.filter((each) => each.id === id).map(routerTrouble)[0];
+
+async function reasonOf(code: string) {
+  const reasons: { code: string }[] = JSON.parse((await quorate('status --json')).stdout).health.reasons;
+  return reasons.find((each) => each.code === code);
+}
+
+/** Starts a router without a health check, and returns the state of its file. */
+async function start(t: ExecutionContext, id: string) {
+  await api.request('model.create', { kind: 'config', id, name: id, spec: { type: 'site.v1', data: {} } });
+  await api.request('model.create', { kind: 'router', id, name: id, spec: { configs: [id] } });
+  const file = { isEdited: false, hasOtherWriter: false };
+  const handler: RenderingHandler = {
+    apply() {
+      file.isEdited = file.hasOtherWriter;
+    },
+    rendering: {
+      fingerprint: async () => (file.isEdited ? 'rendered' : undefined),
+      drift: async () => (file.isEdited ? ['/etc/site'] : []),
+    },
+    healthIntervalMs: 50,
+    probationMs: 50,
+  };
+  const router = await connectRouter(cluster.routerOptions(id));
+  t.teardown(() => router.close());
+  router.onConfig('site.v1', handler);
+  await cluster.settled({ except: ['a', 'b'].filter((other) => other !== id) });
+  return file;
+}
+
+test.serial('drift is shown, and a retry succeeds only when it is gone', async (t) => {
+  const file = await start(t, 'a');
+  Object.assign(file, { isEdited: true, hasOtherWriter: true });
+  t.like(await eventually(() => reasonOf('routers-drifted'), { what: 'drift' }), {
+    level: 'warn',
+    sentence: '1 router has files that were changed or deleted outside the agent (a: /etc/site).',
+  });
+  t.regex((await quorate('routers --offline')).stdout, /1 drifted.*drift: \/etc\/site/s);
+  t.is(await troubleOf('a'), 'warn');
+  t.regex((await quorate('routers retry a --wait-timeout 500ms')).stderr, /still reported drift .*a: \/etc\/site/s);
+
+  file.hasOtherWriter = false;
+  t.regex((await quorate('routers retry')).stdout, /applied by a; the drift is gone/);
+  t.false(file.isEdited);
+});
+
+test.serial('a router without its config is not serving, until it gets one or is disabled', async (t) => {
+  await start(t, 'b');
+  for (const remedy of ['configs=[b]', 'disabled=true']) {
+    await quorate('model update router b --set configs=[]');
+    t.like(await eventually(() => reasonOf('routers-not-serving'), { what: 'the lost config' }), {
+      level: 'bad',
+      sentence: '1 router is not serving (b: no config of type site.v1).',
+    });
+    t.regex((await quorate('routers --offline')).stdout, /1 not serving.*not serving: site.v1/s);
+    t.is(await troubleOf('b'), 'bad');
+    t.is((await quorate(`model update router b --set ${remedy}`)).code, 0);
+    await eventually(async () => !(await reasonOf('routers-not-serving')), { what: 'the remedy' });
+  }
+});
