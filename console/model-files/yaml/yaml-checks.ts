@@ -8,6 +8,7 @@ import {
   isNode,
   isPair,
   isScalar,
+  isSeq,
   type Node,
   type Scalar,
   visit,
@@ -104,6 +105,8 @@ export function checkDocument(
       if (role !== undefined) throw problem(node, readAsComment(role), quoteRoles);
       const lost = textInComment(node, text);
       if (lost !== undefined) throw problem(node, readAsComment(lost), quoteText);
+      const word = wordInComment(node, text);
+      if (word !== undefined) warn(node, `${readAsComment(word)}; quote the text if the word belongs to it`);
     },
   });
   // An anchor that nothing refers to, as in `firm: &co Ltd`, may have been meant as text.
@@ -163,7 +166,7 @@ function droppedNegation({ tag, range }: Node, text: string): Mistake | undefine
   if (tag === undefined || (tag !== '!' && !text.slice(0, range?.[0]).trimEnd().endsWith('!'))) return undefined;
   return {
     message: 'YAML drops the ! at the beginning of this value',
-    remedy: "Quote the whole value, as in '! grep -q word FILE'.",
+    remedy: "Quote the whole value, as in '! grep -q word FILE', or remove the !.",
   };
 }
 
@@ -262,15 +265,33 @@ const rolesInNextLine = /^[ \t]*\n[ \t]+(#[\w.:-]*[\w.-])(?:[ \t,]+[#@][\w.:-]+)
  * as in `grep -q "a #b"`. A remark after a number, or of several words, is an ordinary comment.
  */
 function textInComment(node: Node, text: string): string | undefined {
-  if (!isScalar(node) || node.type !== 'PLAIN') return undefined;
-  const { source = '', range } = node;
-  const end = range?.[1] ?? 0;
-  const comment = /^[ \t]*(#.*)/.exec(text.slice(end, end + commentLengthMax))?.[1]?.trimEnd();
+  if (!isScalar(node)) return itemInComment(node, text);
+  const { source = '' } = node;
+  const comment = commentAfter(node, text);
   if (comment === undefined) return undefined;
   if (source === '') return /^#[\p{L}\w]\S*$/u.exec(comment)?.[0];
   const openQuote = /[\s=](["'])/.exec(source.replaceAll(/"[^"]*"|'[^']*'/g, 'x'))?.[1];
   if (openQuote !== undefined && new RegExp(`${openQuote}(?!\\p{L})`, 'u').test(comment)) return comment;
   return typeof node.value === 'string' && !/^\d/.test(source) ? /^#\d+(?!\w)/.exec(comment)?.[0] : undefined;
+}
+
+/** Returns the comment that follows a value without quotes. */
+function commentAfter({ type, range }: Scalar, text: string): string | undefined {
+  const end = range?.[1] ?? 0;
+  return type === 'PLAIN' ? /^[ \t]*(#.*)/.exec(text.slice(end, end + commentLengthMax))?.[1]?.trimEnd() : undefined;
+}
+
+/** Finds an item within brackets that YAML has read as a comment. An item on its own line may be commented out. */
+function itemInComment(node: Node, text: string): string | undefined {
+  if (!isSeq(node) || node.flow !== true) return undefined;
+  const unquoted = text.slice(node.range?.[0], node.range?.[1]).replaceAll(/"[^"\n]*"|'[^'\n]*'/g, 'x');
+  return /^[^#\n]*[[,][ \t]*(#[^\s,]*),/m.exec(unquoted)?.[1];
+}
+
+/** Finds a comment of one word after a text, as in `colour: red #ff0000`. It may just as well be a remark. */
+function wordInComment(node: Node, text: string): string | undefined {
+  if (!isScalar(node) || typeof node.value !== 'string' || /^\d/.test(node.value)) return undefined;
+  return /^#[\p{L}\w]\S*$/u.exec(commentAfter(node, text) ?? '')?.[0];
 }
 
 /**

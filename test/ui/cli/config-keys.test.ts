@@ -98,3 +98,10 @@ test('durations are read as people type them and as Quorate prints them', (t) =>
   for (const text of ['', '5', '1m30', '30s1m', '1s1s', '1M', '1 month', '-1s', '1,5s', 's'])
     t.is(parseDuration(text), null, text);
 });
+
+test('an item that YAML reads as a comment is refused, and a word after a text gets a warning', (t) => {
+  for (const list of ['[ #canary,\n  b]', '[a, #,\n  b]'])
+    t.throws(() => load(`nats: ${list}\n`), { message: /as a comment/ });
+  t.deepEqual(load('nats: [a, # near, fast\n  #b,\n  c]\n').get('nats'), ['a', 'c']);
+  t.regex(load('node.name: red #ff0000\n').warnings?.join() ?? '', /reads #ff0000 as a comment/);
+});

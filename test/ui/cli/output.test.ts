@@ -78,6 +78,17 @@ test('--set parses keys as paths within the spec and values as YAML', (t) => {
   t.throws(() => parseSets(['a=[1']), { message: /not valid YAML/ });
   for (const given of ['serviceRoles=["#web"] #db', 'cost=5 #000', 'data.colour=red #1'])
     t.throws(() => parseSets([given]), { message: /YAML reads #\w+ as a comment/ });
+  for (const text of [
+    '%h %l',
+    '&co Ltd',
+    '|',
+    '>5',
+    '---',
+    '--- x',
+    '...',
+    '-----BEGIN X-----\nMII\n-----END X-----\n',
+  ])
+    t.deepEqual(parseSets([`data.a=${text}`]), { data: { a: text } });
   t.deepEqual(parseSets(['data.a="red #1"', 'data.b=red#1', 'data.c=x: 1 # note\ny: 2']), {
     data: { a: 'red #1', b: 'red#1', c: { x: 1, y: 2 } },
   });

@@ -143,9 +143,15 @@ function itemsOf(value: string): readonly string[] {
     .filter((item) => item !== '');
 }
 
+/** Matches one line that YAML would read as a directive, an anchor, the head of a block, or a document marker. */
+const yamlMarkup = /^\s*(?:[%&|>]|(?:---|\.\.\.)(?!\S))[^\n]*$/;
+
 function parseValue(value: string, given: string, within?: string): unknown {
   if (value === '' || value.startsWith('#')) return value;
+  if (yamlMarkup.test(value)) return value;
   const parsed = parseAsYaml(value, given, within);
+  // YAML would join the lines of a text without quotes, such as a certificate.
+  if (typeof parsed === 'string' && value.trim().includes('\n') && !/^\s*["'|>]/.test(value)) return value;
   // Reject a YAML comment in a single-line value, because it is never intended as a comment. A multi-line value comes
   // from a file, which may have real comments.
   const comment = value.includes('\n') ? undefined : [...new Lexer().lex(value)].find((token) => token.startsWith('#'));
