@@ -31,6 +31,13 @@ const replaced = [
   'test/system/router/support/fake-cluster.js',
 ];
 
+/** These expect that a router never tries data again after it went back. It now makes a second attempt. */
+const outdated = [
+  'a router goes back from unhealthy data',
+  'if the data that a router went back to fails too',
+  'a restart during a probation',
+];
+
 async function prepare(commit: string): Promise<string> {
   const cwd = temporaryDirectory('release');
   execFileSync('git', ['archive', '--output', path.join(cwd, 'source.tar'), commit], { cwd: checkoutRoot });
@@ -57,6 +64,7 @@ for (const { version, commit, files } of releases)
       const args = [
         'node_modules/.bin/ava',
         '--concurrency=3',
+        ...outdated.map((title) => `--match=!${title}*`),
         ...files.map((name) => `dist/test/system/router/${name}.test.js`),
       ];
       const { code, stdout, stderr } = await runProcess(process.execPath, args, {
