@@ -6,7 +6,7 @@
 import { canonicalJson } from './entity-hash.js';
 import { comparable, type Position } from './position.js';
 import type { Content } from './schemas/changes.js';
-import type { ReportSummary, Rollout, UnhealthyRouters } from './schemas/rollout.js';
+import type { Applied, ReportSummary, Rollout, UnhealthyRouters } from './schemas/rollout.js';
 import type { RouterView } from './schemas/router.js';
 import { formatCount } from './util/words.js';
 
@@ -132,4 +132,9 @@ export function namesText(ids: readonly string[], count: number): string {
 
 function more(count: number): readonly string[] {
   return count > 0 ? [`and ${formatCount(count)} more`] : [];
+}
+
+/** Whether the router says that it does nothing with configs of this type, as an agent without a rule for it does. */
+export function ignoresType(applied: Applied | undefined, type: string): boolean {
+  return applied?.ignoresOtherTypes === true && applied.configTypes?.includes(type) !== true;
 }

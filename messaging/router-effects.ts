@@ -4,27 +4,41 @@ import { configIdsOf, nextOfConfig, typeOfConfig } from './kinds/config.js';
 import type { Entity } from './schemas/model.js';
 
 export interface RouterEffect {
-  /** The router is deleted or disabled, or loses its config of a type. No health check can object to that. */
+  /** The router is deleted or disabled, or loses a config without a successor. No health check can object to that. */
   readonly stops: boolean;
-  /** The router gets config data that it did not run before, so its report is evidence about the change. */
-  readonly getsNewData: boolean;
+  /** The config types of which the router gets new data. Only with one is its report evidence about the change. */
+  readonly changedTypes: readonly string[];
 }
 
 /**
  * Returns the effects by router id, without the routers that run the same as before.
  * @param before the model before the changes, or a part of it that has the routers of interest and their configs
  * @param after the same part after the changes
+ * @param ignores whether a router does nothing with configs of a type, so that such a config succeeds no other
  */
-export function routerEffects(before: readonly Entity[], after: readonly Entity[]): ReadonlyMap<string, RouterEffect> {
+export function routerEffects(
+  before: readonly Entity[],
+  after: readonly Entity[],
+  ignores: (router: string, type: string) => boolean = () => false,
+): ReadonlyMap<string, RouterEffect> {
   const [was, will] = [dataByRouter(before), dataByRouter(after)];
   const effects = new Map<string, RouterEffect>();
   for (const id of new Set([...was.keys(), ...will.keys()])) {
     const [old, next] = [was.get(id), will.get(id)];
-    const stops = old !== undefined && (next === undefined || [...old.keys()].some((type) => !next.has(type)));
-    const getsNewData = [...(next ?? [])].some(([type, data]) => old?.get(type) !== data);
-    if (stops || getsNewData) effects.set(id, { stops, getsNewData });
+    const changedTypes = [...(next ?? [])].filter(([type, data]) => old?.get(type) !== data).map(([type]) => type);
+    const added = changedTypes.filter((type) => !old?.has(type) && !ignores(id, type));
+    const isKept = (type: string): boolean =>
+      next?.has(type) || added.some((other) => areVersionsOfOneType(type, other));
+    const stops = old !== undefined && (next === undefined || ![...old.keys()].every(isKept));
+    if (stops || changedTypes.length > 0) effects.set(id, { stops, changedTypes });
   }
   return effects;
+}
+
+/** Whether the names differ only in their version, as `proxy`, `proxy.v1` and `proxy.v2beta1` do. */
+function areVersionsOfOneType(one: string, other: string): boolean {
+  const version = /[._-]?v?\d+(?:\.\d+|alpha\d*|beta\d*)*$/;
+  return one.replace(version, '') === other.replace(version, '');
 }
 
 /** For each enabled router, the data that it runs for each config type, as canonical JSON. */

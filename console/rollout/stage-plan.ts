@@ -11,7 +11,7 @@ import { configIdsOf, typeOfConfig } from '../../messaging/kinds/config.js';
 import { findKind } from '../../messaging/kinds/index.js';
 import { entityKey, nameKey } from '../../messaging/model/entity-key.js';
 import { patchBetween } from '../../messaging/model/patch.js';
-import { namesText } from '../../messaging/rollout.js';
+import { ignoresType, namesText } from '../../messaging/rollout.js';
 import { type RouterEffect, routerEffects } from '../../messaging/router-effects.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { RouterView } from '../../messaging/schemas/router.js';
@@ -66,16 +66,16 @@ export function planStages(input: StageInput): StagePlan | null {
     placed.flatMap((each) => stagedRouters(each.placement).map((router) => ({ router, ...each }))),
     ({ router }) => router,
   );
+  const ignores = (id: string, type: string): boolean => ignoresType(views.get(id)?.applied, type);
+  const effects = routerEffects(input.before, input.after, ignores);
   const canTakePart = (id: string): boolean => {
-    const types = views.get(id)?.applied?.configTypes ?? [];
+    const applied = views.get(id)?.applied;
+    if (applied === undefined || effects.get(id)?.changedTypes.some((type) => ignores(id, type))) return false;
     const needed = staged.get(id)?.filter(({ placement }) => placement.type === 'shared') ?? [];
-    return (
-      views.get(id)?.applied !== undefined && needed.every(({ step }) => types.includes(typeOfConfig(step.entity)))
-    );
+    return needed.every(({ step }) => applied.configTypes?.includes(typeOfConfig(step.entity)));
   };
   const online = all.filter((id) => views.get(id)?.online === true);
   const affected = online.filter((id) => staged.has(id));
-  const effects = routerEffects(input.before, input.after);
   const known = all.filter((id) => staged.has(id) && views.has(id));
   const canaries = canariesAmong(known, input.steps, effects);
   const witnesses = affected.length > 0 ? affected.filter((id) => canaries.has(id)) : online;
@@ -126,7 +126,7 @@ function canariesAmong(
     kind === 'router' && fields.some(({ field }) => field.startsWith('spec.'));
   const withNewSpec = new Set(steps.filter(changesSpec).map(({ entity }) => entity.id));
   const choices = [
-    ids.filter((id) => effects.get(id)?.getsNewData),
+    ids.filter((id) => effects.get(id)?.changedTypes.length),
     ids.filter((id) => withNewSpec.has(id) && !effects.get(id)?.stops),
   ];
   return new Set(choices.find((choice) => choice.length > 0) ?? ids);
@@ -266,7 +266,7 @@ function noCanaryError(online: number, affected: number): QuorateError {
       ? `none of the routers that ${affected === 0 ? 'it concerns' : 'could test it'} is online`
       : affected === 0
         ? 'none of the routers that it concerns reports what it applies'
-        : 'none of the online routers that it concerns takes its config through `onConfig` or the agent';
+        : 'none of the online routers that it concerns takes its config through `onConfig` or a rule of the agent';
   return new QuorateError('check-failed', `no router can confirm the first stage of this change: ${cause}`, {
     remedy:
       'Nothing was changed. See `quorate routers`. To give the change to all routers at once, add `--stages none`.',

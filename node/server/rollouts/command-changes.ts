@@ -3,13 +3,14 @@
  * an entity, so this also tracks which of the command's versions have been replaced since.
  */
 import { canonicalJson } from '../../../messaging/entity-hash.js';
+import { configIdsOf, typeOfConfig } from '../../../messaging/kinds/config.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
 import { comparable, type Position } from '../../../messaging/position.js';
-import { hasReached, keepsChange } from '../../../messaging/rollout.js';
+import { hasReached, ignoresType, keepsChange } from '../../../messaging/rollout.js';
 import type { Applied, Rejection, ReplacedVersion } from '../../../messaging/schemas/rollout.js';
 import { type ChangeRow, commandIdOf, contentBefore, type ModelStore } from '../../model/index.js';
 import { changesBack, metaOf } from '../changes/past-changes.js';
-import { type Report, serviceLimits } from '../routers/index.js';
+import { type Progress, type Report, serviceLimits } from '../routers/index.js';
 
 export type RouterVerdict =
   | { readonly state: 'applied' | 'received' | 'pending' | 'superseded' }
@@ -40,6 +41,12 @@ export class CommandChanges {
   readonly #target: Position;
   readonly #written = new Map<string, Written>();
   readonly #replaced = new Set<Written>();
+  /** The configs that the command has added to each router. */
+  readonly #addedConfigs = new Map<string, readonly string[]>();
+  /** The types of the configs that the command has written. */
+  readonly #changedTypes = new Set<string>();
+  /** Caches the type of each config. */
+  readonly #types = new Map<string, string>();
   #first: ChangeRow | undefined;
   /** Index of the first later change of one of the {@link selectingKinds}. */
   #selectedAgainAt = Infinity;
@@ -93,6 +100,24 @@ export class CommandChanges {
     return routers;
   }
 
+  /** Whether the command gave the router new data of a type that it ignores. */
+  isIgnoredBy({ id, applied }: Pick<Progress, 'id' | 'applied'>): boolean {
+    if (applied?.ignoresOtherTypes !== true) return false;
+    const typesOf = (configs: readonly string[]) => configs.flatMap((config) => this.#typeOf(config) ?? []);
+    const added = this.#addedConfigs.get(id) ?? [];
+    if (typesOf(added).some((type) => ignoresType(applied, type))) return true;
+    if (![...this.#changedTypes].some((type) => ignoresType(applied, type))) return false;
+    const held = configIdsOf(this.#model.get('router', id) ?? { spec: {} });
+    const changed = held.filter((config) => this.#written.get(entityKey({ kind: 'config', id: config }))?.changesSpec);
+    return typesOf(changed).some((type) => ignoresType(applied, type));
+  }
+
+  #typeOf(id: string): string | undefined {
+    const config = this.#types.has(id) ? undefined : this.#model.get('config', id);
+    if (config) this.#types.set(id, typeOfConfig(config));
+    return this.#types.get(id);
+  }
+
   verdictOf(report: Report): RouterVerdict {
     const state = stateAt(this.#target, report);
     const { applied, position } = report;
@@ -130,6 +155,11 @@ export class CommandChanges {
     this.#written.set(entityKey(entity), written);
     this.indexes.add(index);
     this.#first = row;
+    if (kind === 'config') this.#changedTypes.add(typeOfConfig(entity));
+    if (kind !== 'router' || type === 'deleted') return;
+    const had = configIdsOf(contentBefore(row) ?? { spec: {} });
+    const added = configIdsOf(entity).filter((config) => !had.includes(config));
+    this.#addedConfigs.set(id, [...added, ...(this.#addedConfigs.get(id) ?? [])]);
   }
 
   #isCarriedBy({ kind, index, type }: Written, later: ChangeRow): boolean {

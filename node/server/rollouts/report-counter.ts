@@ -140,7 +140,8 @@ export class ReportCounter {
 /** Whether the router's state follows from its positions alone, whatever the command changed. */
 function isDecidedByPosition({ presence, position, applied, ended }: Progress, target: Position): boolean {
   const hasMovedOn = hasReached(position, { ...target, index: target.index + 1 });
-  return presence === 'online' && ended.length === 0 && !hasMovedOn && !applied?.rejectedCount && !applied?.replaced;
+  const hasRemarks = applied?.rejectedCount || applied?.replaced || applied?.ignoresOtherTypes;
+  return presence === 'online' && ended.length === 0 && !hasMovedOn && !hasRemarks;
 }
 
 /** @param command null if the request is about the whole model, or if every router {@link isDecidedByPosition} */
@@ -152,7 +153,9 @@ function outcomeOf(
 ): Outcome {
   const isOffline = router.presence === 'offline';
   if (command === null) return isOffline ? { state: 'offline' } : verdictOnModel(router, target);
-  const present: Outcome = isOffline ? { state: 'offline' } : command.verdictOf(router);
+  const reported: Outcome = isOffline ? { state: 'offline' } : command.verdictOf(router);
+  const present: Outcome =
+    reported.state === 'applied' && command.isIgnoredBy(router) ? { state: 'received' } : reported;
   if (lost === undefined || (present.state === 'rejected' && present.final === true)) return present;
   for (const session of router.ended) {
     if (!hasReached(session.until, command.first)) continue;

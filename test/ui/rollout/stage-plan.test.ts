@@ -193,13 +193,14 @@ test('the effect on a router follows from the data that it runs', (t) => {
     config('copy', 80),
     config('new', 81),
     entity('config', 'dns', { type: 'dns.v1' }),
+    entity('config', 'web2', { type: 'web.v2' }),
     router('a', ['web']),
   ];
   const staged = (id: string) =>
     entity('config', 'web', { ...config('web', 80).spec, next: { data: {}, routers: [id] } });
   const [stops, changes] = [
-    { stops: true, getsNewData: false },
-    { stops: false, getsNewData: true },
+    { stops: true, changedTypes: [] },
+    { stops: false, changedTypes: ['web.v1'] },
   ];
   const table = [
     [router('a', ['web'], 'lab'), undefined],
@@ -210,10 +211,11 @@ test('the effect on a router follows from the data that it runs', (t) => {
     [staged('a'), changes],
     [config('web', 81), changes],
     [router('a', ['new']), changes],
-    [router('a', ['web', 'dns']), changes],
+    [router('a', ['web', 'dns']), { stops: false, changedTypes: ['dns.v1'] }],
     [router('a', []), stops],
     [entity('router', 'a', { configs: ['new'], disabled: true }), stops],
-    [router('a', ['dns']), { stops: true, getsNewData: true }],
+    [router('a', ['dns']), { stops: true, changedTypes: ['dns.v1'] }],
+    [router('a', ['web2']), { stops: false, changedTypes: ['web.v2'] }],
   ] as const;
   for (const [changed, effect] of table)
     t.deepEqual(routerEffects(before, changeOf(before, [changed]).after).get('a'), effect, JSON.stringify(changed));
@@ -231,4 +233,16 @@ test('an update keeps its stages if it points routers at another config', (t) =>
   t.is(stagingOfEdits(given, [update]), null);
   t.like(stagingOfEdits(given, [update, update]), { isDefault: true });
   t.like(stagingOfEdits({ ...given, stages: [] }, [update]), { isDefault: false });
+});
+
+test('the next version of a type is rolled out in stages, first to an agent that has a rule for it', (t) => {
+  const swap = [entity('config', 'web2', { type: 'web.v2' }), ...ids.map((id) => router(id, ['web2']))];
+  const agent = (id: string, ...configTypes: string[]) =>
+    able(id, { applied: { ...reporting, configTypes, ignoresOtherTypes: true } });
+  const ready = ids.map((id) => agent(id, 'web.v1', 'web.v2'));
+  t.like(planOf(fleet, swap, ready, '1'), { plan: { stages: [['edge-1'], ids.slice(1)] }, stopped: [] });
+  const withoutRule = (count: number) => ready.map((view, at) => (at < count ? agent(view.id, 'web.v1') : view));
+  t.like(planOf(fleet, swap, withoutRule(1), '1'), { plan: { stages: [['edge-2']] }, stopped: ['edge-1'] });
+  t.throws(() => planOf(fleet, swap, withoutRule(2), '1'), { message: /2 online routers, or takes a config/ });
+  t.throws(() => planOf(fleet, swap, withoutRule(12), '1'), { message: /a rule of the agent/ });
 });
