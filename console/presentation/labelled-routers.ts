@@ -2,9 +2,10 @@
  * Joins the routers that the controllers report with their entities, which contain their tags and role attributes.
  * Pure.
  */
+
+import type { Labels, Selector } from '../../messaging/model/selector.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { RouterView } from '../../messaging/schemas/router.js';
-import type { Labels, Selector } from './selector.js';
 
 /** `entity` is absent if the model has no router with this id. */
 export type LabelledRouter = RouterView & { readonly entity?: Labels };

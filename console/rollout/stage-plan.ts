@@ -16,9 +16,9 @@ import { type RouterEffect, routerEffects } from '../../messaging/router-effects
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { RouterView } from '../../messaging/schemas/router.js';
 import { type PlannedWrite, type RolloutPlan, refuseLargePlan } from '../../messaging/schemas/stages.js';
+import type { StageSize } from '../../messaging/stage-sizes.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
 import { Concerned } from '../model-files/cluster/concerned.js';
-import type { StageSize } from './stage-sizes.js';
 
 export interface StageInput {
   readonly steps: readonly Step[];

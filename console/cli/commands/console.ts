@@ -1,7 +1,7 @@
 /** `quorate console`: the interactive console. */
 
+import type { StageSize } from '../../../messaging/stage-sizes.js';
 import { softwareVersion } from '../../../messaging/version.js';
-import type { StageSize } from '../../rollout/stage-sizes.js';
 import type { Clusters, Origin } from '../../tui/state/clusters.js';
 import type { ProcessControl } from '../../tui/state/processes.js';
 import { clientSettings, setting } from '../config/common.js';

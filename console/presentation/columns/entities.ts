@@ -1,7 +1,8 @@
 /** Columns of the table of entities. */
+
+import { type Labels, labelOf } from '../../../messaging/model/selector.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { formatTime } from '../format.js';
-import { type Labels, labelOf } from '../selector.js';
 import { type Column, type Columns, none, numberCell } from './column.js';
 
 /**

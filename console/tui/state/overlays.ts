@@ -10,10 +10,10 @@ import type {
   WorkflowParameters,
 } from '../../../messaging/index.js';
 import type { StagedRollout } from '../../../messaging/schemas/stages.js';
+import type { StageSize } from '../../../messaging/stage-sizes.js';
 import type { Conflict } from '../../model-files/apply/merge-edit.js';
 import type { Reach } from '../../model-files/cluster/check-write.js';
 import type { EntityDocument } from '../../model-files/formats/entity-document.js';
-import type { StageSize } from '../../rollout/stage-sizes.js';
 import type { TextInput } from './input/text-input.js';
 import type { PreparedEdit } from './messages.js';
 

@@ -1,6 +1,5 @@
 /** Staged rollouts in the console: the offer after an edit, the Rollout screen, and the abort. */
 import test from 'ava';
-import { parseStages } from '../../../console/rollout/stage-sizes.js';
 import { beginUpdate, changeOf } from '../../../console/tui/state/actions/change.js';
 import { beginRolloutAction } from '../../../console/tui/state/actions/stages.js';
 import { rolloutRows } from '../../../console/tui/state/lists/rollout-rows.js';
@@ -8,6 +7,7 @@ import type { Message, PreparedEdit } from '../../../console/tui/state/messages.
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import { placeOf, type State } from '../../../console/tui/state/state.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
+import { parseStages } from '../../../messaging/stage-sizes.js';
 import { answerOf, at, healthyState, keys, stateAfter, typing, validAnswer, validated } from './fixtures.js';
 import {
   afterRollout,

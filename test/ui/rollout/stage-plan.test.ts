@@ -4,10 +4,10 @@ import { needsStages, stagingOfEdits } from '../../../console/cli/commands/rollo
 import type { Step } from '../../../console/model-files/apply/apply-plan.js';
 import { fieldChanges } from '../../../console/presentation/field-changes.js';
 import { planStages } from '../../../console/rollout/stage-plan.js';
-import { parseStages } from '../../../console/rollout/stage-sizes.js';
 import { routerEffects } from '../../../messaging/router-effects.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
+import { parseStages } from '../../../messaging/stage-sizes.js';
 import { routerOf } from '../console/fixtures.js';
 
 const entity = (kind: string, id: string, spec: Entity['spec'], tags: Entity['tags'] = {}): Entity => ({

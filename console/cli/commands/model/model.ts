@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
+import { parseSelector, type Selector } from '../../../../messaging/model/selector.js';
 import type { ApiResult } from '../../../../messaging/schemas/api.js';
 import {
   type Entity,
@@ -13,7 +14,6 @@ import { readCluster } from '../../../admin/cluster-view.js';
 import { entityYaml } from '../../../model-files/formats/entity-document.js';
 import { entityFieldColumns, labelColumn } from '../../../presentation/columns/entities.js';
 import { byText, formatCount } from '../../../presentation/format.js';
-import { parseSelector, type Selector } from '../../../presentation/selector.js';
 import { didYouMean } from '../../../presentation/suggest.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { anyText, integer, onOff, repeated } from '../../config/setting.js';

@@ -1,5 +1,6 @@
 /** `quorate routers`: shows the routers as the controllers see them. */
 
+import { parseSelector } from '../../../../messaging/model/selector.js';
 import { allRouters, routerEntities } from '../../../model-files/cluster/read-routers.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { labelColumn } from '../../../presentation/columns/entities.js';
@@ -19,7 +20,6 @@ import {
   selectedRouters,
   withoutEntity,
 } from '../../../presentation/labelled-routers.js';
-import { parseSelector } from '../../../presentation/selector.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
 import { anyText, onOff, repeated } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';

@@ -1,8 +1,8 @@
 /** The fields in which the operator changes the stages and the bake time of a rollout. */
 import { toQuorateError } from '../../../../messaging/errors.js';
 import { bakeMsMax } from '../../../../messaging/schemas/stages.js';
+import { parseStages } from '../../../../messaging/stage-sizes.js';
 import { parseDuration, typedDuration } from '../../../presentation/duration.js';
-import { parseStages } from '../../../rollout/stage-sizes.js';
 import { inputOf } from '../input/text-input.js';
 import type { StageForm, StageSettings } from '../overlays.js';
 

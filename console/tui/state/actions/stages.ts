@@ -3,6 +3,7 @@
 import type { QuorateError } from '../../../../messaging/errors.js';
 import { promotionRefusal } from '../../../../messaging/report-verdict.js';
 import { isUnfinished, type StagedRollout } from '../../../../messaging/schemas/stages.js';
+import { defaultBakeMs, offeredStages } from '../../../../messaging/stage-sizes.js';
 import { patchOf } from '../../../model-files/formats/entity-document.js';
 import {
   type Confirmation,
@@ -12,7 +13,6 @@ import {
 } from '../../../presentation/confirmation.js';
 import { fieldChanges } from '../../../presentation/field-changes.js';
 import { causeText, sparedText, undoneText } from '../../../presentation/stages.js';
-import { defaultBakeMs, offeredStages } from '../../../rollout/stage-sizes.js';
 import type { Action } from '../../key-bindings.js';
 import { edited } from '../input/moves.js';
 import { flash, flashed, goTo } from '../input/navigation.js';

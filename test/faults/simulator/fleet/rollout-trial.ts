@@ -6,11 +6,11 @@
 import { driveRollout, stageTimeoutDefaultMs } from '../../../../console/rollout/drive.js';
 import { inputOfEdits, stepsOfEdits } from '../../../../console/rollout/edit-plan.js';
 import { planStages } from '../../../../console/rollout/stage-plan.js';
-import { parseStages } from '../../../../console/rollout/stage-sizes.js';
 import { startRollout } from '../../../../console/rollout/start.js';
 import { type ApiClient, createApiClient } from '../../../../messaging/api-client.js';
 import { isRetryable, toQuorateError } from '../../../../messaging/errors.js';
 import { isUnfinished, type StagedRollout } from '../../../../messaging/schemas/stages.js';
+import { parseStages } from '../../../../messaging/stage-sizes.js';
 import { subjectsOf } from '../../../../messaging/subjects.js';
 import { configType, type EdgeData, EdgeRouter, type Program } from './edge-router.js';
 import type { Fleet } from './fleet.js';

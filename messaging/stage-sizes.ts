@@ -1,7 +1,7 @@
 /** Parses the value of `--stages`, such as `1,25%,100%` or `site=lab,50%`. Pure. */
-import { QuorateError } from '../../messaging/errors.js';
-import { stagesMax } from '../../messaging/schemas/stages.js';
-import { parseSelector, type Selector } from '../presentation/selector.js';
+import { QuorateError } from './errors.js';
+import { parseSelector, type Selector } from './model/selector.js';
+import { stagesMax } from './schemas/stages.js';
 
 /** Counts and percentages include the routers of earlier stages. A selector adds the routers that it matches. */
 export type StageSize = { readonly text: string } & (

@@ -4,9 +4,9 @@
  * role attributes `#edge` and `!#edge`. A key such as `spec.cost` or `spec.data.listen` refers to a field instead of a
  * tag. Pure.
  */
-import { QuorateError } from '../../messaging/errors.js';
-import { isJsonMap } from '../../messaging/kinds/document.js';
-import type { Entity } from '../../messaging/schemas/model.js';
+import { QuorateError } from '../errors.js';
+import { isJsonMap } from '../kinds/document.js';
+import type { Entity } from '../schemas/model.js';
 
 /** The parts of an entity that selectors read. */
 export type Labels = Pick<Entity, 'tags' | 'spec'>;
