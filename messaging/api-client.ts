@@ -73,6 +73,8 @@ export interface RequestOptions {
    * treats these changes as one.
    */
   readonly partOf?: string;
+  /** The name of the cluster, to make the change in spite of the rollout policy. The history records that. */
+  readonly overridePolicy?: string;
   /** Aborting stops further attempts; an attempt under way still finishes. */
   readonly signal?: AbortSignal;
   /** Called with the failure of each attempt that may be repeated. */
@@ -229,10 +231,18 @@ export function createApiClient(
     // `v` is the protocol version that introduced the verb, not the newest one, so that older controllers accept the
     // message.
     const requestId = given.requestId ?? newRequestId();
-    const { partOf } = given;
+    const { partOf, overridePolicy } = given;
     const patienceMs = takesLong(verb) ? longTimeoutMs : Math.min(given.attemptMs ?? attemptTimeoutMs, totalMs);
     const timeoutMs = apiVerbs[verb].changes || !Number.isFinite(patienceMs) ? undefined : patienceMs;
-    const body = JSON.stringify({ v: sinceOf(verb), requestId, partOf, origin: options.origin, timeoutMs, params });
+    const body = JSON.stringify({
+      v: sinceOf(verb),
+      requestId,
+      partOf,
+      overridePolicy,
+      origin: options.origin,
+      timeoutMs,
+      params,
+    });
     const subject = subjects.api(given.node ?? targetOf(verb), from, verb);
     /** Whether a controller may have carried out one of the attempts. */
     let isUncertain = false;

@@ -163,6 +163,10 @@ export const errorTable = {
     'The write conflicts with an unfinished rollout.',
     'See `quorate rollout status`. Wait for the rollout, or end it with `quorate rollout resume`, `promote` or `abort`.',
   ),
+  'policy-violation': entry(
+    'The change would reach more routers at once than the rollout policy allows.',
+    'Make the change in stages with `quorate apply -f FILE`, or for fewer routers in each bake time. See `quorate rollout policy show`. In an emergency, add `--i-understand CLUSTER`.',
+  ),
   'import-incomplete': entry(
     'Some entities of the file were not imported.',
     'Fix the problem of each named entity, then run the same import again. It skips entities that exist.',

@@ -78,6 +78,10 @@ export const featureGates = {
     since: 9,
     summary: 'An upgrade operation can restart a member that keeps its version, as `quorate deploy renew` does.',
   },
+  'rollout-policy': {
+    since: 10,
+    summary: 'The cluster can enforce a rollout policy, and the leader drives rollouts.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

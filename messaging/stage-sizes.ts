@@ -1,12 +1,13 @@
 /** Parses the value of `--stages`, such as `1,25%,100%` or `site=lab,50%`. Pure. */
 import { QuorateError } from './errors.js';
-import { parseSelector, type Selector } from './model/selector.js';
+import { parseSelector } from './model/selector.js';
+import type { Entity } from './schemas/model.js';
 import { stagesMax } from './schemas/stages.js';
 
 /** Counts and percentages include the routers of earlier stages. A selector adds the routers that it matches. */
 export type StageSize = { readonly text: string } & (
   | { readonly type: 'count' | 'percent'; readonly amount: number }
-  | { readonly type: 'selector'; readonly selects: Selector }
+  | { readonly type: 'selector'; readonly selects: (router: Entity) => boolean; readonly names?: readonly string[] }
 );
 
 export const defaultBakeMs = 30_000;
@@ -34,8 +35,19 @@ export function parseStages(text: string): readonly StageSize[] | null {
   return early;
 }
 
+/** The number of these routers that a size stands for by itself. */
+export function countOf(size: StageSize | undefined, routers: readonly Entity[], total = routers.length): number {
+  if (size === undefined) return total;
+  if (size.type === 'selector') return routers.filter(size.selects).length;
+  return size.type === 'count' ? size.amount : Math.ceil((total * size.amount) / 100);
+}
+
 function parseSize(text: string): StageSize {
   if (text === '') throw refusal('a stage is empty');
+  if (text.startsWith('@')) {
+    const names = text.split(/[+&]/).map((name) => name.trim().replace(/^@/, ''));
+    return { type: 'selector', text, names, selects: ({ id, name }) => names.includes(id) || names.includes(name) };
+  }
   if (!/^[-+\d.\s]+%?$/.test(text))
     return { type: 'selector', text, selects: parseSelector(text.replaceAll('&', ',')) };
   const [type, amount] = text.endsWith('%')
@@ -47,6 +59,7 @@ function parseSize(text: string): StageSize {
 
 function refusal(message: string): QuorateError {
   return new QuorateError('usage', message, {
-    remedy: 'List counts, percentages or selectors, such as 1,25%,100% or site=lab,50%. `none` turns stages off.',
+    remedy:
+      'List counts, percentages, selectors or names, such as 1,25%,100% or site=lab,50% or @edge-1+@edge-7,50%. `none` turns stages off.',
   });
 }

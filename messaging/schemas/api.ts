@@ -37,6 +37,7 @@ import {
   rolloutParamsSchema,
   rolloutSchema,
 } from './rollout.js';
+import { policyViewSchema, rolloutPolicySchema } from './rollout-policy.js';
 import { routerViewSchema } from './router.js';
 import { rolloutStartSchema, rolloutViewSchema, stagedRolloutSchema } from './stages.js';
 import { memberSchema, nodeStatusSchema } from './status.js';
@@ -219,8 +220,18 @@ export const apiVerbs = {
       /** Set by the command that drives the rollout. The bake time runs only while such requests keep arriving. */
       drives: z.boolean().default(false),
       details: z.boolean().default(false),
+      /** Also returns the rollout policy. */
+      policy: z.boolean().default(false),
     }),
     result: rolloutViewSchema,
+  },
+  'rollout.set-policy': {
+    summary: 'Sets the rollout policy, or clears it with null.',
+    to: 'leader',
+    changes: true,
+    since: 10,
+    params: z.object({ policy: rolloutPolicySchema.nullable() }),
+    result: policyViewSchema,
   },
   'model.create': {
     summary: 'Creates an entity.',
@@ -751,6 +762,8 @@ export const apiRequestSchema = z.object({
    * Not needed if that id is a UUID and the later ids are numbered `ID-2`, `ID-3` and so on.
    */
   partOf: requestIdSchema.optional(),
+  /** The name of the cluster, to make the change in spite of the rollout policy. The history records that. */
+  overridePolicy: z.string().max(256).optional(),
   /** User and machine that sent the request. It is stored in the record of an operation. */
   origin: originSchema.optional(),
   /** Time for which the client waits for the answer to this message. After it, the controller may drop a read. */

@@ -52,6 +52,7 @@ export const clusterEventTypes = [
   'operation.finished',
   'operation.refused',
   'gate.raised',
+  'rollout.policy.changed',
   'rollout.started',
   'rollout.stage',
   'rollout.completed',

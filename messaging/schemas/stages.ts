@@ -6,9 +6,9 @@ import { positionSchema } from '../position.js';
 import { formatCount } from '../util/words.js';
 import { entityIdSchema, entityKindSchema, entityPatchSchema } from './model.js';
 import { rolloutSchema } from './rollout.js';
+import { bakeMsMax, policyViewSchema, reservationSchema, toleranceSchema } from './rollout-policy.js';
 
 export const stagesMax = 20;
-export const bakeMsMax = 86_400_000;
 /** Maximum size of a plan as JSON. It leaves room for the record in the same log entry. */
 const planBytesMax = 480 * 1024;
 
@@ -55,6 +55,7 @@ export const rolloutStartSchema = z.object({
   input: z.string().max(64),
   /** How long the routers of a stage must stay connected and healthy. */
   bakeMs: z.number().min(0).max(bakeMsMax),
+  tolerate: toleranceSchema.optional(),
   plan: rolloutPlanSchema,
 });
 
@@ -63,6 +64,13 @@ export const stagedRolloutSchema = z.object({
   title: z.string(),
   input: z.string(),
   bakeMs: z.number(),
+  tolerate: z.string().optional(),
+  /** Present if the rollout was started under a policy, which then keeps it from skipping a stage. */
+  reservation: reservationSchema.optional(),
+  /** Set if an operator started or promoted the rollout in spite of the policy. */
+  overridesPolicy: z.boolean().optional(),
+  /** The newest stage that has passed. */
+  passed: z.int().optional(),
   /** Counts the writes of this record, for compare-and-set. */
   revision: z.int(),
   state: z.enum(['running', 'undoing', 'completed', 'undone']),
@@ -112,6 +120,8 @@ export const rolloutViewSchema = z.object({
   progress: stageProgressSchema.nullable(),
   /** The routers of each stage, and the entities that the rollout changes as `KIND/ID`. Only with `details`. */
   details: z.object({ stages: z.array(z.array(z.string())), entities: z.array(z.string()) }).optional(),
+  /** Only with `policy`, and only if the feature `rollout-policy` is enabled. */
+  policy: policyViewSchema.optional(),
 });
 export type RolloutView = z.infer<typeof rolloutViewSchema>;
 

@@ -7,6 +7,7 @@ import { messageVersionSchema, versionRangeSchema } from '../protocol.js';
 import { hostStatusSchema, natsServerStatusSchema } from './hosts.js';
 import { orNewer } from './newer.js';
 import { unhealthyRoutersSchema } from './rollout.js';
+import { rolloutPolicySchema } from './rollout-policy.js';
 import { endedRolloutSchema, rolloutSummarySchema } from './stages.js';
 
 export const configurationSchema = z.object({
@@ -212,6 +213,8 @@ export const nodeStatusSchema = z.object({
   rollout: rolloutSummarySchema.optional(),
   /** The outcome of the last staged rollout, until the next one starts. Only the leader reports it. */
   lastRollout: endedRolloutSchema.optional(),
+  /** Null if no policy is set. Only the leader reports it, and only if the feature `rollout-policy` is enabled. */
+  rolloutPolicy: rolloutPolicySchema.nullable().optional(),
   /** Counters since the controller started. Clients calculate rates from two statuses. */
   counters: z.record(z.string(), z.number()),
   /** Latencies over the last minute, in milliseconds. */

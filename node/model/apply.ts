@@ -20,6 +20,7 @@ import type { Timeline } from '../../messaging/position.js';
 import { supportedVersions, type VersionRange } from '../../messaging/protocol.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { Operation } from '../../messaging/schemas/operations.js';
+import type { RolloutPolicy } from '../../messaging/schemas/rollout-policy.js';
 import type { StagedRollout } from '../../messaging/schemas/stages.js';
 import type { Member } from '../../messaging/schemas/status.js';
 import { applyConfChange, type ConfChange, type Configuration, type Entry, membersOf } from '../raft/index.js';
@@ -32,7 +33,7 @@ import {
   type TimelineContinueCommand,
 } from './commands.js';
 import { putDivergences } from './divergences.js';
-import { applyEntityCommand, isRepeated } from './entities.js';
+import { applyEntityCommand, type EntityChange, isRepeated } from './entities.js';
 import { raiseGate } from './gates.js';
 import { recordChange } from './history.js';
 import { invariant } from './invariant.js';
@@ -42,6 +43,7 @@ import { markKeysRestored, migrateKeyTags, recordKeys, recordRegistrarWrite } fr
 import { putOperation } from './operations.js';
 import { judgeRestore, pausesWrites } from './restore.js';
 import { putRollout, rolloutConflict, unfinishedRollout } from './rollout.js';
+import { judgeRollout, judgeWrite, mayChangeRouters, policyOf, putPolicy } from './rollout-policy.js';
 import type { ChangeRow, HistoryRange, JournalRow, ModelMeta, ModelStore } from './store.js';
 import { beginTimeline, continueTimeline } from './timeline.js';
 
@@ -109,6 +111,8 @@ class Batch {
   private keepsReplaced: boolean | undefined;
   /** Caches the unfinished rollout, or null if there is none. Undefined until a write needs the answer. */
   private rollout: StagedRollout | null | undefined;
+  /** Caches the rollout policy in the same way. */
+  private policy: RolloutPolicy | null | undefined;
   /** Fields of the meta that only a new timeline changes. */
   private base: ModelMeta;
 
@@ -192,12 +196,18 @@ class Batch {
           : { type: 'refused', index: this.index, code: put.code, message: put.message };
       }
       case 'rollout.put': {
-        const refusal = putRollout(this.store, command);
+        const verdict = judgeRollout(this.store, command);
+        const refusal = verdict.refusal ?? putRollout(this.store, command);
         this.rollout = undefined;
-        return refusal === undefined
-          ? { type: 'rollout', index: this.index }
-          : { type: 'refused', index: this.index, ...refusal };
+        if (refusal !== undefined)
+          return { type: 'refused', index: this.index, code: refusal.code, message: refusal.message };
+        verdict.record?.();
+        return { type: 'rollout', index: this.index };
       }
+      case 'policy.put':
+        putPolicy(this.store, command.change);
+        this.policy = undefined;
+        return { type: 'nothing', index: this.index };
       case 'key.record':
         return recordKeys(this.store, command)
           ? { type: 'nothing', index: this.index }
@@ -240,8 +250,7 @@ class Batch {
     }
     if (this.rollout === undefined) this.rollout = unfinishedRollout(this.store);
     const conflict = rolloutConflict(this.store, this.rollout, command);
-    const result =
-      conflict === undefined ? applyEntityCommand(this.store, command) : ({ ok: false, ...conflict } as const);
+    const result = conflict === undefined ? this.applyWithinPolicy(command) : ({ ok: false, ...conflict } as const);
     if (!result.ok) {
       const { code, message } = result;
       this.store.appendJournal({ index, requestId: command.requestId, type: 'refused', code, message });
@@ -269,6 +278,16 @@ class Batch {
     const timeline = this.base.position.timeline.id;
     this.history = recordChange(this.store, this.history, { leadership: command.leadership, timeline, index });
     return { type: 'changed', index, change, repeated: false };
+  }
+
+  private applyWithinPolicy(command: EntityCommand): EntityChange {
+    if (command.rollout !== undefined || !mayChangeRouters(command)) return applyEntityCommand(this.store, command);
+    if (this.policy === undefined) this.policy = policyOf(this.store);
+    const verdict = this.policy && judgeWrite(this.store, this.policy, command);
+    if (verdict?.refusal) return { ok: false, code: verdict.refusal.code, message: verdict.refusal.message };
+    const result = applyEntityCommand(this.store, command);
+    if (result.ok) verdict?.record?.();
+    return result;
   }
 
   /**

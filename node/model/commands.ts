@@ -23,6 +23,7 @@ import { supportedVersions } from '../../messaging/protocol.js';
 import type { KeyEntry } from '../../messaging/schemas/keys.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import type { Operation } from '../../messaging/schemas/operations.js';
+import type { PolicyChange } from '../../messaging/schemas/rollout-policy.js';
 import type { RolloutPlan, StagedRollout } from '../../messaging/schemas/stages.js';
 import type { Member } from '../../messaging/schemas/status.js';
 import type { Divergence, LostHistoryRecord } from './store.js';
@@ -46,6 +47,12 @@ export interface Stamp {
   readonly rollout?: string;
   /** The random id of the proposer's leadership: see `history.ts`. Needs the gate `history-ids`. */
   readonly leadership?: string;
+  /**
+   * Under a rollout policy: the size of its first stage, and those of the write's routers that are offline. This field and
+   * the next need the gate `rollout-policy`.
+   */
+  readonly fleet?: { readonly limit: number; readonly offline: readonly string[] };
+  readonly overridesPolicy?: true;
 }
 
 /** The entity that an update or a deletion expects to find. */
@@ -115,6 +122,12 @@ export interface RolloutPutCommand {
   readonly plan: RolloutPlan | null;
 }
 
+/** Sets or clears the rollout policy. Needs the gate `rollout-policy`. */
+export interface PolicyPutCommand {
+  readonly type: 'policy.put';
+  readonly change: PolicyChange;
+}
+
 /** Updates the record of a member, for example after its upgrade. Ignored for a controller that is not a member. */
 export interface MemberDescribeCommand {
   readonly type: 'member.describe';
@@ -175,6 +188,7 @@ export type Command =
   | EntityCommand
   | OperationPutCommand
   | RolloutPutCommand
+  | PolicyPutCommand
   | MemberDescribeCommand
   | TimelineBeginCommand
   | TimelineContinueCommand
@@ -231,14 +245,16 @@ export function encodeCommand(command: Command): Uint8Array {
  * encoding.
  */
 export function encodeCommandAsJson(command: EntityCommand): Uint8Array {
-  const { partOf, schemaSha256, rollout, leadership } = command;
+  const { partOf, schemaSha256, rollout, leadership, fleet, overridesPolicy } = command;
   const createdAt = 'createdAt' in command ? command.createdAt : undefined;
   const fields = layOut(command);
   const plain = partOf === undefined && createdAt === undefined ? 'json-commands' : 'lasting-journal';
   const ofContents = rollout !== undefined ? 'staged-rollouts' : isAboutConfigs(command) ? 'typed-config' : plain;
-  const gate = leadership === undefined ? ofContents : 'history-ids';
+  const ofHistory = leadership === undefined ? ofContents : 'history-ids';
+  const gate = (fleet ?? overridesPolicy) === undefined ? ofHistory : 'rollout-policy';
   fields[0] = featureGates[gate].since;
-  if (gate !== 'json-commands') fields.push({ partOf, createdAt, schemaSha256, rollout, leadership });
+  if (gate !== 'json-commands')
+    fields.push({ partOf, createdAt, schemaSha256, rollout, leadership, fleet, overridesPolicy });
   return Buffer.from(JSON.stringify(fields));
 }
 
@@ -279,6 +295,8 @@ function layOut(command: Command): unknown[] {
       return [1, 'operation.put', command.revision, command.operation];
     case 'rollout.put':
       return [featureGates['staged-rollouts'].since, 'rollout.put', command.rollout, command.plan];
+    case 'policy.put':
+      return [featureGates['rollout-policy'].since, 'policy.put', command.change];
     case 'key.record':
       return [featureGates['key-register'].since, 'key.record', command.entries, command.uses];
     case 'member.describe':
@@ -371,6 +389,8 @@ function takeUp(type: string, fields: unknown[]): Command | undefined {
       return as<OperationPutCommand>({ type, revision: first, operation: at });
     case 'rollout.put':
       return as<RolloutPutCommand>({ type, rollout: first, plan: at });
+    case 'policy.put':
+      return as<PolicyPutCommand>({ type, change: first });
     case 'key.record':
       return as<KeyRecordCommand>({ type, entries: first, uses: at });
     case 'member.describe':

@@ -32,6 +32,7 @@ export * from './prepare.js';
 export { type ModelRecovery, recoverModel } from './recovery.js';
 export * from './restore.js';
 export * from './rollout.js';
+export * from './rollout-policy.js';
 export * from './store.js';
 export * from './timeline.js';
 export * from './undo.js';

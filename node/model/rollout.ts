@@ -1,14 +1,16 @@
 /**
  * The state machine's side of a staged rollout. It stores the record and the plan, allows one unfinished rollout at a
- * time, and decides which writes conflict with it. It never advances a rollout: an operator's command does.
+ * time, and decides which writes conflict with it.
  */
 
 import { revertIdPrefix } from '../../messaging/identifiers.js';
 import { configIdsOf } from '../../messaging/kinds/config.js';
 import { entityKey } from '../../messaging/model/entity-key.js';
-import { keyTags } from '../../messaging/revocation.js';
+import { keyTags, retiredTag } from '../../messaging/revocation.js';
+import type { Entity } from '../../messaging/schemas/model.js';
 import { isUnfinished, type PlannedWrite, type StagedRollout } from '../../messaging/schemas/stages.js';
 import { type EntityCommand, type RolloutPutCommand, subjectOf } from './commands.js';
+import { isGateRaised } from './gates.js';
 import type { ModelStore, RecordBucket } from './store.js';
 
 /** The only key of the buckets `rollout` and `rolloutPlan`. */
@@ -93,6 +95,10 @@ export function rolloutConflict(
     .find((config) => store.record('rolloutLock', entityKey(config))?.shared === false);
   const locked = store.record('rolloutLock', entityKey(subject)) === undefined ? spread : subject;
   if (locked === undefined) return undefined;
+  const held = store.get(subject.kind, subject.id);
+  const isFirstConfig = locked === spread && configIdsOf(held ?? { spec: {} }).length === 0;
+  const cannotWait = subject.kind === 'router' && (isFirstConfig || retires(command, held));
+  if (cannotWait && isGateRaised(store, 'rollout-policy')) return undefined;
   return {
     code: 'rollout-running',
     message: `the ${locked.kind} ${locked.id} is part of an unfinished rollout by ${rollout.startedBy}`,
@@ -103,4 +109,9 @@ export function rolloutConflict(
 function changesKeys(command: EntityCommand): boolean {
   if (command.type !== 'update' || command.kind !== 'router') return false;
   return Object.keys(command.patch.tags ?? {}).some((tag) => keyTags.includes(tag));
+}
+
+function retires(command: EntityCommand, held: Entity | undefined): boolean {
+  if (command.type === 'delete') return held?.tags[retiredTag] !== undefined;
+  return command.type === 'update' && command.patch.spec === undefined && command.patch.tags?.[retiredTag] != null;
 }

@@ -14,6 +14,7 @@ import type { HistoryMark } from '../../messaging/history-mark.js';
 import type { Entity, EntityPatch, IndexType, Member, Operation, Position, Timeline } from '../../messaging/index.js';
 import type { EntityReference } from '../../messaging/kinds/kind.js';
 import type { KeyEntry } from '../../messaging/schemas/keys.js';
+import type { PolicyChange, RolloutPolicy } from '../../messaging/schemas/rollout-policy.js';
 import type { EntityDifference } from '../../messaging/schemas/router.js';
 import type { RolloutPlan, StagedRollout } from '../../messaging/schemas/stages.js';
 import type { Configuration } from '../raft/index.js';
@@ -231,6 +232,14 @@ export interface RecordTypes {
   readonly rolloutPlan: RolloutPlan;
   /** Keyed by `KIND/ID` of each entity in that plan. `shared` is as in the plan. */
   readonly rolloutLock: { readonly shared: boolean };
+  /** See `rollout-policy.ts`. */
+  readonly rolloutPolicy: RolloutPolicy;
+  /** The most recent changes of the rollout policy, newest first. */
+  readonly policyChanges: readonly PolicyChange[];
+  /** The routers that were recently changed or stopped outside a rollout. */
+  readonly changedRouters: readonly (readonly [router: string, at: number])[];
+  /** Keyed by the id of a command that overrode the rollout policy. */
+  readonly policyOverride: { readonly at: number };
 }
 export type RecordBucket = keyof RecordTypes;
 /**

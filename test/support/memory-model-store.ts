@@ -44,6 +44,10 @@ export class MemoryModelStore implements ModelStore {
     rollout: new Map(),
     rolloutPlan: new Map(),
     rolloutLock: new Map(),
+    rolloutPolicy: new Map(),
+    policyChanges: new Map(),
+    changedRouters: new Map(),
+    policyOverride: new Map(),
   };
   /** Functions that undo the writes of the current transaction, oldest first. Undefined outside a transaction. */
   private undo: (() => void)[] | undefined;

@@ -8,6 +8,8 @@ export interface RequestContext {
   readonly requestId: string;
   /** If this is a later request of a command that makes several changes: the id of the first request. */
   readonly partOf?: string | undefined;
+  /** The name of the cluster, if the sender overrides the rollout policy. */
+  readonly overridePolicy?: string | undefined;
   /** Name of the sender, which the NATS permissions bind to the subject. */
   readonly from: string;
   /** The client's own description of where it runs. */

@@ -43,6 +43,7 @@ export function dispatch(body: unknown, { verb, from }: Asked, { handlers, proto
     v,
     requestId,
     partOf,
+    overridePolicy,
     origin = null,
     params,
   } = validate(compiled(apiRequestSchema), body, 'invalid-request', 'the request');
@@ -62,6 +63,7 @@ export function dispatch(body: unknown, { verb, from }: Asked, { handlers, proto
   return handler(validate(compiled(apiVerbs[verb].params), params ?? {}, 'invalid-request', verb), {
     requestId,
     partOf,
+    overridePolicy,
     origin,
     from,
   });

@@ -45,6 +45,7 @@ import { pageBytesMax, type Reading } from '../limits/answers.js';
 import type { OperationService } from '../operations/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
 import type { LocalReplica } from '../replica/local-replica.js';
+import { PolicyGuard } from '../rollouts/policy-guard.js';
 import { ReportCounter } from '../rollouts/report-counter.js';
 import type { LeaderContext, StagedRollouts } from '../rollouts/staged-rollouts.js';
 import type { RouterService } from '../routers/index.js';
@@ -151,7 +152,19 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
   }
 
   const gates = new GateCache(storage.model);
-  const writes = new EntityWrites(gates, storage.model, (term) => state.leadershipId(term));
+  const policy = new PolicyGuard({
+    cluster: context.config.cluster,
+    model: storage.model,
+    clock,
+    events,
+    presence: () => routerService().reports.presence,
+  });
+  const writes = new EntityWrites(
+    gates,
+    storage.model,
+    (term) => state.leadershipId(term),
+    (command) => policy.withFleet(command),
+  );
 
   /**
    * Builds the result of a write. A change from before the current timeline is reported at the position where that
@@ -178,15 +191,18 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
     at: clock.now(),
     by: context.from,
     partOf: partOfStamp(context.requestId, context.partOf),
+    ...(policy.isOverridden(context) && { overridesPolicy: true }),
   });
 
-  const leading = ({ from }: RequestContext): LeaderContext => ({
+  const leading = (request: RequestContext): LeaderContext => ({
     replica: replica(),
     reports: routerService().reports,
     counter,
     schemas: writes.schemas,
     write: (command) => write(command, true),
-    by: from,
+    by: request.from,
+    policy,
+    overridesPolicy: policy.isOverridden(request),
   });
 
   return {
@@ -229,7 +245,11 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
     'rollout.start': (params, context) => parts.stagedRollouts.start(leading(context), params),
     'rollout.advance': (params, context) => parts.stagedRollouts.advance(leading(context), params),
     'rollout.end': (params, context) => parts.stagedRollouts.end(leading(context), params),
-    'rollout.get': (params, context) => parts.stagedRollouts.view(leading(context), params),
+    'rollout.get': async (params, context) => {
+      const view = await parts.stagedRollouts.view(leading(context), params);
+      return params.policy && gates.isRaised('rollout-policy') ? { ...view, policy: policy.view() } : view;
+    },
+    'rollout.set-policy': (params, context) => policy.set(replica(), params.policy, context),
 
     'model.create': (draft, context) => write(prepareCreate(draft, stamp(context))),
     'model.import': async ({ entity }, context) => {
@@ -289,6 +309,8 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
       repeats.once('model.undo', context.requestId, [params.change, params.only], async () => {
         await readBarrier(replica());
         const undo = await planUndo(storage.model, params, stamp(context), writes.schemas);
+        const refusal = undo.plan.mayRun ? policy.refusalOfAll(undo.commands) : null;
+        if (refusal !== null) throw refusal;
         return runUndo(undo, (command) => write(command, true));
       }),
 

@@ -24,6 +24,7 @@ export class EntityWrites {
   readonly #gates: GateCache;
   readonly #model: Pick<ModelStore, 'meta' | 'get' | 'outcomeOf'>;
   readonly #leadershipId: (term: number) => string;
+  readonly #withFleet: (command: EntityCommand) => EntityCommand;
   readonly #inFlight = new Idempotency(0);
   #configBytes = 0;
   readonly schemas = new SchemaChecks();
@@ -32,7 +33,9 @@ export class EntityWrites {
     gates: GateCache,
     model: Pick<ModelStore, 'meta' | 'get' | 'outcomeOf'>,
     leadershipId: (term: number) => string,
+    withFleet = (command: EntityCommand) => command,
   ) {
+    this.#withFleet = withFleet;
     this.#leadershipId = leadershipId;
     this.#gates = gates;
     this.#model = model;
@@ -85,7 +88,7 @@ export class EntityWrites {
   }
 
   #send(replica: Replica, command: EntityCommand): Promise<ProposalOutcome> {
-    const data = this.#encode(this.#withLeadership(replica, command));
+    const data = this.#encode(this.#withLeadership(replica, this.#withFleet(command)));
     return new Promise((resolve) => unlessPaused(replica, this.#model).propose(data, resolve));
   }
 

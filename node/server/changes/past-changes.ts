@@ -19,7 +19,10 @@ import {
   spansOf,
 } from '../../model/index.js';
 
-export type Journal = Pick<ModelStore, 'meta' | 'changesBefore' | 'outcomeOf' | 'get' | 'idOfName' | 'largeChanges'>;
+export type Journal = Pick<
+  ModelStore,
+  'meta' | 'changesBefore' | 'outcomeOf' | 'get' | 'idOfName' | 'largeChanges' | 'record'
+>;
 
 /** Number of indexes searched in one step, which takes a few milliseconds. */
 const pieceIndexes = 1_000;
@@ -102,7 +105,7 @@ export async function firstOf(rows: AsyncGenerator<ChangeRow>): Promise<ChangeRo
  * @param earlier the preceding change of the same entity, if it is known
  */
 export function pastChange(
-  meta: ModelMeta,
+  journal: Journal,
   row: ChangeRow,
   counts: readonly ChangeCount[],
   earlier?: ChangeRow,
@@ -110,9 +113,10 @@ export function pastChange(
   const { index, requestId, by, at, type, entity } = row;
   const before = contentBefore(row, earlier);
   return {
-    position: positionOfRow(meta, index),
+    position: positionOfRow(metaOf(journal), index),
     requestId,
     by,
+    ...(journal.record('policyOverride', commandIdOf(row)) && { overridesPolicy: true }),
     at,
     type,
     entity,
@@ -178,8 +182,8 @@ export async function answerHistory(journal: Journal, params: ApiParsedParams<'m
   const after = params.trimmed === true ? Number.MIN_SAFE_INTEGER : journal.largeChanges().trimmedThrough;
   const found =
     kind === undefined || ref === undefined
-      ? await commandsBefore(journal, meta, { before, after, requestText: requestIdPrefix }, limit)
-      : await entityBefore(journal, meta, { kind, id: await idOf(journal, kind, ref), before, after, limit });
+      ? await commandsBefore(journal, { before, after, requestText: requestIdPrefix }, limit)
+      : await entityBefore(journal, { kind, id: await idOf(journal, kind, ref), before, after, limit });
   const next = found.next === null ? null : cursorOf(found.next);
   if (params.trimmed !== true && found.changes.some(({ trimmed }) => trimmed))
     throw new QuorateError('overloaded', 'the history was trimmed while it was being read');
@@ -190,7 +194,6 @@ type Page = Pick<Answer, 'changes' | 'next'>;
 
 async function entityBefore(
   journal: Journal,
-  meta: ModelMeta,
   { kind, id, before, after, limit }: { kind: string; id: string; before?: number; after: number; limit: number },
 ): Promise<Page> {
   const rows: ChangeRow[] = [];
@@ -203,7 +206,7 @@ async function entityBefore(
   const room = new AnswerRoom();
   const changes = rows
     .slice(0, limit)
-    .map((row, place) => pastChange(meta, row, new Counts().add(row.type, kind).all, rows[place + 1]))
+    .map((row, place) => pastChange(journal, row, new Counts().add(row.type, kind).all, rows[place + 1]))
     .filter((change) => room.takes(change));
   return { changes, next: rows.length > changes.length ? (rows[changes.length - 1]?.index ?? null) : null };
 }
@@ -214,20 +217,19 @@ async function entityBefore(
  */
 async function commandsBefore(
   journal: Journal,
-  meta: ModelMeta,
   search: Partial<Pick<ChangeSearch, 'before' | 'after' | 'requestText'>>,
   limit: number,
 ): Promise<Page> {
   const commands = new Map<string, { readonly last: ChangeRow; readonly counts: Counts }>();
   const page = (next: number | null): Page => ({
-    changes: [...commands.values()].map(({ last, counts }) => pastChange(meta, last, counts.all)),
+    changes: [...commands.values()].map(({ last, counts }) => pastChange(journal, last, counts.all)),
     next,
   });
   const room = new AnswerRoom();
   for await (const row of changesBack(journal, search)) {
     const id = commandIdOf(row);
     const command = commands.get(id) ?? { last: row, counts: new Counts() };
-    if (!commands.has(id) && (commands.size === limit || !room.takes(pastChange(meta, row, []))))
+    if (!commands.has(id) && (commands.size === limit || !room.takes(pastChange(journal, row, []))))
       return page(row.index + 1);
     commands.set(id, command);
     command.counts.add(row.type, row.entity.kind);

@@ -98,7 +98,7 @@ export async function planUndo(
     const [since, now] = [later.of(net), overlay.get(kind, id)];
     const hinder = (error: () => QuorateError, cause?: ChangeRow): void => {
       if (obstacles.length === obstaclesMax) return;
-      const shown = cause === undefined ? {} : { later: pastChange(metaOf(store), cause, []) };
+      const shown = cause === undefined ? {} : { later: pastChange(store, cause, []) };
       obstacles.push({ kind, id, error: error().toWire(), ...(room.takes(shown) ? shown : {}) });
     };
     if (net.before === undefined) {
@@ -139,7 +139,7 @@ export async function planUndo(
     commands,
     steps,
     plan: {
-      change: pastChange(metaOf(store), newest, changed.all),
+      change: pastChange(store, newest, changed.all),
       counts: counts.all,
       steps: steps.slice(0, stepsShownMax).filter((step) => room.takes(step)),
       obstacles,

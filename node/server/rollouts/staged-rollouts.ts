@@ -22,11 +22,20 @@ import { unlessPaused } from '../../member/callers/pause.js';
 import { readBarrier, refusalOf } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
 import type { ProposalOutcome, Replica } from '../../member/replica.js';
-import { encodeCommand, type ModelStore, positionOfRow, rolloutKey, writerOf } from '../../model/index.js';
+import {
+  encodeCommand,
+  isGateRaised,
+  type ModelStore,
+  policyOf,
+  positionOfRow,
+  rolloutKey,
+  writerOf,
+} from '../../model/index.js';
 import { lastChangeOf } from '../../model/transition.js';
 import { changesBack, firstOf, metaOf } from '../changes/past-changes.js';
 import type { EventPublisher } from '../publish/events.js';
 import type { RouterReports } from '../routers/index.js';
+import type { PolicyGuard } from './policy-guard.js';
 import type { ReportCounter } from './report-counter.js';
 import { reportsOfStage } from './stage-reports.js';
 import { StageWatch } from './stage-watch.js';
@@ -39,6 +48,9 @@ export interface LeaderContext extends Omit<StageWriteParts, 'model'> {
   readonly counter: ReportCounter;
   /** The operator who made the request. */
   readonly by: string;
+  readonly policy: PolicyGuard;
+  /** Whether that operator overrides the rollout policy. */
+  readonly overridesPolicy: boolean;
 }
 
 interface Parts {
@@ -62,7 +74,15 @@ export class StagedRollouts {
     this.#clock = clock;
   }
 
-  summary(): Pick<NodeStatus, 'rollout' | 'lastRollout'> {
+  summary(): Pick<NodeStatus, 'rollout' | 'lastRollout' | 'rolloutPolicy'> {
+    const { model } = this.#storage;
+    return {
+      ...this.#rolloutSummary(),
+      ...(isGateRaised(model, 'rollout-policy') && { rolloutPolicy: policyOf(model) }),
+    };
+  }
+
+  #rolloutSummary(): Pick<NodeStatus, 'rollout' | 'lastRollout'> {
     const rollout = this.#storage.model.record('rollout', rolloutKey);
     if (rollout === undefined) return {};
     if (!isUnfinished(rollout)) return { lastRollout: endOfRollout(rollout) };
@@ -86,9 +106,15 @@ export class StagedRollouts {
       const [startedBy, startedAt] = [leading.by, this.#clock.now()];
       checkPlan(plan);
       for (const planned of plan.writes) commandOf(planned, { requestId: given.id, at: startedAt, by: startedBy });
+      const isRepeated = this.#storage.model.record('rollout', rolloutKey)?.id === given.id;
+      const admitted = isRepeated ? {} : leading.policy.admit({ ...given, plan }, leading.overridesPolicy);
       const stages = plan.stages.map((routers) => routers.length);
       const begun = { revision: 1, state: 'running', stage: 0, written: 0, position: null } as const;
-      const rollout = await this.#put(leading, { ...given, ...begun, startedBy, startedAt, stages, offline: [] }, plan);
+      const rollout = await this.#put(
+        leading,
+        { ...given, ...begun, ...admitted, startedBy, startedAt, stages, offline: [] },
+        plan,
+      );
       this.#watch = this.#newWatch(leading, rollout);
       return rollout;
     });

@@ -401,6 +401,13 @@ export class Presence {
     }
   }
 
+  /** False only if this member has listened long enough to know that the router is not online. */
+  mayBeOnline(router: string): boolean {
+    const seen = this.#routers.get(router);
+    const isEarly = this.#listenedMs < this.#options.heartbeatMs * overdueHeartbeats;
+    return seen?.online === true || (isEarly && (seen === undefined || seen.recalled));
+  }
+
   /** Number of online routers in each state of applying the model. */
   applyStates(standing: Standing): Readonly<Record<ApplyState, number>> {
     const states = { applied: 0, pending: 0, rejected: 0, received: 0 };

@@ -64,6 +64,10 @@ export class RouterReports {
     return (await this.#options.directed?.untouchedBy(changes)) ?? new Set();
   }
 
+  get presence(): Pick<Presence, 'online' | 'mayBeOnline'> {
+    return this.#options.presence;
+  }
+
   states(): Readonly<Record<ApplyState, number>> {
     return this.#options.presence.applyStates(this.#options.standing());
   }

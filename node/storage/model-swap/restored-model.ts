@@ -105,10 +105,14 @@ function rewrite(path: string, { meta, records, replaces }: RestoredModel): void
     const ranges = historyRowsOf(database);
     const heldKeys = records.filter(({ bucket }) => bucket === 'key').map(({ value }): KeyEntry => JSON.parse(value));
     const keys = mayUse('key-register') ? restoredKeys(database, heldKeys) : [];
+    // A cluster keeps its own rollout policy. One that never had any takes that of the snapshot.
+    const takesPolicy = mayUse('rollout-policy') && !records.some(({ bucket }) => bucket === 'policyChanges');
+    const policy = takesPolicy ? policyRowsOf(database) : [];
     database.exec('DELETE FROM journal; DELETE FROM records; DELETE FROM meta; DROP TABLE IF EXISTS manifest');
     database.prepare('INSERT INTO meta (id, body) VALUES (1, ?)').run(JSON.stringify(meta));
     const insert = database.prepare('INSERT OR REPLACE INTO records (bucket, key, value) VALUES (?, ?, ?)');
-    for (const { bucket, key, value } of records) if (!rolloutBuckets.includes(bucket)) insert.run(bucket, key, value);
+    for (const { bucket, key, value } of [...records, ...policy])
+      if (!rolloutBuckets.includes(bucket)) insert.run(bucket, key, value);
     mergeHistoryRows(database, ranges);
     for (const entry of keys) insert.run('key', entryIdOf(entry), JSON.stringify(entry));
     if (replaces !== undefined && changes !== null)
@@ -116,6 +120,12 @@ function rewrite(path: string, { meta, records, replaces }: RestoredModel): void
   } finally {
     database.close();
   }
+}
+
+function policyRowsOf(database: Connection): readonly RecordRow[] {
+  return database
+    .prepare<[], RecordRow>("SELECT bucket, key, value FROM records WHERE bucket IN ('rolloutPolicy', 'policyChanges')")
+    .all();
 }
 
 /** The history ranges of a snapshot, including the newest one in its meta. See `node/model/history.ts`. */

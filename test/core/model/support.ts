@@ -42,7 +42,9 @@ export function begun(store: ModelStore, voters: readonly string[] = ['a']): Mod
 export function normal(index: number, command: Command, term = 1): Entry {
   const hasOptions =
     'requestId' in command &&
-    ((command.partOf ?? command.rollout) !== undefined || 'createdAt' in command || isAboutConfigs(command));
+    ((command.partOf ?? command.rollout ?? command.fleet ?? command.overridesPolicy) !== undefined ||
+      'createdAt' in command ||
+      isAboutConfigs(command));
   return { type: 'normal', term, index, data: hasOptions ? encodeCommandAsJson(command) : encodeCommand(command) };
 }
 

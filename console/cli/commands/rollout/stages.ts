@@ -3,7 +3,7 @@ import * as z from 'zod';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { entityKey } from '../../../../messaging/model/entity-key.js';
-import { bakeMsMax } from '../../../../messaging/schemas/stages.js';
+import { bakeMsMax } from '../../../../messaging/schemas/rollout-policy.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { defaultBakeMs, parseStages, type StageSize } from '../../../../messaging/stage-sizes.js';
 import type { Step } from '../../../model-files/apply/apply-plan.js';

@@ -1,6 +1,6 @@
 /** The fields in which the operator changes the stages and the bake time of a rollout. */
 import { toQuorateError } from '../../../../messaging/errors.js';
-import { bakeMsMax } from '../../../../messaging/schemas/stages.js';
+import { bakeMsMax } from '../../../../messaging/schemas/rollout-policy.js';
 import { parseStages } from '../../../../messaging/stage-sizes.js';
 import { parseDuration, typedDuration } from '../../../presentation/duration.js';
 import { inputOf } from '../input/text-input.js';

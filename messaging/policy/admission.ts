@@ -1,0 +1,190 @@
+/**
+ * Decides whether a rollout is at least as careful as the policy. It judges what the writes of each stage do, so it
+ * does not depend on the client that made the plan. Pure.
+ */
+import { QuorateError } from '../errors.js';
+import { configIdsOf, typeOfConfig } from '../kinds/config.js';
+import { ownValue } from '../model/patch.js';
+import { namesText } from '../rollout.js';
+import { routerEffects } from '../router-effects.js';
+import type { Entity } from '../schemas/model.js';
+import type { CurrentPolicy, Reservation } from '../schemas/rollout-policy.js';
+import type { RolloutPlan } from '../schemas/stages.js';
+import { countOf, parseStages, type StageSize } from '../stage-sizes.js';
+import { shellOption } from '../util/shell-word.js';
+import { formatDuration, plural } from '../util/words.js';
+import { limitedRouters, routersById } from './allowance.js';
+import { afterWrites } from './pending-writes.js';
+import { toleratedAmong } from './settings.js';
+
+export interface ProposedRollout {
+  readonly plan: RolloutPlan;
+  readonly bakeMs: number;
+  readonly tolerate?: string;
+}
+
+export interface Fleet {
+  /** All routers, and at least the configs that the rollout changes, or gives to a router or takes from it. */
+  readonly model: readonly Entity[];
+  readonly isOnline: (router: string) => boolean;
+}
+
+/** An online router that a stage changes. */
+export interface Reached {
+  readonly router: Entity;
+  readonly stops: boolean;
+  /** The configs of which it gets new data. */
+  readonly configs: readonly string[];
+}
+
+/**
+ * Returns the part of the allowance that the rollout needs. `allowanceRefusal` decides whether that part is free.
+ * @throws QuorateError `policy-violation`
+ */
+export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fleet: Fleet): Reservation {
+  const { limit } = policy.allowance;
+  const models = [fleet.model, ...rollout.plan.stages.map((_, at) => modelInStage(fleet.model, rollout.plan, at + 1))];
+  const steps = models.slice(1).map((after, at) => [models[at] ?? [], after] as const);
+  const limited = new Set(steps.flatMap((step) => limitedRouters(...step)).filter(fleet.isOnline));
+  if (limited.size === 0) return { limit, canaries: [], stopped: [] };
+  const stages = steps.map((step) => reachedBy(...step, fleet.isOnline));
+  const fault =
+    laxSetting(policy, rollout) ??
+    unwatched(rollout.plan, stages) ??
+    oversized(policy, rollout.plan, stages, fleet) ??
+    untried(stages, limit) ??
+    together(stages, policy.spread);
+  if (fault !== undefined) {
+    const flags = `${shellOption('stages', policy.stages)} ${shellOption('bake', formatDuration(policy.bakeMs))}`;
+    throw new QuorateError('policy-violation', `the rollout is laxer than the rollout policy: ${fault}`, {
+      remedy: `Nothing was changed. Use the policy's settings (\`${flags}\`), or roll the change out in parts. In an emergency, add \`--i-understand CLUSTER\`.`,
+    });
+  }
+  const [reached, stopping] = [
+    new Set(idsOf(stages.flat())),
+    new Set(idsOf(stages.flat().filter(({ stops }) => stops))),
+  ];
+  const canaries = idsOf(stages.find((stage) => stage.length > 0) ?? []).filter((id) => limited.has(id));
+  return { limit, canaries, stopped: [...limited].filter((id) => stopping.has(id) || !reached.has(id)) };
+}
+
+export function reachedBy(
+  before: readonly Entity[],
+  after: readonly Entity[],
+  isOnline: Fleet['isOnline'],
+): readonly Reached[] {
+  const routers = routersById([...before, ...after]);
+  const types = new Map(after.filter(({ kind }) => kind === 'config').map((each) => [each.id, typeOfConfig(each)]));
+  return [...routerEffects(before, after)].flatMap(([id, { stops, changedTypes }]) => {
+    const router = routers.get(id);
+    if (router === undefined || !isOnline(id)) return [];
+    return {
+      router,
+      stops,
+      configs: configIdsOf(router).filter((each) => changedTypes.includes(types.get(each) ?? '')),
+    };
+  });
+}
+
+export const idsOf = (reached: readonly Reached[]): string[] => reached.map(({ router }) => router.id);
+
+function modelInStage(model: readonly Entity[], { stages, writes }: RolloutPlan, stage: number): readonly Entity[] {
+  const routers = stages.slice(0, stage).flat();
+  const staged = writes
+    .filter((write) => write.stage > stage && write.shared === true && write.patch.spec?.['data'] !== undefined)
+    .map((write) => ({ ...write, patch: { spec: { next: { data: write.patch.spec?.['data'], routers } } } }));
+  const due = writes.filter((write) => write.stage <= stage).sort((one, other) => one.stage - other.stage);
+  return afterWrites(model, [...due, ...staged]);
+}
+
+type Stages = readonly (readonly Reached[])[];
+
+function laxSetting(policy: CurrentPolicy, { plan, bakeMs, tolerate }: ProposedRollout): string | undefined {
+  if (bakeMs < policy.bakeMs) return `its bake time is shorter than ${formatDuration(policy.bakeMs)}`;
+  const totals = plan.stages.map((_, at) => plan.stages.slice(0, at + 1).flat().length);
+  if (totals.every((total) => toleratedAmong(total, tolerate) <= toleratedAmong(total, policy.tolerate)))
+    return undefined;
+  return `it tolerates more failed routers than ${policy.tolerate ?? 0}`;
+}
+
+function unwatched(plan: RolloutPlan, stages: Stages): string | undefined {
+  for (const [at, reached] of stages.entries()) {
+    const watched = new Set(plan.stages.slice(0, at + 1).flat());
+    const others = idsOf(reached).filter((id) => !watched.has(id));
+    if (others.length > 0)
+      return `stage ${at + 1} changes routers that are not part of it (${namesText(others, others.length)})`;
+  }
+  return undefined;
+}
+
+/**
+ * A client may take a percentage of the routers that the change concerns, or of the fleet. The larger number is the
+ * limit, and a stage may be left out if it is empty by either.
+ */
+function oversized(policy: CurrentPolicy, plan: RolloutPlan, stages: Stages, fleet: Fleet): string | undefined {
+  const sizes = parseStages(policy.stages) ?? [];
+  const planned = new Set(plan.stages.flat());
+  const all = [...routersById(fleet.model).values()].filter(({ id }) => fleet.isOnline(id) || planned.has(id));
+  const concerned = stages.flat().map(({ router }) => router);
+  const [most, least] = [
+    totalsOf(sizes, [...routersById([...all, ...concerned]).values()]),
+    totalsOf(sizes, concerned),
+  ];
+  const later = most.filter((_, at) => at > 0 && [most, least].every((totals) => totals[at] !== totals[at - 1]));
+  const limits = [policy.allowance.limit, ...later];
+  const reached = new Set<string>();
+  for (const [at, stage] of stages.entries()) {
+    if (stage.length === 0) continue;
+    for (const id of idsOf(stage)) reached.add(id);
+    const limit = limits.shift() ?? Infinity;
+    if (reached.size > limit)
+      return `by stage ${at + 1} it reaches ${plural(reached.size, 'online router')} instead of at most ${limit}`;
+  }
+  return undefined;
+}
+
+/** The number of routers in each stage and those before it. */
+function totalsOf(sizes: readonly StageSize[], routers: readonly Entity[]): readonly number[] {
+  let total = 0;
+  return sizes.map((size) => {
+    total = size.type === 'selector' ? total + countOf(size, routers) : Math.max(total, countOf(size, routers));
+    return total;
+  });
+}
+
+/** The routers of each stage that break a rule together, with the name of the config or the value of the tag. */
+export type Groups = readonly (readonly (readonly [name: string, routers: readonly string[]])[])[];
+
+/** Finds the configs whose new data goes to more than `limit` routers although no earlier stage has tried it. */
+export function untriedGroups(stages: Stages, limit: number): Groups {
+  const tried = new Set<string>();
+  return stages.map((stage) => {
+    const uses = stage.flatMap((each) => each.configs.filter((id) => !tried.has(id)).map((id) => ({ ...each, id })));
+    for (const { id } of uses) tried.add(id);
+    const groups = [...Map.groupBy(uses, ({ id }) => id)];
+    return groups.filter(([, users]) => users.length > limit).map(([id, users]) => [id, idsOf(users)] as const);
+  });
+}
+
+/** Finds the values of a tag whose routers are all in one stage. */
+export function unspreadGroups(stages: Stages, tag: string): Groups {
+  const byValue = (reached: readonly Reached[]) => Map.groupBy(reached, ({ router }) => ownValue(router.tags, tag));
+  const all = byValue(stages.flat());
+  return stages.map((stage) =>
+    [...byValue(stage)].flatMap(([value, group]) =>
+      value != null && group.length > 1 && group.length === all.get(value)?.length
+        ? [[value, idsOf(group)] as const]
+        : [],
+    ),
+  );
+}
+
+function untried(stages: Stages, limit: number): string | undefined {
+  const [group] = untriedGroups(stages, limit).flat();
+  return group && `the config ${group[0]} reaches ${group[1].length} online routers before any stage has tried it`;
+}
+
+function together(stages: Stages, tag: string | undefined): string | undefined {
+  const [group] = tag === undefined ? [] : unspreadGroups(stages, tag).flat();
+  return group && `the routers with ${tag}=${group[0]} are all in one stage`;
+}

@@ -1,0 +1,33 @@
+/** Interprets the settings of a rollout policy. Pure. */
+import { QuorateError } from '../errors.js';
+import type { RolloutPolicy } from '../schemas/rollout-policy.js';
+import { parseStages } from '../stage-sizes.js';
+import { formatDuration } from '../util/words.js';
+
+/** @throws QuorateError `usage` if the policy is invalid, or would limit nothing */
+export function checkPolicy({ stages, bakeMs }: RolloutPolicy): void {
+  const [first] = parseStages(stages) ?? [];
+  const hasAll = first === undefined || (first.type === 'percent' && first.amount === 100);
+  if (!hasAll && bakeMs > 0) return;
+  throw new QuorateError(
+    'usage',
+    `a policy ${hasAll ? 'with all routers in its first stage' : 'without a bake time'} limits nothing`,
+    {
+      remedy:
+        'Give, for example, `--stages 1,25%,100% --bake 1m`. To remove the policy: `quorate rollout policy clear`.',
+    },
+  );
+}
+
+/** The number of routers that may fail, among those that a rollout has reached. */
+export function toleratedAmong(reached: number, tolerate = '0'): number {
+  const amount = Number.parseFloat(tolerate);
+  return tolerate.endsWith('%') ? Math.floor((reached * amount) / 100) : amount;
+}
+
+/** `stages 1,25%,100%, bake 1m, tolerate 2%, spread site` */
+export function policyText({ stages, bakeMs, tolerate, spread }: RolloutPolicy): string {
+  return Object.entries({ stages, bake: formatDuration(bakeMs), tolerate, spread })
+    .flatMap(([name, value]) => (value === undefined ? [] : `${name} ${value}`))
+    .join(', ');
+}

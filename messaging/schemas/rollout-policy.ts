@@ -1,0 +1,56 @@
+/** The rollout policy, which limits how many routers one change can reach at once. */
+import * as z from 'zod';
+
+export const bakeMsMax = 86_400_000;
+
+/** The routers that may fail without undoing a rollout: a count, or a percentage of the routers reached so far. */
+export const toleranceSchema = z
+  .string()
+  .regex(/^(?:\d{1,6}|\d{1,2}(?:\.\d{1,4})?%)$/, { error: 'must be a count, or a percentage below 100%' });
+
+export const rolloutPolicySchema = z.object({
+  /** As for `--stages`, such as `1,25%,100%`. */
+  stages: z.string().min(1).max(1_000),
+  bakeMs: z.number().min(0).max(bakeMsMax),
+  tolerate: toleranceSchema.optional(),
+  /** A tag. Routers that share a value of it are never all in one stage. */
+  spread: z.string().min(1).max(256).optional(),
+});
+export type RolloutPolicy = z.infer<typeof rolloutPolicySchema>;
+
+export const policyChangeSchema = z.object({
+  requestId: z.string(),
+  at: z.number(),
+  by: z.string(),
+  /** Null if the policy was cleared. */
+  policy: rolloutPolicySchema.nullable(),
+});
+export type PolicyChange = z.infer<typeof policyChangeSchema>;
+
+/** What the policy allows at present outside a rollout. */
+export const allowanceSchema = z.object({
+  /** Number of online routers that may be changed or stopped within one bake time. */
+  limit: z.int(),
+  /** The routers that already count, each with the remaining time. That is null if an unfinished rollout decides it. */
+  used: z.array(z.object({ router: z.string(), forMs: z.number().nullable() })),
+});
+export type Allowance = z.infer<typeof allowanceSchema>;
+
+export const policyViewSchema = z.object({
+  /** Null if no policy is set. */
+  current: rolloutPolicySchema.extend({ allowance: allowanceSchema }).nullable(),
+  /** The most recent changes of the policy, newest first. */
+  changes: z.array(policyChangeSchema),
+});
+export type PolicyView = z.infer<typeof policyViewSchema>;
+export type CurrentPolicy = NonNullable<PolicyView['current']>;
+
+/** The part of the allowance that a rollout uses. */
+export const reservationSchema = z.object({
+  limit: z.int(),
+  /** The online routers that get new data first. They count until the first stage has passed. */
+  canaries: z.array(z.string()),
+  /** The online routers that the rollout stops. They count until it ends. */
+  stopped: z.array(z.string()),
+});
+export type Reservation = z.infer<typeof reservationSchema>;

@@ -1,0 +1,134 @@
+/**
+ * Enforces the rollout policy. The rule is applied with the log, so it holds for writes that are in flight together, and
+ * across a change of leader. Only the leader knows which routers are online, and adds that to each command.
+ */
+import type { QuorateError } from '../../messaging/errors.js';
+import { configIdsOf } from '../../messaging/kinds/config.js';
+import { allowanceRefusal, limitedRouters } from '../../messaging/policy/allowance.js';
+import { afterWrites, type PendingWrite } from '../../messaging/policy/pending-writes.js';
+import type { Entity } from '../../messaging/schemas/model.js';
+import type { Allowance, PolicyChange, RolloutPolicy } from '../../messaging/schemas/rollout-policy.js';
+import { type EntityCommand, type RolloutPutCommand, subjectOf } from './commands.js';
+import { commandIdOf } from './entity-history.js';
+import { rolloutKey, unfinishedRollout } from './rollout.js';
+import type { ModelStore } from './store.js';
+
+const changesKeptMax = 50;
+const overridesKeptMax = 1_000;
+
+type Records = Pick<ModelStore, 'record'>;
+type Entities = Pick<ModelStore, 'get' | 'referrers'>;
+
+export function policyChanges(store: Records): readonly PolicyChange[] {
+  return store.record('policyChanges', rolloutKey) ?? [];
+}
+
+export function policyOf(store: Records): RolloutPolicy | null {
+  return store.record('rolloutPolicy', rolloutKey) ?? null;
+}
+
+export function putPolicy(store: ModelStore, change: PolicyChange): void {
+  const changes = policyChanges(store);
+  if (changes.some(({ requestId }) => requestId === change.requestId)) return;
+  store.putRecord('policyChanges', rolloutKey, [change, ...changes].slice(0, changesKeptMax));
+  if (change.policy === null) store.deleteRecord('rolloutPolicy', rolloutKey);
+  else store.putRecord('rolloutPolicy', rolloutKey, change.policy);
+}
+
+/** Whether the write can change what a router runs. */
+export function mayChangeRouters(command: EntityCommand): boolean {
+  const { kind, spec = {} } = subjectOf(command);
+  if (kind === 'config') return command.type === 'update' && spec['data'] !== undefined;
+  return (
+    kind === 'router' && (command.type === 'delete' || spec['configs'] !== undefined || spec['disabled'] !== undefined)
+  );
+}
+
+/** The router that is written, or the routers that refer to the config. */
+export function routersOf(store: Entities, { kind, id }: Pick<Entity, 'kind' | 'id'>): readonly string[] {
+  const users = kind === 'config' ? store.referrers(kind, id, Number.MAX_SAFE_INTEGER) : [{ kind, id }];
+  return users.filter((user) => user.kind === 'router').map((user) => user.id);
+}
+
+/** The configs that the writes change, give to a router or take from it. */
+export function configsOf(store: Entities, writes: readonly PendingWrite[]): readonly Entity[] {
+  const ids = writes.flatMap(({ kind, id, patch: { spec = {} } }) => {
+    if (kind === 'router') return [{ spec }, store.get(kind, id) ?? { spec }].flatMap((each) => configIdsOf(each));
+    return kind === 'config' ? id : [];
+  });
+  return [...new Set(ids)].flatMap((id) => store.get('config', id) ?? []);
+}
+
+/** The online routers that count against the allowance if these commands are applied. */
+export function limitedBy(
+  store: Entities,
+  commands: readonly EntityCommand[],
+  isOnline: (id: string) => boolean,
+): readonly string[] {
+  const writes = commands.map(pendingWriteOf);
+  const ids = new Set(writes.flatMap((write) => routersOf(store, write)).filter(isOnline));
+  const before = [...[...ids].flatMap((id) => store.get('router', id) ?? []), ...configsOf(store, writes)];
+  return limitedRouters(before, afterWrites(before, writes)).filter(isOnline).sort();
+}
+
+function pendingWriteOf(command: EntityCommand): PendingWrite {
+  const { kind, id } = subjectOf(command);
+  if (command.type === 'update') return { type: 'updated', kind, id, patch: command.patch };
+  if (command.type === 'delete') return { type: 'deleted', kind, id, patch: {} };
+  return { type: 'created', kind, id, patch: command.type === 'import' ? command.entity : command };
+}
+
+export function allowanceAt(store: Records, policy: RolloutPolicy, limit: number, now: number): Allowance {
+  const used = new Map<string, number | null>();
+  for (const [router, at] of recentlyChanged(store, policy, now)) used.set(router, at + policy.bakeMs - now);
+  const rollout = unfinishedRollout(store);
+  const { canaries = [], stopped = [] } = rollout?.reservation ?? {};
+  const hasPassed = rollout !== null && (rollout.stage > 1 || (rollout.passed ?? 0) > 0);
+  for (const router of hasPassed ? stopped : [...canaries, ...stopped]) used.set(router, null);
+  return { limit, used: [...used].map(([router, forMs]) => ({ router, forMs })) };
+}
+
+/** A time far in the future is from a clock that was wrong, and must not block writes until then. */
+function recentlyChanged(store: Records, { bakeMs }: RolloutPolicy, now: number) {
+  return (store.record('changedRouters', rolloutKey) ?? []).filter(([, at]) => Math.abs(now - at) < bakeMs);
+}
+
+export interface PolicyVerdict {
+  readonly refusal: QuorateError | null;
+  /** To be called if the write succeeds. */
+  readonly record?: () => void;
+}
+
+/** A command that was proposed before its leader knew the policy gets the strictest limit. */
+export function judgeWrite(store: ModelStore, policy: RolloutPolicy, command: EntityCommand): PolicyVerdict {
+  if (command.overridesPolicy)
+    return { refusal: null, record: () => recordOverride(store, commandIdOf(command), command.at) };
+  const { limit, offline } = command.fleet ?? { limit: 1, offline: [] };
+  const away = new Set(offline);
+  const routers = limitedBy(store, [command], (id) => !away.has(id));
+  if (routers.length === 0) return { refusal: null };
+  const record = (): void => {
+    const times = new Map(recentlyChanged(store, policy, command.at));
+    for (const router of routers) times.set(router, command.at);
+    store.putRecord('changedRouters', rolloutKey, [...times]);
+  };
+  return { refusal: allowanceRefusal(allowanceAt(store, policy, limit, command.at), routers), record };
+}
+
+/** The leader has admitted the plan. This checks that the part of the allowance which it needs is still free. */
+export function judgeRollout(store: ModelStore, { rollout, plan }: RolloutPutCommand): PolicyVerdict {
+  const { id, startedAt, reservation } = rollout;
+  if (rollout.overridesPolicy) return { refusal: null, record: () => recordOverride(store, id, startedAt) };
+  const policy = policyOf(store);
+  const isNew = plan !== null && unfinishedRollout(store) === null && store.record('rollout', rolloutKey)?.id !== id;
+  if (!isNew || policy === null || reservation === undefined) return { refusal: null };
+  const { limit, canaries, stopped } = reservation;
+  return { refusal: allowanceRefusal(allowanceAt(store, policy, limit, startedAt), [...canaries, ...stopped]) };
+}
+
+function recordOverride(store: ModelStore, command: string, at: number): void {
+  if (store.record('policyOverride', command) !== undefined) return;
+  const earlier = store.records('policyOverride').toSorted((one, other) => other.value.at - one.value.at);
+  for (const { key } of earlier.slice(overridesKeptMax - 1)) store.deleteRecord('policyOverride', key);
+  store.putRecord('policyOverride', command, { at });
+}

@@ -1,0 +1,146 @@
+/** The leader's part of the rollout policy: it supplies what the rules need to know about the online routers. */
+import { QuorateError } from '../../../messaging/errors.js';
+import { admitRollout, type ProposedRollout } from '../../../messaging/policy/admission.js';
+import { allowanceRefusal } from '../../../messaging/policy/allowance.js';
+import { checkPolicy, policyText } from '../../../messaging/policy/settings.js';
+import type { Entity } from '../../../messaging/schemas/model.js';
+import type { CurrentPolicy, PolicyView, RolloutPolicy } from '../../../messaging/schemas/rollout-policy.js';
+import type { StagedRollout } from '../../../messaging/schemas/stages.js';
+import { countOf, parseStages } from '../../../messaging/stage-sizes.js';
+import { unlessPaused } from '../../member/callers/pause.js';
+import { type RequestContext, readBarrier } from '../../member/callers/requests.js';
+import type { Clock } from '../../member/clock.js';
+import type { ProposalOutcome, Replica } from '../../member/replica.js';
+import {
+  allowanceAt,
+  configsOf,
+  type EntityCommand,
+  encodeCommand,
+  isGateRaised,
+  limitedBy,
+  type ModelStore,
+  mayChangeRouters,
+  policyChanges,
+  policyOf,
+  routersOf,
+  subjectOf,
+} from '../../model/index.js';
+import type { EventPublisher } from '../publish/events.js';
+import type { RouterReports } from '../routers/index.js';
+
+interface Parts {
+  readonly cluster: string;
+  readonly model: ModelStore;
+  readonly clock: Pick<Clock, 'now' | 'monotonicMs'>;
+  readonly events: Pick<EventPublisher, 'cluster'>;
+  readonly presence: () => RouterReports['presence'];
+}
+
+/** Keeps a log entry within its limit. Further offline routers of one config count as online. */
+const offlineListedMax = 2_000;
+/** A selector has to read all routers, so a batch of writes shares one result. */
+const selectedKeptMs = 1_000;
+
+export class PolicyGuard {
+  readonly #parts: Parts;
+  #selected: { readonly text: string; readonly atMs: number; readonly count: number } | undefined;
+  readonly #isOnline = (router: string): boolean => this.#parts.presence().mayBeOnline(router);
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  view(): PolicyView {
+    return { current: this.#current(), changes: [...policyChanges(this.#parts.model)] };
+  }
+
+  /** @throws QuorateError `gate-closed` | `usage` | `paused` */
+  async set(replica: Replica, policy: RolloutPolicy | null, { requestId, from }: RequestContext): Promise<PolicyView> {
+    const { model, clock, events } = this.#parts;
+    if (policy !== null) checkPolicy(policy);
+    await readBarrier(replica);
+    if (!isGateRaised(model, 'rollout-policy'))
+      throw new QuorateError('gate-closed', 'a policy needs the feature rollout-policy, which is not enabled yet');
+    if (policyChanges(model).some((change) => change.requestId === requestId)) return this.view();
+    const data = encodeCommand({ type: 'policy.put', change: { requestId, at: clock.now(), by: from, policy } });
+    const proposed = await new Promise<ProposalOutcome>((resolve) =>
+      unlessPaused(replica, model).propose(data, resolve),
+    );
+    if (!proposed.ok) throw proposed.error;
+    events.cluster('rollout.policy.changed', {
+      index: proposed.entry.index,
+      message:
+        policy === null
+          ? `${from} cleared the rollout policy`
+          : `${from} set the rollout policy: ${policyText(policy)}`,
+    });
+    return this.view();
+  }
+
+  /** @throws QuorateError `not-confirmed` if the request names another cluster */
+  isOverridden({ overridePolicy }: Pick<RequestContext, 'overridePolicy'>): boolean {
+    const { cluster, model } = this.#parts;
+    if (overridePolicy === undefined) return false;
+    if (overridePolicy === cluster) return isGateRaised(model, 'rollout-policy');
+    throw new QuorateError(
+      'not-confirmed',
+      `the override is for ${overridePolicy}, but this is the cluster ${cluster}`,
+      {
+        remedy: 'Nothing was changed. Check that you are connected to the intended cluster, and give its name.',
+      },
+    );
+  }
+
+  /** Adds what the state machine needs to judge a write outside a rollout. */
+  withFleet(command: EntityCommand): EntityCommand {
+    const { model } = this.#parts;
+    const policy = isJudged(command) ? policyOf(model) : null;
+    if (policy === null || !isGateRaised(model, 'rollout-policy')) return command;
+    const offline = routersOf(model, subjectOf(command)).filter((id) => !this.#isOnline(id));
+    return { ...command, fleet: { limit: this.#limitOf(policy), offline: offline.slice(0, offlineListedMax) } };
+  }
+
+  /** Judges several writes together, so that they are not cut off halfway. */
+  refusalOfAll(commands: readonly EntityCommand[]): QuorateError | null {
+    const policy = commands.some(isJudged) ? this.#current() : null;
+    return policy && allowanceRefusal(policy.allowance, limitedBy(this.#parts.model, commands, this.#isOnline));
+  }
+
+  /**
+   * Returns the fields that the record of a new rollout gets from the policy.
+   * @throws QuorateError `policy-violation`
+   */
+  admit(rollout: ProposedRollout, isOverridden: boolean): Pick<StagedRollout, 'reservation' | 'overridesPolicy'> {
+    const policy = this.#current();
+    if (policy === null) return {};
+    if (isOverridden) return { overridesPolicy: true };
+    const model = [...this.#routers(), ...configsOf(this.#parts.model, rollout.plan.writes)];
+    return { reservation: admitRollout(policy, rollout, { model, isOnline: this.#isOnline }) };
+  }
+
+  #current(): CurrentPolicy | null {
+    const { model, clock } = this.#parts;
+    const policy = policyOf(model);
+    return policy && { ...policy, allowance: allowanceAt(model, policy, this.#limitOf(policy), clock.now()) };
+  }
+
+  /** The size of the first stage. One router can always be changed. */
+  #limitOf({ stages }: RolloutPolicy): number {
+    const [size] = parseStages(stages) ?? [];
+    if (size?.type !== 'selector') return Math.max(1, countOf(size, [], this.#parts.presence().online));
+    const atMs = this.#parts.clock.monotonicMs();
+    if (this.#selected?.text !== size.text || atMs - this.#selected.atMs > selectedKeptMs) {
+      const online = this.#routers().filter(({ id }) => this.#isOnline(id));
+      this.#selected = { text: size.text, atMs, count: countOf(size, online) };
+    }
+    return Math.max(1, this.#selected.count);
+  }
+
+  #routers(): readonly Entity[] {
+    return this.#parts.model.list('router', { limit: Number.MAX_SAFE_INTEGER });
+  }
+}
+
+function isJudged(command: EntityCommand): boolean {
+  return command.rollout === undefined && command.overridesPolicy === undefined && mayChangeRouters(command);
+}
