@@ -12,6 +12,14 @@ export type DriveEvent =
   | { readonly type: 'progress' | 'passed'; readonly rollout: StagedRollout; readonly progress: StageProgress }
   | { readonly type: 'failed'; readonly reason: string };
 
+export interface DriveSettings {
+  /** How long the routers of a stage may take to apply the change. */
+  readonly timeoutMs?: number;
+  readonly untilStage?: number;
+  /** Whether the rollout goes on without its client. */
+  readonly detach?: boolean;
+}
+
 export interface DriveOptions extends ReportPolling {
   /** How long the routers of a stage may take to apply the change. */
   readonly timeoutMs: number;

@@ -6,6 +6,7 @@ import { isUnfinished, type RolloutView, type StagedRollout } from '../../messag
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
 import { plural } from '../presentation/format.js';
+import type { DriveSettings } from './drive.js';
 import type { StagePlan } from './stage-plan.js';
 
 export interface UnfinishedRollout extends Required<Pick<RolloutView, 'details'>> {
@@ -20,7 +21,18 @@ export async function unfinishedRollout(client: ApiClient, leader: NodeStatus): 
 }
 
 /** @throws QuorateError `gate-closed` */
-export function requireStages({ gates }: NodeStatus): void {
+export function requireStages(
+  { gates }: NodeStatus,
+  { tolerate = '0', untilStage, detach }: DriveSettings & { readonly tolerate?: string } = {},
+): void {
+  if ((tolerate !== '0' || untilStage !== undefined || detach) && !gates.includes('rollout-policy'))
+    throw new QuorateError(
+      'gate-closed',
+      '--tolerate, --until-stage and --detach need the feature rollout-policy, which is not enabled yet',
+      {
+        remedy: 'Nothing was changed. Upgrade all controllers, or leave out these flags.',
+      },
+    );
   if (gates.includes('staged-rollouts')) return;
   throw new QuorateError('gate-closed', 'stages need the feature staged-rollouts, which is not enabled yet', {
     remedy: 'Nothing was changed. Upgrade all controllers, or give `--stages none`.',
@@ -31,7 +43,7 @@ export function startRollout(
   client: ApiClient,
   steps: readonly Step[],
   { plan }: StagePlan,
-  given: { readonly input: string; readonly bakeMs: number },
+  given: { readonly input: string; readonly bakeMs: number; readonly tolerate?: string },
 ): Promise<StagedRollout> {
   // The rollout is named after a shared config if it has one, because that is the change that the stages protect from.
   const shared = plan.writes.findIndex((write) => write.shared === true);

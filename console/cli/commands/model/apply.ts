@@ -126,11 +126,7 @@ export const applyCommand = defineCommand({
       if (continues && given.dryRun)
         return showOnly(context, view, ' The unfinished rollout would continue (--dry-run).');
       if (continues)
-        return printCompleted(
-          context,
-          await continueRollout(context, client, unfinished, given.waitTimeoutMs),
-          view.json(),
-        );
+        return printCompleted(context, await continueRollout(context, client, unfinished, staging), view.json());
       refuseConflict(context, unfinished, steps, false);
       const change = { steps: writes, before: held.entities, after };
       const staged = await StagedChange.plan(context, client, leader, change, staging);

@@ -9,7 +9,7 @@ import type { StagedRollout } from '../../../../messaging/schemas/stages.js';
 import { plural } from '../../../presentation/format.js';
 import { causeText, progressText, sparedText, stageText, undoneText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
-import { type DriveEvent, driveRollout, stageTimeoutDefaultMs } from '../../../rollout/drive.js';
+import { type DriveEvent, type DriveSettings, driveRollout, stageTimeoutDefaultMs } from '../../../rollout/drive.js';
 import { followWrite } from '../../../rollout/follow-write.js';
 import { type CommandContext, followUp } from '../command.js';
 import { takeBack } from '../model/take-back.js';
@@ -41,7 +41,7 @@ export async function followRollout(
   context: Context,
   client: ApiClient,
   { rollout, stages }: { readonly rollout: StagedRollout; readonly stages: readonly (readonly string[])[] },
-  timeoutMs = stageTimeoutDefaultMs,
+  { timeoutMs = stageTimeoutDefaultMs }: DriveSettings,
 ): Promise<CompletedRollout> {
   const { out, signal } = context;
   const line = new ProgressLine(out);

@@ -58,7 +58,10 @@ const resumeCommand = defineCommand({
   examples: [{ comment: 'Continue, stage by stage', line: 'quorate rollout resume' }],
   async run(context, given) {
     return withSession(context, given, async ({ client }) => {
-      printCompleted(context, await continueRollout(context, client, await unfinished(client), given.waitTimeoutMs));
+      printCompleted(
+        context,
+        await continueRollout(context, client, await unfinished(client), { timeoutMs: given.waitTimeoutMs }),
+      );
     });
   },
 });

@@ -54,8 +54,7 @@ export async function rollOutEdits(
     printCompleted(context, completed, { entity: (await client.request('model.get', { kind, id })).entity });
     return true;
   };
-  if (unfinished?.rollout.input === input)
-    return report(await continueRollout(context, client, unfinished, staging.timeoutMs));
+  if (unfinished?.rollout.input === input) return report(await continueRollout(context, client, unfinished, staging));
   const change = await out.during('Reading the model', stepsOfEdits(client, edits, signal));
   const { steps, before, after } = change;
   refuseConflict(context, unfinished, steps, false);

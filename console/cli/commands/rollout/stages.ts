@@ -3,19 +3,21 @@ import * as z from 'zod';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { entityKey } from '../../../../messaging/model/entity-key.js';
-import { bakeMsMax } from '../../../../messaging/schemas/rollout-policy.js';
+import { bakeMsMax, toleranceSchema } from '../../../../messaging/schemas/rollout-policy.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { defaultBakeMs, parseStages, type StageSize } from '../../../../messaging/stage-sizes.js';
 import type { Step } from '../../../model-files/apply/apply-plan.js';
 import { allRouters } from '../../../model-files/cluster/read-routers.js';
 import { stageText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
+import type { DriveSettings } from '../../../rollout/drive.js';
 import { planLines } from '../../../rollout/plan-text.js';
 import { planStages, type StageInput, type StagePlan } from '../../../rollout/stage-plan.js';
 import { requireStages, startRollout, type UnfinishedRollout } from '../../../rollout/start.js';
 import { setting } from '../../config/common.js';
 import { durationMs, formatDuration, type SettingTable, type SettingValues } from '../../config/setting.js';
 import { type CommandContext, usageError } from '../command.js';
+import { driveSettings } from './drive-settings.js';
 import { type CompletedRollout, followRollout, rolloutCommand } from './follow.js';
 
 /** Undefined if the setting is not given, and null for `none`. A YAML list is read like text with commas. */
@@ -66,15 +68,24 @@ export const stageSettings = {
     defaultText: `rollout.bake in the config file, else ${formatDuration(defaultBakeMs)}`,
     schema: bakeSchema,
   }),
+  tolerate: setting({
+    flag: 'tolerate',
+    placeholder: 'AMOUNT',
+    group: 'Options',
+    describe: 'How many routers may fail without undoing the rollout: a count, or a percentage of those reached so far',
+    defaultText: 'that of the rollout policy, else 0',
+    schema: z.preprocess(String, toleranceSchema).optional(),
+  }),
+  ...driveSettings,
   ...stageDefaults,
 } as const satisfies SettingTable;
 
-export interface Staging {
+export interface Staging extends DriveSettings {
   /** True if the stages come from the config file, not from `--stages`. */
   readonly isDefault: boolean;
   readonly sizes: readonly StageSize[];
   readonly bakeMs: number;
-  readonly timeoutMs: number | undefined;
+  readonly tolerate?: string;
 }
 
 /**
@@ -87,12 +98,18 @@ export function stagingOf(
   const sizes = given.stages === undefined ? given.defaultStages : given.stages;
   if (sizes === undefined && given.bakeMs !== undefined)
     throw usageError('--bake needs --stages', 'Add stages, such as --stages 1,25%,100%.');
+  const { tolerate, untilStage, detach } = given;
+  if (sizes == null && (tolerate !== undefined || untilStage !== undefined || detach))
+    throw usageError('--tolerate, --until-stage and --detach need stages', 'Add stages, such as --stages 1,25%,100%.');
   if (sizes == null) return null;
   return {
     isDefault: given.stages === undefined,
     sizes,
     bakeMs: given.bakeMs ?? given.defaultBakeMs ?? defaultBakeMs,
     timeoutMs: given.waitTimeoutMs,
+    tolerate,
+    untilStage,
+    detach,
   };
 }
 
@@ -101,11 +118,11 @@ export function continueRollout(
   context: CommandContext,
   client: ApiClient,
   { rollout, details }: UnfinishedRollout,
-  timeoutMs: number | undefined,
+  settings: DriveSettings,
 ): Promise<CompletedRollout> {
   const at = stageText(rollout.stage, rollout.stages.length);
   context.out.note(`Continuing the rollout of ${clean(rollout.title)} at ${at}, with its own stages and bake time.`);
-  return followRollout(context, client, { rollout, stages: details.stages }, timeoutMs);
+  return followRollout(context, client, { rollout, stages: details.stages }, settings);
 }
 
 /** Refuses steps before any of them is written, if the unfinished rollout would refuse one, or if they need stages too. */
@@ -155,7 +172,7 @@ export class StagedChange {
       out.note('No stages: the change concerns no router that has connected.');
       return null;
     }
-    requireStages(leader);
+    requireStages(leader, staging);
     return new StagedChange(change.steps, planned, staging);
   }
 
@@ -173,8 +190,8 @@ export class StagedChange {
 
   /** @param input a hash of the command's input */
   async run(context: CommandContext, client: ApiClient, input: string): Promise<CompletedRollout> {
-    const { bakeMs, timeoutMs } = this.#staging;
-    const rollout = await startRollout(client, this.#steps, this.#planned, { input, bakeMs });
-    return followRollout(context, client, { rollout, stages: this.#planned.plan.stages }, timeoutMs);
+    const { bakeMs, tolerate } = this.#staging;
+    const rollout = await startRollout(client, this.#steps, this.#planned, { input, bakeMs, tolerate });
+    return followRollout(context, client, { rollout, stages: this.#planned.plan.stages }, this.#staging);
   }
 }
