@@ -228,7 +228,16 @@ test('an update keeps its stages if it points routers at another config', (t) =>
   t.deepEqual(staged(router('edge-1', ['new'])), [true, true]);
   t.deepEqual(staged(entity('router', 'edge-1', { configs: ['web'], disabled: true })), [true, false]);
   t.deepEqual(staged(router('edge-1', ['web'], 'x')), [false, false]);
-  const given = { stages: undefined, defaultStages: [], bakeMs: 0, defaultBakeMs: 0, waitTimeoutMs: 1 };
+  const given = {
+    stages: undefined,
+    defaultStages: [],
+    bakeMs: 0,
+    tolerate: undefined,
+    untilStage: undefined,
+    detach: false,
+    defaultBakeMs: 0,
+    waitTimeoutMs: 1,
+  };
   const update = { kind: 'router', patch: { spec: { configs: ['new'] } } };
   t.is(stagingOfEdits(given, [update]), null);
   t.like(stagingOfEdits(given, [update, update]), { isDefault: true });
