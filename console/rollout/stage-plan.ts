@@ -10,23 +10,19 @@ import { QuorateError } from '../../messaging/errors.js';
 import { configIdsOf, typeOfConfig } from '../../messaging/kinds/config.js';
 import { findKind } from '../../messaging/kinds/index.js';
 import { entityKey, nameKey } from '../../messaging/model/entity-key.js';
-import { patchBetween } from '../../messaging/model/patch.js';
+import { ownValue, patchBetween } from '../../messaging/model/patch.js';
+import { routersById } from '../../messaging/policy/allowance.js';
 import { ignoresType, namesText } from '../../messaging/rollout.js';
 import { type RouterEffect, routerEffects } from '../../messaging/router-effects.js';
 import type { Entity } from '../../messaging/schemas/model.js';
-import type { RouterView } from '../../messaging/schemas/router.js';
 import { type PlannedWrite, type RolloutPlan, refuseLargePlan } from '../../messaging/schemas/stages.js';
-import type { StageSize } from '../../messaging/stage-sizes.js';
+import { countOf } from '../../messaging/stage-sizes.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
 import { Concerned } from '../model-files/cluster/concerned.js';
+import { type FleetChange, splitStages } from './split-stages.js';
 
-export interface StageInput {
+export interface StageInput extends FleetChange {
   readonly steps: readonly Step[];
-  /** The whole model before and after the steps. */
-  readonly before: readonly Entity[];
-  readonly after: readonly Entity[];
-  readonly routers: readonly RouterView[];
-  readonly sizes: readonly StageSize[];
 }
 
 export interface StagePlan {
@@ -59,6 +55,7 @@ interface Placed {
  */
 export function planStages(input: StageInput): StagePlan | null {
   const placed = placeSteps(input);
+  const withoutStages = input.policy ? '`--stages none --i-understand CLUSTER`' : '`--stages none`';
   const views = new Map(input.routers.map((view) => [view.id, view]));
   const all = [...new Set(placed.flatMap(({ concerned }) => [...concerned]))].sort(byNumbers);
   if (!all.some((id) => views.has(id))) return null;
@@ -79,12 +76,14 @@ export function planStages(input: StageInput): StagePlan | null {
   const known = all.filter((id) => staged.has(id) && views.has(id));
   const canaries = canariesAmong(known, input.steps, effects);
   const witnesses = affected.length > 0 ? affected.filter((id) => canaries.has(id)) : online;
-  if (!witnesses.some(canTakePart)) throw noCanaryError(witnesses.length, affected.length);
+  if (!witnesses.some(canTakePart)) throw noCanaryError(witnesses.length, affected.length, withoutStages);
   const unhealthy = online.filter((id) => views.get(id)?.applied?.health?.healthy === false);
   const changesOf = (id: string): string =>
     (staged.get(id) ?? []).flatMap(({ step, placement }) => (placement.type === 'shared' ? step.entity.id : [])).join();
   const sick = new Set(unhealthy);
-  const able = affected.filter(canTakePart);
+  const entities = routersById(input.after);
+  const siteOf = (id: string): string => ownValue(entities.get(id)?.tags ?? {}, input.spread ?? '') ?? '';
+  const able = interleaved(affected.filter(canTakePart), siteOf);
   const candidates = [false, true].flatMap((isSick) =>
     interleaved(
       able.filter((id) => sick.has(id) === isSick),
@@ -93,9 +92,10 @@ export function planStages(input: StageInput): StagePlan | null {
   );
   const away = all.filter((id) => staged.has(id) && views.get(id)?.online !== true && canTakePart(id));
   const bystanders = new Set(known.filter((id) => !canaries.has(id)));
-  const stages = chooseStages(input, { all, candidates, away, bystanders });
+  const chosen = chooseStages(input, { all, candidates, away, bystanders });
   const stopped = online.filter((id) => effects.get(id)?.stops);
-  if (stopped.length > firstStageSize(input, online)) throw tooManyStoppedError(stopped);
+  if (stopped.length > firstStageSize(input, online)) throw tooManyStoppedError(stopped, withoutStages);
+  const stages = splitStages(chosen, candidates, input);
   const writes = assignStages(placed, stages);
   const plan = { stages, writes };
   refuseLargePlan(plan);
@@ -137,14 +137,12 @@ function canariesAmong(
  * can go early, as when they are all deleted.
  */
 function firstStageSize({ sizes: [size], before }: StageInput, online: readonly string[]): number {
-  if (size === undefined) return online.length;
-  if (size.type !== 'selector') return size.type === 'count' ? size.amount : percentOf(online.length, size.amount);
   const ids = new Set(online);
-  return before.filter((each) => each.kind === 'router' && ids.has(each.id) && size.selects(each)).length;
-}
-
-function percentOf(count: number, percent: number): number {
-  return Math.ceil((count * percent) / 100);
+  return countOf(
+    size,
+    before.filter(({ kind, id }) => kind === 'router' && ids.has(id)),
+    online.length,
+  );
 }
 
 const byNumbers = new Intl.Collator('en', { numeric: true }).compare;
@@ -200,7 +198,7 @@ function chooseStages(
   { all, candidates, away, bystanders }: ConcernedRouters,
 ): string[][] {
   const canaries = candidates.filter((id) => !bystanders.has(id));
-  const entities = new Map(after.flatMap((entity) => (entity.kind === 'router' ? [[entity.id, entity]] : [])));
+  const entities = routersById(after);
   const taken = new Set<string>();
   const stages: string[][] = [];
   for (const size of candidates.length === 0 ? [] : sizes) {
@@ -208,6 +206,10 @@ function chooseStages(
     const free = [...canaries, ...others].filter((id) => !taken.has(id));
     let stage: string[];
     if (size.type === 'selector') {
+      const unknown = size.names?.find(
+        (name) => !entities.has(name) && !entities.values().some((each) => each.name === name),
+      );
+      if (unknown !== undefined) throw emptySelectorError(`@${unknown}`, false);
       const matches = (id: string): boolean => [entities.get(id) ?? []].flat().some(size.selects);
       if (stages.length === 0 ? !free.some(matches) : ![...entities.keys()].some(matches))
         throw emptySelectorError(size.text, stages.length === 0);
@@ -217,7 +219,7 @@ function chooseStages(
       // Each group has its own percentage, so that many changed tags do not enlarge the stage of a changed config.
       const share = (group: readonly string[], total: number): string[] => {
         const open = group.filter((id) => !taken.has(id));
-        return open.slice(0, Math.max(0, percentOf(total, size.amount) - (group.length - open.length)));
+        return open.slice(0, Math.max(0, countOf(size, [], total) - (group.length - open.length)));
       };
       stage = [...share(canaries, all.length - bystanders.size), ...share(others, bystanders.size)];
     }
@@ -260,7 +262,7 @@ function assignStages(placed: readonly Placed[], stages: readonly (readonly stri
   });
 }
 
-function noCanaryError(online: number, affected: number): QuorateError {
+function noCanaryError(online: number, affected: number, withoutStages: string): QuorateError {
   const cause =
     online === 0
       ? `none of the routers that ${affected === 0 ? 'it concerns' : 'could test it'} is online`
@@ -268,19 +270,17 @@ function noCanaryError(online: number, affected: number): QuorateError {
         ? 'none of the routers that it concerns reports what it applies'
         : 'none of the online routers that it concerns takes its config through `onConfig` or a rule of the agent';
   return new QuorateError('check-failed', `no router can confirm the first stage of this change: ${cause}`, {
-    remedy:
-      'Nothing was changed. See `quorate routers`. To give the change to all routers at once, add `--stages none`.',
+    remedy: `Nothing was changed. See \`quorate routers\`. To give the change to all routers at once, add ${withoutStages}.`,
   });
 }
 
-function tooManyStoppedError(routers: readonly string[]): QuorateError {
+function tooManyStoppedError(routers: readonly string[], withoutStages: string): QuorateError {
   const names = namesText(routers, routers.length);
   return new QuorateError(
     'check-failed',
     `the change disables or deletes ${routers.length} online routers, or takes a config from them (${names}); no stage could notice if that does harm`,
     {
-      remedy:
-        'Nothing was changed. If that is intended, make this part of the change with `--stages none`, or for fewer routers at a time.',
+      remedy: `Nothing was changed. If that is intended, make this part of the change with ${withoutStages}, or for fewer routers at a time.`,
     },
   );
 }
@@ -288,6 +288,6 @@ function tooManyStoppedError(routers: readonly string[]): QuorateError {
 function emptySelectorError(selector: string, isFirst: boolean): QuorateError {
   const what = isFirst ? 'no online router that the change concerns and that can confirm it' : 'no router';
   return new QuorateError('check-failed', `the stage ${selector} selects ${what}`, {
-    remedy: 'Nothing was changed. Try the selector with `quorate routers -l SELECTOR`, or give other stages.',
+    remedy: 'Nothing was changed. See `quorate routers`, which takes a selector with `-l`, or give other stages.',
   });
 }

@@ -2,43 +2,12 @@
 import test from 'ava';
 import { needsStages, stagingOfEdits } from '../../../console/cli/commands/rollout/staged-edits.js';
 import type { Step } from '../../../console/model-files/apply/apply-plan.js';
-import { fieldChanges } from '../../../console/presentation/field-changes.js';
 import { planStages } from '../../../console/rollout/stage-plan.js';
 import { routerEffects } from '../../../messaging/router-effects.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import { parseStages } from '../../../messaging/stage-sizes.js';
-import { routerOf } from '../console/fixtures.js';
-
-const entity = (kind: string, id: string, spec: Entity['spec'], tags: Entity['tags'] = {}): Entity => ({
-  ...{ kind, id, name: id, version: 1, createdAt: 0, updatedAt: 0 },
-  ...{ tags, spec },
-});
-const config = (id: string, port: number): Entity => entity('config', id, { type: 'web.v1', data: { port } });
-const router = (id: string, configs: readonly string[], site = 'prod'): Entity =>
-  entity('router', id, { configs }, { site });
-
-const reporting = { position: null, rejected: [], rejectedCount: 0 };
-const able = (id: string, more: Partial<RouterView> = {}): RouterView =>
-  routerOf(id, { applied: { ...reporting, configTypes: ['web.v1'] }, ...more });
-
-function changeOf(before: readonly Entity[], changed: readonly Entity[]) {
-  const same = (one: Entity) => (other: Entity) => one.kind === other.kind && one.id === other.id;
-  const steps = changed.map((after): Step => {
-    const held = before.find(same(after)) ?? null;
-    const fields = fieldChanges(held, after);
-    return {
-      type: held ? 'updated' : 'created',
-      kind: after.kind,
-      entity: after,
-      before: held,
-      fields,
-      version: held?.version,
-    };
-  });
-  const after = [...before.filter((each) => !changed.some(same(each))), ...changed];
-  return { steps, before, after };
-}
+import { able, changeOf, config, entity, reporting, router } from './support.js';
 
 function planOf(before: readonly Entity[], changed: readonly Entity[], routers: readonly RouterView[], stages: string) {
   return planStages({ ...changeOf(before, changed), routers, sizes: parseStages(stages) ?? [] });
@@ -254,4 +223,27 @@ test('the next version of a type is rolled out in stages, first to an agent that
   t.like(planOf(fleet, swap, withoutRule(1), '1'), { plan: { stages: [['edge-2']] }, stopped: ['edge-1'] });
   t.throws(() => planOf(fleet, swap, withoutRule(2), '1'), { message: /2 online routers, or takes a config/ });
   t.throws(() => planOf(fleet, swap, withoutRule(12), '1'), { message: /a rule of the agent/ });
+});
+
+test('a stage can name its routers', (t) => {
+  t.deepEqual(stagesOf(everyone, '@edge-7+@edge-9,@edge-2')?.slice(0, 2), [['edge-7', 'edge-9'], ['edge-2']]);
+  t.throws(() => stagesOf(everyone, '@edge-7+@egde-9'), { message: 'the stage @egde-9 selects no router' });
+});
+
+test('the routers of a site are never all in one stage', (t) => {
+  const pairs = [config('web', 80), ...['a1', 'a2', 'b1', 'b2', 'c1', 'c2'].map((id) => router(id, ['web'], id[0]))];
+  const views = pairs.slice(1).map(({ id }) => able(id));
+  const spreadBy = (spread: string, stages: string, routers = views) =>
+    planStages({
+      ...changeOf(pairs, [config('web', 81)]),
+      routers,
+      sizes: parseStages(stages) ?? [],
+      spread,
+    })?.plan.stages.join(' ');
+  t.is(spreadBy('site', '1'), 'a1 b1,c1 a2,b2,c2');
+  t.is(spreadBy('site', '50%'), 'a1,b1,c1 a2,b2,c2');
+  t.is(spreadBy('site', 'site=c,4'), 'c1 c2 a1,b1 a2,b2');
+  t.throws(() => spreadBy('stie', '1'), { message: 'no router has the tag stie' });
+  const unable = views.map((view) => (view.id.startsWith('c') ? { ...view, applied: reporting } : view));
+  t.throws(() => spreadBy('site', '1', unable), { message: /none of the routers with site=c/ });
 });
