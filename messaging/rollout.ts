@@ -87,6 +87,7 @@ export function outcomeText({
   }));
   const parts = [
     part(counts.applied, 'applied', ''),
+    part(counts.stopped ?? 0, 'stopped serving', ''),
     part(counts.received, 'received', ''),
     part(counts.superseded ?? 0, 'superseded', ''),
     part(counts.rejected, 'rejected', reasonsText(rejections, counts.rejected)),

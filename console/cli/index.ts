@@ -50,7 +50,7 @@ export async function runCli(args: readonly string[], io: Io): Promise<ExitCode>
     const isQuestion = line.wantsVersion || line.wantsHelp || line.command.path[0] === 'help';
     if (!isQuestion) out = new Output(io, outputOptionsOf(line, io));
     isDaemon = !isQuestion && line.command.runsUntilStopped === true;
-    const code = isQuestion ? await answerQuestion(line, out) : await runCommand(line, out);
+    const code = isQuestion ? await answerQuestion(line, out) : await runCommand(line, out, args);
     // A daemon prints only its log, and a failure to write the log must not affect the exit code.
     const failure = isDaemon || code > 128 ? null : await outputFailure(io);
     if (failure === null) return code;
@@ -104,7 +104,7 @@ async function readAlone(args: readonly string[]): Promise<ParsedLine | null> {
   }
 }
 
-async function runCommand(line: ParsedLine, out: Output): Promise<ExitCode> {
+async function runCommand(line: ParsedLine, out: Output, args: readonly string[]): Promise<ExitCode> {
   const { command, flags, words } = line;
   if (command.execute === undefined) return refuseGroup(line, out, await allCommands());
   const { env } = out.io;
@@ -134,7 +134,7 @@ async function runCommand(line: ParsedLine, out: Output): Promise<ExitCode> {
     if (sources.ignored !== undefined && command.runsUntilStopped !== true)
       out.warn(`ignoring ${sources.ignored.join(', ')}: probably meant for another NATS server`);
     const target = asksControllers(command) ? targetOf(sources) : null;
-    const working = command.execute({ out, env, signal: stop.signal, target }, sources, words);
+    const working = command.execute({ out, env, signal: stop.signal, args, target }, sources, words);
     const code =
       command.runsUntilStopped === true ? await working : await Promise.race([working, tooSlowToStop(stop.signal)]);
     return interrupted() ?? code ?? 0;

@@ -33,6 +33,10 @@ export function undoPartsText(total: number): string {
  * several entities.
  */
 export function changeText(change: PastChange): string {
+  return `${change.overridesPolicy === true ? '[policy overridden] ' : ''}${effectText(change)}`;
+}
+
+function effectText(change: PastChange): string {
   const { counts, type, entity } = change;
   if (counts.reduce((sum, { count }) => sum + count, 0) > 1) return countsText(counts);
   const fields = type === 'updated' ? fieldsOf(change) : [];

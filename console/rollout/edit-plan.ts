@@ -3,7 +3,9 @@ import { createHash } from 'node:crypto';
 import type { ApiClient } from '../../messaging/api-client.js';
 import { canonicalJson } from '../../messaging/entity-hash.js';
 import { withoutNext } from '../../messaging/kinds/config.js';
-import type { EntityPatch } from '../../messaging/schemas/model.js';
+import { entityKey } from '../../messaging/model/entity-key.js';
+import { afterWrites, type PendingWrite } from '../../messaging/policy/pending-writes.js';
+import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
 import { entityRules } from '../model-files/cluster/entity-rules.js';
 import { readModel } from '../model-files/cluster/read-model.js';
@@ -43,4 +45,22 @@ export async function stepsOfEdits(
     steps.push({ type: 'updated', kind, entity, before: held, fields, version: held.version });
   }
   return { steps, before, after: trial.all() };
+}
+
+/** Converts the writes of an undo, which the leader has checked. Each entity is written once. */
+export async function stepsOfUndo(
+  client: ApiClient,
+  writes: readonly PendingWrite[],
+  signal: AbortSignal,
+): Promise<Pick<StageInput, 'steps' | 'before' | 'after'>> {
+  const before = (await readModel({ client, kinds: [], signal })).entities;
+  const after = afterWrites(before, writes);
+  const byKey = (model: readonly Entity[]) => new Map(model.map((entity) => [entityKey(entity), entity]));
+  const [was, will] = [byKey(before), byKey(after)];
+  const steps = writes.flatMap(({ type, kind, id, version }): Step[] => {
+    const held = was.get(entityKey({ kind, id })) ?? null;
+    const entity = will.get(entityKey({ kind, id })) ?? held;
+    return entity === null ? [] : [{ type, kind, entity, before: held, fields: fieldChanges(held, entity), version }];
+  });
+  return { steps, before, after };
 }

@@ -1,9 +1,9 @@
 /** Splits the stages that would break `--spread` or the rollout policy, by letting some of their routers go first. Pure. */
 import { QuorateError } from '../../messaging/errors.js';
-import { type CurrentPolicy } from '../../messaging/schemas/rollout-policy.js';
-import { type Entity } from '../../messaging/schemas/model.js';
-import { type RouterView } from '../../messaging/schemas/router.js';
 import { type Groups, reachedBy, unspreadGroups, untriedGroups } from '../../messaging/policy/admission.js';
+import type { Entity } from '../../messaging/schemas/model.js';
+import type { CurrentPolicy } from '../../messaging/schemas/rollout-policy.js';
+import type { RouterView } from '../../messaging/schemas/router.js';
 import { stagesMax } from '../../messaging/schemas/stages.js';
 import { parseStages, type StageSize } from '../../messaging/stage-sizes.js';
 

@@ -14,7 +14,6 @@ import { ownValue, patchBetween } from '../../messaging/model/patch.js';
 import { routersById } from '../../messaging/policy/allowance.js';
 import { ignoresType, namesText } from '../../messaging/rollout.js';
 import { type RouterEffect, routerEffects } from '../../messaging/router-effects.js';
-import type { Entity } from '../../messaging/schemas/model.js';
 import { type PlannedWrite, type RolloutPlan, refuseLargePlan } from '../../messaging/schemas/stages.js';
 import { countOf } from '../../messaging/stage-sizes.js';
 import type { Step } from '../model-files/apply/apply-plan.js';

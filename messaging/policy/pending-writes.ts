@@ -4,7 +4,7 @@ import { patched } from '../model/patch.js';
 import type { Entity } from '../schemas/model.js';
 import type { PlannedWrite } from '../schemas/stages.js';
 
-export type PendingWrite = Pick<PlannedWrite, 'type' | 'kind' | 'id' | 'patch'>;
+export type PendingWrite = Omit<PlannedWrite, 'stage' | 'shared'>;
 
 export function afterWrites(before: readonly Entity[], writes: readonly PendingWrite[]): readonly Entity[] {
   const model = new Map(before.map((entity) => [entityKey(entity), entity]));

@@ -39,7 +39,7 @@ import {
 } from './rollout.js';
 import { policyViewSchema, rolloutPolicySchema } from './rollout-policy.js';
 import { routerViewSchema } from './router.js';
-import { rolloutStartSchema, rolloutViewSchema, stagedRolloutSchema } from './stages.js';
+import { plannedWriteSchema, rolloutStartSchema, rolloutViewSchema, stagedRolloutSchema } from './stages.js';
 import { memberSchema, nodeStatusSchema } from './status.js';
 
 interface Verb {
@@ -354,8 +354,13 @@ export const apiVerbs = {
     takesLong: true,
     changes: false,
     since: 3,
-    params: undoParameters,
-    result: undoPlanSchema,
+    params: undoParameters.extend({
+      /** Also returns all writes of the undo, unless they are too large for a rollout. */
+      writes: z.boolean().default(false),
+    }),
+    result: undoPlanSchema.extend({
+      writes: z.array(plannedWriteSchema.omit({ stage: true, shared: true })).optional(),
+    }),
   },
   'model.undo': {
     summary:

@@ -131,6 +131,8 @@ export const rolloutSchema = z.object({
     superseded: z.int().optional(),
     /** Number of routers that were online at the write, and went offline or restarted. Absent if there are none. */
     lost: z.int().optional(),
+    /** Only in the output of a command that stops several routers: the number of those that have confirmed it. */
+    stopped: z.int().optional(),
     /** Number of routers with directed delivery whose parts the change does not touch. Absent if there are none. */
     unconcerned: z.int().optional(),
   }),

@@ -10,7 +10,7 @@ import { bakeMsMax, policyViewSchema, reservationSchema, toleranceSchema } from 
 
 export const stagesMax = 20;
 /** Maximum size of a plan as JSON. It leaves room for the record in the same log entry. */
-const planBytesMax = 480 * 1024;
+export const planBytesMax = 480 * 1024;
 
 export const plannedWriteSchema = z.object({
   /** The stage that makes this write, counted from 1. */

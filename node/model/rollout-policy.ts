@@ -71,11 +71,13 @@ export function limitedBy(
   return limitedRouters(before, afterWrites(before, writes)).filter(isOnline).sort();
 }
 
-function pendingWriteOf(command: EntityCommand): PendingWrite {
+export function pendingWriteOf(command: EntityCommand): PendingWrite {
   const { kind, id } = subjectOf(command);
-  if (command.type === 'update') return { type: 'updated', kind, id, patch: command.patch };
-  if (command.type === 'delete') return { type: 'deleted', kind, id, patch: {} };
-  return { type: 'created', kind, id, patch: command.type === 'import' ? command.entity : command };
+  if (command.type === 'update')
+    return { type: 'updated', kind, id, patch: command.patch, version: command.version ?? undefined };
+  if (command.type === 'delete') return { type: 'deleted', kind, id, patch: {}, version: command.version ?? undefined };
+  const { name, tags, spec } = command.type === 'import' ? command.entity : command;
+  return { type: 'created', kind, id, patch: { name, tags, spec } };
 }
 
 export function allowanceAt(store: Records, policy: RolloutPolicy, limit: number, now: number): Allowance {

@@ -50,6 +50,8 @@ export interface CommandContext {
   readonly signal: AbortSignal;
   /** The cluster that the command uses, and the source of that choice; null for commands without a cluster. */
   readonly target: Target | null;
+  /** The words after `quorate`, as they were typed. */
+  readonly args?: readonly string[];
 }
 
 /**

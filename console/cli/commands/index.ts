@@ -74,6 +74,7 @@ import {
 } from './operations/operations.js';
 import { restoreCommand } from './operations/restore.js';
 import { upgradeCommand } from './operations/upgrade.js';
+import { rolloutPolicyCommand } from './rollout/policy.js';
 import { rolloutCommands } from './rollout/rollout.js';
 import { routersAdoptCommand } from './routers/adopt.js';
 import { routersRetireCommand } from './routers/retire.js';
@@ -140,6 +141,7 @@ export const commands: readonly Command[] = [
   applyCommand,
   diffCommand,
   ...rolloutCommands,
+  rolloutPolicyCommand,
   exportCommand,
   importCommand,
   eventsCommand,

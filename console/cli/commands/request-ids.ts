@@ -12,8 +12,9 @@ import { shellOperands, shellOption } from '../../../messaging/util/shell-word.j
 /**
  * Wraps a client so that its changes carry request ids derived from `given`. If the outcome of a change is unknown, the
  * error names a command that shows the outcome.
+ * @param overridePolicy is sent with every change
  */
-export function withRequestIds(client: ApiClient, given: string = newRequestId()): ApiClient {
+export function withRequestIds(client: ApiClient, given: string = newRequestId(), overridePolicy?: string): ApiClient {
   let changes = 0;
   return {
     ...client,
@@ -23,7 +24,7 @@ export function withRequestIds(client: ApiClient, given: string = newRequestId()
       const requestId = options.requestId ?? nthRequestId(given, changes);
       const partOf = requestId.startsWith(`${given}-`) ? given : undefined;
       try {
-        return await client.request(verb, params, { ...options, requestId, partOf });
+        return await client.request(verb, params, { overridePolicy, ...options, requestId, partOf });
       } catch (error) {
         throw explained(error, verb, params, { requestId, given });
       }
@@ -72,6 +73,8 @@ function commandThatShows(verb: ApiVerb, params: Readonly<Record<string, unknown
     case 'rollout.advance':
     case 'rollout.end':
       return 'quorate rollout status';
+    case 'rollout.set-policy':
+      return 'quorate rollout policy show';
     case 'snapshot.create':
       return 'quorate snapshot list';
     default:

@@ -9,6 +9,7 @@ import { readTextFile } from '../../../messaging/util/text-file.js';
 import { listed } from '../../../messaging/util/words.js';
 import type { clientSettings, connectionSettings } from '../config/common.js';
 import type { SettingValues } from '../config/setting.js';
+import { refuseWrongName } from '../output/confirm.js';
 import type { CommandContext } from './command.js';
 
 export interface Session {
@@ -22,9 +23,14 @@ export type ConnectionSettings = SettingValues<typeof connectionSettings>;
 /** Connects, runs `work`, and closes the connection, also after an error or an interruption. */
 export async function withSession<T>(
   context: Pick<CommandContext, 'out'>,
-  given: ClientSettings & { readonly requestId?: string | undefined; readonly speaksAs?: 'controller' },
+  given: ClientSettings & {
+    readonly requestId?: string | undefined;
+    readonly overridePolicy?: string | undefined;
+    readonly speaksAs?: 'controller';
+  },
   work: (session: Session) => Promise<T>,
 ): Promise<T> {
+  refuseWrongName(given.overridePolicy, given.cluster);
   // Loaded on demand, so that `--help` and completion start faster.
   const [{ openConnection }, { createApiClient }, { withRequestIds }, { withPatience }] = await Promise.all([
     import('../../../messaging/nats/connection.js'),
@@ -55,7 +61,10 @@ export async function withSession<T>(
       origin: originOf(),
       timeoutMs: given.timeoutMs,
     });
-    return await work({ client: withRequestIds(withPatience(client, given.timeoutMs), given.requestId), connection });
+    return await work({
+      client: withRequestIds(withPatience(client, given.timeoutMs), given.requestId, given.overridePolicy),
+      connection,
+    });
   } finally {
     await connection.close();
   }

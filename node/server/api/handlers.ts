@@ -6,6 +6,7 @@ import { patched } from '../../../messaging/model/patch.js';
 import { formatPosition, type Position } from '../../../messaging/position.js';
 import type { ApiParsedParams, ApiResult, SnapshotView } from '../../../messaging/schemas/api.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
+import { planBytesMax } from '../../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { jsonBytes } from '../../../messaging/util/json-size.js';
 import type { RequestContext } from '../../member/callers/requests.js';
@@ -18,6 +19,7 @@ import {
   type ModelMeta,
   type ModelStore,
   type Outcome,
+  pendingWriteOf,
   prepareCreate,
   prepareDelete,
   prepareImport,
@@ -299,9 +301,15 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
     },
     'model.plan-undo': async (params, context) => {
       await readBarrier(replica());
-      const { plan, steps } = await planUndo(storage.model, params, stamp(context), writes.schemas);
+      const { plan, steps, commands } = await planUndo(storage.model, params, stamp(context), writes.schemas);
       const [reports, past] = [routerService().reports.progress(), await pastRejections(parts.history)];
-      return { ...plan, failedBefore: await failedBefore(storage.model, steps, reports, past) };
+      const listed = params.writes ? commands.map(pendingWriteOf) : undefined;
+      const fits = listed !== undefined && jsonBytes(listed) <= planBytesMax;
+      return {
+        ...plan,
+        failedBefore: await failedBefore(storage.model, steps, reports, past),
+        ...(fits && { writes: listed }),
+      };
     },
     'model.undo': (params, context) =>
       // `overwrite` is not compared, because the command line derives it from the model's position, which differs on a

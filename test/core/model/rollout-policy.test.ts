@@ -59,7 +59,7 @@ test('writes in one batch count together, and a refused write does not count', (
   const batch = ['a', 'b'].map((id) => prepareUpdate({ kind: 'router', id, patch: { spec: off } }, stamp({ at: 0 })));
   t.regex(
     JSON.stringify(model.apply(...batch)),
-    /1 online router \(b\).*the change of a still counts for another 1 ?m/,
+    /1 online router \(b\).*the change of a still counts for another 60 s/,
   );
 });
 

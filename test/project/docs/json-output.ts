@@ -14,6 +14,7 @@ import { eventSchema } from '../../../messaging/schemas/events.js';
 import { entitySchema } from '../../../messaging/schemas/model.js';
 import { operationPlanSchema, operationViewSchema } from '../../../messaging/schemas/operations.js';
 import { rolloutSchema } from '../../../messaging/schemas/rollout.js';
+import { policyViewSchema } from '../../../messaging/schemas/rollout-policy.js';
 import { routerViewSchema } from '../../../messaging/schemas/router.js';
 import { rolloutViewSchema, stagedRolloutSchema } from '../../../messaging/schemas/stages.js';
 import { nodeStatusSchema } from '../../../messaging/schemas/status.js';
@@ -193,6 +194,8 @@ const appliedFilesSchema = z.object({
       concerns: z.int(),
     }),
   ),
+  /** The online routers that were disabled, deleted or left without a config, if there are several. */
+  stopped: z.array(z.string()).optional(),
   /** Number of entities that already match the files. */
   unchanged: z.int(),
   notes: z.array(z.string()),
@@ -342,7 +345,7 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
     schema: undoneSchema,
     source: 'undoneSchema',
     withFlag: { 'dry-run': undoPlanSchema },
-    note: 'With `--dry-run`, the command prints an [undo plan](protocol.md#undo-plan). Otherwise, the `failedBefore` of that plan is added to the result.',
+    note: 'With `--dry-run`, the command prints an [undo plan](protocol.md#undo-plan). Otherwise, the `failedBefore` of that plan is added to the result. An undo in stages also adds `rollout`.',
   },
   events: {
     schema: eventSchema,
@@ -375,6 +378,7 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   'rollout status': { schema: rolloutViewSchema, source: 'rolloutViewSchema', note: watched },
   'rollout resume': { schema: endedRolloutSchema, source: 'endedRolloutSchema' },
   'rollout promote': { schema: endedRolloutSchema, source: 'endedRolloutSchema' },
+  'rollout policy': { schema: policyViewSchema, source: 'policyViewSchema' },
   'rollout abort': { schema: endedRolloutSchema, source: 'endedRolloutSchema' },
   import: { schema: local.importSchema, source: 'importSchema' },
   'snapshot list': { schema: local.snapshotsSchema, source: 'snapshotsSchema' },

@@ -202,6 +202,8 @@ test('an update keeps its stages if it points routers at another config', (t) =>
     defaultStages: [],
     bakeMs: 0,
     tolerate: undefined,
+    spread: undefined,
+    overridePolicy: undefined,
     untilStage: undefined,
     detach: false,
     defaultBakeMs: 0,

@@ -23,6 +23,7 @@ import { choice, onOff, path, repeated, type SettingTable, type SettingValues, t
 import { confirm } from '../../output/confirm.js';
 import { ProgressLine } from '../../output/progress.js';
 import { always, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
+import { PolicyCheck } from '../rollout/policy-check.js';
 import { printCompleted } from '../rollout/rollout.js';
 import { continueRollout, refuseConflict, StagedChange, stageSettings, stagingOf } from '../rollout/stages.js';
 import { isWaiting, prepareWait, waitForRouters, waitSettings } from '../routers/wait.js';
@@ -112,13 +113,14 @@ export const applyCommand = defineCommand({
     { comment: 'Undo the change if a router rejects it', line: 'quorate apply -f web-proxy.yaml --undo-on-reject' },
   ],
   async run(context, given) {
-    const staging = stagingOf(given);
     const manifests = await readAll(given);
     const input = { manifests: manifests.entities, set: given.set, prune: given.prune };
     return withSession(context, given, async ({ client, connection }) => {
       const { out, signal } = context;
       const held = await readHeld(context, client);
       const leader = held.status;
+      const check = await PolicyCheck.read(context, client, given, leader);
+      const staging = stagingOf(given, check.policy);
       const unfinished = await unfinishedRollout(client, leader);
       const continues = unfinished !== null && staging !== null && unfinished.rollout.input === prefixOf(input);
       const view = await plan(context, held, manifests, { ...given, overwrite: given.overwrite || continues });
@@ -131,6 +133,7 @@ export const applyCommand = defineCommand({
       const change = { steps: writes, before: held.entities, after };
       const staged = await StagedChange.plan(context, client, leader, change, staging);
       refuseConflict(context, unfinished, steps, staged !== null);
+      const stopping = staged === null ? await check.ofChange(change) : [];
       // A rerun with stages has nothing to write, and must not succeed while routers reject what the files say.
       const waiting = staging !== null && writes.length === 0 ? { ...given, wait: true } : given;
       if (staged === null) await prepareWait(client, waiting);
@@ -151,8 +154,9 @@ export const applyCommand = defineCommand({
         );
       const position = await carryOut(context, client, writes, command);
       if (!out.json) out.print(outcomeLine(context, view, position, isWaiting(waiting)));
-      const routers = await waitForRouters(context, client, waiting, position);
-      if (out.json) out.printJson(Object.assign(view.json(), { position, routers }));
+      const routers = await waitForRouters(context, client, { ...waiting, stopping }, position);
+      if (out.json)
+        out.printJson(Object.assign(view.json(), { position, routers }, stopping.length > 0 && { stopped: stopping }));
       else if (position !== null) out.print(out.style('dim', `  ${takeBack(context, position)}`));
     });
   },

@@ -36,6 +36,7 @@ import type { Output } from '../../output/output.js';
 import { ProgressLine } from '../../output/progress.js';
 import { always, argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
 import { nameOfGiven, readGiven } from '../given-file.js';
+import { checkCreations } from '../rollout/policy-check.js';
 import { prepareWait, type WaitSettings, waitForRouters, waitSettings } from '../routers/wait.js';
 import { withSession } from '../session.js';
 import { kinds } from './model.js';
@@ -70,7 +71,7 @@ export const importCommand = defineCommand({
     yes: yesSetting,
     understood: understoodSetting(
       'NAME',
-      'Give without-posture-checks to accept that policies from OpenZiti lose their posture checks; needed with --yes',
+      'Give without-posture-checks to accept that policies from OpenZiti lose their posture checks; needed with --yes. Or give the name of the cluster to override its rollout policy',
     ),
     ...waitSettings,
     ...clientSettings,
@@ -89,7 +90,8 @@ export const importCommand = defineCommand({
     const [first = '', ...others] = given.files;
     const where = others.length === 0 ? nameOfGiven(first) : 'the merged files';
     const file = await (others.length === 0 ? readFile(first, given.kind) : readFiles(given.files, given.kind));
-    return withSession(context, given, async ({ client, connection }) => {
+    const session = { ...given, overridePolicy: given.understood === given.cluster ? given.cluster : undefined };
+    return withSession(context, session, async ({ client, connection }) => {
       const { out, signal } = context;
       const leader = await client.request('status.get', {}, { node: 'leader', signal });
       const source = await fitted(file, client, leader, signal);
@@ -100,6 +102,7 @@ export const importCommand = defineCommand({
       const missing =
         (source.entitiesSha256 === null || plan.kinds.length === 0 ? null : closedGate('model-import', leader)) ??
         (plan.usesConfigs ? closedGate('typed-config', leader) : null);
+      await checkCreations(context, client, session, entitiesByKind(source).get('router') ?? []);
       await prepareWait(client, given);
       if (given.dryRun) {
         const inScript = widensAccess ? [`  To skip the question: ${namedInScript(withoutPostureChecks)}`] : [];

@@ -14,10 +14,14 @@ import {
   undoPartsText,
   undoWarnings,
 } from '../../../presentation/past-changes.js';
+import { inputOfEdits } from '../../../rollout/edit-plan.js';
 import { clientSettings, dryRunSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { onOff, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, followUp, inTarget } from '../command.js';
+import { printCompleted } from '../rollout/rollout.js';
+import { type PreparedUndo, prepareUndo } from '../rollout/staged-undo.js';
+import { stageSettings } from '../rollout/stages.js';
 import { prepareWait, waitForRouters, waitSettings } from '../routers/wait.js';
 import { withSession } from '../session.js';
 
@@ -52,6 +56,8 @@ export const modelUndoCommand = defineCommand({
     dryRun: dryRunSetting(),
     yes: yesSetting,
     requestId: requestIdSetting,
+    ...stageSettings,
+    stages: { ...stageSettings.stages, defaultText: 'those of the rollout policy, else none' },
     ...waitSettings,
     ...clientSettings,
   },
@@ -64,20 +70,22 @@ export const modelUndoCommand = defineCommand({
     const { requestId = newRequestId() } = given;
     return withSession(context, { ...given, requestId }, async ({ client, connection }) => {
       const { out, signal } = context;
-      const ask = (through: number): Promise<UndoPlan> =>
+      const ask = (through: number) =>
         out.during(
           'Asking the leader',
-          client.request('model.plan-undo', { change, only, overwrite: through }, { requestId }),
+          client.request('model.plan-undo', { change, only, overwrite: through, writes: true }, { requestId }),
         );
       const first = await ask(0);
       const through = overwrite ? first.position.index : 0;
-      const plan = first.mayRun || !overwrite ? first : await ask(through);
+      const { writes, ...plan } = first.mayRun || !overwrite ? first : await ask(through);
+      const { staged, stopping }: PreparedUndo = plan.mayRun ? await prepareUndo(context, client, given, writes) : {};
+      const lines = [...planLines(context, plan), ...(staged?.lines() ?? [])];
       if (dryRun) {
-        if (out.json) out.printJson(plan);
-        else out.print([...planLines(context, plan), 'Nothing was changed (--dry-run).'].join('\n'));
+        if (out.json) out.printJson({ ...plan, ...staged?.json() });
+        else out.print([...lines, 'Nothing was changed (--dry-run).'].join('\n'));
         return plan.mayRun ? 0 : 1;
       }
-      out.note(planLines(context, plan).join('\n'));
+      out.note(lines.join('\n'));
       if (!plan.mayRun) throw refusal(plan);
       if (out.quiet) for (const warning of undoWarnings(plan)) out.warn(warning);
       await prepareWait(client, given);
@@ -90,10 +98,23 @@ export const modelUndoCommand = defineCommand({
           yes,
           signal,
         });
+      if (staged !== undefined) {
+        const { counts, failedBefore } = plan;
+        printCompleted(context, await staged.run(context, client, inputOfEdits(writes ?? [])), {
+          counts,
+          failedBefore,
+        });
+        return 0;
+      }
       const undoing = client.request('model.undo', { change, only, overwrite: through }, { requestId, signal });
       const done = await out.during('Undoing', undoing);
       if (!out.json) out.print(outcomeLine(context, done));
-      const routers = await waitForRouters(context, client, given, done.counts.length === 0 ? null : done.position);
+      const routers = await waitForRouters(
+        context,
+        client,
+        { ...given, stopping },
+        done.counts.length === 0 ? null : done.position,
+      );
       if (out.json)
         out.printJson({ counts: done.counts, position: done.position, routers, failedBefore: plan.failedBefore });
       return 0;

@@ -23,6 +23,7 @@ import { clientSettings, requestIdSetting, setting, yesSetting } from '../../con
 import { anyText, integer, path, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
+import { checkCreations, overrideSetting, PolicyCheck } from '../rollout/policy-check.js';
 import { rollOutEdits, stagingOfEdits } from '../rollout/staged-edits.js';
 import { stageSettings } from '../rollout/stages.js';
 import { prepareWait, type WaitSettings, waitForRouters, waitSettings } from '../routers/wait.js';
@@ -98,6 +99,7 @@ export const modelCreateCommand = defineCommand({
       schema: text(entityIdSchema).optional(),
     }),
     requestId: requestIdSetting,
+    overridePolicy: overrideSetting,
     ...waitSettings,
     ...clientSettings,
     yes: yesSetting,
@@ -126,7 +128,8 @@ export const modelCreateCommand = defineCommand({
         const checking = precheckCreates(drafts, precheckOptions(context, client, given, documents));
         await context.out.during('Checking the file', checking);
       }
-      const report = await reporter(context, client, given, drafts.length);
+      const stopping = await checkCreations(context, client, given, drafts);
+      const report = await reporter(context, client, { ...given, stopping }, drafts.length);
       for (const [place, draft] of drafts.entries()) {
         context.signal.throwIfAborted();
         await warnOfUnquoted(context.out, client, documents[place]?.unquoted, draft.spec);
@@ -180,8 +183,9 @@ export const modelUpdateCommand = defineCommand({
       const patch = { name: each.name, tags, spec: each.spec };
       return { kind, ref, version: given.version ?? each.version, patch, unquoted: each.unquoted };
     });
-    const staging = stagingOfEdits(given, updates);
     return withSession(context, given, async ({ client }) => {
+      const check = await PolicyCheck.read(context, client, given, updates);
+      const staging = stagingOfEdits(given, updates, check.policy);
       if (updates.length > 1) {
         const checking = precheckUpdates(updates, precheckOptions(context, client, given, documents));
         await context.out.during('Checking the file', checking);
@@ -196,10 +200,13 @@ export const modelUpdateCommand = defineCommand({
         );
       if (staging !== null && (await rollOutEdits(context, client, await Promise.all(updates.map(editAt)), staging)))
         return;
-      const report = await reporter(context, client, given, updates.length);
+      const writes = updates.map(({ kind, ref, patch }) => ({ type: 'updated' as const, kind, id: ref, patch }));
+      const stopping = updates.length > 1 ? await check.ofWrites(writes) : [];
+      const report = await reporter(context, client, { ...given, stopping }, updates.length);
       for (const [place, update] of updates.entries()) {
         context.signal.throwIfAborted();
         const { name, ...edit } = await editAt(update, place);
+        if (updates.length === 1) await check.ofWrites([{ type: 'updated', ...edit }]);
         const updated = client.request('model.update', edit);
         await report('updated', await context.out.during(`Updating ${edit.kind} ${name}`, updated));
       }
@@ -236,8 +243,10 @@ export const modelEditCommand = defineCommand({
   settings: { requestId: requestIdSetting, ...stageSettings, ...waitSettings, ...clientSettings, yes: yesSetting },
   examples: [{ comment: 'With nano', line: 'EDITOR=nano quorate model edit service web' }],
   async run(context, given) {
-    const staging = stagingOfEdits(given, [{ kind: given.kind }]);
     return withSession(context, given, async ({ client }) => {
+      const readCheck = () => PolicyCheck.read(context, client, given, [given]);
+      // Refuse wrong flags before the editor opens.
+      stagingOfEdits(given, [given], (await readCheck()).policy);
       const { entity } = await context.out.during('Asking the leader', getEntity(client, given.kind, given.ref));
       const report = await reporter(context, client, given, 1);
       const before = entityYaml(entity);
@@ -256,7 +265,10 @@ export const modelEditCommand = defineCommand({
       await warnOfUnquoted(context.out, client, document.unquoted, document.spec ?? {});
       const patch = patchOf(entity, document);
       const { kind, id, version } = entity;
+      const check = await readCheck();
+      const staging = stagingOfEdits(given, [given], check.policy);
       if (staging !== null && (await rollOutEdits(context, client, [{ kind, id, version, patch }], staging))) return;
+      await check.ofWrites([{ type: 'updated', kind, id, patch }]);
       await report('updated', await client.request('model.update', { kind, id, version, patch }));
     });
   },
@@ -271,6 +283,7 @@ export const modelDeleteCommand = defineCommand({
     yes: yesSetting,
     version: versionSetting,
     requestId: requestIdSetting,
+    overridePolicy: overrideSetting,
     ...waitSettings,
     ...clientSettings,
   },
@@ -289,6 +302,8 @@ export const modelDeleteCommand = defineCommand({
         entityToChange(client, kind, ref, { requestId }),
       );
       const report = await reporter(context, client, given, 1);
+      const check = await PolicyCheck.read(context, client, given, [entity]);
+      if (kind === 'router') await check.ofWrites([{ type: 'deleted', kind, id: entity.id, patch: {} }]);
       if (!given.yes) await refuseReadOnly(connection, given);
       await confirm(context.out, {
         action: 'delete',

@@ -2,6 +2,7 @@
 
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { routerEffects } from '../../../../messaging/router-effects.js';
+import type { CurrentPolicy } from '../../../../messaging/schemas/rollout-policy.js';
 import { type Edit, inputOfEdits, stepsOfEdits } from '../../../rollout/edit-plan.js';
 import type { StageInput } from '../../../rollout/stage-plan.js';
 import { unfinishedRollout } from '../../../rollout/start.js';
@@ -20,15 +21,16 @@ import {
 } from './stages.js';
 
 /**
- * Returns the stages for these updates, or null. The default in the config file applies only if they edit a config or
- * assign configs to several routers, so that it never delays the disabling of a router.
+ * Returns the stages for these updates, or null. Default stages apply only if they edit a config or
+ * assign configs to several routers, so that they never delay the disabling of a router.
  * @throws QuorateError `usage`
  */
 export function stagingOfEdits(
   given: SettingValues<typeof stageSettings> & { readonly waitTimeoutMs: number | undefined },
   updates: readonly (Pick<Edit, 'kind'> & Partial<Pick<Edit, 'patch'>>)[],
+  policy: CurrentPolicy | null = null,
 ): Staging | null {
-  const staging = stagingOf(given);
+  const staging = stagingOf(given, policy);
   const kinds = updates.map(({ kind }) => kind);
   const reassigned = updates.filter(({ kind, patch }) => kind === 'router' && patch?.spec?.['configs'] !== undefined);
   if (kinds.includes('config') || reassigned.length > (given.stages == null ? 1 : 0)) return staging;
@@ -59,7 +61,7 @@ export async function rollOutEdits(
   const { steps, before, after } = change;
   refuseConflict(context, unfinished, steps, false);
   if (!needsStages(change, staging)) {
-    out.note('No stages: the change gives no router another config.');
+    if (!staging.isOptional) out.note('No stages: the change gives no router another config.');
     return false;
   }
   const staged = await StagedChange.plan(context, client, leader, change, staging);

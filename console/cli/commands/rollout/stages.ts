@@ -3,7 +3,12 @@ import * as z from 'zod';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { entityKey } from '../../../../messaging/model/entity-key.js';
-import { bakeMsMax, toleranceSchema } from '../../../../messaging/schemas/rollout-policy.js';
+import {
+  bakeMsMax,
+  type CurrentPolicy,
+  rolloutPolicySchema,
+  toleranceSchema,
+} from '../../../../messaging/schemas/rollout-policy.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { defaultBakeMs, parseStages, type StageSize } from '../../../../messaging/stage-sizes.js';
 import type { Step } from '../../../model-files/apply/apply-plan.js';
@@ -12,13 +17,15 @@ import { stageText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
 import type { DriveSettings } from '../../../rollout/drive.js';
 import { planLines } from '../../../rollout/plan-text.js';
-import { planStages, type StageInput, type StagePlan } from '../../../rollout/stage-plan.js';
+import { planWithinPolicy, usesStages } from '../../../rollout/policy.js';
+import type { StageInput, StagePlan } from '../../../rollout/stage-plan.js';
 import { requireStages, startRollout, type UnfinishedRollout } from '../../../rollout/start.js';
 import { setting } from '../../config/common.js';
-import { durationMs, formatDuration, type SettingTable, type SettingValues } from '../../config/setting.js';
+import { durationMs, formatDuration, type SettingTable, type SettingValues, text } from '../../config/setting.js';
 import { type CommandContext, usageError } from '../command.js';
 import { driveSettings } from './drive-settings.js';
 import { type CompletedRollout, followRollout, rolloutCommand } from './follow.js';
+import { overrideSetting } from './policy-check.js';
 
 /** Undefined if the setting is not given, and null for `none`. A YAML list is read like text with commas. */
 const stagesSchema = z
@@ -56,8 +63,9 @@ export const stageSettings = {
     flag: 'stages',
     placeholder: 'LIST',
     group: 'Options',
-    describe: 'Roll the change out in stages: counts, percentages or selectors, such as 1,25%,100% or site=lab,50%',
-    defaultText: 'rollout.stages in the config file, else none',
+    describe:
+      'Roll the change out in stages: counts, percentages, selectors or @names, such as 1,25%,100% or site=lab,50%',
+    defaultText: 'those of the rollout policy, else rollout.stages in the config file, else none',
     schema: stagesSchema,
   }),
   bakeMs: setting({
@@ -65,7 +73,7 @@ export const stageSettings = {
     placeholder: 'TIME',
     group: 'Options',
     describe: 'How long the routers of each stage must stay connected and healthy',
-    defaultText: `rollout.bake in the config file, else ${formatDuration(defaultBakeMs)}`,
+    defaultText: `that of the rollout policy, else rollout.bake in the config file, else ${formatDuration(defaultBakeMs)}`,
     schema: bakeSchema,
   }),
   tolerate: setting({
@@ -76,38 +84,61 @@ export const stageSettings = {
     defaultText: 'that of the rollout policy, else 0',
     schema: z.preprocess(String, toleranceSchema).optional(),
   }),
+  spread: setting({
+    flag: 'spread',
+    placeholder: 'TAG',
+    group: 'Options',
+    describe: 'Never put all routers that share a value of this tag into one stage',
+    defaultText: 'that of the rollout policy',
+    schema: text(rolloutPolicySchema.shape.spread.unwrap()).optional(),
+  }),
+  overridePolicy: overrideSetting,
   ...driveSettings,
   ...stageDefaults,
 } as const satisfies SettingTable;
 
 export interface Staging extends DriveSettings {
-  /** True if the stages come from the config file, not from `--stages`. */
+  /** True if the stages come from the policy or the config file, not from `--stages`. */
   readonly isDefault: boolean;
   readonly sizes: readonly StageSize[];
   readonly bakeMs: number;
   readonly tolerate?: string;
+  readonly spread?: string | undefined;
+  readonly policy: CurrentPolicy | null;
+  /** True if only the policy asks for stages. They are then used only for routers that get new data. */
+  readonly isOptional: boolean;
 }
 
 /**
- * Returns the stages that the flags or the config file ask for, or null.
+ * Returns the stages that the flags, the policy or the config file ask for, or null.
  * @throws QuorateError `usage`
  */
 export function stagingOf(
   given: SettingValues<typeof stageSettings> & { readonly waitTimeoutMs: number | undefined },
+  policy: CurrentPolicy | null = null,
 ): Staging | null {
-  const sizes = given.stages === undefined ? given.defaultStages : given.stages;
+  const configured = given.overridePolicy === undefined ? given.defaultStages : undefined;
+  const defaults = policy === null ? configured : parseStages(policy.stages);
+  const sizes = given.stages === undefined ? defaults : given.stages;
   if (sizes === undefined && given.bakeMs !== undefined)
     throw usageError('--bake needs --stages', 'Add stages, such as --stages 1,25%,100%.');
-  const { tolerate, untilStage, detach } = given;
-  if (sizes == null && (tolerate !== undefined || untilStage !== undefined || detach))
-    throw usageError('--tolerate, --until-stage and --detach need stages', 'Add stages, such as --stages 1,25%,100%.');
+  const { tolerate, spread, untilStage, detach } = given;
+  const hasOptions = (tolerate ?? spread ?? untilStage) !== undefined || detach;
+  if (sizes == null && hasOptions)
+    throw usageError(
+      '--tolerate, --spread, --until-stage and --detach need stages',
+      'Add stages, such as --stages 1,25%,100%.',
+    );
   if (sizes == null) return null;
   return {
     isDefault: given.stages === undefined,
     sizes,
-    bakeMs: given.bakeMs ?? given.defaultBakeMs ?? defaultBakeMs,
+    bakeMs: given.bakeMs ?? policy?.bakeMs ?? given.defaultBakeMs ?? defaultBakeMs,
     timeoutMs: given.waitTimeoutMs,
-    tolerate,
+    tolerate: tolerate ?? policy?.tolerate,
+    spread: spread ?? policy?.spread,
+    policy,
+    isOptional: policy !== null && !hasOptions && (given.stages ?? given.bakeMs) === undefined,
     untilStage,
     detach,
   };
@@ -167,7 +198,9 @@ export class StagedChange {
     staging: Staging | null,
   ): Promise<StagedChange | null> {
     if (staging === null || change.steps.length === 0) return null;
-    const planned = planStages({ ...change, routers: await allRouters(client), sizes: staging.sizes });
+    const input = { ...change, ...staging, routers: await allRouters(client) };
+    if (staging.policy !== null && !usesStages(input, leader)) return null;
+    const planned = planWithinPolicy(input);
     if (planned === null) {
       out.note('No stages: the change concerns no router that has connected.');
       return null;

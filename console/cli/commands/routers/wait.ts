@@ -42,7 +42,11 @@ export const waitSettings = {
   }),
 } as const satisfies SettingTable;
 
-export type WaitSettings = SettingValues<typeof waitSettings> & { readonly requestId?: string | undefined };
+export type WaitSettings = SettingValues<typeof waitSettings> & {
+  readonly requestId?: string | undefined;
+  /** The online routers that the change stops. They are not counted as applied. */
+  readonly stopping?: readonly string[];
+};
 type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
 
 /** The routers that were online when each client's command prepared to wait. */
@@ -108,7 +112,8 @@ export async function waitForRouters(
   const timeoutMs = given.waitTimeoutMs ?? waitDefaultMs;
   const baseline = baselines.get(client);
   baselines.delete(client);
-  const following = () => follow(context, client, { position, timeoutMs, baseline, lost: 'unconfirmed', lostAfter });
+  const following = () =>
+    follow(context, client, { position, timeoutMs, baseline, lost: 'unconfirmed', lostAfter }, given.stopping);
   const { result, summary: routers } = await (position === null
     ? following()
     : ifInterrupted(context, 'the change stays in the model, unconfirmed', takeBack(context, position), following));
@@ -246,15 +251,30 @@ async function follow(
   { out, signal }: Context,
   client: ApiClient,
   options: Omit<FollowOptions, 'signal' | 'onProgress'>,
+  stopping: readonly string[] = [],
 ): Promise<WriteOutcome> {
   const line = new ProgressLine(out);
   const outcome = await followWrite(client, { ...options, signal, onProgress: (summary) => line.show(summary) })
+    .then(async (each) => ({ ...each, summary: await withStopped(client, each.summary, stopping) }))
     .catch((error: unknown) => {
       throw signal.aborted || options.position === null ? error : reportsUnreadableError(error, options.position);
     })
     .finally(() => line.end());
   if (!out.json) out.print(`  ${clean(outcomeText(outcome.summary))}`);
   return outcome;
+}
+
+/** A router that has stopped serving as it was told reports the change as applied. This counts it separately. */
+async function withStopped(
+  client: ApiClient,
+  summary: ReportSummary,
+  routers: readonly string[],
+): Promise<ReportSummary> {
+  if (routers.length === 0) return summary;
+  const { position, counts } = summary;
+  const own = await client.request('routers.rollout', { position, routers: [...routers] });
+  const stopped = Math.min(counts.applied, own.counts.applied);
+  return stopped === 0 ? summary : { ...summary, counts: { ...counts, applied: counts.applied - stopped, stopped } };
 }
 
 /**

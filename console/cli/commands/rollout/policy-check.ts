@@ -1,0 +1,130 @@
+/** Checks a change that is written without stages: the rollout policy may refuse it, and it may stop routers. */
+import type { ApiClient } from '../../../../messaging/api-client.js';
+import { QuorateError } from '../../../../messaging/errors.js';
+import { configIdsOf } from '../../../../messaging/kinds/config.js';
+import { limitedRouters } from '../../../../messaging/policy/allowance.js';
+import { afterWrites, type PendingWrite } from '../../../../messaging/policy/pending-writes.js';
+import { namesText } from '../../../../messaging/rollout.js';
+import type { Entity } from '../../../../messaging/schemas/model.js';
+import type { CurrentPolicy } from '../../../../messaging/schemas/rollout-policy.js';
+import type { NodeStatus } from '../../../../messaging/schemas/status.js';
+import { shellOption, shellWord } from '../../../../messaging/util/shell-word.js';
+import { formatDuration, plural } from '../../../../messaging/util/words.js';
+import { allOfKind } from '../../../admin/auth/model-mark.js';
+import type { Draft } from '../../../model-files/cluster/entity-rules.js';
+import { allRouters } from '../../../model-files/cluster/read-routers.js';
+import { type Impact, impactOf, readPolicy } from '../../../rollout/policy.js';
+import { understoodSetting } from '../../config/common.js';
+import type { CommandContext } from '../command.js';
+
+export const overrideSetting = understoodSetting(
+  'CLUSTER',
+  'In an emergency, override the rollout policy of this cluster; the history records that',
+);
+
+interface Given {
+  readonly cluster: string;
+  readonly overridePolicy?: string | undefined;
+}
+
+export class PolicyCheck {
+  /** Null if there is none, or if the command overrides it. */
+  readonly policy: CurrentPolicy | null;
+  readonly #context: CommandContext;
+  readonly #client: ApiClient;
+  readonly #cluster: string;
+
+  private constructor(context: CommandContext, client: ApiClient, cluster: string, policy: CurrentPolicy | null) {
+    this.#context = context;
+    this.#client = client;
+    this.#cluster = cluster;
+    this.policy = policy;
+  }
+
+  /** @param about the leader's status, or else the entities that the command writes */
+  static async read(
+    context: CommandContext,
+    client: ApiClient,
+    given: Given,
+    about: NodeStatus | readonly { readonly kind: string }[],
+  ): Promise<PolicyCheck> {
+    if (given.overridePolicy !== undefined || !('gates' in about || about.some(isLimitedKind)))
+      return new PolicyCheck(context, client, given.cluster, null);
+    const leader = 'gates' in about ? about : await client.request('status.get', {}, { node: 'leader' });
+    return new PolicyCheck(context, client, given.cluster, await readPolicy(client, leader));
+  }
+
+  /**
+   * Warns if the change stops several online routers, and returns them.
+   * @throws QuorateError `policy-violation`
+   */
+  async ofChange({
+    before,
+    after,
+  }: Readonly<Record<'before' | 'after', readonly Entity[]>>): Promise<readonly string[]> {
+    const { policy } = this;
+    if (limitedRouters(before, after).length < (policy === null ? 2 : 1)) return [];
+    const impact = impactOf({ before, after, policy, routers: await allRouters(this.#client) });
+    const { refusal, stopped } = impact;
+    if (refusal !== null && policy !== null)
+      throw new QuorateError('policy-violation', refusal.message, {
+        remedy: `Nothing was changed. ${this.#wayOut(impact, policy)}\nIn an emergency, add \`${shellOption('i-understand', this.#cluster)}\`.`,
+        details: { ...refusal.details, stopped: stopped.length },
+      });
+    if (stopped.length < 2) return [];
+    const { out } = this.#context;
+    const what = `this STOPS ${stopped.length} online routers (${namesText(stopped, stopped.length)})`;
+    out.warn(`${out.style('bad', what, out.io.stderr)}: they are disabled, deleted or left without a config`);
+    return stopped;
+  }
+
+  /** Like {@link ofChange}, for a command that has not read the model. The `id` of an update may be a name. */
+  async ofWrites(all: readonly PendingWrite[]): Promise<readonly string[]> {
+    const writes = all.filter(isLimitedKind);
+    const risky = writes.filter(({ type, patch }) => type === 'deleted' || patch.spec !== undefined);
+    if (this.policy === null ? risky.filter(({ kind }) => kind === 'router').length < 2 : risky.length === 0) return [];
+    const routers = await allOfKind(this.#client, 'router');
+    // A leader of 0.2.0 does not know the kind `config`.
+    const hasConfigs = routers.some((router) => configIdsOf(router).length > 0);
+    const before = [...routers, ...(hasConfigs ? await allOfKind(this.#client, 'config') : [])];
+    const ids = new Map(before.map(({ kind, name, id }) => [`${kind}/${name}`, id]));
+    const resolved = writes.map((write) =>
+      write.type === 'updated' ? { ...write, id: ids.get(`${write.kind}/${write.id}`) ?? write.id } : write,
+    );
+    return this.ofChange({ before, after: afterWrites(before, resolved) });
+  }
+
+  #wayOut({ refusal, stopped, changed, isStageable }: Impact, { stages, bakeMs, allowance }: CurrentPolicy): string {
+    if (refusal?.details?.['allowedInMs'] !== undefined) return 'Repeat the command after that time.';
+    if (stopped.length + changed.length <= allowance.limit)
+      return 'Wait for the rollout, or abort it: see `quorate rollout status`.';
+    if (isStageable) return `Do it in stages: ${commandWithStages(this.#context.args ?? [], stages)}`;
+    const pace = `${plural(allowance.limit, 'router')} every ${formatDuration(bakeMs)}`;
+    return `${namesText(stopped, stopped.length)} would be disabled, deleted or left without a config, which no stage can test. If that is intended, do it separately, for ${pace}.`;
+  }
+}
+
+/** A new entity affects an online router only if it disables that router. Returns what `ofWrites` returns. */
+export async function checkCreations(
+  context: CommandContext,
+  client: ApiClient,
+  given: Given,
+  drafts: Iterable<Draft>,
+): Promise<readonly string[]> {
+  const writes = [...drafts]
+    .filter(({ kind, spec }) => kind === 'router' && spec['disabled'] === true)
+    .map(
+      ({ kind, name, id = name, tags, spec }): PendingWrite => ({ type: 'created', kind, id, patch: { tags, spec } }),
+    );
+  return (await PolicyCheck.read(context, client, given, writes)).ofWrites(writes);
+}
+
+const isLimitedKind = ({ kind }: { readonly kind: string }): boolean => kind === 'config' || kind === 'router';
+
+/** The same command line with other stages, and without the credentials that a URL may contain. */
+function commandWithStages(args: readonly string[], stages: string): string {
+  const kept = args.filter((word, at) => !/^--stages(=|$)/.test(word) && args[at - 1] !== '--stages');
+  const words = kept.map((word) => shellWord(word.replaceAll(/:\/\/[^/@\s]*@/g, '://CREDENTIALS@')));
+  const end = kept.includes('--') ? kept.indexOf('--') : kept.length;
+  return ['quorate', ...words.toSpliced(end, 0, shellOption('stages', stages))].join(' ');
+}

@@ -1,0 +1,140 @@
+/** `quorate rollout policy`: shows, sets or clears the policy that the cluster enforces for every writer. */
+import type { ApiClient } from '../../../../messaging/api-client.js';
+import { QuorateError } from '../../../../messaging/errors.js';
+import { checkPolicy, policyText } from '../../../../messaging/policy/settings.js';
+import { namesText } from '../../../../messaging/rollout.js';
+import type { PolicyView, RolloutPolicy } from '../../../../messaging/schemas/rollout-policy.js';
+import { defaultBakeMs, parseStages } from '../../../../messaging/stage-sizes.js';
+import { formatDuration, plural } from '../../../../messaging/util/words.js';
+import { allOfKind } from '../../../admin/auth/model-mark.js';
+import { formatTime } from '../../../presentation/format.js';
+import { clean } from '../../../presentation/text.js';
+import { clientSettings, requestIdSetting, yesSetting } from '../../config/common.js';
+import { choice, type SettingValues } from '../../config/setting.js';
+import { argument, type CommandContext, defineCommand, followUp, inTarget, usageError } from '../command.js';
+import { withSession } from '../session.js';
+import { stageSettings } from './stages.js';
+
+const actions = ['show', 'set', 'clear'] as const;
+const changesShownMax = 10;
+
+const policySettings = {
+  stages: {
+    ...stageSettings.stages,
+    describe: 'For `set`: the largest stages, such as 1,25%,100%',
+    defaultText: undefined,
+  },
+  bakeMs: {
+    ...stageSettings.bakeMs,
+    describe: 'For `set`: the shortest bake time',
+    defaultText: formatDuration(defaultBakeMs),
+  },
+  tolerate: { ...stageSettings.tolerate, defaultText: '0' },
+  spread: { ...stageSettings.spread, defaultText: undefined },
+} as const;
+
+export const rolloutPolicyCommand = defineCommand({
+  path: ['rollout', 'policy'],
+  summary: 'Show, set or clear the limit on how many routers one change can reach',
+  description:
+    'The cluster enforces the policy for every client. Outside a rollout, writes may change or stop only as many online routers in one bake time as the first stage has. A rollout uses the settings of the policy by default, and cannot be laxer. `set` replaces the whole policy.',
+  changes: (words) => words.includes('set') || words.includes('clear'),
+  args: {
+    action: argument({
+      placeholder: 'ACTION',
+      choices: actions,
+      describe: 'What to do; `show` if omitted',
+      schema: choice(actions).optional(),
+    }),
+  },
+  settings: { ...policySettings, requestId: requestIdSetting, ...clientSettings, yes: yesSetting },
+  examples: [
+    {
+      comment: 'One router first, then a quarter, then all',
+      line: 'quorate rollout policy set --stages 1,25%,100% --bake 1m --tolerate 2%',
+    },
+    { comment: 'The policy, and who has changed it', line: 'quorate rollout policy show' },
+    { comment: 'Remove the limit', line: 'quorate rollout policy clear' },
+  ],
+  async run(context, { action = 'show', ...given }) {
+    const { out } = context;
+    const policy = action === 'set' ? policyOf(given) : null;
+    if (
+      policy === null &&
+      [given.stages, given.bakeMs, given.tolerate, given.spread].some((each) => each !== undefined)
+    )
+      throw usageError(`\`${action}\` takes no settings of a policy`, 'Use `quorate rollout policy set`.');
+    return withSession(context, given, async ({ client }) => {
+      const { gates } = await out.during('Asking the leader', client.request('status.get', {}, { node: 'leader' }));
+      if (!gates.includes('rollout-policy'))
+        throw new QuorateError('gate-closed', 'a policy needs the feature rollout-policy, which is not enabled yet');
+      if (policy !== null) await warnOfUnmatched(context, client, policy);
+      const view =
+        action === 'show'
+          ? (await client.request('rollout.get', { policy: true })).policy
+          : await client.request('rollout.set-policy', { policy });
+      const { current = null, changes = [] } = view ?? {};
+      if (out.json) return out.printJson({ current, changes });
+      const done = `${out.style('good', '✔')} The rollout policy is ${action === 'set' ? 'set' : 'cleared'}${inTarget(context)}`;
+      const lines =
+        action === 'show'
+          ? [...stateLines(context, current), ...changeLines(changes)]
+          : [done, ...stateLines(context, current)];
+      out.print(lines.join('\n'));
+    });
+  },
+});
+
+function policyOf({
+  stages,
+  bakeMs = defaultBakeMs,
+  tolerate,
+  spread,
+}: SettingValues<typeof policySettings>): RolloutPolicy {
+  if (stages === undefined) throw usageError('--stages is missing', 'Give, for example, --stages 1,25%,100%.');
+  const policy = { stages: [...(stages ?? []).map(({ text }) => text), '100%'].join(), bakeMs, tolerate, spread };
+  checkPolicy(policy);
+  return policy;
+}
+
+/** A policy may be set before its routers exist, so a probable typo is no error. */
+async function warnOfUnmatched(
+  { out }: CommandContext,
+  client: ApiClient,
+  { stages, spread }: RolloutPolicy,
+): Promise<void> {
+  const selectors = (parseStages(stages) ?? []).filter((size) => size.type === 'selector');
+  if (selectors.length === 0 && spread === undefined) return;
+  const routers = await allOfKind(client, 'router');
+  for (const { text, selects } of selectors)
+    if (!routers.some(selects)) out.warn(`the stage ${clean(text)} selects no router`);
+  if (spread !== undefined && !routers.some(({ tags }) => Object.hasOwn(tags, spread)))
+    out.warn(`no router has the tag ${clean(spread)}`);
+}
+
+function stateLines(context: CommandContext, current: PolicyView['current']): readonly string[] {
+  if (current === null)
+    return [
+      'No rollout policy is set, so one change can reach all routers at once.',
+      `  Set one: ${followUp(context, 'rollout policy set --stages 1,25%,100% --bake 1m')}`,
+    ];
+  const { limit, used } = current.allowance;
+  const names = used.map(
+    ({ router, forMs }) => `${router} (${forMs === null ? 'in the rollout' : `for ${Math.ceil(forMs / 1_000)} s`})`,
+  );
+  return [
+    `Rollout policy: ${clean(policyText(current))}`,
+    `  Outside a rollout, ${plural(limit, 'online router')} may be changed or stopped every ${formatDuration(current.bakeMs)}.`,
+    ...(used.length === 0 ? [] : [`  Counted now: ${namesText(names, names.length)}`]),
+  ];
+}
+
+function changeLines(changes: PolicyView['changes']): readonly string[] {
+  const lines = changes
+    .slice(0, changesShownMax)
+    .map(
+      ({ at, by, policy }) =>
+        `  ${formatTime(at)}  ${by} ${policy === null ? 'cleared it' : `set ${clean(policyText(policy))}`}`,
+    );
+  return lines.length === 0 ? [] : ['', 'Changes', ...lines];
+}

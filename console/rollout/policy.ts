@@ -1,0 +1,74 @@
+/** Applies the rollout policy before a command's first write, with the rules that the cluster enforces. */
+import type { ApiClient } from '../../messaging/api-client.js';
+import { QuorateError } from '../../messaging/errors.js';
+import { admitRollout, type ProposedRollout } from '../../messaging/policy/admission.js';
+import { allowanceRefusal, limitedRouters } from '../../messaging/policy/allowance.js';
+import { ignoresType } from '../../messaging/rollout.js';
+import { routerEffects } from '../../messaging/router-effects.js';
+import type { CurrentPolicy } from '../../messaging/schemas/rollout-policy.js';
+import type { NodeStatus } from '../../messaging/schemas/status.js';
+import type { FleetChange } from './split-stages.js';
+import { planStages, type StageInput, type StagePlan } from './stage-plan.js';
+
+/** Asks only a leader whose status shows a policy, so this works with earlier releases and their credentials. */
+export async function readPolicy(client: ApiClient, leader: NodeStatus): Promise<CurrentPolicy | null> {
+  if (leader.rolloutPolicy == null) return null;
+  return (await client.request('rollout.get', { policy: true })).policy?.current ?? null;
+}
+
+/** What a change does to the online routers. */
+export interface Impact {
+  /** The routers that keep serving, with other data. */
+  readonly changed: readonly string[];
+  readonly stopped: readonly string[];
+  /** Why the policy refuses to write the change at once, if it does. */
+  readonly refusal: QuorateError | null;
+  /** Whether stages can satisfy the policy. They cannot notice that a stopped router is missed. */
+  readonly isStageable: boolean;
+}
+
+export function impactOf({ before, after, routers, policy }: Omit<FleetChange, 'sizes'>): Impact {
+  const online = new Map(routers.filter((view) => view.online).map((view) => [view.id, view]));
+  const effects = routerEffects(before, after, (id, type) => ignoresType(online.get(id)?.applied, type));
+  const limited = limitedRouters(before, after).filter((id) => online.has(id));
+  const { changed = [], stopped = [] } = Object.groupBy(limited, (id) =>
+    effects.get(id)?.stops === false ? 'changed' : 'stopped',
+  );
+  return {
+    changed,
+    stopped,
+    refusal: policy ? allowanceRefusal(policy.allowance, limited) : null,
+    isStageable: changed.length > 0 && stopped.length < (policy?.allowance.limit ?? Infinity),
+  };
+}
+
+/**
+ * Whether a change is rolled out under a policy. If not, it is written at once or refused. A change that the policy
+ * allows at once does not wait for another rollout, or for a router that can confirm a stage.
+ */
+export function usesStages(
+  change: FleetChange & { readonly isOptional: boolean },
+  leader: Pick<NodeStatus, 'rollout'>,
+): boolean {
+  const { changed, refusal, isStageable } = impactOf(change);
+  if (refusal !== null) return isStageable;
+  const ids = new Set(changed);
+  const canConfirm = change.routers.some(({ id, applied }) => ids.has(id) && applied?.configTypes !== undefined);
+  return !change.isOptional || (canConfirm && leader.rollout === undefined);
+}
+
+/** Like {@link planStages}, and refuses a plan that the leader would refuse. @throws QuorateError `policy-violation` */
+export function planWithinPolicy(input: StageInput & Omit<ProposedRollout, 'plan'>): StagePlan | null {
+  const [planned, { policy }] = [planStages(input), input];
+  if (planned === null || !policy) return planned;
+  const online = new Set(input.routers.filter((view) => view.online).map(({ id }) => id));
+  const fleet = { model: input.before, isOnline: (id: string) => online.has(id) };
+  const { canaries, stopped } = admitRollout(policy, { ...input, plan: planned.plan }, fleet);
+  const refusal = allowanceRefusal(policy.allowance, [...canaries, ...stopped]);
+  if (refusal === null) return planned;
+  throw new QuorateError('policy-violation', refusal.message, {
+    remedy:
+      'Nothing was changed. Try again when no other change counts (`quorate rollout policy show`), and stop routers in a separate change. In an emergency, add `--i-understand CLUSTER`.',
+    details: refusal.details,
+  });
+}

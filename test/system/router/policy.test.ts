@@ -1,0 +1,122 @@
+/** The rollout policy through the command line and the API, with real controllers and router clients. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import test from 'ava';
+import { connectRouter, formatPosition } from '../../../messaging/index.js';
+import { callQuorate } from '../../support/cli.js';
+import { startCluster } from '../../support/cluster.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+
+const cluster = await startCluster({ controllers: 2 });
+const { api } = cluster;
+const quorate = (line: string) =>
+  callQuorate([...line.split(' '), '--nats', cluster.natsUrl, '--cluster', cluster.name], { timeoutMs: 90_000 });
+const override = `--i-understand ${cluster.name}`;
+const ids = ['edge-1', 'edge-2', 'edge-3'];
+const ports = new Map<string, unknown>();
+const routers = await Promise.all(
+  ids.map(async (id) => {
+    const router = await connectRouter({
+      cluster: cluster.name,
+      servers: [cluster.natsUrl],
+      id,
+      dataDirectory: temporaryDirectory(id),
+    });
+    router.onConfig('web.v1', { apply: (data) => void ports.set(id, data?.['port']) });
+    await router.whenLive();
+    return router;
+  }),
+);
+test.after.always(async () => {
+  await Promise.all(routers.map((router) => router.close()));
+  await cluster.end();
+});
+
+function fileOf(...documents: string[]): string {
+  const path = join(temporaryDirectory('fleet'), 'fleet.yaml');
+  writeFileSync(path, documents.join('\n---\n'));
+  return path;
+}
+const routersWith = (spec: string): string[] =>
+  ids.map((id) => `{kind: router, id: ${id}, name: ${id}, spec: {${spec}}}`);
+const fleet = (port: number): string =>
+  fileOf(
+    '{kind: configType, name: web.v1, spec: {schema: {}}}',
+    `{kind: config, name: web, spec: {type: web.v1, data: {port: ${port}}}}`,
+    ...routersWith('configs: [web]'),
+  );
+const leader = () => api.request('status.get', {}, { node: 'leader' });
+const lastChange = async (): Promise<string> =>
+  (await api.request('model.history', { limit: 1 })).changes.map(({ position }) => formatPosition(position)).join();
+const refused = { code: 'policy-violation' };
+
+test.serial('without a policy, a command that stops routers warns, and does not count them as applied', async (t) => {
+  await eventually(async () => (await leader()).rolloutPolicy === null, { what: 'the feature rollout-policy' });
+  await quorate(`apply -f ${fleet(80)} --wait`);
+  const { code, stdout, stderr } = await quorate(`apply -f ${fileOf(...routersWith(''))} --wait`);
+  t.is(code, 0);
+  t.regex(stderr, /STOPS 3 online routers/);
+  t.regex(stdout, /^ {2}3 stopped serving$/m);
+});
+
+test.serial(
+  'a policy lets routers get their first config, and refuses every command that stops them all',
+  async (t) => {
+    t.regex((await quorate('rollout policy set --stages 1 --bake 1h --as alice')).stdout, /1 online router may be/);
+    t.regex((await quorate(`apply -f ${fleet(80)} --wait`)).stdout, /3 applied/);
+    const before = await lastChange();
+    const [bare, disabled] = [fileOf(...routersWith('')), fileOf(...routersWith('disabled: true'))];
+    for (const line of [
+      `apply -f ${bare}`,
+      `apply -f ${bare} --stages 100%`,
+      `model update -f ${disabled}`,
+      `model undo ${before} --yes`,
+    ])
+      t.regex((await quorate(line)).stderr, /3 online routers.*policy-violation.*Nothing was changed/s, line);
+    await t.throwsAsync(api.request('model.undo', { change: before }), refused);
+    const write = { kind: 'config', id: 'web', patch: { spec: { data: {} } } };
+    await t.throwsAsync(api.request('model.update', write), refused);
+    await t.throwsAsync(api.request('model.update', write, { overridePolicy: 'other' }), { code: 'not-confirmed' });
+    const plan = { stages: [ids], writes: [{ ...write, stage: 1, type: 'updated' as const, version: 1 }] };
+    await t.throwsAsync(
+      api.request('rollout.start', { id: crypto.randomUUID(), title: 'web', input: '', bakeMs: 3_600_000, plan }),
+      refused,
+    );
+    t.regex((await quorate(`apply -f ${fleet(81)} --bake 1s --dry-run`)).stderr, /bake time is shorter/);
+    t.is(await lastChange(), before);
+  },
+);
+
+test.serial('an override writes at once, and shows in the history', async (t) => {
+  t.regex((await quorate(`model update config web --set data.port=81 --wait ${override}`)).stdout, /3 applied/);
+  t.is((await quorate('model history')).stdout.match(/policy overridden/g)?.length, 1);
+});
+
+test.serial('the command in a refusal works, and an undo takes the stages of the policy', async (t) => {
+  await quorate('rollout policy set --stages 1 --bake 100ms');
+  const { stderr } = await quorate(`apply -f ${fleet(82)} --stages none`);
+  const advised = await callQuorate(/Do it in stages: quorate (.*)/.exec(stderr)?.[1]?.split(' ') ?? [], {
+    timeoutMs: 90_000,
+  });
+  t.regex(advised.stdout, /stage 1 of 2.*is complete/s, advised.stderr);
+  const undone = await quorate(`model undo ${await lastChange()} --yes`);
+  t.regex(undone.stdout, /stage 1 of 2.*is complete/s, undone.stderr);
+  t.deepEqual([...ports.values()], [81, 81, 81]);
+});
+
+test.serial('a restore keeps the policy, and a new leader knows which routers count', async (t) => {
+  const { path } = await api.request('snapshot.create', {}, { node: 'leader' });
+  await quorate('rollout policy set --stages 1 --bake 1h');
+  const restored = await quorate(`restore ${path} --yes ${override}`);
+  t.is(restored.code, 0, restored.stderr);
+  t.regex((await quorate('rollout policy show')).stdout, /^Rollout policy: stages 1,100%, bake 60 min.*alice set/s);
+  const strip = (id: string) => api.request('model.update', { kind: 'router', id, patch: { spec: { configs: [] } } });
+  await strip('edge-1');
+  const before = await api.request('members.list', {});
+  const moved = await quorate(`transfer ${before.members.find(({ id }) => id !== before.leader)?.id} --yes`);
+  t.is(moved.code, 0, moved.stderr);
+  await t.throwsAsync(strip('edge-2'), { ...refused, message: /edge-1 still counts/ });
+  await quorate('rollout policy clear');
+  await t.notThrowsAsync(strip('edge-2'));
+});
