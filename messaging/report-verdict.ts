@@ -2,10 +2,12 @@
  * Decides whether the routers took a change. `--wait`, `routers retry`, the stages of a rollout and its promotion all
  * use this verdict, on the leader and in clients. Pure.
  */
-import { QuorateError } from './errors.js';
-import { reasonsText } from './rollout.js';
-import type { ReportSummary } from './schemas/rollout.js';
-import type { RolloutView } from './schemas/stages.js';
+import { isRetryable, QuorateError, toQuorateError } from './errors.js';
+import { namesText, reasonsText } from './rollout.js';
+import type { LostRouter, ReportSummary } from './schemas/rollout.js';
+import type { ExcusedRouter, RolloutView, StageProgress } from './schemas/stages.js';
+import { hasStagePassed, type StagedRollout } from './schemas/stages.js';
+import { formatDuration } from './util/words.js';
 
 /** The first of these that applies. */
 export type Verdict =
@@ -41,17 +43,56 @@ export function judgeReports(reports: JudgedReports, nowMs = 0, previous?: Judge
   const sinceMs = (router: string): number => previous?.rejectingSinceMs.get(router) ?? nowMs;
   const rejectingSinceMs = new Map(rejections.map(({ router }) => [router, sinceMs(router)]));
   const judged = (verdict: Verdict): Judgement => ({ verdict, rejectingSinceMs });
-  // A router that went back has been harmed, and another attempt would harm it again.
-  const isRejected = rejections.some(
-    ({ router, reverted, final }) => reverted === true || (final ?? nowMs - sinceMs(router) >= unreportedRetryMs),
-  );
-  if (isRejected) return judged('rejected');
+  if (rejections.some((each) => isSettled(each, nowMs - sinceMs(each.router)))) return judged('rejected');
   if ((counts.lost ?? 0) > 0) return judged('lost');
   if (counts.rejected > 0) return judged('retrying');
   if (unhealthy !== undefined) return judged('unhealthy');
   if (counts.pending > 0) return judged('pending');
   const reached = counts.applied + counts.received + (counts.superseded ?? 0);
   return judged(reached === 0 && counts.offline > 0 ? 'unconfirmed' : 'confirmed');
+}
+
+/** A router that went back has been harmed, and another attempt would harm it again. */
+function isSettled({ reverted, final }: JudgedReports['rejections'][number], lastedMs: number): boolean {
+  return reverted === true || (final ?? lastedMs >= unreportedRetryMs);
+}
+
+/**
+ * Returns the listed routers that have failed, or none if they are more than `room`.
+ * @param at with `isOverdue`, the routers that are still pending or retrying have failed too
+ */
+export function excusable(
+  { rejections, lost = [], unhealthy, pending }: ReportSummary,
+  room: number,
+  at: { readonly nowMs: number; readonly isOverdue: boolean; readonly previous?: Judgement },
+): readonly ExcusedRouter[] {
+  const lastedMs = (router: string): number => at.nowMs - (at.previous?.rejectingSinceMs.get(router) ?? at.nowMs);
+  const failed = [
+    ...(at.isOverdue ? pending.map((router) => ({ router, reason: 'did not confirm the change' })) : []),
+    ...(unhealthy?.routers ?? []),
+    ...lost.map(lossOf),
+    ...rejections.filter((each) => at.isOverdue || isSettled(each, lastedMs(each.router))),
+  ];
+  const byRouter = new Map(failed.map(({ router, reason }) => [router, { router, reason }]));
+  return byRouter.size > room ? [] : [...byRouter.values()];
+}
+
+function lossOf({ router, cause }: LostRouter) {
+  return { router, reason: cause === 'offline' ? 'went offline' : 'restarted' };
+}
+
+/** `2 excused (edge-1: restarted; edge-7: went offline)` */
+export function excusedText(excused: readonly ExcusedRouter[]): string {
+  const named = excused.flatMap(({ router, reason }) => (reason === undefined ? [] : `${router}: ${reason}`));
+  const more = excused.length > named.length ? [`and ${excused.length - named.length} more`] : [];
+  return `${excused.length} excused (${[...named, ...more].join('; ')})`;
+}
+
+/** Why a stage has failed, including the routers that used up its tolerance. */
+export function failureText({ routers, excused }: StageProgress, cause = stageFailureText(routers)): string {
+  return excused === undefined
+    ? cause
+    : `${cause || 'no router has shown that the change works'}; ${excusedText(excused)}`;
 }
 
 export function hasFailed(verdict: Verdict): boolean {
@@ -65,10 +106,10 @@ export function promotionRefusal({
 }: Pick<RolloutView, 'rollout' | 'progress'>): QuorateError | null {
   if (rollout === null || progress === null) return null;
   const { verdict } = judgeReports(progress.routers);
-  if (!hasFailed(verdict) && verdict !== 'retrying') return null;
+  if (progress.state !== 'failed' && !hasFailed(verdict) && verdict !== 'retrying') return null;
   // The last stage may have been written by an earlier attempt of the same request.
   const effect = rollout.stage < rollout.stages.length ? 'nothing was changed' : 'the rollout stays in its last stage';
-  return new QuorateError('check-failed', `${stageFailureText(progress.routers)}; ${effect}`, {
+  return new QuorateError('check-failed', `${failureText(progress)}; ${effect}`, {
     remedy: 'Abort the rollout, or repair the router and try again.',
   });
 }
@@ -78,14 +119,48 @@ export function stageFailureText({ counts, rejections, lost = [], unhealthy }: R
   const rejected = rejections.map((each) =>
     each.reverted ? each : { ...each, reason: `rejected the change: ${each.reason}` },
   );
-  const gone = lost.map(({ router, cause }) => ({
-    router,
-    reason: cause === 'offline' ? 'went offline' : 'restarted',
-  }));
+  const gone = lost.map(lossOf);
   const parts = [
     ...(rejected.length > 0 ? [reasonsText(rejected, counts.rejected)] : []),
     ...(gone.length > 0 ? [reasonsText(gone, counts.lost ?? 0)] : []),
   ];
   if (parts.length > 0 || unhealthy === undefined) return parts.join('; ');
   return `the health check fails on ${reasonsText(unhealthy.routers, unhealthy.count)}`;
+}
+
+export function timeoutText(routers: ReportSummary, timeoutMs: number): string {
+  const { counts, pending } = routers;
+  const { verdict } = judgeReports(routers);
+  if (verdict === 'retrying') return stageFailureText(routers);
+  const who =
+    verdict === 'pending' ? `${namesText(pending, counts.pending)} did not confirm` : 'no router was online to confirm';
+  return `${who} the change within ${formatDuration(timeoutMs)}`;
+}
+
+/** Whether the model refused a write of the plan, for example because somebody has taken its name since. */
+export function isRefusedWrite(error: unknown): boolean {
+  const refusals = [
+    'invalid-entity',
+    'name-taken',
+    'already-exists',
+    'reference-missing',
+    'still-referenced',
+    'version-mismatch',
+  ];
+  return !isRetryable(error) && refusals.includes(toQuorateError(error).code);
+}
+
+/** Returns the error that keeps a rollout under a policy from moving to the stage `target` without evidence, or null. */
+export function skipRefusal(rollout: StagedRollout, target: number): QuorateError | null {
+  const { reservation, stage, stages } = rollout;
+  if (reservation === undefined || (hasStagePassed(rollout) && target <= stage + 1)) return null;
+  const open = hasStagePassed(rollout) ? stage + 1 : stage;
+  return new QuorateError(
+    'policy-violation',
+    `the rollout policy requires stage ${open} of ${stages.length} to pass first`,
+    {
+      remedy:
+        'Nothing was changed. Continue with `quorate rollout resume`. In an emergency, run `quorate rollout promote --i-understand CLUSTER`.',
+    },
+  );
 }

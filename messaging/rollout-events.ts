@@ -1,7 +1,8 @@
 /** Derives the events and the outcome of a staged rollout from its record. Pure. */
 import { shortened } from './kinds/document.js';
+import { excusedText } from './report-verdict.js';
 import type { clusterEventTypes } from './schemas/events.js';
-import { type EndedRollout, isUnfinished, type StagedRollout } from './schemas/stages.js';
+import { type EndedRollout, isPaused, isUnfinished, type StagedRollout } from './schemas/stages.js';
 import { formatDuration, plural } from './util/words.js';
 
 interface RolloutEvent {
@@ -19,6 +20,7 @@ export function rolloutEventOf(before: StagedRollout | undefined, now: StagedRol
     const plan = `${plural(now.stages.length, 'stage')}, bake time ${formatDuration(now.bakeMs)}`;
     return event('rollout.started', `started by ${now.startedBy}: ${plan}`);
   }
+  if (isPaused(now) && !isPaused(before)) return event('rollout.paused', `is paused after ${stageOf(now)}`);
   if (before.state === now.state && before.stage === now.stage) return null;
   switch (now.state) {
     case 'running': {
@@ -26,7 +28,7 @@ export function rolloutEventOf(before: StagedRollout | undefined, now: StagedRol
       return event('rollout.stage', `began ${stageOf(now)}: ${plural(added, 'router')}`);
     }
     case 'completed':
-      return event('rollout.completed', 'was completed');
+      return event('rollout.completed', completionText(now));
     case 'undoing':
       return event(now.reason === undefined ? 'rollout.aborted' : 'rollout.failed', stopText(now));
     case 'undone':
@@ -42,6 +44,10 @@ export function stopText(rollout: StagedRollout): string {
     : `failed in ${stageOf(rollout)}: ${reason}`;
 }
 
+function completionText({ excused }: StagedRollout): string {
+  return excused === undefined ? 'was completed' : `was completed with ${excusedText(excused)}`;
+}
+
 function stageOf({ stage, stages }: StagedRollout): string {
   return `stage ${Math.max(1, stage)} of ${stages.length}`;
 }
@@ -51,7 +57,12 @@ export function endOfRollout(rollout: StagedRollout): EndedRollout | undefined {
   if (isUnfinished(rollout)) return undefined;
   const { title, startedBy, startedAt, stages, stage, position, reason, kept } = rollout;
   const facts = { title, startedBy, startedAt, stages, stage, position };
-  if (rollout.state === 'completed') return { ...facts, outcome: 'completed', message: 'The rollout was completed.' };
+  if (rollout.state === 'completed')
+    return {
+      ...facts,
+      outcome: 'completed',
+      message: shortened(`The rollout ${completionText(rollout)}.`, outcomeCharactersMax),
+    };
   const message = `${kept ? 'Only partly undone' : 'Undone'}. The rollout ${stopText(rollout)}`;
   const outcome = reason === undefined && kept === undefined ? 'aborted' : 'failed';
   return { ...facts, outcome, message: shortened(message, outcomeCharactersMax) };

@@ -54,6 +54,10 @@ export class ManagedFiles {
     });
   }
 
+  get isUnchanged(): boolean {
+    return this.#loaded()?.isUnchanged === true;
+  }
+
   idle(): Promise<void> {
     return this.#queue.drained();
   }
@@ -122,7 +126,11 @@ export class ManagedFiles {
     const previous = loaded ?? { revision: '', files: present };
     await this.#save({
       originals: { ...present, ...this.#record.originals },
-      sets: { ...setsToKeep(this.#record.sets, passed), [previousKey]: previous, [key]: { revision, files } },
+      sets: {
+        ...setsToKeep(this.#record.sets, passed),
+        [previousKey]: previous,
+        [key]: { revision, files, isUnchanged: loaded?.revision === revision ? loaded.isUnchanged : !isNew },
+      },
       loaded: previousKey,
       isReloadDue: isNew || this.#record.isReloadDue,
     });
@@ -153,7 +161,7 @@ export class ManagedFiles {
     const isOther = [present, this.#filesOf(this.#loaded() ?? set)].some((each) => hasOtherContents(files, each));
     await this.#saveIfPossible({
       originals: { ...present, ...record.originals },
-      sets: { ...record.sets, [key]: set },
+      sets: { ...record.sets, [key]: key === record.loaded ? set : { ...set, isUnchanged: !isOther } },
       loaded: key,
       isReloadDue: record.isReloadDue || isOther,
     });

@@ -8,7 +8,12 @@ import { makeDirectory } from '../../messaging/util/make-directory.js';
 import { fileVersionSchema, readSet } from './file-version.js';
 
 const fileSetSchema = z.record(z.string(), fileVersionSchema.nullable());
-const savedSetSchema = z.object({ revision: z.string(), files: fileSetSchema });
+const savedSetSchema = z.object({
+  revision: z.string(),
+  /** True if these files were already in place when the set was loaded. */
+  isUnchanged: z.boolean().optional(),
+  files: fileSetSchema,
+});
 export type SavedSet = Readonly<z.infer<typeof savedSetSchema>>;
 
 const recordSchema = z.object({

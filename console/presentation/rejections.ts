@@ -98,7 +98,7 @@ function driftReason({ count, routers }: NonNullable<RouterTroubles['drifted']>,
 }
 
 function rolloutReason(
-  { title, startedBy, undoing, stage, stages, driven }: RolloutSummary,
+  { title, startedBy, undoing, stage, stages, driven, paused }: RolloutSummary,
   { rollout }: RouterCommands,
 ): Reason {
   const what = `The rollout of ${title} by ${startedBy}`;
@@ -111,8 +111,8 @@ function rolloutReason(
       code: 'rollout-running',
       level: 'info',
       node: null,
-      sentence: `${what} is at ${at}.`,
-      remedy: `Follow it: ${rollout('status')}`,
+      sentence: `${what} is ${paused ? 'paused after' : 'at'} ${at}.`,
+      remedy: paused ? `Continue it: ${rollout('resume')}` : `Follow it: ${rollout('status')}`,
     };
   return {
     ...about,

@@ -1,4 +1,6 @@
 /** Describes a staged rollout, for the command line and the console. Pure. */
+
+import { excusedText } from '../../messaging/report-verdict.js';
 import { outcomeText } from '../../messaging/rollout.js';
 import type { StagedRollout, StageProgress } from '../../messaging/schemas/stages.js';
 import { formatDuration } from '../../messaging/util/words.js';
@@ -11,7 +13,7 @@ export function stageText(stage: number, stages: number): string {
 
 /** `1 applied, 1 offline (edge-9); baking, 42 s left` */
 export function progressText(progress: StageProgress, isDriven = true): string {
-  const counts = outcomeText(progress.routers);
+  const counts = outcomeText(progress.routers) + (progress.excused ? `, ${excusedText(progress.excused)}` : '');
   return progress.state === 'baking' && isDriven ? `${counts}; ${stageStateText(progress)}` : counts;
 }
 

@@ -59,10 +59,15 @@ export class ReportReader {
  * Completes a rollout at once. A leader of 0.4.0 ignores `unlessFailing`, so the routers are also judged here.
  * @throws QuorateError `check-failed`
  */
-export async function promoteRollout(client: ApiClient, id: string, unlessFailing: boolean): Promise<StagedRollout> {
+export async function promoteRollout(
+  client: ApiClient,
+  id: string,
+  unlessFailing: boolean,
+  overridePolicy?: string,
+): Promise<StagedRollout> {
   const refusal = unlessFailing ? promotionRefusal(await client.request('rollout.get', {})) : null;
   if (refusal !== null) throw refusal;
-  return client.request('rollout.end', { id, as: 'completed', unlessFailing });
+  return client.request('rollout.end', { id, as: 'completed', unlessFailing }, { overridePolicy });
 }
 
 /** The routers that were online before a write. */

@@ -39,7 +39,13 @@ import {
 } from './rollout.js';
 import { policyViewSchema, rolloutPolicySchema } from './rollout-policy.js';
 import { routerViewSchema } from './router.js';
-import { plannedWriteSchema, rolloutStartSchema, rolloutViewSchema, stagedRolloutSchema } from './stages.js';
+import {
+  driveSchema,
+  plannedWriteSchema,
+  rolloutStartSchema,
+  rolloutViewSchema,
+  stagedRolloutSchema,
+} from './stages.js';
 import { memberSchema, nodeStatusSchema } from './status.js';
 
 interface Verb {
@@ -189,7 +195,12 @@ export const apiVerbs = {
     takesLong: true,
     changes: true,
     since: 8,
-    params: z.object({ id: z.string(), stage: z.int().min(1) }),
+    params: z.object({
+      id: z.string(),
+      stage: z.int().min(1),
+      /** Asks the leader to drive the rollout from here. If the result has no `drive`, the client must do so. */
+      drive: driveSchema.optional(),
+    }),
     result: stagedRolloutSchema,
   },
   'rollout.end': {

@@ -55,6 +55,7 @@ export const clusterEventTypes = [
   'rollout.policy.changed',
   'rollout.started',
   'rollout.stage',
+  'rollout.paused',
   'rollout.completed',
   'rollout.failed',
   'rollout.aborted',

@@ -80,6 +80,8 @@ export const appliedSchema = z.object({
   ignoresOtherTypes: z.boolean().optional(),
   /** The types of which the program has lost its config, so that it serves nothing for them. */
   notServing: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
+  /** The types whose newest data an agent has rendered to the same files as the data before it. */
+  unchanged: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
   /** Up to four files of an agent that somebody else has changed or deleted. A `retry` message writes them again. */
   drift: z.array(z.string().max(reasonCharactersMax)).max(driftReportedMax).optional(),
 });

@@ -59,6 +59,20 @@ export const rolloutStartSchema = z.object({
   plan: rolloutPlanSchema,
 });
 
+/** How the leader drives a rollout. */
+export const driveSchema = z.object({
+  /** How long the routers of a stage may take to apply the change. */
+  timeoutMs: z.number().min(0),
+  /** If true, the rollout goes on without a client. Otherwise, it moves only while one polls with `drives`. */
+  detach: z.boolean().optional(),
+  /** The rollout pauses once this stage has passed, unless it is the last. */
+  untilStage: z.int().min(1).optional(),
+});
+
+/** A router that has failed within the tolerance. Only the first 20 have a reason. */
+const excusedSchema = z.object({ router: z.string(), reason: z.string().optional() });
+export type ExcusedRouter = z.infer<typeof excusedSchema>;
+
 export const stagedRolloutSchema = z.object({
   id: z.string(),
   title: z.string(),
@@ -71,6 +85,15 @@ export const stagedRolloutSchema = z.object({
   overridesPolicy: z.boolean().optional(),
   /** The newest stage that has passed. */
   passed: z.int().optional(),
+  /** The state of the routers when each stage passed. */
+  results: z.array(z.object({ stage: z.int(), routers: rolloutSchema })).optional(),
+  excused: z.array(excusedSchema).optional(),
+  /** Present if the leader drives the rollout. */
+  drive: driveSchema.optional(),
+  /** The operators who have advanced the rollout since the feature `rollout-policy` was enabled, newest first. */
+  drivers: z.array(z.string()).optional(),
+  /** The routers that joined the first stage because it had tested nothing, and the indexes of their planned writes. */
+  early: z.object({ routers: z.array(z.string()), writes: z.array(z.int()) }).optional(),
   /** Counts the writes of this record, for compare-and-set. */
   revision: z.int(),
   state: z.enum(['running', 'undoing', 'completed', 'undone']),
@@ -99,6 +122,18 @@ export function isUnfinished({ state }: Pick<StagedRollout, 'state'>): boolean {
   return state === 'running' || state === 'undoing';
 }
 
+export function hasStagePassed({ stage, passed = 0 }: StagedRollout): boolean {
+  return passed >= stage;
+}
+
+/** Whether the rollout waits for an operator's approval. */
+export function isPaused(rollout: StagedRollout): boolean {
+  const { state, stage, stages, drive } = rollout;
+  return (
+    state === 'running' && hasStagePassed(rollout) && stage >= (drive?.untilStage ?? Infinity) && stage < stages.length
+  );
+}
+
 export const stageProgressSchema = z.object({
   /**
    * `waiting` until every router has applied the change and is healthy, then `baking`. `passed` once the bake time is
@@ -108,13 +143,15 @@ export const stageProgressSchema = z.object({
   bakeLeftMs: z.number(),
   /** The routers of the stages so far. `unhealthy` lists only those that have applied the change. */
   routers: rolloutSchema,
+  /** These are not counted in `routers`. */
+  excused: z.array(excusedSchema).optional(),
 });
 export type StageProgress = z.infer<typeof stageProgressSchema>;
 
 export const rolloutViewSchema = z.object({
   /** The current rollout, or else the most recent one. Null if there was none since the last restore. */
   rollout: stagedRolloutSchema.nullable(),
-  /** Whether a command is driving the rollout. If none is, the rollout stays where it is. */
+  /** Whether a command or the leader is driving the rollout. If neither is, the rollout stays where it is. */
   driven: z.boolean(),
   /** Null unless the rollout is running, and the writes of its stage are complete. */
   progress: stageProgressSchema.nullable(),
@@ -133,6 +170,8 @@ export const rolloutSummarySchema = z.object({
   stage: z.int(),
   stages: z.int(),
   driven: z.boolean(),
+  /** True if the stage has passed, and the rollout waits for `quorate rollout resume`. */
+  paused: z.boolean().optional(),
 });
 export type RolloutSummary = z.infer<typeof rolloutSummarySchema>;
 

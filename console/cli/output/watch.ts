@@ -14,6 +14,8 @@ export interface Shown {
   readonly lines: readonly string[];
   /** Remarks for stderr, such as that the list is empty. With --watch they follow the lines. */
   readonly notes?: readonly string[];
+  /** Ends a watch. */
+  readonly isLast?: boolean;
 }
 
 export interface Watch {
@@ -42,12 +44,13 @@ export async function printList(
 export async function watch(out: Output, { signal: stop, everyMs = watchEveryMs, show }: Watch): Promise<void> {
   const signal = out.whileRead(stop);
   while (!signal.aborted) {
-    const { json, lines: table, notes = [] } = await show();
+    const { json, lines: table, notes = [], isLast } = await show();
     const lines = out.quiet || out.format === 'name' ? table : [...table, ...notes];
     if (signal.aborted) return;
     if (out.json) out.printJsonLine(json);
     else if (out.isTerminal) out.redraw(lines);
     else out.print([...lines, ''].join('\n'));
+    if (isLast) return;
     // Aborting ends the pause early, without an error.
     await sleep(everyMs, undefined, { signal }).catch(() => undefined);
   }

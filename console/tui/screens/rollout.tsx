@@ -4,9 +4,11 @@ import { Box, useIsScreenReaderEnabled } from 'ink';
 import type { WireError } from '../../../messaging/errors.js';
 import { isWithoutHistory } from '../../../messaging/history/read.js';
 import { formatPosition } from '../../../messaging/position.js';
+import { excusedText } from '../../../messaging/report-verdict.js';
 import type { ReportSummary } from '../../../messaging/schemas/rollout.js';
 import {
   type EndedRollout,
+  isPaused,
   isUnfinished,
   type RolloutView,
   type StagedRollout,
@@ -113,7 +115,10 @@ function stateSpans({ rollout, driven, progress }: RolloutView): Spans {
   const line = (level: 'info' | 'warn', text: string): Spans => [{ text: ` ${glyphs[level]} ${text}`, tone: level }];
   if (rollout.state === 'undoing') return line('warn', `Being undone: ${causeText(rollout)}`);
   if (!driven) return line('warn', 'Standing still: no command is driving it. The palette can continue or abort it.');
-  return line('info', progress === null ? 'writing' : stageStateText(progress));
+  const excused = progress?.excused ? `; ${excusedText(progress.excused)}` : '';
+  if (isPaused(rollout))
+    return line('info', `Paused: the stage has passed${excused}. The palette can continue or abort it.`);
+  return line('info', progress === null ? 'writing' : stageStateText(progress) + excused);
 }
 
 function problemSpans(error: WireError | null): Spans {

@@ -11,7 +11,7 @@ import type { QuorateEvent } from '../../../messaging/schemas/events.js';
 import { currentMoment } from '../../../messaging/util/steady-time.js';
 import { isReadOnly } from '../../admin/read-only.js';
 import { checkWrite } from '../../model-files/cluster/check-write.js';
-import { driveRollout, stageTimeoutDefaultMs } from '../../rollout/drive.js';
+import { driveRollout, followLeader, stageTimeoutDefaultMs } from '../../rollout/drive.js';
 import { startRollout } from '../../rollout/start.js';
 import type { Clusters } from '../state/clusters.js';
 import { eventsMax, tickMs } from '../state/limits.js';
@@ -286,7 +286,8 @@ async function performStaged(
       };
     }
     case 'drive-rollout': {
-      const drive = () => driveRollout(client, effect.rollout, { timeoutMs: stageTimeoutDefaultMs, signal });
+      const options = { timeoutMs: stageTimeoutDefaultMs, detach: true, signal };
+      const drive = async () => followLeader(client, await driveRollout(client, effect.rollout, options), options);
       return { type: 'rollout-driven', outcome: await outcomeOf(drive) };
     }
   }

@@ -33,7 +33,7 @@ function promptSpans(viewport: Viewport, target: Target, dialog: StagesOverlay):
   return confirmationSpans(viewport, target, confirmation, `${verbs[dialog.aim.type]} the rollout`, dialog.input);
 }
 
-function dialogLines(viewport: Viewport, { aim, phase, form }: StagesOverlay): readonly Spans[] {
+function dialogLines(viewport: Viewport, { aim, phase, form, isDetached }: StagesOverlay): readonly Spans[] {
   const { width } = viewport;
   const what =
     aim.type === 'start'
@@ -68,7 +68,7 @@ function dialogLines(viewport: Viewport, { aim, phase, form }: StagesOverlay): r
     case 'shown':
       return [
         title([{ text: 'nothing is changed yet', tone: 'dim' }]),
-        ...sentencesOf(aim).flatMap((sentence) => sentenceLines(glyphs.info, sentence, width, 'info')),
+        ...sentencesOf(aim, isDetached).flatMap((sentence) => sentenceLines(glyphs.info, sentence, width, 'info')),
         ...back,
         ...(aim.type === 'start' ? [[], ...fieldLinesOf(aim.edit, width)] : []),
       ];
@@ -100,8 +100,10 @@ function formLines(form: StageForm, width: number): readonly Spans[] {
   });
 }
 
-function sentencesOf(aim: StagesOverlay['aim']): readonly string[] {
-  const drives = 'This console drives the rollout, and undoes it if a stage fails. If you quit, it stands still.';
+function sentencesOf(aim: StagesOverlay['aim'], isDetached: boolean): readonly string[] {
+  const drives = isDetached
+    ? 'The leader drives the rollout, and undoes it if a stage fails. It continues if you quit.'
+    : 'This console drives the rollout, and undoes it if a stage fails. If you quit, it stands still.';
   if (aim.type === 'start') {
     if (aim.prepared === null) return [];
     const { planned, bakeMs } = aim.prepared;
@@ -115,7 +117,11 @@ function sentencesOf(aim: StagesOverlay['aim']): readonly string[] {
       'router',
     );
   const at = `The rollout is at ${stageText(stage, stages.length)}.`;
-  if (aim.type === 'resume') return [`${at} The bake time of this stage starts again.`, drives];
+  if (aim.type === 'resume')
+    return [
+      `${at} ${aim.rollout.passed === stage ? 'This stage has passed.' : 'The bake time of this stage starts again.'}`,
+      drives,
+    ];
   if (aim.type === 'promote')
     return [`${at} The change goes to ${routers(stages.slice(stage))} more at once, and is not undone if it fails.`];
   return [`${at} All that it has written is undone, which concerns ${routers(stages.slice(0, stage))}.`];

@@ -178,7 +178,7 @@ export type Effect =
     }
   /** Answered by `rollout-started`. */
   | { readonly type: 'start-rollout'; readonly number: number; readonly prepared: PreparedEdit }
-  /** Drives a rollout for as long as the console is open; answered by `rollout-driven`. */
+  /** Hands a rollout to the leader, or drives it for an older one; answered by `rollout-driven`. */
   | { readonly type: 'drive-rollout'; readonly rollout: StagedRollout }
   /** Checks the cluster of each context; answered by `contexts`, then by one `looked` for each. */
   | { readonly type: 'look' }

@@ -177,6 +177,8 @@ export type UndoPhase =
 /** Starts the rollout of an edited config, or continues, completes or aborts the unfinished rollout. */
 export interface StagesOverlay {
   readonly kind: 'stages';
+  /** Whether the leader can finish a rollout without the console. */
+  readonly isDetached: boolean;
   /** Distinguishes answers for this dialog from those for a closed one. */
   readonly number: number;
   readonly aim: /** `edit` is the dialog to return to. `prepared` is null until the stages are planned. */

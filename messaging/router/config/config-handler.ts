@@ -57,6 +57,8 @@ export interface RenderingHandler extends ConfigHandler {
     fingerprint(data: JsonMap, signal: AbortSignal): Promise<string | undefined>;
     /** The files that somebody else has changed. */
     drift(): Promise<readonly string[]>;
+    /** Whether the running data gave the same files as the data before it. */
+    readonly isUnchanged?: boolean;
   };
   apply(data: JsonMap | undefined, context: ConfigContext & ApplyCall): void | Promise<void>;
 }
@@ -99,6 +101,10 @@ export class HandlerCalls {
 
   get renders(): boolean {
     return this.#handler.rendering !== undefined;
+  }
+
+  get isUnchanged(): boolean {
+    return this.#handler.rendering?.isUnchanged === true;
   }
 
   get keepsRemoved(): boolean {

@@ -105,12 +105,14 @@ export class ConfigRunner {
       .flatMap(([, { guard }]) => guard?.drift ?? [])
       .slice(0, driftReportedMax)
       .map(reasonOf);
+    const unchanged = all.flatMap(([types, { calls }]) => (calls.isUnchanged ? types : []));
     const notServing = all.flatMap(([types, { guard }]) => (guard?.hasLostConfig === true ? types : []));
     return {
       ...merged,
       configTypes: [...this.#handled.keys()].flat(),
       // Any other program may read further configs with `config()`.
       ...(all.some(([, { calls }]) => calls.renders) && { ignoresOtherTypes: true }),
+      ...(unchanged.length > 0 && { unchanged }),
       ...(drift.length > 0 && { drift }),
       ...(notServing.length > 0 && { notServing }),
     };

@@ -49,6 +49,7 @@ import type { RestoreFiles } from '../operations/restore-files.js';
 import type { LocalReplica } from '../replica/local-replica.js';
 import { PolicyGuard } from '../rollouts/policy-guard.js';
 import { ReportCounter } from '../rollouts/report-counter.js';
+import { RolloutTimer } from '../rollouts/rollout-timer.js';
 import type { LeaderContext, StagedRollouts } from '../rollouts/staged-rollouts.js';
 import type { RouterService } from '../routers/index.js';
 import type { Bootstrapper } from '../start/bootstrap-expect.js';
@@ -83,7 +84,10 @@ const pieceRows = 2_000;
 /** Number of results of long-running requests that are cached for clients that retry. */
 const resultsRememberedMax = 64;
 
-export function createHandlers(context: Context, parts: HandlerParts): ApiHandlers {
+export function createHandlers(
+  context: Context,
+  parts: HandlerParts,
+): { readonly handlers: ApiHandlers; readonly rolloutTimer: RolloutTimer } {
   const { storage, clock, state, config, nodeId, backupDirectory, logLevels, events } = context;
   // Requests access the folder of scheduled backups through a separate process, so that they do not wait for a running
   // backup.
@@ -196,7 +200,7 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
     ...(policy.isOverridden(context) && { overridesPolicy: true }),
   });
 
-  const leading = (request: RequestContext): LeaderContext => ({
+  const leading = (request: Pick<RequestContext, 'from' | 'overridePolicy'>): LeaderContext => ({
     replica: replica(),
     reports: routerService().reports,
     counter,
@@ -207,7 +211,9 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
     overridesPolicy: policy.isOverridden(request),
   });
 
-  return {
+  const rolloutTimer = new RolloutTimer(context, () => parts.stagedRollouts.attend((from) => leading({ from })));
+
+  const handlers: ApiHandlers = {
     'status.get': () => parts.report.status(),
 
     'members.list': async () => {
@@ -443,6 +449,7 @@ export function createHandlers(context: Context, parts: HandlerParts): ApiHandle
       };
     },
   };
+  return { handlers, rolloutTimer };
 }
 
 function outcomeOf(proposed: ProposalOutcome): Outcome {

@@ -80,6 +80,7 @@ export class Controller {
     });
     this.#watches.start();
     this.#parts.history.start();
+    this.#parts.rolloutTimer.start();
     switch (how) {
       case 'removed':
         this.#state.now = 'removed';
@@ -141,6 +142,7 @@ export class Controller {
     this.#watches.stop();
     this.#stopMember();
     this.#parts.history.stop();
+    this.#parts.rolloutTimer.stop();
     this.#context.transport.close();
   }
 

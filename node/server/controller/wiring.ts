@@ -76,9 +76,9 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
   };
   log.describe(() => ({ term: replica.member?.core.term }));
   informMember(context, parts);
-  const handlers = createHandlers(context, parts);
+  const { handlers, rolloutTimer } = createHandlers(context, parts);
   answerEnrolments(context, handlers, keyRegister);
-  return { ...parts, handlers };
+  return { ...parts, handlers, rolloutTimer };
 }
 
 /**

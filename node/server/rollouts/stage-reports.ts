@@ -1,6 +1,9 @@
 /** Counts the reports of the routers in the stages so far, as `routers.rollout` does for an ordinary change. */
+
+import { nthRequestId } from '../../../messaging/identifiers.js';
 import { configIdsOf, nextOfConfig, typeOfConfig } from '../../../messaging/kinds/config.js';
 import { comparable } from '../../../messaging/position.js';
+import { retiredTag, revokedTag } from '../../../messaging/revocation.js';
 import { type ReportSummary, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
 import type { RolloutPlan, StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { ModelStore } from '../../model/index.js';
@@ -8,11 +11,11 @@ import type { Progress, RouterReports } from '../routers/index.js';
 import type { ReportCounter } from './report-counter.js';
 import type { StageWatch } from './stage-watch.js';
 
-interface Stage {
+export interface Stage {
   readonly rollout: StagedRollout;
   readonly plan: RolloutPlan;
   readonly watch: StageWatch;
-  readonly model: Pick<ModelStore, 'get'>;
+  readonly model: Pick<ModelStore, 'get' | 'outcomeOf' | 'referrers'>;
 }
 
 /** @param prompt whether to ask the pending routers for their reports */
@@ -26,6 +29,8 @@ export async function reportsOfStage(
   // The controllers refuse a router that the rollout itself disables, so it goes offline without being lost.
   for (const { kind, id, patch } of plan.writes)
     if (kind === 'router' && patch.spec?.['disabled'] === true) ids.delete(id);
+  for (const { router } of watch.excusedIn(rollout)) ids.delete(router);
+  for (const id of withdrawnAmong([...ids], stage)) ids.delete(id);
   const present = () => [...reports.progress((id) => ids.has(id))];
   const routers = present();
   const lost = watch.lostAmong(routers, rollout);
@@ -51,6 +56,24 @@ export async function reportsOfStage(
     lost: lost.slice(0, rolloutListedMax),
   };
   return { summary, routers: present() };
+}
+
+/** Finds the routers that an operator has revoked or retired. They neither fail a stage nor confirm it. */
+export function withdrawnAmong(
+  ids: readonly string[],
+  { rollout, plan, model }: Omit<Stage, 'watch'>,
+): readonly string[] {
+  const isAbsentByPlan = (id: string): boolean =>
+    plan.writes.some((write, at) => {
+      if (write.kind !== 'router' || write.id !== id || write.type === 'updated') return false;
+      return write.type === 'created'
+        ? write.stage > rollout.written
+        : model.outcomeOf(nthRequestId(rollout.id, at + 1))?.type === 'deleted';
+    });
+  return ids.filter((id) => {
+    const tags = model.get('router', id)?.tags;
+    return tags === undefined ? !isAbsentByPlan(id) : revokedTag in tags || retiredTag in tags;
+  });
 }
 
 /**

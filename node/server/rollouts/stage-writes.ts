@@ -90,7 +90,7 @@ export class StageWrites {
     const revert = async (command: EntityCommand): Promise<unknown> => {
       const router = command.type === 'delete' && command.kind === 'router' && model.get('router', command.id);
       if (!router || !keyTags.some((tag) => Object.hasOwn(router.tags, tag)))
-        return write(this.#keepingRevocation(command));
+        return this.#writeUnlessRetired(this.#keepingRevocation(command));
       throw new QuorateError('still-referenced', `the new router ${router.name} stays, because it records keys`);
     };
     for (let from = 0; from < commands.length; from += inFlightMax)
@@ -108,7 +108,11 @@ export class StageWrites {
     const { id, written } = this.#rollout;
     const row = await firstOf(changesBack(model, { requestText: id }));
     for (const [at, planned] of this.#plan.writes.entries())
-      if (planned.stage <= written && model.outcomeOf(nthRequestId(id, at + 1)) === undefined)
+      if (
+        planned.stage <= written &&
+        !this.#isRetired(planned) &&
+        model.outcomeOf(nthRequestId(id, at + 1)) === undefined
+      )
         keep(
           new QuorateError('not-found', `the history no longer has the change of the ${planned.kind} ${planned.id}`),
         );
@@ -118,8 +122,26 @@ export class StageWrites {
     const { commands, plan } = await planUndo(model, params, this.#stamp(1), schemas);
     const covered = new Set(commands.map((command) => entityKey(subjectOf(command))));
     for (const obstacle of plan.obstacles)
-      if (!covered.has(entityKey(obstacle))) keep(QuorateError.fromWire(obstacle.error));
-    return commands;
+      if (!covered.has(entityKey(obstacle)) && !this.#isRetired(obstacle)) keep(QuorateError.fromWire(obstacle.error));
+    return commands.filter((command) => !this.#isRetired(subjectOf(command)));
+  }
+
+  /** Whether this is a router that somebody else has deleted. The lock allows that only to `quorate routers retire`. */
+  #isRetired({ kind, id }: { readonly kind: string; readonly id: string }): boolean {
+    const { model } = this.#parts;
+    if (kind !== 'router' || model.get(kind, id) !== undefined) return false;
+    const at = this.#plan.writes.findIndex((each) => each.kind === kind && each.id === id && each.type === 'deleted');
+    return (
+      at < 0 ||
+      model.outcomeOf(nthRequestId(this.#rollout.id, at + 1))?.type === 'refused' ||
+      this.#rollout.stage < this.#plan.stages.length
+    );
+  }
+
+  async #writeUnlessRetired(command: EntityCommand): Promise<void> {
+    await this.#parts.write(command).catch((error: unknown) => {
+      if (subjectOf(command).kind !== 'router' || toQuorateError(error).code !== 'not-found') throw error;
+    });
   }
 
   #commandAt(planned: PlannedWrite, at: number): EntityCommand {
@@ -154,19 +176,20 @@ export class StageWrites {
     await Promise.all(commands.map(write));
   }
 
-  /** Each stage has its own range of request numbers, after those of the planned writes. */
+  /** Each stage, and each addition to the first, has its own range of request numbers after the planned writes. */
   #setNext(id: string, next: NextData | null, at: number): EntityCommand {
-    const stamp = this.#stamp((this.#rollout.stage + 1) * this.#plan.writes.length + at + 1);
+    const { stage, early } = this.#rollout;
+    const stamp = this.#stamp((stage + (early?.routers.length ?? 0) + 1) * this.#plan.writes.length + at + 1);
     return { type: 'update', ...stamp, kind: 'config', id, version: null, patch: { spec: { next } } };
   }
 
   async #writeAll(commands: readonly EntityCommand[]): Promise<void> {
-    const { model, schemas, write } = this.#parts;
+    const { model, schemas } = this.#parts;
     const open = commands.filter(({ requestId }) => (model.outcomeOf(requestId)?.type ?? 'refused') === 'refused');
     const checked = await Promise.all(
       open.map((each) => (needsSchemaCheck(each) ? schemas.checked(model, each) : each)),
     );
-    await Promise.all(checked.map(write));
+    await Promise.all(checked.map((command) => this.#writeUnlessRetired(command)));
   }
 
   #stamp(number: number): Stamp {

@@ -1,27 +1,27 @@
 /**
- * Answers the verbs `rollout.*`. The leader makes the writes of a stage when it is asked to, and reports how the routers
- * fare. It never moves a rollout by itself, so a rollout stands still if its command is killed.
+ * Answers the verbs `rollout.*`, and takes the steps of a rollout. A detached or paused rollout is attended to by a timer.
+ * Any other moves only when its command polls, so it stands still as soon as that command is killed.
  */
-import { QuorateError } from '../../../messaging/errors.js';
+import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
 import type { Position } from '../../../messaging/position.js';
-import { promotionRefusal } from '../../../messaging/report-verdict.js';
+import { isRefusedWrite, promotionRefusal, skipRefusal } from '../../../messaging/report-verdict.js';
 import { endOfRollout, rolloutEventOf } from '../../../messaging/rollout-events.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import {
+  isPaused,
   isUnfinished,
   type RolloutPlan,
   type RolloutView,
   refuseLargePlan,
   type StagedRollout,
-  type StageProgress,
 } from '../../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { unlessPaused } from '../../member/callers/pause.js';
 import { readBarrier, refusalOf } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
-import type { ProposalOutcome, Replica } from '../../member/replica.js';
+import type { ProposalOutcome } from '../../member/replica.js';
 import {
   encodeCommand,
   isGateRaised,
@@ -31,21 +31,16 @@ import {
   rolloutKey,
   writerOf,
 } from '../../model/index.js';
-import { lastChangeOf } from '../../model/transition.js';
 import { changesBack, firstOf, metaOf } from '../changes/past-changes.js';
 import type { EventPublisher } from '../publish/events.js';
-import type { RouterReports } from '../routers/index.js';
+import { withCanaries } from './canaries.js';
+import { type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './next-step.js';
 import type { PolicyGuard } from './policy-guard.js';
-import type { ReportCounter } from './report-counter.js';
-import { reportsOfStage } from './stage-reports.js';
-import { StageWatch } from './stage-watch.js';
+import { type JudgeContext, StageJudge } from './stage-judge.js';
 import { commandOf, type StageWriteParts, StageWrites } from './stage-writes.js';
 
 /** What a request needs of the running controller. */
-export interface LeaderContext extends Omit<StageWriteParts, 'model'> {
-  readonly replica: Replica;
-  readonly reports: RouterReports;
-  readonly counter: ReportCounter;
+export interface LeaderContext extends Omit<StageWriteParts, 'model'>, JudgeContext {
   /** The operator who made the request. */
   readonly by: string;
   readonly policy: PolicyGuard;
@@ -59,11 +54,14 @@ interface Parts {
   readonly events: Pick<EventPublisher, 'cluster'>;
 }
 
+const driversMax = 16;
+const reasonCharactersMax = 2_000;
+
 export class StagedRollouts {
   readonly #events: Parts['events'];
   readonly #storage: { readonly model: ModelStore };
   readonly #clock: Clock;
-  #watch: StageWatch | undefined;
+  readonly #judge: StageJudge;
   #plan: { readonly id: string; readonly plan: RolloutPlan } | undefined;
   /** Requests that change the rollout run one at a time, so that a retry does not compete with its first attempt. */
   readonly #queue = new SerialQueue();
@@ -72,6 +70,7 @@ export class StagedRollouts {
     this.#events = events;
     this.#storage = storage;
     this.#clock = clock;
+    this.#judge = new StageJudge(storage, clock);
   }
 
   summary(): Pick<NodeStatus, 'rollout' | 'lastRollout' | 'rolloutPolicy'> {
@@ -83,7 +82,7 @@ export class StagedRollouts {
   }
 
   #rolloutSummary(): Pick<NodeStatus, 'rollout' | 'lastRollout'> {
-    const rollout = this.#storage.model.record('rollout', rolloutKey);
+    const rollout = this.#record();
     if (rollout === undefined) return {};
     if (!isUnfinished(rollout)) return { lastRollout: endOfRollout(rollout) };
     const { title, startedBy, state, stage, stages } = rollout;
@@ -94,7 +93,8 @@ export class StagedRollouts {
         undoing: state === 'undoing',
         stage,
         stages: stages.length,
-        driven: this.#isDriven(),
+        driven: this.#isDriven(rollout),
+        ...(isPaused(rollout) && { paused: true }),
       },
     };
   }
@@ -104,9 +104,11 @@ export class StagedRollouts {
       if (this.#storage.model.record('gate', 'staged-rollouts') === undefined)
         throw new QuorateError('gate-closed', 'stages need the feature staged-rollouts, which is not enabled yet');
       const [startedBy, startedAt] = [leading.by, this.#clock.now()];
+      if (Number.parseFloat(given.tolerate ?? '0') > 0 && !isGateRaised(this.#storage.model, 'rollout-policy'))
+        throw new QuorateError('gate-closed', 'a tolerance needs the feature rollout-policy, which is not enabled yet');
       checkPlan(plan);
       for (const planned of plan.writes) commandOf(planned, { requestId: given.id, at: startedAt, by: startedBy });
-      const isRepeated = this.#storage.model.record('rollout', rolloutKey)?.id === given.id;
+      const isRepeated = this.#record()?.id === given.id;
       const admitted = isRepeated ? {} : leading.policy.admit({ ...given, plan }, leading.overridesPolicy);
       const stages = plan.stages.map((routers) => routers.length);
       const begun = { revision: 1, state: 'running', stage: 0, written: 0, position: null } as const;
@@ -115,18 +117,27 @@ export class StagedRollouts {
         { ...given, ...begun, ...admitted, startedBy, startedAt, stages, offline: [] },
         plan,
       );
-      this.#watch = this.#newWatch(leading, rollout);
+      this.#judge.restart(leading, rollout);
       return rollout;
     });
   }
 
-  advance(leading: LeaderContext, { id, stage }: ApiParsedParams<'rollout.advance'>): Promise<StagedRollout> {
+  advance(leading: LeaderContext, { id, stage, drive }: ApiParsedParams<'rollout.advance'>): Promise<StagedRollout> {
     return this.#inTurn(leading, async () => {
-      const rollout = this.#named(id);
-      if (rollout.state !== 'running' || stage < rollout.stage) return rollout;
-      if (stage > Math.min(rollout.written + 1, rollout.stages.length))
+      let rollout = this.#named(id);
+      if (rollout.state !== 'running') return rollout;
+      if (stage > Math.min(rollout.written + 1, rollout.stages.length) && stage > rollout.stage) {
+        if (this.#isBound(rollout) && !leading.overridesPolicy) await this.#permitted(leading, rollout, stage);
         throw new QuorateError('invalid-request', `stage ${stage} is not the next stage of the rollout`);
-      return this.#writeThrough(leading, rollout, stage);
+      }
+      if (stage > rollout.stage) rollout = await this.#permitted(leading, rollout, stage);
+      if (isGateRaised(this.#storage.model, 'rollout-policy')) {
+        const drivers = [...new Set([leading.by, ...(rollout.drivers ?? [])])].slice(0, driversMax);
+        // A client of 0.4.0 knows no pause, and drives to the end.
+        const kept = rollout.drive && { ...rollout.drive, untilStage: undefined };
+        rollout = await this.#update(leading, rollout, { drivers, drive: drive ?? kept });
+      }
+      return stage < rollout.stage ? rollout : this.#writeThrough(leading, rollout, stage);
     });
   }
 
@@ -135,44 +146,126 @@ export class StagedRollouts {
     { id, as, reason, unlessFailing }: ApiParsedParams<'rollout.end'>,
   ): Promise<StagedRollout> {
     return this.#inTurn(leading, async () => {
-      let rollout = this.#named(id);
+      const rollout = this.#named(id);
       if (!isUnfinished(rollout)) return rollout;
-      const endedBy = leading.by;
-      if (as === 'completed' && rollout.state === 'running') {
-        if (unlessFailing === true) await this.#refuseFailing(leading, rollout);
-        rollout = await this.#writeThrough(leading, rollout, rollout.stages.length);
-        return this.#update(leading, rollout, { state: 'completed', endedBy });
-      }
-      if (rollout.state === 'running')
-        rollout = await this.#update(leading, rollout, { state: 'undoing', endedBy, reason });
-      const kept = await this.#writesOf(leading, rollout).undo();
-      const position = await this.#lastWrite(rollout);
-      return this.#update(leading, rollout, { state: 'undone', position, ...(kept.length > 0 && { kept: [...kept] }) });
+      if (as === 'undone' || rollout.state === 'undoing') return this.#undo(leading, rollout, reason);
+      if (unlessFailing === true) await this.#refuseFailing(leading, rollout);
+      return this.#complete(leading, await this.#permitted(leading, rollout, rollout.stages.length));
     });
   }
 
   async view(leading: LeaderContext, { drives, details }: ApiParsedParams<'rollout.get'>): Promise<RolloutView> {
     await readBarrier(leading.replica);
-    const rollout = this.#storage.model.record('rollout', rolloutKey) ?? null;
+    const found = this.#record();
+    // Anybody may read, so only the polls of an operator who has advanced the rollout move it.
+    const isDriver = drives && found?.drivers?.includes(leading.by) === true;
+    const stepped = isDriver ? await this.#queue.run(() => this.#drive(leading, found.id)) : null;
+    const rollout = this.#record() ?? null;
     if (rollout === null || !isUnfinished(rollout)) return { rollout, driven: false, progress: null };
     const { stages, writes } = this.#planOf(rollout);
-    const isWritten = rollout.state === 'running' && rollout.stage > 0 && rollout.written === rollout.stage;
-    const progress = isWritten ? await this.#progress(leading, rollout, drives) : null;
+    const judged = isDriver ? stepped : await this.#judged(leading, rollout, drives && rollout.drivers === undefined);
     const more = details ? { details: { stages, entities: writes.map(entityKey) } } : {};
-    return { rollout, driven: this.#isDriven(), progress, ...more };
+    return { rollout, driven: this.#isDriven(rollout), progress: judged?.progress ?? null, ...more };
+  }
+
+  /** Drives a rollout that needs no client, in the name of the operator who last advanced it. */
+  async attend(leadingAs: (operator: string) => LeaderContext): Promise<void> {
+    const rollout = this.#record();
+    if (rollout === undefined || !needsNoClient(rollout)) return;
+    const leading = leadingAs(rollout.endedBy ?? rollout.drivers?.[0] ?? rollout.startedBy);
+    await this.#inTurn(leading, () => this.#drive(leading, rollout.id));
+  }
+
+  /** Takes all steps that are due. Returns the judgement of the stage at which the rollout then waits. */
+  async #drive(leading: LeaderContext, id: string): Promise<JudgedStage | null> {
+    for (let rollout = this.#record(); rollout?.id === id && isUnfinished(rollout); rollout = this.#record()) {
+      const judged = await this.#judged(leading, rollout, true);
+      const step = nextStep(rollout, judged);
+      if (step.type === 'wait') return judged;
+      await this.#take(leading, rollout, step).catch((error: unknown) => {
+        const now = this.#named(id);
+        if (!isRefusedWrite(error) || now.state !== 'running' || now.written === now.stage) throw error;
+        return this.#undo(leading, now, `a write of stage ${now.stage} was refused: ${toQuorateError(error).message}`);
+      });
+    }
+    return null;
+  }
+
+  async #take(leading: LeaderContext, rollout: StagedRollout, step: RolloutStep): Promise<StagedRollout> {
+    switch (step.type) {
+      case 'wait':
+        return rollout;
+      case 'write':
+        return this.#writeThrough(leading, rollout, step.stage);
+      case 'complete':
+        return this.#complete(leading, rollout);
+      case 'undo':
+        return this.#undo(leading, rollout, step.reason?.slice(0, reasonCharactersMax));
+      case 'pass': {
+        const [{ stage, results = [] }, { routers, excused }] = [rollout, step.progress];
+        return this.#update(leading, rollout, { passed: stage, results: [...results, { stage, routers }], excused });
+      }
+      case 'add-canaries': {
+        const [{ routers, writes }, { early, reservation }] = [step.canaries, rollout];
+        const widened = await this.#update(leading, rollout, {
+          written: 0,
+          early: { routers: [...(early?.routers ?? []), ...routers], writes: [...(early?.writes ?? []), ...writes] },
+          stages: withCanaries(this.#planOf(rollout), step.canaries).stages.map((ids) => ids.length),
+          reservation: reservation && { ...reservation, canaries: routers },
+        });
+        return this.#writeThrough(leading, widened, 1);
+      }
+    }
+  }
+
+  async #complete(leading: LeaderContext, rollout: StagedRollout): Promise<StagedRollout> {
+    const written = await this.#writeThrough(leading, rollout, rollout.stages.length);
+    return this.#update(leading, written, { state: 'completed', endedBy: leading.by });
+  }
+
+  async #undo(leading: LeaderContext, given: StagedRollout, reason: string | undefined): Promise<StagedRollout> {
+    const rollout =
+      given.state === 'running'
+        ? await this.#update(leading, given, { state: 'undoing', endedBy: leading.by, reason })
+        : given;
+    const kept = await this.#writesOf(leading, rollout).undo();
+    const position = await this.#lastWrite(rollout);
+    return this.#update(leading, rollout, { state: 'undone', position, ...(kept.length > 0 && { kept: [...kept] }) });
+  }
+
+  /**
+   * Checks a client's request to move on to the stage `target`, and records an override.
+   * @throws QuorateError `policy-violation` | `check-failed`
+   */
+  async #permitted(leading: LeaderContext, rollout: StagedRollout, target: number): Promise<StagedRollout> {
+    if (!this.#isBound(rollout)) return rollout;
+    if (leading.overridesPolicy) return this.#update(leading, rollout, { overridesPolicy: true });
+    const refusal = skipRefusal(rollout, target);
+    if (refusal !== null) throw refusal;
+    if (target > rollout.stage) await this.#refuseFailing(leading, rollout);
+    return rollout;
+  }
+
+  #isBound({ reservation }: StagedRollout): boolean {
+    return reservation !== undefined && policyOf(this.#storage.model) !== null;
   }
 
   /** Judges the stages whose writes are complete, which excludes a stage that was interrupted. */
   async #refuseFailing(leading: LeaderContext, rollout: StagedRollout): Promise<void> {
     if (rollout.written === 0) return;
-    const progress = await this.#progress(leading, { ...rollout, stage: rollout.written }, false);
+    const { progress } = await this.#judge.judge(
+      leading,
+      { ...rollout, stage: rollout.written },
+      this.#planOf(rollout),
+      false,
+    );
     const refusal = promotionRefusal({ rollout, progress });
     if (refusal !== null) throw refusal;
   }
 
   async #writeThrough(leading: LeaderContext, given: StagedRollout, stage: number): Promise<StagedRollout> {
     let rollout = given;
-    this.#watch = this.#newWatch(leading, { ...rollout, stage });
+    this.#judge.restart(leading, { ...rollout, stage });
     if (stage > rollout.stage) {
       const present = [...leading.reports.progress()].filter(({ presence }) => presence === 'online');
       const online = new Set(present.map(({ id }) => id));
@@ -182,36 +275,17 @@ export class StagedRollouts {
     }
     if (rollout.written === stage) return rollout;
     await this.#writesOf(leading, rollout).writeStage();
-    this.#watch?.asked(this.#clock.monotonicMs());
+    this.#judge.keepWatching();
     return this.#update(leading, rollout, { written: stage, position: await this.#lastWrite(rollout) });
   }
 
-  async #progress(leading: LeaderContext, rollout: StagedRollout, drives: boolean): Promise<StageProgress> {
-    const nowMs = this.#clock.monotonicMs();
-    const key = this.#keyOf(leading, rollout);
-    const watch = this.#watch?.covers(key, nowMs) ? this.#watch : this.#newWatch(leading, rollout);
-    if (drives) {
-      this.#watch = watch;
-      watch.asked(nowMs);
-    }
-    const stage = { rollout, plan: this.#planOf(rollout), watch, model: this.#storage.model };
-    const { summary, routers } = await reportsOfStage(leading, stage, drives && watch.shouldPrompt(nowMs));
-    const { progress, unheard } = watch.judge(rollout, summary, routers, nowMs);
-    if (drives) leading.reports.prompt(unheard);
-    return progress;
+  async #judged(leading: LeaderContext, rollout: StagedRollout, drives: boolean): Promise<JudgedStage | null> {
+    const isWritten = rollout.state === 'running' && rollout.stage > 0 && rollout.written === rollout.stage;
+    return isWritten ? this.#judge.judge(leading, rollout, this.#planOf(rollout), drives) : null;
   }
 
-  #newWatch(leading: LeaderContext, rollout: StagedRollout): StageWatch {
-    const start = { atMs: this.#clock.monotonicMs(), position: lastChangeOf(metaOf(this.#storage.model)) };
-    return new StageWatch(this.#keyOf(leading, rollout), leading.reports.progress(), start);
-  }
-
-  #keyOf({ replica }: LeaderContext, { id, stage }: StagedRollout): string {
-    return [id, stage, replica.leadership().term, metaOf(this.#storage.model).position.timeline.id].join(' ');
-  }
-
-  #isDriven(): boolean {
-    return this.#watch?.isDriven(this.#clock.monotonicMs()) === true;
+  #isDriven(rollout: StagedRollout): boolean {
+    return needsNoClient(rollout) || this.#judge.isDriven;
   }
 
   /** Position of the newest write of the rollout or of its undo. The model's newest change may be somebody else's. */
@@ -220,17 +294,21 @@ export class StagedRollouts {
     return row === undefined ? null : positionOfRow(metaOf(this.#storage.model), row.index);
   }
 
+  #record(): StagedRollout | undefined {
+    return this.#storage.model.record('rollout', rolloutKey);
+  }
+
   #named(id: string): StagedRollout {
-    const rollout = this.#storage.model.record('rollout', rolloutKey);
+    const rollout = this.#record();
     if (rollout?.id === id) return rollout;
     throw new QuorateError('not-found', `there is no rollout ${id}`, { remedy: 'See `quorate rollout status`.' });
   }
 
-  #planOf({ id }: StagedRollout): RolloutPlan {
+  #planOf({ id, early }: StagedRollout): RolloutPlan {
     const plan = this.#plan?.id === id ? this.#plan.plan : this.#storage.model.record('rolloutPlan', rolloutKey);
     if (plan === undefined) throw new QuorateError('not-found', `the rollout ${id} has ended`);
     this.#plan = { id, plan };
-    return plan;
+    return withCanaries(plan, early);
   }
 
   #writesOf({ schemas, write, by }: LeaderContext, rollout: StagedRollout): StageWrites {
@@ -247,7 +325,7 @@ export class StagedRollouts {
   }
 
   async #put({ replica }: LeaderContext, rollout: StagedRollout, plan: RolloutPlan | null): Promise<StagedRollout> {
-    const before = this.#storage.model.record('rollout', rolloutKey);
+    const before = this.#record();
     const data = encodeCommand({ type: 'rollout.put', rollout, plan });
     const proposed = await new Promise<ProposalOutcome>((resolve) =>
       unlessPaused(replica, this.#storage.model).propose(data, resolve),

@@ -359,6 +359,10 @@ export class Presence {
     return seen?.online === true ? seen.applied : undefined;
   }
 
+  protocolOf(router: string): number {
+    return this.#routers.get(router)?.protocolVersion ?? 0;
+  }
+
   /**
    * The online routers whose programs report, in no particular order.
    * @param among `troubled` leaves out the routers that are healthy, reject nothing and have applied everything

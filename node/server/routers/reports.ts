@@ -34,6 +34,8 @@ export interface RouterReportsOptions {
 
 /** A router is prompted at most once in this time, however many clients wait. */
 const promptEveryMs = 1_000;
+/** The protocol version from which a router answers a `current` message with `prompt`. */
+const promptedHeartbeatSince = 10;
 /** Maximum number of routers that one request prompts. The next request continues with the others. */
 const promptsAtOnceMax = 1_000;
 /** Number of affected routers that the status names. */
@@ -106,13 +108,17 @@ export class RouterReports {
     return asked;
   }
 
-  prompt(routers: readonly string[]): void {
+  /** A hello also fetches what a router has missed. A heartbeat is cheaper, but older routers cannot be asked for one. */
+  prompt(routers: readonly string[], wanted: 'hello' | 'heartbeat' = 'hello'): void {
+    const position = wanted === 'heartbeat' ? this.#options.standing().model : null;
     const nowMs = this.#options.now();
     for (const [router, atMs] of this.#promptedAtMs)
       if (nowMs - atMs >= promptEveryMs) this.#promptedAtMs.delete(router);
     for (const router of routers.filter((each) => !this.#promptedAtMs.has(each)).slice(0, promptsAtOnceMax)) {
       this.#promptedAtMs.set(router, nowMs);
-      this.#options.nudge(router, 'an operator is waiting for the report of this router');
+      if (position !== null && this.#options.presence.protocolOf(router) >= promptedHeartbeatSince)
+        this.#options.tell(router, { v: protocolVersion, what: 'current', position, prompt: true });
+      else this.#options.nudge(router, 'an operator is waiting for the report of this router');
     }
   }
 

@@ -305,3 +305,16 @@ for (const [title, health, reload, left] of [
     await agent.apply('old').catch(() => undefined);
     t.is(site(), left);
   });
+
+test('the agent knows whether its newest data changed the files, even after a restart', async (t) => {
+  const { start } = machine({ render: 'cut -c2' });
+  const passed: string[] = [];
+  const found: boolean[] = [];
+  for (const key of ['a1', 'a2', 'a2', 'b1', 'b1', 'a2', 'a1']) {
+    const { managed } = start();
+    await managed.apply(key, { signal: never, key, passed, reason: 'change', revision: key });
+    passed.push(key);
+    found.push(managed.isUnchanged);
+  }
+  t.deepEqual(found, [false, true, true, false, false, false, true]);
+});

@@ -1,6 +1,8 @@
 /** The conditions under which the leader lets a stage pass, on injected time. */
 import test from 'ava';
+import { skipRefusal } from '../../../messaging/report-verdict.js';
 import type { PlannedWrite } from '../../../messaging/schemas/stages.js';
+import { nextStep } from '../../../node/server/rollouts/next-step.js';
 import { reportsOfStage } from '../../../node/server/rollouts/stage-reports.js';
 import { StageWatch } from '../../../node/server/rollouts/stage-watch.js';
 import type { Progress } from '../../../node/server/routers/index.js';
@@ -87,7 +89,9 @@ async function stageWith(
   const reports = { progress: (wants: (id: string) => boolean) => routers.filter(({ id }) => wants(id)) };
   const config = { type: 'web.v1', next: { data: {}, routers: ['a'] } };
   const model = {
-    get: (kind: string, id: string) => ({ id, spec: kind === 'config' ? config : { configs } }) as never,
+    outcomeOf: () => undefined,
+    referrers: () => [],
+    get: (kind: string, id: string) => ({ id, tags: {}, spec: kind === 'config' ? config : { configs } }) as never,
   };
   const writes: PlannedWrite[] = [
     { stage: 1, type: 'updated', kind: 'router', id: 'a', patch: { spec: { disabled } } },
@@ -117,4 +121,60 @@ test('a stage waits for a router that the leader has not heard of, or that does 
   t.like(await stageWith([]), waiting);
   t.like(await stageWith([router({ applied: { ...applied, configTypes: [] } })]), waiting);
   t.like(await stageWith([router()], { configs: ['other'] }), waiting);
+});
+
+test('failed routers are excused within the tolerance, but never the last router', (t) => {
+  const lost = [{ router: 'b', cause: 'restarted' as const }];
+  for (const [tolerate, applied, excused, expected] of [
+    [undefined, 9, [], false],
+    ['1', 9, [], true],
+    ['1', 9, [{ router: 'c' }], false],
+    ['10%', 9, [], true],
+    ['10%', 8, [], false],
+    ['5', 0, [], false],
+  ] as const)
+    t.is(
+      watchOf().excuse(
+        { ...firstStage, tolerate, excused: [...excused] },
+        summaryOf({ applied, lost: 1 }, { lost }),
+        [],
+        0,
+      ),
+      expected,
+      `${tolerate} with ${applied} others`,
+    );
+});
+
+test('at the timeout, a pending router is excused or undoes the rollout', (t) => {
+  const [watch, rollout] = [watchOf(), { ...firstStage, tolerate: '1', drive: { timeoutMs: 5_000 } }];
+  const summary = summaryOf({ applied: 1, pending: 1 }, { pending: ['b'] });
+  const { progress } = watch.judge(rollout, summary, [], 0);
+  const stepAt = (nowMs: number) => nextStep(rollout, { progress, isOverdue: watch.isOverdue(rollout, nowMs) });
+  t.deepEqual([stepAt(4_999).type, stepAt(5_000).type], ['wait', 'undo']);
+  t.deepEqual(
+    [4_999, 5_000].map((nowMs) => watch.excuse(rollout, summary, [], nowMs)),
+    [false, true],
+  );
+});
+
+test('the first stage passes without a test only if there is nothing to test', (t) => {
+  const states = (['untested', 'missing', 'exhausted'] as const).map(
+    (evidence) =>
+      watchOf().judge({ ...firstStage, bakeMs: 0 }, summaryOf({ applied: 1 }), [router()], 0, evidence).progress.state,
+  );
+  t.deepEqual(states, ['baking', 'waiting', 'passed']);
+});
+
+test('under a policy, a rollout moves only from a stage that has passed to the next one', (t) => {
+  const bound = { ...firstStage, stages: [1, 1, 1], reservation: { limit: 1, canaries: [], stopped: [] } };
+  for (const [stage, passed, target, isAllowed] of [
+    [0, 0, 1, true],
+    [0, 0, 3, false],
+    [1, 0, 2, false],
+    [1, 1, 2, true],
+    [1, 1, 3, false],
+    [3, 2, 3, false],
+    [3, 3, 3, true],
+  ] as const)
+    t.is(skipRefusal({ ...bound, stage, passed }, target) === null, isAllowed, `${stage} to ${target}`);
 });

@@ -80,6 +80,8 @@ test('the Rollout screen shows the stages and the bake time left, and says when 
     ['edge-2 received', 'edge-1 applied', 'edge-3 waiting', 'edge-4 waiting', 'edge-7 waiting'],
   );
   t.regex(frameOf(watching({ ...stagedView, driven: false })), /Standing still/u);
+  const rollout = { ...stagedRollout, passed: 2, drive: { timeoutMs: 1, untilStage: 2 } };
+  t.regex(frameOf(watching({ ...stagedView, rollout })), /Paused: the stage has passed/u);
 });
 
 test('the undo key aborts a staged rollout, after the name of the cluster is typed', (t) => {

@@ -46,7 +46,7 @@ function leaderWith(progress: () => Omit<StageProgress, 'bakeLeftMs'>): ApiClien
   let rollout: object = firstStage;
   return clientOf((verb, params) => {
     if (verb === 'rollout.get') return { rollout, progress: { bakeLeftMs: 500, ...progress() } };
-    rollout = { ...rollout, ...params, state: params['as'] ?? 'running' };
+    rollout = { ...rollout, ...params, drive: undefined, state: params['as'] ?? 'running' };
     return rollout;
   });
 }

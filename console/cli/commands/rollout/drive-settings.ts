@@ -1,10 +1,7 @@
-/** The flags that say how far a rollout goes, and whether its command waits for it. */
-import * as z from 'zod';
 import { stagesMax } from '../../../../messaging/schemas/stages.js';
-import { setting, watchSetting } from '../../config/common.js';
+import { setting } from '../../config/common.js';
 import type { SettingTable } from '../../config/setting.js';
-
-const notAStage = { error: `must be the number of a stage, from 1 to ${stagesMax}` };
+import { integer, onOff } from '../../config/setting.js';
 
 export const driveSettings = {
   untilStage: setting({
@@ -12,12 +9,12 @@ export const driveSettings = {
     placeholder: 'N',
     group: 'Options',
     describe: 'Pause the rollout once this stage has passed, until `quorate rollout resume`',
-    schema: z.coerce.number(notAStage).int(notAStage).min(1, notAStage).max(stagesMax, notAStage).optional(),
+    schema: integer(1, stagesMax).optional(),
   }),
   detach: setting({
     flag: 'detach',
     group: 'Options',
     describe: 'Return at once, and let the leader finish the rollout',
-    schema: watchSetting.schema,
+    schema: onOff,
   }),
 } as const satisfies SettingTable;

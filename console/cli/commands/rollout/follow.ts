@@ -6,11 +6,13 @@ import { judgeReports } from '../../../../messaging/report-verdict.js';
 import { namesText, outcomeText } from '../../../../messaging/rollout.js';
 import type { ReportSummary } from '../../../../messaging/schemas/rollout.js';
 import type { StagedRollout } from '../../../../messaging/schemas/stages.js';
+import { isPaused } from '../../../../messaging/schemas/stages.js';
 import { plural } from '../../../presentation/format.js';
 import { causeText, progressText, sparedText, stageText, undoneText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
 import { type DriveEvent, type DriveSettings, driveRollout, stageTimeoutDefaultMs } from '../../../rollout/drive.js';
 import { followWrite } from '../../../rollout/follow-write.js';
+import { requireStages } from '../../../rollout/start.js';
 import { type CommandContext, followUp } from '../command.js';
 import { takeBack } from '../model/take-back.js';
 import { ifInterrupted } from '../routers/wait.js';
@@ -33,7 +35,7 @@ export function rolloutCommand(context: Pick<CommandContext, 'target'>, verb: st
 }
 
 /**
- * Drives the rollout until it is complete.
+ * Drives the rollout until it is complete, paused or detached.
  * @param stages the routers of each stage
  * @throws QuorateError `rollout-failed` if it was undone
  */
@@ -41,9 +43,11 @@ export async function followRollout(
   context: Context,
   client: ApiClient,
   { rollout, stages }: { readonly rollout: StagedRollout; readonly stages: readonly (readonly string[])[] },
-  { timeoutMs = stageTimeoutDefaultMs }: DriveSettings,
+  { timeoutMs = stageTimeoutDefaultMs, detach, untilStage }: DriveSettings,
 ): Promise<CompletedRollout> {
   const { out, signal } = context;
+  if (detach || untilStage !== undefined)
+    requireStages(await client.request('status.get', {}, { node: 'leader' }), { detach, untilStage });
   const line = new ProgressLine(out);
   const print = (text: string): void => {
     line.end();
@@ -55,16 +59,22 @@ export async function followRollout(
       hasFailed = true;
       print(`  ${out.style('bad', '✖')} ${clean(event.reason)}`);
     } else if (event.type === 'stage') {
-      const added = stages[event.rollout.stage - 1] ?? [];
-      print(`  ${stageText(event.rollout.stage, stages.length)}: ${namesText(added, added.length)}`);
+      const added = (stages[event.rollout.stage - 1] ?? []).filter(
+        (id) => event.rollout.stage === 1 || !event.rollout.early?.routers.includes(id),
+      );
+      print(
+        `  ${stageText(event.rollout.stage, stages.length)}: ${namesText(added, added.length) || 'no further routers'}`,
+      );
+    } else if (event.type === 'canaries') {
+      print(`  no router has tested the change yet; adding ${namesText(event.routers, event.routers.length)}`);
     } else if (event.type === 'passed') {
-      if (event.rollout.stage === stages.length) routers = event.progress.routers;
+      if (event.rollout.stage === stages.length || isPaused(event.rollout)) routers = event.progress.routers;
       print(`  ${out.style('good', '✔')} ${clean(outcomeText(event.progress.routers))}`);
     } else line.showText(progressText(event.progress));
   };
   const remedy = `Continue it with the same command or with \`${rolloutCommand(context, 'resume')}\`, or undo it with \`${rolloutCommand(context, 'abort')}\`.`;
   const ended = await ifInterrupted(context, 'the rollout stays where it is', remedy, () =>
-    driveRollout(client, rollout, { timeoutMs, signal, onEvent }),
+    driveRollout(client, rollout, { timeoutMs, detach, untilStage, signal, onEvent }),
   )
     .catch((error: unknown) => {
       const { code, message } = toQuorateError(error);
@@ -72,6 +82,7 @@ export async function followRollout(
       throw QuorateError.fromWire({ code, message: `the rollout stays where it is: ${message}`, remedy });
     })
     .finally(() => line.end());
+  if (ended.state === 'running') return { rollout: ended, routers };
   if (ended.state === 'completed') {
     if (hasFailed)
       throw new QuorateError(
@@ -97,7 +108,7 @@ export async function followRollout(
 export async function followUndo(
   { out, signal }: Context,
   client: ApiClient,
-  { position, stage, kept = [] }: StagedRollout,
+  { position, stage, early, kept = [] }: StagedRollout,
   stages: readonly (readonly string[])[],
 ): Promise<{ readonly text: string; readonly routers: ReportSummary | null; readonly isConfirmed: boolean }> {
   for (const cause of kept) out.warn(`not undone: ${clean(cause)}`);
@@ -106,7 +117,7 @@ export async function followUndo(
     position,
     timeoutMs: restoredMaxMs,
     signal,
-    routers: stages.slice(0, stage).flat(),
+    routers: [...new Set([...stages.slice(0, stage).flat(), ...(early?.routers ?? [])])],
   });
   const outcome = await out.during('Waiting for the routers', following).catch(() => null);
   if (outcome === null)

@@ -1,14 +1,15 @@
 /** `quorate rollout`: shows a staged rollout, and continues, completes or undoes it from any machine. */
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { promotionRefusal, stageFailureText } from '../../../../messaging/report-verdict.js';
+import { excusedText, failureText, promotionRefusal } from '../../../../messaging/report-verdict.js';
 import { namesText } from '../../../../messaging/rollout.js';
-import { isUnfinished, type RolloutView } from '../../../../messaging/schemas/stages.js';
+import { isPaused, isUnfinished, type RolloutView, type StagedRollout } from '../../../../messaging/schemas/stages.js';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { plural } from '../../../presentation/format.js';
 import { bakeText, causeText, progressText, sparedText, stageText, undoneText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
+import { endedElsewhereError, requestTimeoutMs } from '../../../rollout/drive-options.js';
 import { promoteRollout } from '../../../rollout/older-leader.js';
 import type { UnfinishedRollout } from '../../../rollout/start.js';
 import { clientSettings, understoodSetting, watchSetting, yesSetting } from '../../config/common.js';
@@ -18,6 +19,7 @@ import { always, type CommandContext, defineCommand, defineGroup, inTarget } fro
 import { takeBack } from '../model/take-back.js';
 import { prepareWait, waitForRouters, waitSettings } from '../routers/wait.js';
 import { withSession } from '../session.js';
+import { driveSettings } from './drive-settings.js';
 import { type CompletedRollout, followUndo, rolloutCommand } from './follow.js';
 import { continueRollout } from './stages.js';
 
@@ -31,36 +33,35 @@ const group = defineGroup({
 const statusCommand = defineCommand({
   path: ['rollout', 'status'],
   summary: 'Show the current or most recent staged rollout',
-  settings: { watch: watchSetting, ...clientSettings },
-  examples: [{ comment: 'Refresh every second', line: 'quorate rollout status --watch' }],
+  settings: {
+    watch: { ...watchSetting, describe: 'Follow the rollout until it ends or pauses; exit with 1 if it was undone' },
+    ...clientSettings,
+  },
+  examples: [{ comment: 'Wait for the outcome of a detached rollout', line: 'quorate rollout status --watch' }],
   async run(context, given) {
     return withSession(context, given, async ({ client }) => {
-      const { out, signal } = context;
-      const show = async () => {
-        const view = await client.request('rollout.get', { details: true });
-        return { json: view, lines: statusLines(context, view) };
-      };
-      if (given.watch) return watch(out, { signal, show });
-      const { json, lines } = await out.during('Asking the leader', show());
-      if (out.json) out.printJson(json);
-      else out.print(lines.join('\n'));
+      const { out } = context;
+      if (given.watch) return watchRollout(context, client);
+      const view = await out.during('Asking the leader', client.request('rollout.get', { details: true }));
+      if (out.json) out.printJson(view);
+      else out.print(statusLines(context, view).join('\n'));
     });
   },
 });
 
 const resumeCommand = defineCommand({
   path: ['rollout', 'resume'],
-  summary: 'Continue a rollout whose command has ended',
+  summary: 'Continue a rollout that is paused, or whose command has ended',
   description:
-    'The plan is in the model, so the files are not needed. The bake time of the current stage starts again.',
+    'The plan is in the model, so the files are not needed. The bake time of the current stage starts again, unless that stage has passed.',
   changes: always,
-  settings: { waitTimeoutMs: waitSettings.waitTimeoutMs, ...clientSettings, yes: yesSetting },
+  settings: { waitTimeoutMs: waitSettings.waitTimeoutMs, ...driveSettings, ...clientSettings, yes: yesSetting },
   examples: [{ comment: 'Continue, stage by stage', line: 'quorate rollout resume' }],
   async run(context, given) {
     return withSession(context, given, async ({ client }) => {
       printCompleted(
         context,
-        await continueRollout(context, client, await unfinished(client), { timeoutMs: given.waitTimeoutMs }),
+        await continueRollout(context, client, await unfinished(client), { ...given, timeoutMs: given.waitTimeoutMs }),
       );
     });
   },
@@ -77,7 +78,7 @@ const promoteCommand = defineCommand({
     yes: yesSetting,
     understood: understoodSetting(
       'CLUSTER',
-      'Complete it although a router rejects the change, was lost or is unhealthy',
+      'Complete it although a router rejects the change, was lost or is unhealthy, or although the rollout policy forbids it',
     ),
   },
   examples: [{ comment: 'Give the change to all routers now', line: 'quorate rollout promote' }],
@@ -100,7 +101,7 @@ const promoteCommand = defineCommand({
       const waiting = { wait: true, undoOnReject: false, waitTimeoutMs: given.waitTimeoutMs };
       // A router that restarted while the rollout stood still was not lost to the remaining changes.
       const lostAfter = await prepareWait(client, waiting);
-      const rollout = await promoteRollout(client, id, unlessFailing).catch(refuse);
+      const rollout = await promoteRollout(client, id, unlessFailing, given.understood).catch(refuse);
       if (rollout.state !== 'completed')
         throw new QuorateError(
           'rollout-failed',
@@ -141,7 +142,7 @@ const abortCommand = defineCommand({
 
 export const rolloutCommands = [group, statusCommand, resumeCommand, promoteCommand, abortCommand];
 
-/** Prints the outcome of a rollout that is complete. `more` is added to the JSON. */
+/** Prints the outcome of a rollout that is complete, paused or detached. `more` is added to the JSON. */
 export function printCompleted(
   context: CommandContext,
   { rollout, routers }: CompletedRollout,
@@ -150,6 +151,15 @@ export function printCompleted(
   const { out } = context;
   const { position, title } = rollout;
   if (out.json) return out.printJson({ ...more, position, routers, rollout });
+  if (rollout.excused !== undefined) out.print(`  ${out.style('warn', '!')} ${clean(excusedText(rollout.excused))}`);
+  if (isUnfinished(rollout)) {
+    const what = `The rollout of ${clean(title)}`;
+    return out.print(
+      isPaused(rollout)
+        ? `${out.style('good', '✔')} ${what} is paused after ${stageText(rollout.stage, rollout.stages.length)}${inTarget(context)}\n  Continue it: ${rolloutCommand(context, 'resume')}`
+        : `  ${what} continues on the leader${inTarget(context)}\n  Follow it: ${rolloutCommand(context, 'status --watch')}`,
+    );
+  }
   out.print(
     `${routers === undefined ? ' ' : out.style('good', '✔')} The rollout of ${clean(title)} is complete${inTarget(context)}`,
   );
@@ -159,10 +169,34 @@ export function printCompleted(
 /** Adds the commands of the shell to the refusal of a promotion. Returns other errors unchanged. */
 function withPromoteRemedy(context: CommandContext, cluster: string, error: unknown): unknown {
   const { code, message } = toQuorateError(error);
+  if (code === 'policy-violation')
+    return new QuorateError('policy-violation', message, {
+      remedy: `Nothing was changed. Continue with \`${rolloutCommand(context, 'resume')}\`. In an emergency, add ${shellOption('i-understand', cluster)}.`,
+    });
   if (code !== 'check-failed') return error;
   return new QuorateError('check-failed', clean(message), {
     remedy: `Undo the rollout with \`${rolloutCommand(context, 'abort')}\`. To give the change to all routers anyway, add ${shellOption('i-understand', cluster)}.`,
   });
+}
+
+/** @throws QuorateError `rollout-failed` unless the rollout is completed or paused */
+async function watchRollout(context: CommandContext, client: ApiClient): Promise<void> {
+  const { out, signal } = context;
+  let followed: StagedRollout | undefined;
+  const show = async () => {
+    const view = await client.request('rollout.get', { details: true }, followed && { timeoutMs: requestTimeoutMs });
+    if (followed !== undefined && view.rollout?.id !== followed.id) throw endedElsewhereError();
+    followed = view.rollout ?? undefined;
+    const isWaiting = followed !== undefined && isPaused(followed) && view.progress?.state !== 'failed';
+    return {
+      json: view,
+      lines: statusLines(context, view),
+      isLast: followed === undefined || !isUnfinished(followed) || isWaiting,
+    };
+  };
+  await watch(out, { signal, show });
+  if (followed?.state === 'undone')
+    throw new QuorateError('rollout-failed', `the rollout was ${undoneText(followed)}: ${clean(causeText(followed))}`);
 }
 
 async function unfinished(client: ApiClient): Promise<UnfinishedRollout & Pick<RolloutView, 'progress'>> {
@@ -180,7 +214,11 @@ function statusLines(context: CommandContext, { rollout, driven, progress, detai
   const { state, stage, stages, kept = [] } = rollout;
   const at = stageText(stage, stages.length);
   const head = `Rollout of ${out.style('bold', clean(rollout.title))} by ${rollout.startedBy}`;
-  if (state === 'completed') return [`${head}: completed by ${rollout.endedBy}`];
+  if (state === 'completed')
+    return [
+      `${head}: completed by ${rollout.endedBy}`,
+      ...(rollout.excused ? [`  ${clean(excusedText(rollout.excused))}`] : []),
+    ];
   if (!isUnfinished(rollout))
     return [
       `${head}: ${undoneText(rollout)} at ${at}; ${sparedText(rollout)}`,
@@ -188,18 +226,19 @@ function statusLines(context: CommandContext, { rollout, driven, progress, detai
       ...kept.map((cause) => `  not undone: ${clean(cause)}`),
     ];
   const rows = (details?.stages ?? []).map((routers, index) => {
-    const mark = index + 1 < stage ? out.style('good', '✔') : index + 1 === stage ? '▶' : ' ';
-    return `  ${mark} stage ${index + 1}: ${namesText(routers, routers.length)}`;
+    const mark =
+      index + 1 < stage || index + 1 === rollout.passed ? out.style('good', '✔') : index + 1 === stage ? '▶' : ' ';
+    return `  ${mark} stage ${index + 1}: ${namesText(routers, routers.length) || 'no further routers'}`;
   });
-  const how = state === 'undoing' ? 'being undone' : driven ? `running, ${at}` : `standing still at ${at}`;
+  const moving = isPaused(rollout) ? `paused after ${at}` : `running, ${at}`;
+  const how = state === 'undoing' ? 'being undone' : driven ? moving : `standing still at ${at}`;
   const verbs = state === 'undoing' ? ['abort'] : ['resume', 'promote', 'abort'];
   return [
     `${head}: ${how}, ${bakeText(rollout.bakeMs)}`,
     ...rows,
     ...(progress === null ? [] : [`  ${clean(progressText(progress, driven))}`]),
-    ...(progress?.state === 'failed'
-      ? [`  ${out.style('bad', '✖')} ${clean(stageFailureText(progress.routers))}`]
-      : []),
+    ...(progress?.state === 'failed' ? [`  ${out.style('bad', '✖')} ${clean(failureText(progress))}`] : []),
+    ...(isPaused(rollout) ? [`Continue it: ${rolloutCommand(context, 'resume')}`] : []),
     ...(driven
       ? []
       : ['No command is driving it. Run one of these:', ...verbs.map((verb) => `  ${rolloutCommand(context, verb)}`)]),

@@ -12,6 +12,7 @@ import {
   quotedConfirmation,
 } from '../../../presentation/confirmation.js';
 import { fieldChanges } from '../../../presentation/field-changes.js';
+import { servingStatus } from '../../../presentation/rejections.js';
 import { causeText, sparedText, undoneText } from '../../../presentation/stages.js';
 import type { Action } from '../../key-bindings.js';
 import { edited } from '../input/moves.js';
@@ -102,7 +103,17 @@ function shownRefusal({ rollout: { staged } }: State): QuorateError | null {
 
 function opening(state: State, aim: StagesOverlay['aim'], phase: StagesOverlay['phase']): readonly [State, number] {
   const number = state.count + 1;
-  const overlay: StagesOverlay = { kind: 'stages', number, aim, phase, form: null, input: emptyInput, top: 0 };
+  const isDetached = servingStatus(state)?.gates.includes('rollout-policy') === true;
+  const overlay: StagesOverlay = {
+    kind: 'stages',
+    isDetached,
+    number,
+    aim,
+    phase,
+    form: null,
+    input: emptyInput,
+    top: 0,
+  };
   return [withView({ ...state, count: number }, { overlay, prompt: null }), number];
 }
 

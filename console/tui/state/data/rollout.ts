@@ -59,7 +59,11 @@ export function takeStagedRollout(state: State, { outcome }: Extract<Answer, { v
   if (rollout.of !== null) return state;
   if (!outcome.ok) return { ...state, rollout: failed(rollout, now, outcome.error, rolloutSettledPollMs) };
   const view = outcome.value;
-  const isSame = view.rollout !== null && isUnfinished(view.rollout) && view.rollout.id === rollout.staged?.rollout?.id;
+  const isSame =
+    view.rollout !== null &&
+    isUnfinished(view.rollout) &&
+    view.rollout.id === rollout.staged?.rollout?.id &&
+    view.rollout.stages[0] === rollout.staged.rollout.stages[0];
   const staged = { ...view, details: view.details ?? (isSame ? rollout.staged?.details : undefined) };
   const value = view.progress?.routers ?? (isSame ? rollout.value : null);
   return { ...state, rollout: answered({ ...rollout, staged, value }, now, rolloutPollMs) };

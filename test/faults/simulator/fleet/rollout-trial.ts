@@ -1,6 +1,6 @@
 /**
  * One staged rollout to a few routers, with the production planner and driver, and the checks that hold throughout. The
- * checks take the stages so far from the requests that operators send, and not from the model.
+ * checks take the stages so far from the rollout's record, and compare them with what the routers run.
  */
 
 import { driveRollout, stageTimeoutDefaultMs } from '../../../../console/rollout/drive.js';
@@ -12,6 +12,7 @@ import { isRetryable, toQuorateError } from '../../../../messaging/errors.js';
 import { isUnfinished, type StagedRollout } from '../../../../messaging/schemas/stages.js';
 import { parseStages } from '../../../../messaging/stage-sizes.js';
 import { subjectsOf } from '../../../../messaging/subjects.js';
+import { rolloutKey } from '../../../../node/model/index.js';
 import { configType, type EdgeData, EdgeRouter, type Program } from './edge-router.js';
 import type { Fleet } from './fleet.js';
 import { clusterName } from './site.js';
@@ -23,10 +24,12 @@ type Excuse = 'router lost' | 'aborted' | 'promoted' | 'restored';
 /** A router repeats a failed health check for two seconds before it counts, so a shorter bake may miss a flaw. */
 const bakeMinMs = 3_500;
 
+const observeEveryMs = 20;
+
 export class RolloutTrial {
   readonly routers: readonly EdgeRouter[];
   readonly excuses = new Set<Excuse>();
-  /** Called just before a command asks the leader for the writes of a stage, or for the end of the rollout. */
+  /** Called when the writes of a stage begin, or a command asks for writes. */
   onWrite: () => void = () => undefined;
   readonly #fleet: Fleet;
   readonly #configs: readonly string[];
@@ -36,8 +39,9 @@ export class RolloutTrial {
   readonly #commands = new Set<() => void>();
   #id = '';
   #stages: readonly (readonly string[])[] = [];
-  /** The newest stage that an operator has asked for. */
+  /** The newest stage that has begun. */
   #stage = 0;
+  #isFinished = false;
 
   constructor(fleet: Fleet, flaw: EdgeData['flaw']) {
     const { site, clients } = fleet;
@@ -72,6 +76,7 @@ export class RolloutTrial {
       input: inputOfEdits(edits),
       bakeMs: this.#bakeMs,
     }));
+    void this.#observe();
   }
 
   async #createRouters(): Promise<void> {
@@ -94,9 +99,11 @@ export class RolloutTrial {
 
   /** Starts a command that drives the rollout, as `quorate rollout resume` does. */
   drive(): void {
+    const detach = this.#fleet.site.random.chance(0.4);
     this.#command(async (client, signal) => {
       const { rollout } = await client.request('rollout.get', {});
-      if (rollout?.id === this.#id) await driveRollout(client, rollout, { timeoutMs: stageTimeoutDefaultMs, signal });
+      if (rollout?.id === this.#id)
+        await driveRollout(client, rollout, { detach, timeoutMs: stageTimeoutDefaultMs, signal });
     });
   }
 
@@ -119,12 +126,13 @@ export class RolloutTrial {
       const rollout = await this.#record();
       if (this.#commands.size > 0) return 'a command does not end';
       if (rollout === null || !isUnfinished(rollout)) return undefined;
-      this.drive();
+      if (rollout.drive?.detach !== true) this.drive();
       return `the rollout is ${rollout.state}`;
     });
     await fleet.settle();
     await this.#checkEnd(await this.#record());
     await fleet.until(() => this.#routerProblem());
+    this.#isFinished = true;
     // The rollout must have released its entities.
     for (const id of this.#configs)
       await fleet.clients.api.request('model.update', { kind: 'config', id, patch: { tags: { checked: 'yes' } } });
@@ -152,9 +160,11 @@ export class RolloutTrial {
     };
     this.#commands.add(kill);
     const client = createApiClient({ connection: connection.asNats, cluster: clusterName, from: 'ann' });
+    // Without `drive`, the command drives the rollout itself, as one of 0.4.0 does.
+    const isReleased = this.#fleet.site.random.chance(0.25);
     const request: ApiClient['request'] = (verb, params, options) => {
-      if (owner.isAlive && (verb === 'rollout.advance' || verb === 'rollout.end')) this.#noteRequest(params);
-      return client.request(verb, params, options);
+      if (owner.isAlive && (verb === 'rollout.advance' || verb === 'rollout.end')) this.onWrite();
+      return client.request(verb, isReleased && 'drive' in params ? { ...params, drive: undefined } : params, options);
     };
     const failed = (error: unknown): void => {
       const { code, message } = toQuorateError(error);
@@ -169,13 +179,22 @@ export class RolloutTrial {
     );
   }
 
-  #noteRequest(params: object): void {
-    this.#fleet.site.trace?.(`a command asks for ${JSON.stringify(params)}`);
-    const isCompleted = 'as' in params && params.as === 'completed';
-    const stage = isCompleted ? this.#stages.length + 1 : 'stage' in params ? Number(params.stage) : 0;
-    if (stage > this.#stage && this.#stage > 0 && !this.excuses.has('promoted')) this.#checkPassed();
-    this.#stage = Math.max(this.#stage, stage);
-    this.onWrite();
+  async #observe(): Promise<void> {
+    while (!this.#isFinished) {
+      this.#noteStage();
+      await this.#fleet.site.time.sleep(observeEveryMs);
+    }
+  }
+
+  #noteStage(): void {
+    for (const { model } of this.#fleet.members) {
+      const rollout = model?.record('rollout', rolloutKey);
+      const stage = rollout?.id === this.#id ? rollout.stage + Number(rollout.state === 'completed') : 0;
+      if (stage <= this.#stage) continue;
+      if (this.#stage > 0 && !this.excuses.has('promoted')) this.#checkPassed();
+      this.#stage = stage;
+      this.onWrite();
+    }
   }
 
   #isInStages({ id }: EdgeRouter): boolean {
@@ -183,11 +202,12 @@ export class RolloutTrial {
   }
 
   #checkOffer(router: EdgeRouter, { revision }: EdgeData): void {
+    this.#noteStage();
     if (revision === 'new' && !this.#isInStages(router))
       this.#fleet.site.violate('change outside the stages', `${router.id} got the change in stage ${this.#stage}`);
   }
 
-  /** A command has found that the current stage has passed. */
+  /** The leader has found that the current stage has passed. */
   #checkPassed(): void {
     const { time, violate } = this.#fleet.site;
     const { flaw } = this.#data;

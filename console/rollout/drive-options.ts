@@ -1,0 +1,36 @@
+import { QuorateError } from '../../messaging/errors.js';
+import type { StagedRollout, StageProgress } from '../../messaging/schemas/stages.js';
+import type { ReportPolling } from './poll-reports.js';
+
+export type DriveEvent =
+  | { readonly type: 'stage'; readonly rollout: StagedRollout }
+  | { readonly type: 'progress' | 'passed'; readonly rollout: StagedRollout; readonly progress: StageProgress }
+  | { readonly type: 'canaries'; readonly routers: readonly string[] }
+  | { readonly type: 'failed'; readonly reason: string };
+
+export interface DriveSettings {
+  /** How long the routers of a stage may take to apply the change. */
+  readonly timeoutMs?: number;
+  readonly untilStage?: number;
+  /** Whether the rollout goes on without its client. */
+  readonly detach?: boolean;
+}
+
+export interface DriveOptions extends ReportPolling, DriveSettings {
+  readonly timeoutMs: number;
+  readonly onEvent?: (event: DriveEvent) => void;
+}
+
+/** How long a request is retried. That is enough for an election, and for the pause of a migration. */
+export const requestTimeoutMs = 60_000;
+
+export function endedElsewhereError(): QuorateError {
+  return new QuorateError(
+    'rollout-failed',
+    'the rollout is no longer in the model: a restore or another operator has ended it',
+    {
+      remedy:
+        'See `quorate rollout status` and `quorate model history`, and make the change again if it is still wanted.',
+    },
+  );
+}

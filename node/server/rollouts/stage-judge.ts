@@ -1,0 +1,101 @@
+/** Keeps the watch of the current stage, and combines its reports, its tolerance and its evidence into one judgement. */
+import { formatPosition } from '../../../messaging/position.js';
+import type { Entity } from '../../../messaging/schemas/model.js';
+import { hasStagePassed, type RolloutPlan, type StagedRollout } from '../../../messaging/schemas/stages.js';
+import { SerialQueue } from '../../../messaging/util/serial-queue.js';
+import type { Clock } from '../../member/clock.js';
+import type { Replica } from '../../member/replica.js';
+import type { ModelStore } from '../../model/index.js';
+import { lastChangeOf } from '../../model/transition.js';
+import { metaOf } from '../changes/past-changes.js';
+import type { RouterReports } from '../routers/index.js';
+import { evidenceOf } from './canaries.js';
+import type { JudgedStage } from './next-step.js';
+import type { ReportCounter } from './report-counter.js';
+import { reportsOfStage, type Stage } from './stage-reports.js';
+import { StageWatch } from './stage-watch.js';
+
+export interface JudgeContext {
+  readonly replica: Replica;
+  readonly reports: RouterReports;
+  readonly counter: ReportCounter;
+}
+
+export class StageJudge {
+  readonly #storage: { readonly model: ModelStore };
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  /** Two judgements at once could both spend the same tolerance. */
+  readonly #queue = new SerialQueue();
+  #watch: StageWatch | undefined;
+  /** The entities of the routers, which are read once for each change of the model. */
+  #routers = { position: '', byId: new Map<string, Entity | undefined>() };
+
+  constructor(storage: { readonly model: ModelStore }, clock: Pick<Clock, 'monotonicMs'>) {
+    this.#storage = storage;
+    this.#clock = clock;
+  }
+
+  get isDriven(): boolean {
+    return this.#watch?.isDriven(this.#clock.monotonicMs()) === true;
+  }
+
+  /** Starts to watch the rollout's stage, with its whole bake time. */
+  restart(leading: JudgeContext, rollout: StagedRollout): void {
+    this.#watch = this.#newWatch(leading, rollout);
+  }
+
+  keepWatching(): void {
+    this.#watch?.asked(this.#clock.monotonicMs());
+  }
+
+  /** @param drives whether the caller keeps the bake time running */
+  judge(leading: JudgeContext, rollout: StagedRollout, plan: RolloutPlan, drives: boolean): Promise<JudgedStage> {
+    const key = this.#keyOf(leading, rollout);
+    const watch = this.#watch?.covers(key, this.#clock.monotonicMs()) ? this.#watch : this.#newWatch(leading, rollout);
+    if (drives) {
+      this.#watch = watch;
+      this.keepWatching();
+    }
+    return this.#queue.run(() => this.#judge(leading, { rollout, plan, watch, model: this.#model() }, drives));
+  }
+
+  async #judge(leading: JudgeContext, stage: Stage, drives: boolean): Promise<JudgedStage> {
+    const { rollout, watch } = stage;
+    const nowMs = this.#clock.monotonicMs();
+    const { summary, routers } = await reportsOfStage(leading, stage, drives && watch.shouldPrompt(nowMs));
+    if (watch.excuse(rollout, summary, routers, nowMs)) return this.#judge(leading, stage, drives);
+    const needsEvidence = rollout.drivers !== undefined && rollout.stage === 1 && !hasStagePassed(rollout);
+    const evidence =
+      needsEvidence && summary.counts.pending === 0 ? evidenceOf(stage, routers, leading.reports) : undefined;
+    const { progress, unheard } = watch.judge(rollout, summary, routers, nowMs, evidence?.type);
+    if (drives) leading.reports.prompt(unheard, 'heartbeat');
+    const canaries = evidence?.type === 'untested' && progress.state === 'baking' ? evidence.next : undefined;
+    return { progress, canaries, isOverdue: watch.isOverdue(rollout, nowMs) };
+  }
+
+  #model(): Stage['model'] {
+    const { model } = this.#storage;
+    const position = formatPosition(lastChangeOf(metaOf(model)));
+    if (this.#routers.position !== position) this.#routers = { position, byId: new Map() };
+    const { byId } = this.#routers;
+    return {
+      get(kind, id) {
+        if (kind !== 'router') return model.get(kind, id);
+        if (!byId.has(id)) byId.set(id, model.get(kind, id));
+        return byId.get(id);
+      },
+      outcomeOf: (requestId) => model.outcomeOf(requestId),
+      referrers: (kind, id, limit) => model.referrers(kind, id, limit),
+    };
+  }
+
+  #newWatch(leading: JudgeContext, rollout: StagedRollout): StageWatch {
+    const start = { atMs: this.#clock.monotonicMs(), position: lastChangeOf(metaOf(this.#storage.model)) };
+    return new StageWatch(this.#keyOf(leading, rollout), leading.reports.progress(), start);
+  }
+
+  #keyOf({ replica }: JudgeContext, { id, stage, early }: StagedRollout): string {
+    const { timeline } = metaOf(this.#storage.model).position;
+    return [id, stage, early?.routers.length, replica.leadership().term, timeline.id].join(' ');
+  }
+}

@@ -1,0 +1,152 @@
+/** Rollouts that the leader drives: paused, detached, tolerant, under a policy, and with canaries that test nothing. */
+import test from 'ava';
+import { connectRouter, type RouterClient } from '../../../messaging/index.js';
+import { retiredTag, revokedTag } from '../../../messaging/revocation.js';
+import type { RenderingHandler } from '../../../messaging/router/config/config-handler.js';
+import { callQuorate } from '../../support/cli.js';
+import { startCluster } from '../../support/cluster.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { eventually } from '../../support/wait.js';
+
+const cluster = await startCluster({ controllers: 2 });
+const { api } = cluster;
+const quorate = (line: string) =>
+  callQuorate([...line.split(' '), '--nats', cluster.natsUrl, '--cluster', cluster.name], { timeoutMs: 60_000 });
+const view = () => api.request('rollout.get', {});
+
+const ids = ['a', 'b', 'c', 'd', 'e'];
+const routers = new Map<string, RouterClient>();
+/** The number of the current change, the routers that reject it or render the same files, and those that were given it. */
+let change = { number: 0, rejects: '', same: '', offered: new Set<string>() };
+const offered = (): string => [...change.offered].sort().join('');
+
+async function startRouter(id: string): Promise<void> {
+  const router = await connectRouter({
+    cluster: cluster.name,
+    servers: [cluster.natsUrl],
+    id,
+    dataDirectory: temporaryDirectory(id),
+  });
+  const rendering = { isUnchanged: false, drift: async () => [], fingerprint: async () => undefined };
+  const handler: RenderingHandler = {
+    rendering,
+    apply(data) {
+      if (data?.['number'] !== change.number) return;
+      change.offered.add(id);
+      if (change.rejects.includes(id)) throw new Error('bad');
+      rendering.isUnchanged = change.same.includes(id);
+    },
+  };
+  router.onConfig('web.v1', handler);
+  routers.set(id, router);
+}
+
+async function rollOut(flags: string, { rejects = '', same = '' } = {}) {
+  const reporting = async () => (await api.request('routers.rollout', { prompt: true })).counts;
+  await eventually(async () => reporting().then(({ applied, rejected }) => applied + rejected === routers.size), {
+    what: 'all routers to report',
+  });
+  change = { number: change.number + 1, rejects, same, offered: new Set() };
+  return quorate(`model update config web --set data.number=${change.number} ${flags}`);
+}
+
+test.before(async () => {
+  const create = (kind: string, id: string, spec: Record<string, unknown>) =>
+    api.request('model.create', { kind, id, name: id, spec });
+  await eventually(
+    async () => (await api.request('status.get', {}, { node: 'leader' })).gates.includes('rollout-policy'),
+    { what: 'the feature' },
+  );
+  await create('configType', 'web.v1', { schema: { type: 'object' } });
+  await create('config', 'web', { type: 'web.v1', data: {} });
+  for (const id of ids) await create('router', id, { configs: ['web'] }).then(() => startRouter(id));
+});
+test.after.always(async () => {
+  await Promise.all([...routers.values()].map((router) => router.close()));
+  await cluster.end();
+});
+
+test.serial('a rollout pauses for approval, and finishes detached under another leader', async (t) => {
+  t.regex((await rollOut('--stages 1,2,3 --bake 100ms --until-stage 1')).stdout, /✔ .* is paused after stage 1 of 4/);
+  t.like(await api.request('status.get', {}, { node: 'leader' }), { rollout: { paused: true, driven: true } });
+  t.deepEqual([(await quorate('rollout resume --until-stage 2')).code, offered()], [0, 'ab']);
+  t.regex((await quorate('rollout status --watch')).stdout, /paused after stage 2 of 4/);
+  t.regex((await quorate('rollout resume --detach')).stdout, /continues on the leader/);
+  await cluster.transfer();
+  t.deepEqual([(await quorate('rollout status --watch')).code, offered()], [0, 'abcde']);
+});
+
+test.serial('a paused rollout whose router fails is undone', async (t) => {
+  await rollOut('--stages 1 --bake 0s --until-stage 1');
+  await routers.get('a')?.close();
+  await eventually(async () => (await view()).rollout?.state === 'undone', { what: 'the undo' });
+  t.regex((await quorate('rollout status --watch')).stderr, /undone: a: went offline \(rollout-failed\)/);
+  await startRouter('a');
+});
+
+test.serial('the tolerance excuses and names a router, but not the only one that tested the change', async (t) => {
+  t.regex((await rollOut('--stages 1 --bake 0s --tolerate 20%', { rejects: 'd' })).stdout, /1 excused \(d: .*bad\)\n✔/);
+  const { stdout } = await rollOut('--stages 2 --bake 0s --tolerate 2', { rejects: 'a', same: 'b' });
+  t.regex(stdout, /no router has shown that the change works; 1 excused \(a: /);
+  t.is(offered(), 'ab');
+});
+
+test.serial('the first stage tries one router after another until files change', async (t) => {
+  const { stdout, stderr } = await rollOut('--stages 1 --bake 1h', { same: 'ab', rejects: 'c' });
+  t.regex(stdout, /no router has tested the change yet; adding b/);
+  t.regex(stderr, /2 routers never had the change/);
+  t.is(offered(), 'abc');
+  t.is((await rollOut('--stages 2 --bake 0s', { same: 'abcde' })).code, 0);
+});
+
+test.serial('under a policy, only an override skips a stage', async (t) => {
+  await api.request('rollout.set-policy', { policy: { stages: '1', bakeMs: 3_600_000 } });
+  t.teardown(async () => void (await api.request('rollout.set-policy', { policy: null })));
+  await rollOut('--stages 1 --bake 1h --detach');
+  const id = (await view()).rollout?.id ?? '';
+  await t.throwsAsync(api.request('rollout.advance', { id, stage: 2 }), { code: 'policy-violation' });
+  t.regex((await quorate('rollout promote --yes')).stderr, /stage 1 of 2 to pass first \(policy-violation\)/);
+  t.is((await quorate(`rollout promote --yes --i-understand ${cluster.name}`)).code, 0);
+  t.like((await view()).rollout, { state: 'completed', overridesPolicy: true });
+});
+
+test.serial('a revoked or retired canary is replaced, and the undo does not bring it back', async (t) => {
+  const id = crypto.randomUUID();
+  const { entities } = await api.request('model.list', { kind: 'router' });
+  const writes = entities.map(({ id, version }, at) => ({
+    stage: at === 0 ? 1 : 2,
+    type: 'updated' as const,
+    kind: 'router',
+    id,
+    version,
+    patch: { tags: { rack: '1' } },
+  }));
+  await api.request('rollout.start', {
+    id,
+    title: 'racks',
+    input: '',
+    bakeMs: 3_600_000,
+    plan: { stages: [['a'], ids.slice(1)], writes },
+  });
+  await quorate('rollout resume --detach');
+  const tag = (id: string, name: string) =>
+    api.request('model.update', { kind: 'router', id, patch: { tags: { [name]: '1' } } });
+  await tag('b', revokedTag);
+  for (const retired of ['e', 'a'])
+    await tag(retired, retiredTag).then(() => api.request('model.delete', { kind: 'router', id: retired }));
+  t.deepEqual(await eventually(async () => (await view()).rollout?.early, { what: 'another canary' }), {
+    routers: ['c'],
+    writes: [2],
+  });
+  t.like(await api.request('rollout.advance', { id, stage: 2 }), { written: 2 });
+  t.like(await api.request('rollout.end', { id, as: 'undone' }), { state: 'undone', kept: undefined });
+  const left = (await api.request('model.list', { kind: 'router' })).entities;
+  t.deepEqual(
+    left.map(({ id, tags }) => [id, tags]),
+    [
+      ['b', { [revokedTag]: '1' }],
+      ['c', {}],
+      ['d', {}],
+    ],
+  );
+});
