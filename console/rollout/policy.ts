@@ -2,9 +2,8 @@
 import type { ApiClient } from '../../messaging/api-client.js';
 import { QuorateError } from '../../messaging/errors.js';
 import { admitRollout, type ProposedRollout } from '../../messaging/policy/admission.js';
-import { allowanceRefusal, limitedRouters } from '../../messaging/policy/allowance.js';
+import { type AffectedRouters, affectedRouters, allowanceRefusal } from '../../messaging/policy/allowance.js';
 import { ignoresType } from '../../messaging/rollout.js';
-import { routerEffects } from '../../messaging/router-effects.js';
 import type { CurrentPolicy } from '../../messaging/schemas/rollout-policy.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import type { FleetChange } from './split-stages.js';
@@ -17,10 +16,7 @@ export async function readPolicy(client: ApiClient, leader: NodeStatus): Promise
 }
 
 /** What a change does to the online routers. */
-export interface Impact {
-  /** The routers that keep serving, with other data. */
-  readonly changed: readonly string[];
-  readonly stopped: readonly string[];
+export interface Impact extends AffectedRouters {
   /** Why the policy refuses to write the change at once, if it does. */
   readonly refusal: QuorateError | null;
   /** Whether stages can satisfy the policy. They cannot notice that a stopped router is missed. */
@@ -29,15 +25,12 @@ export interface Impact {
 
 export function impactOf({ before, after, routers, policy }: Omit<FleetChange, 'sizes'>): Impact {
   const online = new Map(routers.filter((view) => view.online).map((view) => [view.id, view]));
-  const effects = routerEffects(before, after, (id, type) => ignoresType(online.get(id)?.applied, type));
-  const limited = limitedRouters(before, after).filter((id) => online.has(id));
-  const { changed = [], stopped = [] } = Object.groupBy(limited, (id) =>
-    effects.get(id)?.stops === false ? 'changed' : 'stopped',
-  );
+  const all = affectedRouters(before, after, (id, type) => ignoresType(online.get(id)?.applied, type));
+  const [changed, stopped] = [all.changed.filter((id) => online.has(id)), all.stopped.filter((id) => online.has(id))];
   return {
     changed,
     stopped,
-    refusal: policy ? allowanceRefusal(policy.allowance, limited) : null,
+    refusal: policy ? allowanceRefusal(policy.allowance, [...stopped, ...changed]) : null,
     isStageable: changed.length > 0 && stopped.length < (policy?.allowance.limit ?? Infinity),
   };
 }

@@ -82,7 +82,12 @@ export function planStages(input: StageInput): StagePlan | null {
   const sick = new Set(unhealthy);
   const entities = routersById(input.after);
   const siteOf = (id: string): string => ownValue(entities.get(id)?.tags ?? {}, input.spread ?? '') ?? '';
-  const able = interleaved(affected.filter(canTakePart), siteOf);
+  // A router that already counts against the policy can be the canary again without a wait.
+  const counted = new Set(input.policy?.allowance.used.map(({ router }) => router));
+  const preferred = affected
+    .filter(canTakePart)
+    .sort((one, other) => Number(counted.has(other)) - Number(counted.has(one)));
+  const able = interleaved(preferred, siteOf);
   const candidates = [false, true].flatMap((isSick) =>
     interleaved(
       able.filter((id) => sick.has(id) === isSick),

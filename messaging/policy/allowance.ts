@@ -27,6 +27,21 @@ export function limitedRouters(before: readonly Entity[], after: readonly Entity
   });
 }
 
+export interface AffectedRouters {
+  /** The routers that keep serving, with other data. */
+  readonly changed: readonly string[];
+  readonly stopped: readonly string[];
+}
+
+/** Divides the {@link limitedRouters} by what happens to them. */
+export function affectedRouters(...[before, after, ignores]: Parameters<typeof routerEffects>): AffectedRouters {
+  const effects = routerEffects(before, after, ignores);
+  const { changed = [], stopped = [] } = Object.groupBy(limitedRouters(before, after), (id) =>
+    effects.get(id)?.stops === false ? 'changed' : 'stopped',
+  );
+  return { changed, stopped };
+}
+
 export function routersById(model: readonly Entity[]): ReadonlyMap<string, Entity> {
   return new Map(model.filter(({ kind }) => kind === 'router').map((router) => [router.id, router]));
 }

@@ -109,12 +109,16 @@ export function judgeWrite(store: ModelStore, policy: RolloutPolicy, command: En
   const away = new Set(offline);
   const routers = limitedBy(store, [command], (id) => !away.has(id));
   if (routers.length === 0) return { refusal: null };
-  const record = (): void => {
-    const times = new Map(recentlyChanged(store, policy, command.at));
-    for (const router of routers) times.set(router, command.at);
-    store.putRecord('changedRouters', rolloutKey, [...times]);
+  return {
+    refusal: allowanceRefusal(allowanceAt(store, policy, limit, command.at), routers),
+    record: () => recordChanged(store, policy, routers, command.at),
   };
-  return { refusal: allowanceRefusal(allowanceAt(store, policy, limit, command.at), routers), record };
+}
+
+function recordChanged(store: ModelStore, policy: RolloutPolicy, routers: readonly string[], at: number): void {
+  const times = new Map(recentlyChanged(store, policy, at));
+  for (const router of routers) times.set(router, at);
+  store.putRecord('changedRouters', rolloutKey, [...times]);
 }
 
 /** The leader has admitted the plan. This checks that the part of the allowance which it needs is still free. */
@@ -125,7 +129,11 @@ export function judgeRollout(store: ModelStore, { rollout, plan }: RolloutPutCom
   const isNew = plan !== null && unfinishedRollout(store) === null && store.record('rollout', rolloutKey)?.id !== id;
   if (!isNew || policy === null || reservation === undefined) return { refusal: null };
   const { limit, canaries, stopped } = reservation;
-  return { refusal: allowanceRefusal(allowanceAt(store, policy, limit, startedAt), [...canaries, ...stopped]) };
+  return {
+    refusal: allowanceRefusal(allowanceAt(store, policy, limit, startedAt), [...canaries, ...stopped]),
+    // Otherwise a loop of failing rollouts could harm one router after another.
+    record: () => recordChanged(store, policy, canaries, startedAt),
+  };
 }
 
 function recordOverride(store: ModelStore, command: string, at: number): void {

@@ -236,7 +236,7 @@ export interface RecordTypes {
   readonly rolloutPolicy: RolloutPolicy;
   /** The most recent changes of the rollout policy, newest first. */
   readonly policyChanges: readonly PolicyChange[];
-  /** The routers that were recently changed or stopped outside a rollout. */
+  /** The routers that were recently changed or stopped outside a rollout, or in its first stage. */
   readonly changedRouters: readonly (readonly [router: string, at: number])[];
   /** Keyed by the id of a command that overrode the rollout policy. */
   readonly policyOverride: { readonly at: number };

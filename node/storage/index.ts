@@ -72,11 +72,11 @@ import type {
   Identity,
   InitialState,
   InstallRequest,
-  KindDifference,
   ModeChange,
   ModeChangeStep,
   PersistBatch,
   PreparedModeChange,
+  RestoreComparison,
   RestoreRequest,
   SelfDurableModelStore,
   SnapshotFile,
@@ -437,7 +437,7 @@ class FileStorage implements DirectoryStorage {
     emptyFolder(this.#restoreFolder);
   }
 
-  compareRestore(): Promise<readonly KindDifference[]> {
+  compareRestore(): Promise<RestoreComparison> {
     const staged = this.stagedRestore();
     if (staged === null) return Promise.reject(new QuorateError('not-found', 'No file is staged for a restore.'));
     this.#model.commit();

@@ -6,6 +6,7 @@
  * copying files) is asynchronous and runs in a worker thread.
  */
 import type { QuorateError } from '../../messaging/errors.js';
+import type { AffectedRouters } from '../../messaging/policy/allowance.js';
 import type { IndexType, Timeline } from '../../messaging/position.js';
 import type { Operation } from '../../messaging/schemas/operations.js';
 import type { Member } from '../../messaging/schemas/status.js';
@@ -255,6 +256,12 @@ export interface RestoreRequest {
   readonly meta: ModelMeta;
 }
 
+export interface RestoreComparison {
+  /** Sorted by kind. Kinds without a difference are omitted. */
+  readonly differences: readonly KindDifference[];
+  readonly routers: AffectedRouters;
+}
+
 /** The changes that a restore would make to one kind of entities. */
 export interface KindDifference {
   readonly kind: string;
@@ -371,7 +378,7 @@ export interface Storage {
   stagedRestore(): ChunkSource | null;
   discardRestore(): void;
   /** Lists the changes that restoring the staged file would make. Reads both models whole, in a thread. */
-  compareRestore(): Promise<readonly KindDifference[]>;
+  compareRestore(): Promise<RestoreComparison>;
   /**
    * Verifies the staged file once more, and replaces the entities of the model with those of the file. The members, the
    * operations and the log are kept. The caller must not apply entries in the meantime. Resolves when the result is

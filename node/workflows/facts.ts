@@ -15,6 +15,7 @@ import type {
   VersionRange,
   WorkflowParameters,
 } from '../../messaging/index.js';
+import type { AffectedRouters } from '../../messaging/policy/allowance.js';
 import type { Place } from '../../messaging/schemas/hosts.js';
 import type { RaisedGate } from '../model/index.js';
 import { type Configuration, isVoter, membersOf, votersOf } from '../raft/index.js';
@@ -116,6 +117,8 @@ export interface RestoreFacts {
         readonly countByKind: Readonly<Record<string, number>>;
         /** The changes that a restore would make, for each kind that differs. */
         readonly differences: readonly KindDifference[];
+        /** The online routers that would run something else. */
+        readonly routers?: AffectedRouters;
       };
   readonly members: readonly RestoreMember[];
 }

@@ -302,6 +302,7 @@ export const restore: Workflow<ParametersOf<'restore'>> = {
     checks.restoreUnderstood,
     checks.membersDiskSpace,
     checks.whatIsLost,
+    checks.routersAffected,
   ],
   steps: [stageFile, pauseWrites, backUp, switchModels, resumeWrites, compactLog],
   verifications: [timelineEverywhere, modelsAgree],

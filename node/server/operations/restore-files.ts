@@ -14,7 +14,7 @@ import { chunkBytesMax, defaultPace, pullChunks } from '../../member/snapshot-tr
 import { type RestoreAnswer, type RestoreAsk, restoreAnswerSchema } from '../../member/transport/peer-messages.js';
 import { findKind, isUnderWay } from '../../model/index.js';
 import type { NodeId } from '../../raft/index.js';
-import type { KindDifference, SnapshotFile, SnapshotManifest, Staging, StagingMeta } from '../../storage/index.js';
+import type { RestoreComparison, SnapshotFile, SnapshotManifest, Staging, StagingMeta } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
 
 type State = 'receiving' | 'verifying' | 'ready' | 'failed';
@@ -43,7 +43,7 @@ export class RestoreFiles {
   readonly #context: Context;
   #held: Held | undefined;
   #differences:
-    | { readonly held: Held; readonly counted: Promise<readonly KindDifference[]>; countedAt: number | null }
+    | { readonly held: Held; readonly counted: Promise<RestoreComparison>; countedAt: number | null }
     | undefined;
 
   constructor(context: Context) {
@@ -136,7 +136,7 @@ export class RestoreFiles {
   }
 
   /** The changes that restoring the file would make. Calls within a short time get the same answer. */
-  async differences(sha256: string): Promise<readonly KindDifference[]> {
+  async differences(sha256: string): Promise<RestoreComparison> {
     const held = this.#held;
     if (held?.meta.sha256 !== sha256) throw new QuorateError('not-found', 'this controller does not have the file');
     const { storage, clock } = this.#context;

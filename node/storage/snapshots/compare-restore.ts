@@ -3,11 +3,16 @@
  * routers. Entities are compared by their bodies, because the same version number may have different contents in two
  * timelines. Runs in the worker thread.
  */
+import { hash } from 'node:crypto';
+import { canonicalJson } from '../../../messaging/entity-hash.js';
+import { nextOfConfig, withoutNext } from '../../../messaging/kinds/config.js';
+import { affectedRouters } from '../../../messaging/policy/allowance.js';
+import type { Entity } from '../../../messaging/schemas/model.js';
 import { type EntityDifference, entityDifferenceSchema } from '../../../messaging/schemas/router.js';
 import { byCodeUnit } from '../../model/store.js';
 import { differenceBytesMax, differenceEntitiesMax } from '../../model/transition.js';
 import { openReadOnly, translate } from '../database.js';
-import type { KindDifference } from '../types.js';
+import type { RestoreComparison } from '../types.js';
 
 /** Each query returns the kind, name and body of the affected entities. */
 const queries = {
@@ -52,8 +57,7 @@ export function differenceTo(modelPath: string, path: string): readonly EntityDi
 /** Maximum number of names for each kind and query, so that the answer fits into one message. */
 const namesMax = 100;
 
-/** Returns the differences, sorted by kind. Kinds without a difference are omitted. */
-export function compareRestore(modelPath: string, path: string): readonly KindDifference[] {
+export function compareRestore(modelPath: string, path: string): RestoreComparison {
   const database = openReadOnly(modelPath);
   try {
     return translate(path, () => {
@@ -69,7 +73,7 @@ export function compareRestore(modelPath: string, path: string): readonly KindDi
           .all(kind);
       const [added, changed, removed] = [count(queries.added), count(queries.changed), count(queries.removed)];
       const kinds = [...new Set([...added.keys(), ...changed.keys(), ...removed.keys()])].sort(byCodeUnit);
-      return kinds.map((kind) => ({
+      const differences = kinds.map((kind) => ({
         kind,
         added: added.get(kind) ?? 0,
         changed: changed.get(kind) ?? 0,
@@ -80,8 +84,31 @@ export function compareRestore(modelPath: string, path: string): readonly KindDi
           removed: removed.has(kind) ? names(queries.removed, kind) : [],
         },
       }));
+      const read = (schema: string) =>
+        kinds.includes('config') || kinds.includes('router') ? routersAndConfigs(database, schema) : [];
+      return { differences, routers: affectedRouters(read('main'), read('file').map(withoutNext)) };
     });
   } finally {
     database.close();
   }
+}
+
+/** Replaces the data of configs with its hash, to save memory. Skips damaged rows, which a restore is meant to repair. */
+function routersAndConfigs(database: ReturnType<typeof openReadOnly>, schema: string): readonly Entity[] {
+  const query = `SELECT body FROM ${schema}.entities WHERE kind IN ('config', 'router')
+    AND CASE WHEN json_valid(body) THEN json_type(body, '$.spec') = 'object' AND json_type(body, '$.tags') = 'object' END`;
+  const hashed = (data: unknown) => ({ hash: hash('sha256', canonicalJson(data ?? {})) });
+  return Array.from(database.prepare<[], string>(query).pluck().iterate(), (body) => {
+    const entity: Entity = JSON.parse(body);
+    if (entity.kind !== 'config') return entity;
+    const next = nextOfConfig(entity);
+    return {
+      ...entity,
+      spec: {
+        ...entity.spec,
+        data: hashed(entity.spec['data']),
+        ...(next && { next: { ...next, data: hashed(next.data) } }),
+      },
+    };
+  });
 }

@@ -8,7 +8,7 @@ import { Worker } from 'node:worker_threads';
 import { QuorateError, type WireError } from '../../../messaging/errors.js';
 import { type JobOptions, JobQueue } from '../job-queue.js';
 import type { RestoredModel } from '../model-swap/restored-model.js';
-import type { KindDifference, ModeChange, SnapshotFile } from '../types.js';
+import type { ModeChange, RestoreComparison, SnapshotFile } from '../types.js';
 import type { SnapshotAuthor } from './write-snapshot.js';
 
 export type Job =
@@ -37,7 +37,7 @@ export interface JobResult {
   readonly 'copy-for-mode': null;
   readonly 'check-model': readonly string[];
   readonly 'make-restored-model': null;
-  readonly 'compare-restore': readonly KindDifference[];
+  readonly 'compare-restore': RestoreComparison;
 }
 
 export type JobOutcome =

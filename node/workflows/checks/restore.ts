@@ -1,6 +1,7 @@
 /** Checks of a file that is to replace the model. */
 import type { FeatureGate } from '../../../messaging/feature-gates.js';
 import { formatPosition, relateTimelines } from '../../../messaging/position.js';
+import { namesText } from '../../../messaging/rollout.js';
 import { formatCount, plural } from '../../../messaging/util/words.js';
 import { votersOf } from '../../raft/index.js';
 import type { Facts, KindDifference, RestoreAnswer, RestoreFacts } from '../facts.js';
@@ -116,6 +117,20 @@ export const whatIsLost: Check = {
       ? ok(`the file contains the same entities as the model; ${journalCleared}`)
       : warn(`${inWords(differences)}; ${journalCleared}`),
   ),
+};
+
+export const routersAffected: Check = {
+  name: 'routers-affected',
+  remedy:
+    'A restore has no stages, and overrides a rollout policy. To take back only some changes, use `quorate model undo` or `quorate apply`.',
+  answer: withFile(({ routers }) => {
+    const part = (ids: readonly string[] = [], effect = '') =>
+      ids.length === 0 ? [] : `${plural(ids.length, 'online router')} would ${effect} (${namesText(ids, ids.length)})`;
+    const parts = [part(routers?.stopped, 'stop serving'), part(routers?.changed, 'get other configs at once')].flat();
+    return parts.length === 0
+      ? ok('no online router would stop serving, or have a config replaced')
+      : warn(parts.join('; '));
+  }),
 };
 
 /** Summarises the differences, for example `Restores 1, changes 4, deletes 1 (2 identities, 4 services)`. */

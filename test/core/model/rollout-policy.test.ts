@@ -100,5 +100,7 @@ test('a rollout shares the allowance until its first stage has passed, and never
   t.is(disable(), refused);
   t.is(retire(model, 'a').type, 'changed');
   t.is(inShort(model.create('router', 'd', { configs: ['dns'] })), 'created 1');
-  t.deepEqual([put({ revision: 2, passed: 1 }), disable()], ['rollout', 'updated 2']);
+  t.is(put({ revision: 2, passed: 1 }), 'rollout');
+  t.is(inShort(model.setSpec('router', 'c', off, { at: 61_000 })), refused, 'a canary counts for a whole bake time');
+  t.is(disable(), 'updated 2');
 });

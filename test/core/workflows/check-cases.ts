@@ -499,6 +499,15 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
     ['warn', restore, {}, /^Restores 1, changes 1, deletes 2 \(4 services\); the journal is cleared/],
     ['ok', restore, file({ ...healthyFile(), differences: [] }), /the same entities.*journal is cleared/],
   ],
+  'routers-affected': [
+    ['ok', restore, {}, /no online router/],
+    [
+      'warn',
+      restore,
+      file({ ...healthyFile(), routers: { changed: ['a'], stopped: ['b', 'c'] } }),
+      /^2 online routers would stop serving \(b, c\); 1 online router would get/,
+    ],
+  ],
   'target-caught-up': [
     ['ok', transfer, {}, /0 entries behind/],
     ['fail', transfer, { progress: [progress('b'), progress('c', { lag: 5_000 })] }, /5,000 entries behind/],

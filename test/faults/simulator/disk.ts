@@ -47,11 +47,11 @@ import type {
   Identity,
   InitialState,
   InstallRequest,
-  KindDifference,
   Notes,
   PersistBatch,
   RaftStore,
   RemovedMark,
+  RestoreComparison,
   RestoreRequest,
   SnapshotFile,
   StagedSnapshot,
@@ -827,11 +827,11 @@ export class SimulatedStorage implements Storage {
     this.#disk.restore = undefined;
   }
 
-  async compareRestore(): Promise<readonly KindDifference[]> {
+  async compareRestore(): Promise<RestoreComparison> {
     const staged = this.stagedRestore();
     const found = staged === null ? undefined : this.#registry.get(staged.sha256);
     if (found === undefined) throw new QuorateError('not-found', 'no file is staged for a restore');
-    return differencesOf(this.model, found.image);
+    return { differences: differencesOf(this.model, found.image), routers: { changed: [], stopped: [] } };
   }
 
   restoreModel({ sha256, meta }: RestoreRequest): Promise<void> {
@@ -1135,7 +1135,7 @@ function copyEntities(from: ModelStore, to: ModelStore): void {
 
 const namesOf = (entities: readonly { readonly name: string }[]): readonly string[] => entities.map(({ name }) => name);
 
-function differencesOf(ours: ModelStore, theirs: ModelStore): readonly KindDifference[] {
+function differencesOf(ours: ModelStore, theirs: ModelStore): RestoreComparison {
   const kinds = [...new Set([ours, theirs].flatMap((store) => Object.keys(store.countsByKind())))].sort(byCodeUnit);
   const all = (store: ModelStore, kind: string) => store.list(kind, { limit: Number.MAX_SAFE_INTEGER });
   return kinds

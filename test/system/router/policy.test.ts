@@ -106,8 +106,15 @@ test.serial('the command in a refusal works, and an undo takes the stages of the
 });
 
 test.serial('a restore keeps the policy, and a new leader knows which routers count', async (t) => {
+  await quorate(`model update router edge-3 --set configs=[] ${override}`);
   const { path } = await api.request('snapshot.create', {}, { node: 'leader' });
+  await quorate('model update router edge-3 --set configs=[web]');
   await quorate('rollout policy set --stages 1 --bake 1h');
+  await quorate(`model update config web --set data.port=83 ${override}`);
+  t.regex(
+    (await quorate(`restore ${path} --dry-run`)).stdout,
+    /1 online router would stop serving \(edge-3\);\s+2 online routers/,
+  );
   const restored = await quorate(`restore ${path} --yes ${override}`);
   t.is(restored.code, 0, restored.stderr);
   t.regex((await quorate('rollout policy show')).stdout, /^Rollout policy: stages 1,100%, bake 60 min.*alice set/s);
