@@ -2,6 +2,9 @@
 
 import { excusedText } from '../../messaging/report-verdict.js';
 import { outcomeText } from '../../messaging/rollout.js';
+import { clean } from './text.js';
+import { type NodeStatus } from '../../messaging/schemas/status.js';
+import { policyText } from '../../messaging/policy/settings.js';
 import type { StagedRollout, StageProgress } from '../../messaging/schemas/stages.js';
 import { formatDuration } from '../../messaging/util/words.js';
 import { plural } from './format.js';
@@ -41,4 +44,11 @@ export function undoneText({ kept }: StagedRollout): string {
 /** Why an undone rollout was stopped. */
 export function causeText({ reason, endedBy }: StagedRollout): string {
   return reason ?? `aborted by ${endedBy}`;
+}
+
+/** The rollout policy in one line. Its absence is noted only where one change could reach several routers. */
+export function policyNote(leader: NodeStatus | undefined): string | null {
+  if (leader?.rolloutPolicy === undefined) return null;
+  if (leader.rolloutPolicy !== null) return `Rollout policy: ${clean(policyText(leader.rolloutPolicy))}`;
+  return leader.routers.online < 2 ? null : 'No rollout policy limits a change: see `quorate rollout policy`.';
 }

@@ -4,6 +4,8 @@
  */
 
 import { Text } from 'ink';
+import { servingStatus } from '../../presentation/rejections.js';
+import { policyNote } from '../../presentation/stages.js';
 import { judgeHealth } from '../../../messaging/health/judge.js';
 import { cut, wrap } from '../../presentation/text.js';
 import { glyphs } from '../../presentation/tones.js';
@@ -152,6 +154,7 @@ function Screen({ state }: { readonly state: State }) {
           what={followedChange(state)}
           ended={outcomeShown(state)}
           isUndo={followsUndo(state)}
+ policy={policyNote(servingStatus(state))}
           routers={state.routers}
         />
       );

@@ -36,9 +36,11 @@ interface RolloutProps {
   readonly ended: EndedRollout | null;
   /** Whether the followed change is the undo of `ended`. */
   readonly isUndo: boolean;
+  /** A note about the rollout policy. */
+  readonly policy: string | null;
 }
 
-export function RolloutScreen({ pane, rollout, what, routers, ended, isUndo }: RolloutProps) {
+export function RolloutScreen({ pane, rollout, what, routers, ended, isUndo, policy }: RolloutProps) {
   const viewport = useViewport();
   const { width } = viewport;
   // The bar and its legend mean nothing when they are read aloud.
@@ -61,6 +63,7 @@ export function RolloutScreen({ pane, rollout, what, routers, ended, isUndo }: R
   ];
   const routersInfo = routers.readAt === null ? [] : ageSpans(viewport, routers.readAt, routers.error?.message ?? null);
   const overall = value === null ? problemSpans(error) : isUndo ? undoSpans : spoken ? [] : barSpans(value, width - 2);
+  const policySpans: Spans = policy === null ? [] : [{ text: ` ${policy}`, tone: 'dim' }];
   const subject = running?.title ?? (position === null ? null : formatPosition(position));
   const title =
     ended === null
@@ -72,7 +75,7 @@ export function RolloutScreen({ pane, rollout, what, routers, ended, isUndo }: R
       <Heading title={title} info={info} width={width} />
       <Line spans={running === null ? overall : stageSpans(running)} width={width} />
       <Line spans={value === null ? [] : countSpans(value, !spoken && !isUndo, isUndo)} width={width} />
-      <Line spans={rollout.staged === undefined ? [] : stateSpans(rollout.staged)} width={width} />
+      <Line spans={running === null || rollout.staged === undefined ? policySpans : stateSpans(rollout.staged)} width={width} />
       <ListScreen pane={pane} title="Routers" info={routersInfo} />
     </Box>
   );

@@ -314,7 +314,7 @@ export function createHandlers(
       return {
         ...plan,
         failedBefore: await failedBefore(storage.model, steps, reports, past),
-        ...(fits && { writes: listed }),
+        ...(fits && { writes: listed }), ...(policy.refusalOfAll(commands) && { exceedsPolicy: true }),
       };
     },
     'model.undo': (params, context) =>

@@ -1,6 +1,8 @@
 /** `quorate status`: shows the cluster's health in one sentence, with reasons and members. */
 
 import type { ApiClient } from '../../../../messaging/api-client.js';
+import { servingStatus } from '../../../presentation/rejections.js';
+import { policyNote } from '../../../presentation/stages.js';
 import { insecurityOf } from '../../../../messaging/health/insecurity.js';
 import type { Reason } from '../../../../messaging/health/reasons.js';
 import { gateText } from '../../../../messaging/health/version-reasons.js';
@@ -100,6 +102,7 @@ function shown(
   }));
   const health = { ...judged, brief: undefined, reasons };
   const view = { facts, health, rows };
+  const policy = policyNote(servingStatus(facts));
   const told = operations.filter(({ id }) => reasons.some(({ operation }) => operation === id));
   const json = { at: wallTime(facts), cluster: facts.cluster, health, operations: told, controllers };
   return {
@@ -107,6 +110,7 @@ function shown(
     lines: [
       ...healthLines(out, view),
       ...(view.rows.length === 0 ? [] : ['', ...memberLines(out, view)]),
+      ...(policy === null ? [] : ['', ...wrap(policy, out.wrapWidth).map((line) => out.style('dim', line))]),
       ...(verbose ? gateLines(out, view) : []),
     ],
   };

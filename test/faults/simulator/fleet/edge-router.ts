@@ -10,7 +10,7 @@ import { SimulatedProcess } from './virtual-time.js';
 export const configType = 'edge.v1';
 
 export interface EdgeData {
-  readonly revision: 'old' | 'new';
+  readonly revision: string;
   /** How the data harms a router. `unhealthy later` passes the first health checks. */
   readonly flaw?: 'rejected' | 'unhealthy' | 'unhealthy later';
 }

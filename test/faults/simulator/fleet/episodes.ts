@@ -3,6 +3,7 @@
  */
 
 import { randomUUID } from 'node:crypto';
+import { writesUnderPolicy } from './policy-episode.js';
 import { readdirSync } from 'node:fs';
 import { subjectsOf } from '../../../../messaging/subjects.js';
 import { draftOf } from './clients.js';
@@ -249,6 +250,7 @@ export const episodes: Readonly<Record<string, Episode>> = {
   'rollout under faults': rolloutUnderFaults,
   'rollout and restore': rolloutDuring(restore, 'restored'),
   'rollout and migration': rolloutDuring(migration),
+  'writes under a policy': writesUnderPolicy,
   'old site returns': oldSiteReturns,
   'chain of restores': chainOfRestores,
   'damaged list of controllers': damagedEndpoints,

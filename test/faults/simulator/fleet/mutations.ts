@@ -227,6 +227,13 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
     why: 'The first stage gives the change to all routers that use `onConfig`.',
   },
   {
+    name: 'the policy forgets which routers were changed',
+    file: 'node/model/rollout-policy.js',
+    find: 'times.set(router, at);',
+    replace: 'times.delete(router);',
+    why: 'A loop of small writes changes every router within one bake time.',
+  },
+  {
     name: 'a rollout stages its data for the next stage too',
     file: 'node/server/rollouts/stage-writes.js',
     find: '.slice(0, this.#rollout.stage)',
