@@ -1,13 +1,13 @@
 /** Describes a staged rollout, for the command line and the console. Pure. */
 
+import { policyText } from '../../messaging/policy/settings.js';
 import { excusedText } from '../../messaging/report-verdict.js';
 import { outcomeText } from '../../messaging/rollout.js';
-import { clean } from './text.js';
-import { type NodeStatus } from '../../messaging/schemas/status.js';
-import { policyText } from '../../messaging/policy/settings.js';
 import type { StagedRollout, StageProgress } from '../../messaging/schemas/stages.js';
+import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { formatDuration } from '../../messaging/util/words.js';
 import { plural } from './format.js';
+import { clean } from './text.js';
 
 /** `stage 2 of 3`. A rollout that has not begun its first stage is shown as being at that stage. */
 export function stageText(stage: number, stages: number): string {

@@ -370,8 +370,8 @@ export const apiVerbs = {
       writes: z.boolean().default(false),
     }),
     result: undoPlanSchema.extend({
- /** Set if the rollout policy does not allow these changes at once. */
- exceedsPolicy: z.boolean().optional(),
+      /** Set if the rollout policy does not allow these changes at once. */
+      exceedsPolicy: z.boolean().optional(),
 
       writes: z.array(plannedWriteSchema.omit({ stage: true, shared: true })).optional(),
     }),

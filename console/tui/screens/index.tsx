@@ -4,9 +4,9 @@
  */
 
 import { Text } from 'ink';
+import { judgeHealth } from '../../../messaging/health/judge.js';
 import { servingStatus } from '../../presentation/rejections.js';
 import { policyNote } from '../../presentation/stages.js';
-import { judgeHealth } from '../../../messaging/health/judge.js';
 import { cut, wrap } from '../../presentation/text.js';
 import { glyphs } from '../../presentation/tones.js';
 import { keyFor } from '../key-bindings.js';
@@ -154,7 +154,7 @@ function Screen({ state }: { readonly state: State }) {
           what={followedChange(state)}
           ended={outcomeShown(state)}
           isUndo={followsUndo(state)}
- policy={policyNote(servingStatus(state))}
+          policy={policyNote(servingStatus(state))}
           routers={state.routers}
         />
       );

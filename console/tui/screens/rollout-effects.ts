@@ -2,8 +2,8 @@
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import { allRouters } from '../../model-files/cluster/read-routers.js';
-import { inputOfEdits, stepsOfEdits } from '../../rollout/edit-plan.js';
-import { planStages } from '../../rollout/stage-plan.js';
+import { inputOfEdits, stepsOfEdits, stepsOfUndo } from '../../rollout/edit-plan.js';
+import { planWithinPolicy, readPolicy } from '../../rollout/policy.js';
 import { requireStages } from '../../rollout/start.js';
 import type { Effect, PreparedEdit } from '../state/messages.js';
 
@@ -16,8 +16,18 @@ export async function prepareEdit(
   requireStages(leader);
   if (leader.rollout !== undefined)
     throw new QuorateError('rollout-running', `the rollout of ${leader.rollout.title} is unfinished`);
-  const change = await stepsOfEdits(client, [edit], signal);
-  const planned = planStages({ ...change, routers: await allRouters(client), sizes });
+  const change = await ('undo' in edit ? stepsOfUndo(client, edit.undo, signal) : stepsOfEdits(client, [edit], signal));
+  const policy = await readPolicy(client, leader);
+  const { tolerate, spread } = policy ?? {};
+  const planned = planWithinPolicy({
+    ...change,
+    routers: await allRouters(client),
+    sizes,
+    bakeMs,
+    policy,
+    tolerate,
+    spread,
+  });
   if (planned === null) throw new QuorateError('check-failed', 'the change concerns no router that has connected');
-  return { steps: change.steps, planned, input: inputOfEdits([edit]), bakeMs };
+  return { steps: change.steps, planned, input: inputOfEdits('undo' in edit ? edit.undo : [edit]), bakeMs, tolerate };
 }

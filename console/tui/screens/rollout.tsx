@@ -75,7 +75,10 @@ export function RolloutScreen({ pane, rollout, what, routers, ended, isUndo, pol
       <Heading title={title} info={info} width={width} />
       <Line spans={running === null ? overall : stageSpans(running)} width={width} />
       <Line spans={value === null ? [] : countSpans(value, !spoken && !isUndo, isUndo)} width={width} />
-      <Line spans={running === null || rollout.staged === undefined ? policySpans : stateSpans(rollout.staged)} width={width} />
+      <Line
+        spans={running === null || rollout.staged === undefined ? policySpans : stateSpans(rollout.staged)}
+        width={width}
+      />
       <ListScreen pane={pane} title="Routers" info={routersInfo} />
     </Box>
   );

@@ -1,12 +1,13 @@
 /** The dialog that starts, continues, completes or aborts a staged rollout. */
 import { namesText } from '../../../messaging/rollout.js';
 import { plural } from '../../presentation/format.js';
+import { changeText, undoWarnings } from '../../presentation/past-changes.js';
 import { stageText } from '../../presentation/stages.js';
 import { glyphs } from '../../presentation/tones.js';
 import { planLines } from '../../rollout/plan-text.js';
 import { formOf } from '../state/actions/stage-form.js';
 import { stagesConfirmation } from '../state/actions/stages.js';
-import type { StageForm, StageSettings, StagesOverlay } from '../state/overlays.js';
+import type { ChangeOverlay, StageForm, StageSettings, StagesOverlay, UndoOverlay } from '../state/overlays.js';
 import { fieldLinesOf } from './change.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
 import { Dialog } from './components/dialog.js';
@@ -37,7 +38,7 @@ function dialogLines(viewport: Viewport, { aim, phase, form, isDetached }: Stage
   const { width } = viewport;
   const what =
     aim.type === 'start'
-      ? `Roll out config ${aim.edit.base?.name}`
+      ? `Roll out ${aim.edit.kind === 'undo' ? `the undo of ${aim.edit.change}` : `config ${aim.edit.base?.name}`}`
       : `${titles[aim.type]} the rollout of ${aim.rollout.title}`;
   const title = (info: Spans): Spans => headingSpans({ title: what, info, width });
   if (form !== null) return [title([{ text: 'nothing is changed yet', tone: 'dim' }]), ...formLines(form, width)];
@@ -45,7 +46,12 @@ function dialogLines(viewport: Viewport, { aim, phase, form, isDetached }: Stage
     aim.type === 'start'
       ? [
           settingsLine(viewport, aim.settings),
-          keyLine(viewport.keyOf('back'), 'return to your edit, which you can save without stages'),
+          keyLine(
+            viewport.keyOf('back'),
+            aim.edit.kind === 'undo'
+              ? 'see all steps of the undo'
+              : 'return to your edit, which you can save without stages',
+          ),
         ]
       : [];
   switch (phase.step) {
@@ -70,9 +76,19 @@ function dialogLines(viewport: Viewport, { aim, phase, form, isDetached }: Stage
         title([{ text: 'nothing is changed yet', tone: 'dim' }]),
         ...sentencesOf(aim, isDetached).flatMap((sentence) => sentenceLines(glyphs.info, sentence, width, 'info')),
         ...back,
-        ...(aim.type === 'start' ? [[], ...fieldLinesOf(aim.edit, width)] : []),
+        ...(aim.type === 'start' ? [[], ...changeLines(aim.edit, width)] : []),
       ];
   }
+}
+
+function changeLines(dialog: ChangeOverlay | UndoOverlay, width: number): readonly Spans[] {
+  if (dialog.kind !== 'undo') return fieldLinesOf(dialog, width);
+  if (dialog.phase.step !== 'planned') return [];
+  const { plan } = dialog.phase;
+  return [
+    ...undoWarnings(plan).flatMap((warning) => sentenceLines(glyphs.warn, warning, width, 'warn')),
+    ...sentenceLines(glyphs.info, `To be undone: ${changeText(plan.change)}`, width, 'info'),
+  ];
 }
 
 function settingsLine({ keyOf }: Viewport, settings: StageSettings): Spans {

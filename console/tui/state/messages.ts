@@ -9,6 +9,7 @@ import type {
   QuorateEvent,
   WireError,
 } from '../../../messaging/index.js';
+import type { PendingWrite } from '../../../messaging/policy/pending-writes.js';
 import type { StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { StageSize } from '../../../messaging/stage-sizes.js';
 import type { Moment } from '../../../messaging/util/steady-time.js';
@@ -131,6 +132,7 @@ export interface PreparedEdit {
   readonly planned: StagePlan;
   readonly input: string;
   readonly bakeMs: number;
+  readonly tolerate?: string;
 }
 
 export type Message =
@@ -172,7 +174,7 @@ export type Effect =
   | {
       readonly type: 'plan-stages';
       readonly number: number;
-      readonly edit: Edit;
+      readonly edit: Edit | { readonly undo: readonly PendingWrite[] };
       readonly sizes: readonly StageSize[];
       readonly bakeMs: number;
     }

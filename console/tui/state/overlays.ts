@@ -1,7 +1,6 @@
 /** The state of everything that covers a screen: help, palette, menus, and the dialogs that change something. */
 
 import type {
-  ApiResult,
   Entity,
   OperationPlan,
   ParametersView,
@@ -9,6 +8,7 @@ import type {
   WireError,
   WorkflowParameters,
 } from '../../../messaging/index.js';
+import type { ApiResult } from '../../../messaging/schemas/api.js';
 import type { StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { StageSize } from '../../../messaging/stage-sizes.js';
 import type { Conflict } from '../../model-files/apply/merge-edit.js';
@@ -165,7 +165,7 @@ export interface UndoOverlay {
 
 export type UndoPhase =
   | { readonly step: 'planning'; readonly since: number }
-  | { readonly step: 'planned'; readonly plan: UndoPlan }
+  | { readonly step: 'planned'; readonly plan: ApiResult<'model.plan-undo'> }
   | ({ readonly step: 'undoing'; readonly plan: UndoPlan } & SentRequest)
   /** `retry` is set if the change may have been undone. A repeated request with its id undoes the change only once. */
   | {
@@ -174,7 +174,7 @@ export type UndoPhase =
       readonly retry: { readonly plan: UndoPlan; readonly requestId: string } | null;
     };
 
-/** Starts the rollout of an edited config, or continues, completes or aborts the unfinished rollout. */
+/** Starts the rollout of an edited config or of an undo, or continues, completes or aborts the unfinished rollout. */
 export interface StagesOverlay {
   readonly kind: 'stages';
   /** Whether the leader can finish a rollout without the console. */
@@ -184,7 +184,7 @@ export interface StagesOverlay {
   readonly aim: /** `edit` is the dialog to return to. `prepared` is null until the stages are planned. */
     | {
         readonly type: 'start';
-        readonly edit: ChangeOverlay;
+        readonly edit: ChangeOverlay | UndoOverlay;
         readonly settings: StageSettings;
         readonly prepared: PreparedEdit | null;
       }

@@ -156,7 +156,7 @@ function answer(state: State, message: Answer): Step<State> {
     case 'model.history':
       return takeChanges(pinCursor(state, 'changes'), message);
     case 'model.plan-undo':
-      return [takeUndoPlan(state, message), []];
+      return takeUndoPlan(state, message);
     case 'model.undo':
       return takeUndone(state, message);
     case 'model.create':

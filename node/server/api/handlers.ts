@@ -314,7 +314,8 @@ export function createHandlers(
       return {
         ...plan,
         failedBefore: await failedBefore(storage.model, steps, reports, past),
-        ...(fits && { writes: listed }), ...(policy.refusalOfAll(commands) && { exceedsPolicy: true }),
+        ...(fits && { writes: listed }),
+        ...(policy.refusalOfAll(commands) && { exceedsPolicy: true }),
       };
     },
     'model.undo': (params, context) =>

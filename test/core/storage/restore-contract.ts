@@ -89,7 +89,7 @@ export function restoreContract(test: SerialFn, name: string, makeSetting: (labe
     const { model } = storage;
     const { manifest } = await stageRestore(source, file, storage);
     t.deepEqual(manifest.countByKind, { service: 40 });
-    const [routers, services, ...others] = await storage.compareRestore();
+    const [routers, services, ...others] = (await storage.compareRestore()).differences;
     const stray = { added: [], changed: [], removed: ['stray'] };
     t.deepEqual(routers, { kind: 'router', added: 0, changed: 0, removed: 1, names: stray });
     t.like(services, { kind: 'service', added: 35, changed: 0, removed: 0 });

@@ -1135,7 +1135,7 @@ function copyEntities(from: ModelStore, to: ModelStore): void {
 
 const namesOf = (entities: readonly { readonly name: string }[]): readonly string[] => entities.map(({ name }) => name);
 
-function differencesOf(ours: ModelStore, theirs: ModelStore): RestoreComparison {
+function differencesOf(ours: ModelStore, theirs: ModelStore): RestoreComparison['differences'] {
   const kinds = [...new Set([ours, theirs].flatMap((store) => Object.keys(store.countsByKind())))].sort(byCodeUnit);
   const all = (store: ModelStore, kind: string) => store.list(kind, { limit: Number.MAX_SAFE_INTEGER });
   return kinds

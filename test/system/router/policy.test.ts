@@ -121,7 +121,7 @@ test.serial('a restore keeps the policy, and a new leader knows which routers co
   const strip = (id: string) => api.request('model.update', { kind: 'router', id, patch: { spec: { configs: [] } } });
   await strip('edge-1');
   const before = await api.request('members.list', {});
-  const moved = await quorate(`transfer ${before.members.find(({ id }) => id !== before.leader)?.id} --yes`);
+  const moved = await quorate(`members transfer ${before.members.find(({ id }) => id !== before.leader)?.id} --yes`);
   t.is(moved.code, 0, moved.stderr);
   await t.throwsAsync(strip('edge-2'), { ...refused, message: /edge-1 still counts/ });
   await quorate('rollout policy clear');

@@ -1,8 +1,6 @@
 /** `quorate status`: shows the cluster's health in one sentence, with reasons and members. */
 
 import type { ApiClient } from '../../../../messaging/api-client.js';
-import { servingStatus } from '../../../presentation/rejections.js';
-import { policyNote } from '../../../presentation/stages.js';
 import { insecurityOf } from '../../../../messaging/health/insecurity.js';
 import type { Reason } from '../../../../messaging/health/reasons.js';
 import { gateText } from '../../../../messaging/health/version-reasons.js';
@@ -11,7 +9,8 @@ import type { Rejections } from '../../../../messaging/schemas/rollout.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { type ClusterView, followCluster, newestOperations, readCluster } from '../../../admin/cluster-view.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';
-import { rejectingRouters, withRouterReasons } from '../../../presentation/rejections.js';
+import { rejectingRouters, servingStatus, withRouterReasons } from '../../../presentation/rejections.js';
+import { policyNote } from '../../../presentation/stages.js';
 import { cells, wrap } from '../../../presentation/text.js';
 import { glyphs } from '../../../presentation/tones.js';
 import { clientSettings, watchSetting } from '../../config/common.js';

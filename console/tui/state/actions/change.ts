@@ -28,7 +28,7 @@ import type { Answer, Effect, Message, Request, Step } from '../messages.js';
 import type { ChangeOverlay, ChangePhase } from '../overlays.js';
 import { placeOf, type State, withView } from '../state.js';
 import { barredBy } from './offers.js';
-import { beginStages, offersStages } from './stages.js';
+import { beginStages, hasDefaultStages, offersStages } from './stages.js';
 
 export function changeOf(state: State): ChangeOverlay | null {
   return state.view.overlay?.kind === 'change' ? state.view.overlay : null;
@@ -148,7 +148,7 @@ export function takeChecked(
     return [withChange(state, dialog, { phase }), []];
   }
   const shown = { ...dialog, phase: { step: 'shown', reach: outcome.value } } as const;
-  if (state.stageDefaults?.sizes != null && offersStages(shown)) return beginStages(state, shown);
+  if (hasDefaultStages(state) && offersStages(shown)) return beginStages(state, shown);
   return [withView(state, { overlay: shown }), []];
 }
 

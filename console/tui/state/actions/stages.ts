@@ -3,7 +3,7 @@
 import type { QuorateError } from '../../../../messaging/errors.js';
 import { promotionRefusal } from '../../../../messaging/report-verdict.js';
 import { isUnfinished, type StagedRollout } from '../../../../messaging/schemas/stages.js';
-import { defaultBakeMs, offeredStages } from '../../../../messaging/stage-sizes.js';
+import { defaultBakeMs, offeredStages, parseStages } from '../../../../messaging/stage-sizes.js';
 import { patchOf } from '../../../model-files/formats/entity-document.js';
 import {
   type Confirmation,
@@ -20,7 +20,7 @@ import { flash, flashed, goTo } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
 import { undoTimeoutMs } from '../limits.js';
 import type { Answer, Effect, Message, Outcome, Step } from '../messages.js';
-import type { ChangeOverlay, StageForm, StageSettings, StagesOverlay } from '../overlays.js';
+import type { ChangeOverlay, StageForm, StageSettings, StagesOverlay, UndoOverlay } from '../overlays.js';
 import { paletteHint, placeOf, type State, withView } from '../state.js';
 import { barredBy } from './offers.js';
 import { readForm } from './stage-form.js';
@@ -31,26 +31,37 @@ export function offersStages({ entityKind, base, document }: ChangeOverlay): boo
   return fieldChanges(base, document).some(({ field }) => field === 'spec.data');
 }
 
-function defaultsOf({ stageDefaults }: State): StageSettings {
-  return { sizes: stageDefaults?.sizes ?? offeredStages, bakeMs: stageDefaults?.bakeMs ?? defaultBakeMs };
+/** Whether an edit of a config leads to its stages without a key. */
+export function hasDefaultStages(state: State): boolean {
+  return (servingStatus(state)?.rolloutPolicy ?? state.stageDefaults?.sizes) != null;
 }
 
-export function beginStages(state: State, edit: ChangeOverlay, settings = defaultsOf(state)): Step<State> {
-  const { base, document } = edit;
-  if (base === null || document === null || !offersStages(edit))
-    return flashed(state, 'info', "Only a change of a config's data has stages.");
+function defaultsOf(state: State): StageSettings {
+  const policy = servingStatus(state)?.rolloutPolicy;
+  const given = policy ? { sizes: parseStages(policy.stages), bakeMs: policy.bakeMs } : state.stageDefaults;
+  return { sizes: given?.sizes ?? offeredStages, bakeMs: given?.bakeMs ?? defaultBakeMs };
+}
+
+function writesOf(dialog: ChangeOverlay | UndoOverlay): Extract<Effect, { type: 'plan-stages' }>['edit'] | null {
+  if (dialog.kind === 'undo') return dialog.phase.step === 'planned' ? { undo: dialog.phase.plan.writes ?? [] } : null;
+  const { base, document } = dialog;
+  if (base === null || document === null || !offersStages(dialog)) return null;
+  return { kind: base.kind, id: base.id, version: base.version, patch: patchOf(base, document) };
+}
+
+export function beginStages(
+  state: State,
+  edit: ChangeOverlay | UndoOverlay,
+  settings = defaultsOf(state),
+): Step<State> {
+  const writes = writesOf(edit);
+  if (writes === null) return flashed(state, 'info', "Only a change of a config's data has stages.");
   const [opened, number] = opening(
     state,
     { type: 'start', edit, settings, prepared: null },
     { step: 'planning', since: state.now },
   );
-  const effect: Effect = {
-    type: 'plan-stages',
-    number,
-    edit: { kind: base.kind, id: base.id, version: base.version, patch: patchOf(base, document) },
-    ...settings,
-  };
-  return [opened, [effect]];
+  return [opened, [{ type: 'plan-stages', number, edit: writes, ...settings }]];
 }
 
 /** Handles a key while the settings are being changed. Leaving the last field plans the stages again. */
@@ -118,7 +129,8 @@ function opening(state: State, aim: StagesOverlay['aim'], phase: StagesOverlay['
 }
 
 export function stagesConfirmation({ aim }: StagesOverlay, cluster: string): Confirmation {
-  const [action, name] = aim.type === 'start' ? ['update', aim.edit.base?.name ?? ''] : [aim.type, cluster];
+  if (aim.type !== 'start') return confirmationFor(aim.type, cluster, cluster);
+  const [action, name] = aim.edit.kind === 'undo' ? ['undo', cluster] : ['update', aim.edit.base?.name ?? ''];
   return confirmationFor(action, name, name);
 }
 

@@ -8,6 +8,7 @@ import {
   quotedConfirmation,
 } from '../../../presentation/confirmation.js';
 import { countsText } from '../../../presentation/past-changes.js';
+import { servingStatus } from '../../../presentation/rejections.js';
 import type { Action } from '../../key-bindings.js';
 import { clusterText } from '../data/contexts.js';
 import { edited, scrolled, stride } from '../input/moves.js';
@@ -20,6 +21,7 @@ import type { Answer, Step } from '../messages.js';
 import type { UndoOverlay, UndoPhase } from '../overlays.js';
 import { placeOf, type State, withView } from '../state.js';
 import { barredBy } from './offers.js';
+import { beginStages } from './stages.js';
 
 export function undoConfirmation(cluster: string): Confirmation {
   return confirmationFor('undo', cluster, cluster);
@@ -45,10 +47,11 @@ export function beginUndo(state: State, change: Position | string, only: boolean
 function plan(state: State, what: Pick<UndoOverlay, 'change' | 'only' | 'overwrite'>): Step<State> {
   const number = state.count + 1;
   const phase = { step: 'planning', since: state.now } as const;
+  const params = servingStatus(state)?.rolloutPolicy ? { ...what, writes: true } : what;
   const overlay: UndoOverlay = { ...what, kind: 'undo', number, input: emptyInput, top: 0, phase };
   return [
     withView({ ...state, count: number }, { overlay, prompt: null }),
-    [{ type: 'request', timeoutMs: undoTimeoutMs, request: { verb: 'model.plan-undo', params: what, number } }],
+    [{ type: 'request', timeoutMs: undoTimeoutMs, request: { verb: 'model.plan-undo', params, number } }],
   ];
 }
 
@@ -61,14 +64,15 @@ function dialogFor(state: State, number: number): UndoOverlay | null {
   return overlay?.kind === 'undo' && overlay.number === number ? overlay : null;
 }
 
-export function takeUndoPlan(state: State, answer: Extract<Answer, { verb: 'model.plan-undo' }>): State {
+export function takeUndoPlan(state: State, answer: Extract<Answer, { verb: 'model.plan-undo' }>): Step<State> {
   const dialog = dialogFor(state, answer.request.number);
-  if (dialog === null || dialog.phase.step !== 'planning') return state;
+  if (dialog === null || dialog.phase.step !== 'planning') return [state, []];
   const { outcome } = answer;
   const phase: UndoPhase = outcome.ok
     ? { step: 'planned', plan: outcome.value }
     : { step: 'refused', error: outcome.error, retry: null };
-  return put(state, dialog, { phase });
+  const needsStages = outcome.ok && outcome.value.mayRun && outcome.value.exceedsPolicy && outcome.value.writes;
+  return needsStages ? beginStages(state, { ...dialog, phase }) : [put(state, dialog, { phase }), []];
 }
 
 export function takeUndone(state: State, answer: Extract<Answer, { verb: 'model.undo' }>): Step<State> {

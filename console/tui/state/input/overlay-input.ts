@@ -203,7 +203,9 @@ function inStages(state: State, dialog: StagesOverlay, action: Action | null, te
   if (dialog.form !== null) return inStageForm(state, dialog, dialog.form, action, text);
   if (action === 'next' && aim.type === 'start') return show({ ...dialog, form: formOf(aim.settings), top: 0 });
   if (action === 'again' && aim.type === 'start' && phase.step === 'refused' && phase.error.code === 'version-mismatch')
-    return changeAgain(state, { ...aim.edit, phase: { ...phase, requestId: null } });
+    return aim.edit.kind === 'undo'
+      ? inUndo(state, aim.edit, action, text)
+      : changeAgain(state, { ...aim.edit, phase: { ...phase, requestId: null } });
   if (action === 'enter' && phase.step === 'shown') return confirmStages(state, dialog);
   if (action === 'back') return show(aim.type === 'start' && phase.step !== 'sending' ? aim.edit : null);
   if (action === 'again' && phase.step !== 'sending')

@@ -3,7 +3,6 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { writesUnderPolicy } from './policy-episode.js';
 import { readdirSync } from 'node:fs';
 import { subjectsOf } from '../../../../messaging/subjects.js';
 import { draftOf } from './clients.js';
@@ -25,6 +24,7 @@ import {
   rejoin,
   wrongClock,
 } from './member-episodes.js';
+import { writesUnderPolicy } from './policy-episode.js';
 import { sameRequestId, undo } from './request-episodes.js';
 import { rolloutDuring, rolloutUnderFaults } from './rollout-episodes.js';
 import { clusterName } from './site.js';

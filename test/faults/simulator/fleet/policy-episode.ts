@@ -23,7 +23,9 @@ export const writesUnderPolicy: Episode = async (fleet) => {
   const { site } = fleet;
   const { api } = fleet.clients;
   const name = `guarded${fleet.clients.requests}`;
-  const routers = [1, 2, 3, 4, 5].map((at) => new EdgeRouter(site, `${name}-${at}`, 'onConfig', `${name}-${Math.max(3, at)}`));
+  const routers = [1, 2, 3, 4, 5].map(
+    (at) => new EdgeRouter(site, `${name}-${at}`, 'onConfig', `${name}-${Math.max(3, at)}`),
+  );
   const limit = site.random.pick([1, 2]);
   await createRouters(fleet, routers);
   await api.request('rollout.set-policy', { policy: { stages: `${limit},100%`, bakeMs } });
@@ -33,6 +35,8 @@ export const writesUnderPolicy: Episode = async (fleet) => {
   };
   const watch = new ExposureWatch(site, routers, limit);
   const writers = ['ann', 'bob'].map((from) => new Writer(site, routers, from));
+  // Random writes rarely leave enough of the allowance for the rollout of the shared config.
+  await writers[0]?.write('start a rollout', routers.slice(0, 1));
   await Promise.all([
     repeat(() => watch.look()),
     repeat(() => changeLeader(fleet)),
@@ -48,14 +52,17 @@ export const writesUnderPolicy: Episode = async (fleet) => {
 
 async function createRouters(fleet: Fleet, routers: readonly EdgeRouter[]): Promise<void> {
   const { api } = fleet.clients;
-  const create = (kind: string, id: string, spec: Record<string, unknown>) => api.request('model.create', { kind, id, name: id, spec });
+  const create = (kind: string, id: string, spec: Record<string, unknown>) =>
+    api.request('model.create', { kind, id, name: id, spec });
   await fleet.until(async () => {
     const { gates } = await api.request('status.get', {}, { node: 'leader' });
     return gates.includes('rollout-policy') ? undefined : 'policies are not enabled';
   });
   const { entities } = await api.request('model.list', { kind: 'configType' });
-  if (!entities.some(({ id }) => id === configType)) await create('configType', configType, { schema: { type: 'object' } });
-  for (const id of new Set(routers.map(({ config }) => config))) await create('config', id, { type: configType, data: { revision: 'old' } });
+  if (!entities.some(({ id }) => id === configType))
+    await create('configType', configType, { schema: { type: 'object' } });
+  for (const id of new Set(routers.map(({ config }) => config)))
+    await create('config', id, { type: configType, data: { revision: 'old' } });
   for (const { id, config } of routers) await create('router', id, { configs: [config] });
   await Promise.all(routers.map((router) => router.start()));
   await fleet.until(() => (routers.every(({ running }) => running) ? undefined : 'a router does not serve'));
@@ -96,7 +103,8 @@ class ExposureWatch {
       runs.push(revision);
     }
     const exposed = [...this.#exposedAtMs].filter(([, atMs]) => time.now - atMs < windowMs);
-    if (exposed.length > this.#limit) violate('policy exceeded', `${JSON.stringify(exposed)} with the limit ${this.#limit}`);
+    if (exposed.length > this.#limit)
+      violate('policy exceeded', `${JSON.stringify(exposed)} with the limit ${this.#limit}`);
     return time.sleep(lookEveryMs);
   }
 }
@@ -118,9 +126,9 @@ class Writer {
   }
 
   /** Makes one kind of write for one router, or for all at the same time. */
-  async write(): Promise<void> {
+  async write(given?: string, routers = this.#routers): Promise<void> {
     const { random, trace } = this.#site;
-    const [name, write] = random.pick(Object.entries(this.#writes()));
+    const [name, write] = random.pick(Object.entries(this.#writes()).filter(([each]) => each === (given ?? each)));
     const attempt = async (router: EdgeRouter): Promise<void> => {
       try {
         await write(router);
@@ -130,13 +138,20 @@ class Writer {
         trace?.(`${name} ${router.id}: ${error.code}`);
       }
     };
-    await Promise.all((random.chance(0.3) ? this.#routers : [random.pick(this.#routers)]).map(attempt));
+    await Promise.all((random.chance(0.3) ? routers : [random.pick(routers)]).map(attempt));
   }
 
   #writes(): Readonly<Record<string, (router: EdgeRouter) => Promise<unknown>>> {
     const [api, { random, time }] = [this.#api, this.#site];
-    const set = (kind: string, id: string, spec: Record<string, unknown>) => api.request('model.update', { kind, id, patch: { spec } });
-    const draft = ({ id, config }: EdgeRouter) => ({ kind: 'router', id, name: id, tags: {}, spec: { configs: [config], disabled: random.chance(0.3) } });
+    const set = (kind: string, id: string, spec: Record<string, unknown>) =>
+      api.request('model.update', { kind, id, patch: { spec } });
+    const draft = ({ id, config }: EdgeRouter) => ({
+      kind: 'router',
+      id,
+      name: id,
+      tags: {},
+      spec: { configs: [config], disabled: random.chance(0.3) },
+    });
     return {
       edit: ({ config }) => set('config', config, { data: { revision: `direct ${time.now}` } }),
       assign: ({ id }) => set('router', id, { configs: [random.pick(this.#routers).config] }),
@@ -145,9 +160,13 @@ class Writer {
       repair: ({ id, config }) => set('router', id, { configs: [config], disabled: false }),
       delete: ({ id }) => api.request('model.delete', { kind: 'router', id }),
       create: (router) => api.request('model.create', draft(router)),
-      import: (router) => api.request('model.import', { entity: { ...draft(router), version: 1, createdAt: 0, updatedAt: 0 } }),
+      import: (router) =>
+        api.request('model.import', { entity: { ...draft(router), version: 1, createdAt: 0, updatedAt: 0 } }),
       undo: async ({ id }) => {
-        const { changes, position } = await api.request('model.history', { kind: random.pick(['router', 'config']), ref: id });
+        const { changes, position } = await api.request('model.history', {
+          kind: random.pick(['router', 'config']),
+          ref: id,
+        });
         await api.request('model.undo', { change: random.pick(changes).requestId, overwrite: position.index });
       },
       'start a rollout': ({ config }) => this.#start(config),
@@ -162,7 +181,10 @@ class Writer {
     const sizes = parseStages(random.pick(['1', '1', '2', '100%'])) ?? [];
     const planned = planStages({ ...change, routers: (await api.request('routers.list', {})).routers, sizes });
     if (planned === null) return;
-    const rollout = await startRollout(api, change.steps, planned, { input: inputOfEdits(edits), bakeMs: random.chance(0.8) ? bakeMs : 0 });
+    const rollout = await startRollout(api, change.steps, planned, {
+      input: inputOfEdits(edits),
+      bakeMs: random.chance(0.8) ? bakeMs : 0,
+    });
     await api.request('rollout.advance', { id: rollout.id, stage: 1 });
   }
 
