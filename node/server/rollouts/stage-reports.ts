@@ -8,6 +8,7 @@ import { type ReportSummary, rolloutListedMax } from '../../../messaging/schemas
 import type { RolloutPlan, StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { ModelStore } from '../../model/index.js';
 import type { Progress, RouterReports } from '../routers/index.js';
+import { stateAt } from './command-changes.js';
 import type { ReportCounter } from './report-counter.js';
 import type { StageWatch } from './stage-watch.js';
 
@@ -45,9 +46,16 @@ export async function reportsOfStage(
   const counted = await counter.summarize(reports, {
     position: written ?? watch.position,
     allRejections: written === null,
-    prompt,
+    prompt: false,
     routers: [...ids].filter((id) => !gone.has(id) && !unproven.has(id)),
   });
+  if (prompt) {
+    const awaited = routers.filter(
+      (each) =>
+        each.presence !== 'offline' && (stateAt(counted.position, each) === 'pending' || each.applied?.rejectedCount),
+    );
+    reports.prompt([...new Set([...counted.pending, ...awaited.map(({ id }) => id)])], 'heartbeat');
+  }
   const { counts } = counted;
   const summary = {
     ...counted,
