@@ -1,6 +1,6 @@
 /** The pure parts of the output: tables, suggestions and typed confirmations. */
 import test from 'ava';
-import { parseSets, parseTags } from '../../../console/cli/commands/model/model-input.js';
+import { parseSets, parseTags, unquotedInSets } from '../../../console/cli/commands/model/model-input.js';
 import { type Column, renderTable } from '../../../console/cli/output/table.js';
 import { parseDocuments } from '../../../console/model-files/formats/entity-document.js';
 import { editDistance, nearest } from '../../../console/presentation/suggest.js';
@@ -88,7 +88,7 @@ test('--set parses keys as paths within the spec and values as YAML', (t) => {
     '...',
     '-----BEGIN X-----\nMII\n-----END X-----\n',
   ])
-    t.deepEqual(parseSets([`data.a=${text}`]), { data: { a: text } });
+    t.deepEqual([parseSets([`data.a=${text}`]), unquotedInSets([`data.a=${text}`])], [{ data: { a: text } }, []]);
   t.deepEqual(parseSets(['data.a="red #1"', 'data.b=red#1', 'data.c=x: 1 # note\ny: 2']), {
     data: { a: 'red #1', b: 'red#1', c: { x: 1, y: 2 } },
   });

@@ -95,7 +95,7 @@ export function unquotedInSets(given: readonly string[]): readonly UnquotedText[
   return given.flatMap((each) => {
     const [key, text] = keyAndValue(each, '--set');
     const [field, ...outer] = key.replace(/^spec\./, '').split('.');
-    if (field !== 'data' || text.startsWith('#')) return [];
+    if (field !== 'data' || isLiteral(text)) return [];
     const { value, source } = singleYaml(text, { within: field });
     const found = [...lookalikesIn(value)].filter(({ path }) => source?.isUnquoted(path) === true);
     return found.map(({ path, text }) => ({ path: [...outer, ...path], text, place: '--set' }));
@@ -146,9 +146,10 @@ function itemsOf(value: string): readonly string[] {
 /** Matches one line that YAML would read as a directive, an anchor, the head of a block, or a document marker. */
 const yamlMarkup = /^\s*(?:[%&|>]|(?:---|\.\.\.)(?!\S))[^\n]*$/;
 
+const isLiteral = (value: string): boolean => value === '' || value.startsWith('#') || yamlMarkup.test(value);
+
 function parseValue(value: string, given: string, within?: string): unknown {
-  if (value === '' || value.startsWith('#')) return value;
-  if (yamlMarkup.test(value)) return value;
+  if (isLiteral(value)) return value;
   const parsed = parseAsYaml(value, given, within);
   // YAML would join the lines of a text without quotes, such as a certificate.
   if (typeof parsed === 'string' && value.trim().includes('\n') && !/^\s*["'|>]/.test(value)) return value;

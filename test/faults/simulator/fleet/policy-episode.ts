@@ -192,8 +192,8 @@ class Writer {
   async #push(): Promise<void> {
     const [api, { random, time }] = [this.#api, this.#site];
     const ask = () => api.request('rollout.get', { drives: true });
-    const isPatient = random.chance(0.4);
-    while (isPatient && (await ask()).progress?.state === 'baking') await time.sleep(1_000);
+    const untilMs = time.now + (random.chance(0.4) ? 1.5 * bakeMs : 0);
+    while (time.now < untilMs && (await ask()).progress?.state === 'baking') await time.sleep(1_000);
     const { rollout } = await ask();
     if (rollout === null) return;
     const { id, stage } = rollout;
