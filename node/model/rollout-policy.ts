@@ -91,7 +91,7 @@ export function allowanceAt(store: Records, policy: RolloutPolicy, limit: number
 }
 
 /** A time far in the future is from a clock that was wrong, and must not block writes until then. */
-function recentlyChanged(store: Records, { bakeMs }: RolloutPolicy, now: number) {
+export function recentlyChanged(store: Records, { bakeMs }: RolloutPolicy, now: number) {
   return (store.record('changedRouters', rolloutKey) ?? []).filter(([, at]) => Math.abs(now - at) < bakeMs);
 }
 

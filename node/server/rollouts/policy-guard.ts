@@ -22,6 +22,7 @@ import {
   mayChangeRouters,
   policyChanges,
   policyOf,
+  recentlyChanged,
   routersOf,
   subjectOf,
 } from '../../model/index.js';
@@ -116,6 +117,13 @@ export class PolicyGuard {
     if (isOverridden) return { overridesPolicy: true };
     const model = [...this.#routers(), ...configsOf(this.#parts.model, rollout.plan.writes)];
     return { reservation: admitRollout(policy, rollout, { model, isOnline: this.#isOnline }) };
+  }
+
+  /** Whether one of these routers was changed or stopped within the policy's bake time. */
+  hasJustChanged(routers: readonly string[]): boolean {
+    const { model, clock } = this.#parts;
+    const policy = policyOf(model);
+    return policy !== null && recentlyChanged(model, policy, clock.now()).some(([router]) => routers.includes(router));
   }
 
   #current(): CurrentPolicy | null {

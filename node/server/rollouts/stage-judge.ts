@@ -11,14 +11,16 @@ import { metaOf } from '../changes/past-changes.js';
 import type { RouterReports } from '../routers/index.js';
 import { evidenceOf } from './canaries.js';
 import type { JudgedStage } from './next-step.js';
+import type { PolicyGuard } from './policy-guard.js';
 import type { ReportCounter } from './report-counter.js';
-import { reportsOfStage, type Stage } from './stage-reports.js';
+import { reportsOfStage, type Stage, withdrawnAmong } from './stage-reports.js';
 import { StageWatch } from './stage-watch.js';
 
 export interface JudgeContext {
   readonly replica: Replica;
   readonly reports: RouterReports;
   readonly counter: ReportCounter;
+  readonly policy: Pick<PolicyGuard, 'hasJustChanged'>;
 }
 
 export class StageJudge {
@@ -70,7 +72,11 @@ export class StageJudge {
     const { progress, unheard } = watch.judge(rollout, summary, routers, nowMs, evidence?.type);
     if (drives) leading.reports.prompt(unheard, 'heartbeat');
     const canaries = evidence?.type === 'untested' && progress.state === 'baking' ? evidence.next : undefined;
-    return { progress, canaries, isOverdue: watch.isOverdue(rollout, nowMs) };
+    // A canary that was deleted or disabled still counts against the policy, so its replacement has to wait.
+    const mustWait =
+      canaries !== undefined &&
+      leading.policy.hasJustChanged(withdrawnAmong(rollout.reservation?.canaries ?? [], stage));
+    return { progress, canaries: mustWait ? undefined : canaries, isOverdue: watch.isOverdue(rollout, nowMs) };
   }
 
   #model(): Stage['model'] {
