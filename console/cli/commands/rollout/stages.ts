@@ -64,16 +64,17 @@ export const stageSettings = {
     placeholder: 'LIST',
     group: 'Options',
     describe:
-      'Roll the change out in stages: counts, percentages, selectors or @names, such as 1,25%,100% or site=lab,50%',
-    defaultText: 'those of the rollout policy, else rollout.stages in the config file, else none',
+      'Roll the change out in stages: counts, percentages, selectors or @names, such as 1,25%,100% or site=lab,50%; a rollout policy replaces the default',
+    defaultText: 'rollout.stages in the config file, else none',
     schema: stagesSchema,
   }),
   bakeMs: setting({
     flag: 'bake',
     placeholder: 'TIME',
     group: 'Options',
-    describe: 'How long the routers of each stage must stay connected and healthy',
-    defaultText: `that of the rollout policy, else rollout.bake in the config file, else ${formatDuration(defaultBakeMs)}`,
+    describe:
+      'How long the routers of each stage must stay connected and healthy; a rollout policy replaces the default',
+    defaultText: `rollout.bake in the config file, else ${formatDuration(defaultBakeMs)}`,
     schema: bakeSchema,
   }),
   tolerate: setting({

@@ -17,6 +17,8 @@ import { SimulatedProcess } from './virtual-time.js';
 const bakeMs = 20_000;
 /** An election can delay the delivery of a change, so routers may get two changes closer together than they were made. */
 const windowMs = bakeMs / 2;
+/** A router that was refused catches up on the changes that were made while it was offline. Those do not count. */
+const catchUpMs = 1_000;
 const lookEveryMs = 100;
 
 export const writesUnderPolicy: Episode = async (fleet) => {
@@ -83,6 +85,7 @@ class ExposureWatch {
   readonly #runs: ReadonlyMap<EdgeRouter, (string | undefined)[]>;
   /** The revisions that some router has run for a whole bake time. */
   readonly #tested = new Set<string | undefined>(['old']);
+  readonly #resumedAtMs = new Map<string, number>();
   readonly #exposedAtMs = new Map<string, number>();
 
   constructor(site: Site, routers: readonly EdgeRouter[], limit: number) {
@@ -99,7 +102,9 @@ class ExposureWatch {
       const [revision, last] = [running?.data.revision, runs.at(-1)];
       if (revision === last) continue;
       const isAbort = last?.startsWith('staged') && revision !== undefined && revision === runs.at(-2);
-      if (last !== undefined && !isAbort && !this.#tested.has(revision)) this.#exposedAtMs.set(id, time.now);
+      if (last === undefined) this.#resumedAtMs.set(id, time.now);
+      const wasServing = time.now - (this.#resumedAtMs.get(id) ?? -Infinity) > catchUpMs;
+      if (wasServing && !isAbort && !this.#tested.has(revision)) this.#exposedAtMs.set(id, time.now);
       runs.push(revision);
     }
     const exposed = [...this.#exposedAtMs].filter(([, atMs]) => time.now - atMs < windowMs);
