@@ -142,3 +142,38 @@ test('a controller that starts later knows more changes of a larger fleet', asyn
   await catchUp();
   t.deepEqual(tracker.log?.reach('site0', held), source.position);
 });
+
+test('a policy over many identities that a router already has sends only what is new', async (t) => {
+  const source = new ModelSource();
+  const open = (id: string, identityRoles = ['#all']) =>
+    source.put('policy', id, id, { routerRoles: ['#all'], serviceRoles: [`@${id}`], identityRoles });
+  for (let count = 0; count <= serviceLimits.deltaEntitiesMax; count += 1) source.put('identity', `i${count}`);
+  source.put('router', 'r');
+  source.put('service', 'wiki');
+  const { index } = open('mail').position;
+  const { tracker, catchUp } = trackerOf(source);
+  await catchUp();
+  open('wiki');
+  open('wiki', []);
+  open('mail', []);
+  await catchUp();
+  const sent = [...(tracker.log?.after('r', index) ?? [])].map(
+    ({ step: { delta } }) => delta && [...delta.put, ...delta.removed].map(keyOf),
+  );
+  t.deepEqual(sent, [['service/wiki', 'policy/wiki'], ['policy/wiki'], null]);
+});
+
+test('with a policy for each site, a common policy sends an identity only to the routers that lack it', async (t) => {
+  const source = new ModelSource();
+  const join = (id: string, role: string) =>
+    source.put('policy', id, id, { routerRoles: [role], identityRoles: ['#all'] });
+  source.put('identity', 'ann');
+  for (let site = 0; site < 30; site += 1) source.put('router', `r${site}`);
+  for (let site = 1; site < 30; site += 1) join(`p${site}`, `@r${site}`);
+  const [{ index }, { tracker, catchUp }] = [source.position, trackerOf(source)];
+  join('common', '#all');
+  await catchUp();
+  const sent = (router: string) =>
+    [...(tracker.log?.after(router, index) ?? [])].flatMap(({ step }) => step.delta?.put.map(keyOf));
+  t.deepEqual([sent('r0'), sent('r7')], [['identity/ann', 'policy/common'], ['policy/common']]);
+});

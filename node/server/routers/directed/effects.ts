@@ -43,17 +43,19 @@ export function* applyChange(graph: ModelGraph, { type, entity }: EntityDifferen
   }
   // An entity behind a new link enters a part unless the router held it before the change. One behind a lost link
   // leaves unless the router still holds it afterwards.
-  const planned: { move: Move; entering: Group; lost: Group['entities'] }[] = [];
+  const planned: { move: Move; groups: readonly Group[] }[] = [];
   for (const move of movesOf(graph, before, after)) {
-    const gained = yield* behindLinks(graph, move.to, move.from);
-    const lost = yield* behindLinks(graph, move.from, move.to);
-    for (const entering of yield* groupByLacking(graph, move.routers, gained)) planned.push({ move, entering, lost });
+    const gained = yield* behindLinks(graph, move.routers, move.to, move.from);
+    planned.push({ move, groups: yield* groupByLacking(graph, move.routers, gained) });
   }
   graph.replace(before, after);
   const effects: Effect[] = [];
-  for (const { move, entering, lost } of planned)
-    for (const { routers, entities } of yield* groupByLacking(graph, entering.routers, lost))
-      effects.push({ routers, delta: entering.entities && entities && deltaOf(move, entering.entities, entities) });
+  for (const { move, groups } of planned) {
+    const lost = yield* behindLinks(graph, move.routers, move.from, move.to);
+    for (const entering of groups)
+      for (const { routers, entities } of yield* groupByLacking(graph, entering.routers, lost))
+        effects.push({ routers, delta: entering.entities && entities && deltaOf(move, entering.entities, entities) });
+  }
   return effects;
 }
 
@@ -67,20 +69,27 @@ function movesOf(graph: ModelGraph, from: Entity | undefined, to: Entity | undef
 }
 
 /**
- * The entities behind the links that `version` has and `other` lacks, each after those that it links to. Null if there
- * are too many.
+ * The entities behind the links that `version` has and `other` lacks, each after those that it links to. Omits those
+ * that a policy in the graph gives to all of the routers. Null if there are too many.
  */
-function* behindLinks(graph: ModelGraph, version?: Entity, other?: Entity): Work<readonly Entity[] | null> {
+function* behindLinks(
+  graph: ModelGraph,
+  routers: readonly string[],
+  version?: Entity,
+  other?: Entity,
+): Work<readonly Entity[] | null> {
+  if (version === undefined) return [];
   const found = new Set<Entity>();
-  const fits = (entity: Entity): boolean =>
-    found.has(entity) || (graph.childrenOf(entity).every(fits) && found.add(entity).size <= limits.deltaEntitiesMax);
-  for (const child of version === undefined ? [] : graph.childrenOf(version)) {
-    const { size } = found;
-    const isTooMuch = (other === undefined || !graph.links(other, child)) && !fits(child);
-    yield 1 + found.size - size;
-    if (isTooMuch) return null;
+  const isHeld = graph.joinedWithAll(routers);
+  function* collect(entities: Iterable<Entity>, linkedBy?: Entity): Work<boolean> {
+    for (const entity of entities) {
+      yield 1;
+      if (found.has(entity) || (linkedBy !== undefined && graph.links(linkedBy, entity)) || isHeld(entity)) continue;
+      if (!(yield* collect(graph.childrenOf(entity))) || found.add(entity).size > limits.deltaEntitiesMax) return false;
+    }
+    return true;
   }
-  return [...found];
+  return (yield* collect(graph.childrenOf(version), other)) ? [...found] : null;
 }
 
 /** Groups the routers by those of the entities that their parts do not contain. */

@@ -17,6 +17,7 @@ import {
   selectionOf,
   selects,
 } from '../../../../messaging/selection.js';
+import { PolicyGroups, rolesOf } from './policy-groups.js';
 
 const sides = Object.keys(policySides) as readonly PolicySide[];
 const sideOfKind = new Map<string, PolicySide>(sides.map((side) => [policySides[side], side]));
@@ -25,6 +26,7 @@ const none: ReadonlyMap<string, Entity> = new Map();
 export class ModelGraph {
   /** Entities by id, under each of their {@link termsOf}. */
   readonly #index = new Map<string, Map<string, Entity>>();
+  readonly #groups = new PolicyGroups();
   readonly #selections = new WeakMap<Entity, Partial<Record<PolicySide, Selection>>>();
 
   get(kind: string, id: string): Entity | undefined {
@@ -33,6 +35,8 @@ export class ModelGraph {
 
   /** Replaces `before` with `after`. Either is undefined if the entity does not exist at that time. */
   replace(before: Entity | undefined, after: Entity | undefined): void {
+    if (before?.kind === 'policy') this.#groups.delete(before);
+    if (after?.kind === 'policy') this.#groups.add(after);
     const terms = new Set(after && termsOf(after));
     if (after !== undefined)
       for (const term of terms) this.#index.set(term, (this.#index.get(term) ?? new Map()).set(after.id, after));
@@ -65,6 +69,8 @@ export class ModelGraph {
 
   /** Returns a test of whether a router's part contains the entity. It is valid until the graph changes. */
   holdersOf(entity: Entity): (router: string) => boolean {
+    if (isJoined(entity) && this.#groups.naming(entity).count > fewGroups)
+      return (id) => this.#joining(id, entity).some(Boolean);
     const isType = entity.kind === 'configType';
     const policies = isType ? [] : [...new Set(this.#policiesAbove(entity))];
     // A type may have a config for each router, so search for it from the router's side.
@@ -80,6 +86,37 @@ export class ModelGraph {
       if (isType) return leadsToType(router);
       return this.links(router, entity) || policies.some((policy) => this.links(router, policy));
     };
+  }
+
+  /**
+   * Returns a test of whether one policy already joins a service or an identity with all of these routers. Its cost does
+   * not depend on their number. It is valid until the graph changes.
+   */
+  joinedWithAll(ids: readonly string[]): (entity: Entity) => boolean {
+    const routers = this.#named('router', ids);
+    const known = new Map<Entity, boolean>();
+    const selectsAll = (policy: Entity): boolean => {
+      const does = known.get(policy) ?? routers.every((router) => this.#selects(policy, router));
+      known.set(policy, does);
+      return does;
+    };
+    // Successive entities are usually selected by the same policy.
+    let last: Entity | undefined;
+    return (entity) => {
+      if (!isJoined(entity) || routers.length < ids.length) return false;
+      if (last === undefined || !this.#selects(last, entity))
+        last = this.#joining(ids[0] ?? '', entity).find(selectsAll);
+      return last !== undefined;
+    };
+  }
+
+  /** Yields policies that select both, one for each group. It searches from the side that has fewer groups. */
+  *#joining(id: string, entity: Entity): Generator<Entity> {
+    const router = this.get('router', id);
+    if (router === undefined) return;
+    const [ofRouter, ofEntity] = [this.#groups.naming(router, entity.kind), this.#groups.naming(entity)];
+    for (const policy of (ofRouter.count < ofEntity.count ? ofRouter : ofEntity).policies)
+      if (this.#selects(policy, router) && this.#selects(policy, entity)) yield policy;
   }
 
   /** Yields the entities that this one links to, possibly more than once. */
@@ -106,11 +143,12 @@ export class ModelGraph {
     else if (this.#under(configuredServices).size > 0) yield* this.#selectedBy(entity, 'serviceRoles');
   }
 
+  /** Yields one policy for each group. */
   *#policiesAbove(entity: Entity): Generator<Entity> {
     if (entity.kind === 'policy') yield entity;
-    if (entity.kind === 'service' || entity.kind === 'identity') yield* this.#selecting(entity);
+    if (isJoined(entity)) yield* this.#groups.naming(entity).policies.filter((policy) => this.#selects(policy, entity));
     for (const config of this.#configsAt(entity))
-      for (const service of this.#under(`service>${config.id}`).values()) yield* this.#selecting(service);
+      for (const service of this.#under(`service>${config.id}`).values()) yield* this.#policiesAbove(service);
   }
 
   /** A config itself, or the configs of a type. */
@@ -120,7 +158,7 @@ export class ModelGraph {
   }
 
   *#selecting(entity: Entity): Generator<Entity> {
-    for (const role of ['#all', `@${entity.id}`, ...attributesOf(entity).map((each) => `#${each}`)])
+    for (const role of rolesOf(entity))
       for (const policy of this.#under(`${sideOfKind.get(entity.kind)}${role}`).values())
         if (this.#selects(policy, entity)) yield policy;
   }
@@ -157,6 +195,10 @@ export class ModelGraph {
 }
 
 const configuredServices = 'service>';
+/** Up to this number, it is faster to test every group than to look up those of each router. */
+const fewGroups = 16;
+
+const isJoined = ({ kind }: Entity): boolean => kind === 'service' || kind === 'identity';
 
 /** Whether two versions of an entity have the same links in any graph. */
 export function haveSameLinks(one: Entity, other: Entity): boolean {
