@@ -66,7 +66,7 @@ export const serviceLimits = {
   /** A sync that has waited this long is refused, well before its router gives up. */
   syncWaitMsMax: 4_000,
   retryAfterWaitMs: 500,
-  /** An entity of at least this size is encoded once, and shared by all parts that contain it. */
+  /** The pages of the whole model share the bytes of an entity of at least this size with those of the parts. */
   sharedEntityBytesMin: 2048,
   /** Rate limit on the hellos and syncs of one router. A router requests the pages of the model as fast as it can. */
   asksPerSecondMax: 500,

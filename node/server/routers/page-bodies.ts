@@ -1,6 +1,6 @@
 /**
- * Encodes entities into pages of limited size. Pages share the bytes of large entities, because a config that a
- * thousand routers use may be in a thousand different parts.
+ * Encodes entities into pages of limited size. Pages share the bytes of entities, because one that a thousand routers
+ * use may be in a thousand different parts.
  */
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { serviceLimits as limits } from './limits.js';
@@ -8,25 +8,28 @@ import { serviceLimits as limits } from './limits.js';
 /** Chunks that together are the items of a JSON array, without its brackets. An empty page has no chunks. */
 export type PageBody = readonly Uint8Array[];
 
-const encodedLarge = new WeakMap<Entity, Uint8Array>();
+/** Each begins with a comma. */
+const shared = new WeakMap<Entity, Uint8Array>();
 
 export class PageBodies {
   readonly #bytesMax: number;
+  readonly #sharedBytesMin: number;
   readonly #pages: PageBody[] = [];
   #chunks: Uint8Array[] = [];
   /** The small entities and commas since the last chunk. */
   #text = '';
   #bytes = 0;
 
-  constructor(bytesMax: number) {
+  /** @param sharedBytesMin smaller entities are copied into the page, which costs less if no other page has them */
+  constructor(bytesMax: number, sharedBytesMin: number = limits.sharedEntityBytesMin) {
+    this.#sharedBytesMin = sharedBytesMin;
     this.#bytesMax = bytesMax;
   }
 
   add(entity: Entity): void {
-    const encoded = encodedLarge.get(entity) ?? encode(entity);
-    const bytes = Buffer.byteLength(encoded) + 1;
+    const encoded = shared.get(entity) ?? encode(entity, this.#sharedBytesMin);
+    const bytes = Buffer.byteLength(encoded);
     if (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) this.#endPage();
-    if (this.#bytes > 0) this.#text += ',';
     this.#bytes += bytes;
     if (typeof encoded === 'string') {
       this.#text += encoded;
@@ -49,16 +52,16 @@ export class PageBodies {
 
   #endPage(): void {
     this.#endText();
-    this.#pages.push(this.#chunks);
+    this.#pages.push(this.#chunks.map((chunk, at) => (at === 0 ? chunk.subarray(1) : chunk)));
     this.#chunks = [];
     this.#bytes = 0;
   }
 }
 
-function encode(entity: Entity): string | Uint8Array {
-  const text = JSON.stringify(entity);
-  if (Buffer.byteLength(text) < limits.sharedEntityBytesMin) return text;
+function encode(entity: Entity, sharedBytesMin: number): string | Uint8Array {
+  const text = `,${JSON.stringify(entity)}`;
+  if (Buffer.byteLength(text) < sharedBytesMin) return text;
   const bytes = Buffer.from(text);
-  encodedLarge.set(entity, bytes);
+  shared.set(entity, bytes);
   return bytes;
 }

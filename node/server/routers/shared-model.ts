@@ -114,7 +114,7 @@ export class SharedModel {
   }
 
   #whole(model: BuiltModel): Pages {
-    model.whole ??= { number: -1, bodies: this.#encode(copyOf(model).entities.values()) };
+    model.whole ??= { number: -1, bodies: this.#encode(copyOf(model).entities.values(), limits.sharedEntityBytesMin) };
     return model.whole;
   }
 
@@ -236,10 +236,10 @@ export class SharedModel {
   }
 
   /** Encodes items into pages, each within the limit of a reply. */
-  async #encode(entities: Search): Promise<readonly PageBody[]> {
+  async #encode(entities: Search, sharedBytesMin = 0): Promise<readonly PageBody[]> {
     const { yieldTurn } = this.#options;
     const { replyBytesMax, sliceEntities } = this.#limits;
-    const bodies = new PageBodies(replyBytesMax);
+    const bodies = new PageBodies(replyBytesMax, sharedBytesMin);
     let inSlice = 0;
     for (const entity of entities) {
       if (entity === null) {

@@ -67,7 +67,7 @@ test('the pages of different parts share the bytes of a large entity', (t) => {
     );
     for (const chunk of pages.flat()) chunks.add(chunk);
   }
-  t.true(Buffer.concat([...chunks]).length < 65_000);
+  t.is(new Set([...chunks].filter(({ length }) => length > 1_000).map(({ buffer }) => buffer)).size, 1);
 });
 
 test('syncs are encoded only while the connection has room, and are refused after a long wait', async (t) => {
@@ -88,4 +88,13 @@ test('syncs are encoded only while the connection has room, and are refused afte
   await t.throwsAsync(early, { code: 'overloaded' });
   await late;
   t.is(encoded, 5);
+});
+
+test('the pages of parts share the bytes of small entities too', (t) => {
+  const small = { ...largeConfig('small', 1), spec: {} };
+  const [one, other] = [new PageBodies(1_000, 0), new PageBodies(1_000, 0)].map((bodies) => {
+    for (const entity of [{ ...small, id: 'own' }, small]) bodies.add(entity);
+    return bodies.finish().flat().at(-1);
+  });
+  t.true(one !== undefined && one === other);
 });
