@@ -292,7 +292,13 @@ export const routerAlertReplySchema = z.object({
  * - `current` answers a heartbeat with `quiet`: a router at `position` has missed nothing, and need not send a hello.
  */
 export const routerDirectSchema = z.discriminatedUnion('what', [
-  z.object({ v: messageVersionSchema, what: z.literal('hello-again'), reason: z.string() }),
+  z.object({
+    v: messageVersionSchema,
+    what: z.literal('hello-again'),
+    /** The position of the router's list of controllers, if the cluster's history does not have that list. */
+    lostEndpoints: positionSchema.optional(),
+    reason: z.string(),
+  }),
   z.object({
     v: messageVersionSchema,
     what: z.literal('report'),

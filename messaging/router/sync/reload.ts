@@ -1,6 +1,6 @@
 /** Decides when a router gives up a model that the controllers dispute. It first keeps that model in a file. */
 import { isSameMark, markRefusalSchema } from '../../history-mark.js';
-import { relateTimelines } from '../../position.js';
+import { isSamePosition, type Position, relateTimelines } from '../../position.js';
 import type { RouterDirect } from '../../schemas/router.js';
 import type { Doubt } from '../disk/kept-models.js';
 import * as following from './follow.js';
@@ -34,10 +34,18 @@ export function disputeInRequest(state: RouterState, { lost }: RouterDirect & { 
 
 /** Fetches the whole model, although it may be at a lower index than the router's own. */
 export function startOver(turn: Turn): void {
-  const { endpoints } = turn.state;
-  // The list of controllers may come from the lost history too, and would make the router refuse the present one.
-  if (endpoints !== null)
-    turn.state = { ...turn.state, endpoints: { ...endpoints, position: { ...endpoints.position, index: 0 } } };
+  // The list of controllers may come from the lost history too.
+  outdateEndpoints(turn, turn.state.endpoints?.position);
   follow(turn, following.startOver);
   helloSoon(turn);
+}
+
+/**
+ * Lets the router accept a list of controllers with a lower index than its own, if its own is at `lost`. The router uses
+ * its list until then.
+ */
+export function outdateEndpoints(turn: Turn, lost: Position | undefined): void {
+  const { endpoints } = turn.state;
+  if (endpoints === null || lost === undefined || !isSamePosition(endpoints.position, lost)) return;
+  turn.state = { ...turn.state, endpoints: { ...endpoints, position: { ...lost, index: 0 } } };
 }

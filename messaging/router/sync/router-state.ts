@@ -15,7 +15,7 @@ import * as following from './follow.js';
 import { helloSoon, onHelloAnswered, sayHello, takeEndpoints } from './greeting.js';
 import type { Origin } from './origin.js';
 import type { Part } from './part.js';
-import { startOver } from './reload.js';
+import { outdateEndpoints, startOver } from './reload.js';
 import {
   follow,
   type ReportKind,
@@ -173,6 +173,7 @@ function step(turn: Turn, input: RouterInput | DiskInput): void {
       });
       return;
     case 'direct':
+      if (input.direct.what === 'hello-again') outdateEndpoints(turn, input.direct.lostEndpoints);
       if (input.direct.what === 'report') reportSoon(turn, input.direct.sum === true ? 'sum' : 'sha256');
       else if (input.direct.what === 'reload' && turn.state.session !== null) follow(turn, following.reload);
       else helloSoon(turn);

@@ -1,6 +1,8 @@
-/** Keeps a router from overwriting changes that the cluster does not have. */
+/** Keeps a router from overwriting changes that the cluster does not have, and from keeping a list that it does not have. */
 import { QuorateError } from '../../../messaging/errors.js';
 import { type HistoryMark, keptReportedMax, type MarkRefusal } from '../../../messaging/history-mark.js';
+import { comparable, type Position } from '../../../messaging/position.js';
+import type { Heartbeat } from '../../../messaging/schemas/router.js';
 import type { RouterServiceOptions } from './contract.js';
 import type { ReportedModel } from './router-record.js';
 
@@ -24,6 +26,28 @@ export async function refuseLostMark(
     remedy: 'Keep the model in a file, and then ask for the whole model without `history`.',
     details: { history, verdict, timeline: position.timeline } satisfies MarkRefusal,
   });
+}
+
+/** Routers of earlier versions cannot give up a list, and would only send a hello after every heartbeat. */
+const lostEndpointsSince = 10;
+
+/**
+ * Calls `onLost` if the router's list of controllers is newer than any that this cluster has committed. That proves that
+ * the cluster was started from an older copy, even if the router's model has lost nothing.
+ */
+export function checkEndpoints(
+  { endpoints, readBarrier = async () => {} }: Pick<RouterServiceOptions, 'endpoints' | 'readBarrier'>,
+  { endpoints: held, protocolVersion }: Pick<Heartbeat, 'endpoints' | 'protocolVersion'>,
+  onLost: (position: Position) => void,
+): void {
+  if (held === null || protocolVersion < lostEndpointsSince) return;
+  const isAhead = (own = endpoints()?.position): boolean =>
+    own !== undefined && comparable(own, held) && own.index < held.index;
+  if (!isAhead()) return;
+  // The router may have the list from a faster member. After a failure, the next heartbeat repeats the check.
+  readBarrier()
+    .then(() => isAhead() && onLost(held))
+    .catch(() => {});
 }
 
 /** Whether a router keeps its model before a reload. The limit stops a faulty router from filling its disk. */

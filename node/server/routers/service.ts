@@ -32,6 +32,7 @@ import { EndpointBroadcast } from './endpoint-broadcast.js';
 import type { ContentsReport } from './expected-contents.js';
 import { type HelloFacts, namesOthers, offersDirected, refusalByModel, refusalOf } from './hello.js';
 import { serviceLimits as limits } from './limits.js';
+import { checkEndpoints } from './mark-check.js';
 import { kindOfHello, RouterMessages } from './messages.js';
 import { type Objection, objectionOf } from './objections.js';
 import { Presence, type RouterSummary } from './presence.js';
@@ -293,6 +294,9 @@ class NatsRouterService implements RouterService {
     if (!this.#options.isLeader()) return;
     this.#publishTransitions();
     this.reports.heard(heartbeat.router);
+    checkEndpoints(this.#options, heartbeat, (lost) =>
+      this.#nudge(heartbeat.router, 'the list of controllers is from a lost history', lost),
+    );
     // A heartbeat that has waited long predates the changes that it lacks, and the hellos would lengthen the queue.
     const missed = this.#messages.waitedMs < limits.heartbeatStaleMs ? nudge : null;
     const reason = disabled?.message ?? missed ?? (heartbeat.directed === false ? this.#offer() : null);
@@ -324,9 +328,9 @@ class NatsRouterService implements RouterService {
     return offersDirected({ protocol, endpoints: endpoints() }) ? 'directed delivery is available' : null;
   }
 
-  #nudge(router: string, reason: string): void {
+  #nudge(router: string, reason: string, lostEndpoints?: Position): void {
     this.#counters.nudges += 1;
-    this.#tell(router, { v: protocolVersion, what: 'hello-again', reason });
+    this.#tell(router, { v: protocolVersion, what: 'hello-again', reason, lostEndpoints });
   }
 
   #tell(router: string, direct: RouterDirect): void {

@@ -15,6 +15,7 @@ import {
   type RouterState,
   reduce,
 } from '../../../messaging/router/sync/router-state.js';
+import { checkEndpoints } from '../../../node/server/routers/mark-check.js';
 
 const list: EndpointList = {
   v: 1,
@@ -406,4 +407,38 @@ test('a refused router does not apply the changes that it receives', (t) => {
   const entity = { kind: 'service', id: 's', name: 's', version: 1, createdAt: 1, updatedAt: 1, tags: {}, spec: {} };
   router.give({ input: 'change', change: { position, previousIndex: 9, type: 'created', entity } });
   t.deepEqual(router.effects, []);
+});
+
+test('a router takes a list with a lower index only if the leader has named its own as lost', (t) => {
+  const at = (index: number) => ({ ...list.position, index });
+  const indexAfter = (lostEndpoints?: EndpointList['position']) =>
+    new Router()
+      .connected()
+      .answer(welcome)
+      .give(
+        { input: 'direct', direct: { v: 1, what: 'hello-again', reason: '', lostEndpoints } },
+        { input: 'endpoints', list: { ...list, position: at(3) } },
+      ).state.endpoints?.position.index;
+  t.deepEqual([indexAfter(), indexAfter(at(4)), indexAfter(at(5))], [5, 5, 3]);
+});
+
+test('a leader calls a list lost only if it is still ahead after a read barrier', async (t) => {
+  const position = { ...list.position, index: 8 };
+  const isLost = async (afterBarrier: EndpointList | Error): Promise<boolean> => {
+    let [own, lost] = [list, false];
+    const readBarrier = async () => {
+      if (afterBarrier instanceof Error) throw afterBarrier;
+      own = afterBarrier;
+    };
+    checkEndpoints({ endpoints: () => own, readBarrier }, { endpoints: position, protocolVersion: 10 }, () => {
+      lost = true;
+    });
+    await new Promise(setImmediate);
+    return lost;
+  };
+  t.deepEqual(await Promise.all([list, { ...list, position }, new Error('no quorum')].map(isLost)), [
+    true,
+    false,
+    false,
+  ]);
 });
