@@ -25,7 +25,10 @@ export type Verdict =
   | 'confirmed';
 
 export interface JudgedReports extends Pick<ReportSummary, 'counts' | 'unhealthy'> {
-  readonly rejections: readonly Pick<ReportSummary['rejections'][number], 'router' | 'final' | 'reverted'>[];
+  readonly rejections: readonly Pick<
+    ReportSummary['rejections'][number],
+    'router' | 'final' | 'reverted' | 'unverified'
+  >[];
 }
 
 export interface Judgement {
@@ -50,6 +53,11 @@ export function judgeReports(reports: JudgedReports, nowMs = 0, previous?: Judge
   if (counts.pending > 0) return judged('pending');
   const reached = counts.applied + counts.received + (counts.superseded ?? 0);
   return judged(reached === 0 && counts.offline > 0 ? 'unconfirmed' : 'confirmed');
+}
+
+/** Whether the only objections come from routers that were unhealthy before the change, which may be their fix. */
+export function isMerelyUnverified({ counts, rejections }: JudgedReports): boolean {
+  return !counts.lost && rejections.length > 0 && rejections.every(({ unverified }) => unverified === true);
 }
 
 /** A router that went back has been harmed, and another attempt would harm it again. */

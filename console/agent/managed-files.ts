@@ -113,7 +113,7 @@ export class ManagedFiles {
     }
   }
 
-  async #change(data: unknown, { key, revision, passed, signal }: Call): Promise<void> {
+  async #change(data: unknown, { key, revision, passed, signal, mayHaveHarmed }: Call): Promise<void> {
     const present = await this.#read();
     const loaded = this.#loaded();
     const files = await this.#commands.render(data, { ...loaded?.files, ...existing(present) }, { signal, revision });
@@ -137,20 +137,28 @@ export class ManagedFiles {
     try {
       await this.#load(key, 'wrote', signal);
     } catch (error) {
-      throw await this.#takeBack(files, () => this.#restore(previousKey, previous), error, signal);
+      // Without any file, health passes unchecked, and the program may need its first files in order to start.
+      const hasWorked = mayHaveHarmed === true && Object.keys(existing(previous.files)).length > 0;
+      const fix = this.#isUnhealthy && !hasWorked ? files : undefined;
+      throw await this.#takeBack(fix, () => this.#restore(previousKey, previous), error, signal);
     }
   }
 
   /** Handles a set that could not be loaded, and returns the error to report. */
-  async #takeBack(files: FileSet, restore: () => Promise<void>, error: unknown, signal: AbortSignal): Promise<unknown> {
+  async #takeBack(
+    fix: FileSet | undefined,
+    restore: () => Promise<void>,
+    error: unknown,
+    signal: AbortSignal,
+  ): Promise<unknown> {
     // If this reload fails too, it stays due, and the next call repeats it.
     const hasHelped = await restore().then(
       () => true,
       () => false,
     );
-    if (hasHelped || !this.#isUnhealthy || signal.aborted || systemFailureOf(error) !== undefined) return error;
+    if (hasHelped || fix === undefined || signal.aborted || systemFailureOf(error) !== undefined) return error;
     // The program was down before the change. Whoever starts it should find the new files, which may be the fix.
-    await this.#write(files);
+    await this.#write(fix);
     this.#deadProgram = new Error(`the program is down, and will start with the new files; ${reasonOf(error)}`);
     return this.#deadProgram;
   }

@@ -93,6 +93,10 @@ export const routerLimits = {
   /** A rejected change is offered again after a wait that doubles from the minimum to the maximum. */
   applyRetryMinMs: 1_000,
   applyRetryMaxMs: 30_000,
+  /** After going back, an agent gives its program this long to recover before it tries the same data again. */
+  recoveryWaitMs: 60_000,
+  /** An agent remembers this many contents that have failed on a healthy program. */
+  triedKeptMax: 16,
   /** Waits before further attempts at data that the `apply` of `onConfig` has refused. After the last, it is final. */
   refusedWaitsMs: [1_000, 5_000, 25_000],
   /** Time for an `apply` that has exceeded its limit to end, before the router goes back. */

@@ -26,6 +26,8 @@ export const rejectionSchema = z.object({
   reason: z.string(),
   /** True if the router had begun to use this version, and went back to its previous config. */
   reverted: z.boolean().optional(),
+  /** True if this version is in place, but the health check, which failed before it too, has not passed yet. */
+  unverified: z.boolean().optional(),
   /** True if the router will not try this version again until it receives a `retry` message. */
   final: z.boolean().optional(),
   /** Present if the router has not applied the versions before this one either: the first of those. */
@@ -94,6 +96,8 @@ const rejectedEntity = {
   name: z.string(),
   /** True if the router went back to its previous config. */
   reverted: z.boolean().optional(),
+  /** True if the change is in place, and waits for a health check that failed before it too. */
+  unverified: z.boolean().optional(),
 };
 
 export const lostRouterSchema = z.object({

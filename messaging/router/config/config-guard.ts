@@ -134,7 +134,7 @@ export class ConfigGuard {
       case 'refreshing':
         return { fingerprint: await calls.fingerprint(phase.running.data ?? {}) };
       case 'applying':
-        return this.#apply(phase.trial.content, phase.reason);
+        return this.#apply(phase.trial.content, phase.reason, phase.trial.mayHaveHarmed);
       case 'restoring':
         return this.#apply(phase.base, phase.reason);
       case 'testing-health':
@@ -147,10 +147,11 @@ export class ConfigGuard {
     }
   }
 
-  async #apply({ key, data }: Content, reason: ApplyReason): Promise<CallResult> {
+  async #apply({ key, data }: Content, reason: ApplyReason, mayHaveHarmed = false): Promise<CallResult> {
     await this.#save();
     const passed = passedContents(this.#state).map((each) => each.key);
-    const failure = await this.#options.calls.apply(data, { reason, revision: revisionOf(key), key, passed }, () => {
+    const call = { reason, revision: revisionOf(key), key, passed, mayHaveHarmed };
+    const failure = await this.#options.calls.apply(data, call, () => {
       this.#reduce({ type: 'overwritten' });
       this.#options.onChange();
     });

@@ -48,6 +48,8 @@ export interface ApplyCall {
   readonly key: string;
   /** The keys that have passed their trial, and that a later call may return to. */
   readonly passed: readonly string[];
+  /** Whether an earlier attempt at this data found the program healthy. If it is down now, this data is no fix. */
+  readonly mayHaveHarmed?: boolean;
 }
 
 /** A handler whose result depends on more than the data: see variants.ts. */

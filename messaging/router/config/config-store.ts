@@ -42,8 +42,12 @@ const recordSchema = z.object({
   hasRun: z.boolean().optional(),
   /** The newest data that has passed its probation. */
   good: contentSchema.nullable(),
-  /** Newer data that was reported as applied, but is still on probation. */
+  /** Newer data that is in place, but is still on probation. */
   latest: contentSchema.nullable(),
+  /** The key of `latest`, if an agent has put it in place but it has never passed a health check. */
+  unverified: z.string().optional(),
+  /** The keys of data that an agent has tried on a healthy program, and that has not passed. */
+  triedWhileHealthy: z.array(z.string()).optional(),
   /** The key of the data that the model asked for last, and the model's position at that time. */
   wanted: z.object({ key: z.string(), position: positionSchema }).nullable(),
   failures: z.array(failureSchema),

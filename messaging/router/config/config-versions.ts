@@ -15,7 +15,7 @@ import { type Content, contentOf } from './config-store.js';
 import { type ConfigTypes, effectiveConfig, effectiveData } from './effective-config.js';
 
 /** Null if the data is applied. Each failed attempt has its own object. */
-export type Outcome = Pick<Rejection, 'reason' | 'reverted' | 'final'> | null;
+export type Outcome = Pick<Rejection, 'reason' | 'reverted' | 'final' | 'unverified'> | null;
 
 /** The config of one type; without one, `entity` is the router. */
 interface Part {

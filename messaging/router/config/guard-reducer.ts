@@ -5,6 +5,7 @@
  * New data is first *tried*: it must be applied, pass a health check, and leave the controllers reachable. It is then
  * reported as applied and is *on probation*, after which it becomes the *last good* data. Health and contact count
  * against new data only if the router had them just before the change, so a router in trouble always accepts a fix.
+ * An agent keeps such data in place as *unverified*: it is not applied, and has no probation, until health passes.
  * Data is given up for its health only on evidence: it failed again in a second attempt, and going back helped.
  * If the earlier data fails as well, the model's data is tried again.
  * Before each call of `apply`, the file names the data as the suspect, so that a restart can count a death against it.
@@ -28,12 +29,15 @@ import {
   type Revert,
   reportedHealth,
   type Trial,
+  verifiedTrials,
+  wasTriedWhileHealthy,
   withAttempt,
   withFailure,
   withFinal,
   withGood,
   withoutFailures,
   withRecord,
+  withTriedWhileHealthy,
 } from './guard-state.js';
 import { distinctFrom, hasSameData, isVariant, variantOf } from './variants.js';
 
@@ -75,14 +79,22 @@ export function reduce(state: GuardState, input: GuardInput, context: GuardConte
     case 'want':
       return [want(state, input, context)];
     case 'retry':
-      return [{ ...withoutFailures(state), isRefreshDue: true, restore: { ...state.restore, atMs: 0 } }];
+      // Unverified data is tried from the earlier data again, which shows whether that works by now.
+      return [
+        {
+          ...withoutFailures(state),
+          probation: verifiedTrials(state),
+          isRefreshDue: true,
+          restore: { ...state.restore, atMs: 0 },
+        },
+      ];
     case 'overwritten':
       return [{ ...state, isOverwritten: true }];
     case 'stop':
       // A router that is stopped during a probation has not died.
       return [state.record.suspect?.isApplying === false ? withRecord(state, { suspect: null }) : state];
     case 'plan':
-      return plan(state, context);
+      return plan(judgeRecovery(state, context), context);
     case 'restore':
       return [restore(state, restoreReason(state, context), null, context)];
     case 'refresh':
@@ -145,7 +157,8 @@ function plan(given: GuardState, { isDisabled }: GuardContext): Step {
   const key = (isDisabled ? noConfig : state.wanted)?.key;
   if (key === undefined) return [state];
   if (state.isKept && !isDisabled) return [state, { key: noConfig.key, outcome: null }];
-  const outcome = key === state.running?.key ? null : state.rejected.get(key)?.outcome;
+  const whileRunning = key === state.record.unverified ? state.unverifiedOutcome : null;
+  const outcome = key === state.running?.key ? whileRunning : state.rejected.get(key)?.outcome;
   return outcome === undefined ? [state] : [state, { key, outcome }];
 }
 
@@ -172,7 +185,7 @@ function takeResult(state: GuardState, result: CallResult, context: GuardContext
       return [goBack(state, phase.trial, failure.isTimeout ? 'timeout' : 'threw', failure.reason, context)];
     case 'testing-health': {
       const { trial } = phase;
-      if ((trial.wasHealthy || trial.isRetry) && health?.healthy === false)
+      if ((trial.wasHealthy || trial.isRetry || trial.mayHaveHarmed) && health?.healthy === false)
         return [goBack(state, trial, 'unhealthy', unhealthyText(health), context)];
       return trial.hadContact
         ? [{ ...state, phase: { name: 'testing-contact', trial, health } }]
@@ -201,6 +214,11 @@ function takeCheck(given: GuardState, health: RouterHealth | undefined, context:
   let state = given;
   const { running } = state;
   const trial = state.probation.find(({ content }) => content.key === running?.key);
+  const isUnverified = running !== null && running.key === state.record.unverified;
+  if (isUnverified && trial !== undefined && health?.healthy !== false) {
+    const probation = [...verifiedTrials(state), { ...trial, wasHealthy: true }];
+    return idle(withRunning({ ...withRecord(state, { unverified: undefined }), probation }, running, health, context));
+  }
   if (health?.healthy === false) {
     // If the model's data was given up for its health, going back no longer helps, so it gets further attempts.
     const failure = failureOf(state, state.wanted?.key);
@@ -215,7 +233,7 @@ function takeCheck(given: GuardState, health: RouterHealth | undefined, context:
   if (running !== null && context.nowMs >= state.probationEndsAtMs) {
     const deaths = state.record.deaths.filter((key) => key !== running.key);
     state = { ...withRecord(state, { suspect: null, deaths }), probationEndsAtMs: Infinity };
-    if (trial !== undefined) state = withGood(state, running);
+    if (trial !== undefined && !isUnverified) state = withGood(state, running);
   }
   return idle(withNextCheck(running?.data == null ? state : { ...state, health }, context));
 }
@@ -224,7 +242,7 @@ function beginTrial(
   state: GuardState,
   { candidate: content, isResumed }: Extract<Phase, { name: 'checking' }>,
   { health, hasContact = false }: CallResult,
-  { isDisabled, nowMs, times }: GuardContext,
+  { isDisabled, nowMs, times, renders }: GuardContext,
 ): GuardState {
   // The model may have changed during the check.
   if (content === null || isDisabled || (content.key !== state.wanted?.key && content !== state.resumed)) return state;
@@ -232,9 +250,12 @@ function beginTrial(
   if (cause === 'cut-off' && !hasContact)
     return withAttempt(state, content.key, { atMs: nowMs + times.contactTimeoutMs });
   const good = state.record.good ?? noConfig;
-  const wasHealthy = health?.healthy !== false || (isResumed && good.data !== null);
-  const trial = { content, wasHealthy, hadContact: hasContact, isRetry: cause === 'unhealthy' };
-  return apply(withRecord(state, { good }), content, {
+  const wasHealthy =
+    health?.healthy !== false || (isResumed && good.data !== null && content.key !== state.record.unverified);
+  const mayHaveHarmed = wasTriedWhileHealthy(state, content.key);
+  const noted = renders && wasHealthy ? withTriedWhileHealthy(state, content.key, true) : state;
+  const trial = { content, wasHealthy, hadContact: hasContact, isRetry: cause === 'unhealthy', mayHaveHarmed };
+  return apply({ ...withRecord(noted, { good }), recovering: null }, content, {
     name: 'applying',
     trial,
     reason: isResumed ? 'start' : 'change',
@@ -250,19 +271,27 @@ function pass(given: GuardState, trial: Trial, health: RouterHealth | undefined,
   // If the model returns to earlier data, what came in between was withdrawn, and the router must not go back to it.
   const earlier = given.probation.findLastIndex((each) => hasSameData(each.content, content));
   const isReturn = earlier >= 0 || hasSameData(given.record.good, content);
-  const kept = given.probation
+  const kept = verifiedTrials(given)
     .slice(0, isReturn ? earlier + 1 : undefined)
     .filter((each) => each.content.key !== content.key);
   const probation = content.key === given.record.good?.key ? [] : [...kept, trial].slice(-limits.probationsMax);
+  const hasPassedBefore = content.key === given.resumed?.key && content.key !== given.record.unverified;
+  // For other handlers, release 0.4.0 promises that an unhealthy router accepts any change.
+  const isUnverified = context.renders && health?.healthy === false && !hasPassedBefore && probation.length > 0;
+  const outcome = isUnverified
+    ? { reason: `in place, but the health check still fails (${health.reason})`, unverified: true }
+    : null;
+  const cleared = withTriedWhileHealthy(withoutFailures(given, content.key), content.key, false);
   const state = {
-    ...withoutFailures(given, content.key),
+    ...withRecord(cleared, { unverified: isUnverified ? content.key : undefined }),
+    unverifiedOutcome: outcome,
     resumed: null,
     probation,
     isRefreshDue: content === given.resumed,
   };
   // A removal has no probation, or a restart would bring the removed config back for a moment.
   const passed = content.data === null ? withGood(state, content) : state;
-  return [idle(withRunning(passed, content, health, context)), { key: content.key, outcome: null }];
+  return [idle(withRunning(passed, content, health, context)), { key: content.key, outcome }];
 }
 
 /** Records that the program runs this data, and begins the time in which a death counts against it. */
@@ -288,7 +317,8 @@ function withRunning(
 }
 
 function withNextCheck(state: GuardState, { nowMs, times }: GuardContext): GuardState {
-  const pauseMs = Math.min(times.healthIntervalMs, state.probation.length > 0 ? limits.probationCheckMs : Infinity);
+  const isOnProbation = state.probation.length > 0 && state.running?.key !== state.record.unverified;
+  const pauseMs = Math.min(times.healthIntervalMs, isOnProbation ? limits.probationCheckMs : Infinity);
   const checkAtMs = state.running?.data == null ? Infinity : Math.min(state.probationEndsAtMs, nowMs + pauseMs);
   return { ...state, checkAtMs };
 }
@@ -304,7 +334,10 @@ function goBack(
   // The data itself has run before, so the operator must look at the router.
   const origin = isVariant(trial.content) ? 'rendered again on the router: ' : '';
   const [state, failure] = withFailure(given, { key, cause, reason: origin + reason }, context);
-  return restore(state, 'revert', { failure, isRepeated: trial.wasHealthy && trial.isRetry }, context);
+  const hasHarmedAgain =
+    trial.wasHealthy && trial.mayHaveHarmed && given.running === null && given.restore.error === undefined;
+  const noted = context.renders && trial.wasHealthy ? withTriedWhileHealthy(state, key, true) : state;
+  return restore(noted, 'revert', { failure, isRepeated: trial.wasHealthy && trial.isRetry, hasHarmedAgain }, context);
 }
 
 function restoreReason(state: GuardState, context: GuardContext): ApplyReason {
@@ -339,7 +372,7 @@ function failRestore(
 }
 
 /** Failing health and lost contact may be coincidences, such as an outage of a backend or of the network. */
-function endRestore(state: GuardState, revert: Revert | null, { nowMs, times, random }: GuardContext): Step {
+function endRestore(state: GuardState, revert: Revert | null, context: GuardContext): Step {
   if (revert === null) return [idle(state)];
   const { failure, isRepeated } = revert;
   if (failure.cause === 'cut-off' && failure.attempts > 1)
@@ -347,12 +380,34 @@ function endRestore(state: GuardState, revert: Revert | null, { nowMs, times, ra
   const { key, cause, final } = failure;
   const retriedAt = (atMs: number): Step =>
     reject(withAttempt(withFinal(state, key, false), key, { atMs }), { ...failure, final: false }, false);
+  if (awaitsRecovery(state, revert, context)) {
+    const [next, ...verdicts] = retriedAt(context.nowMs + limits.recoveryWaitMs);
+    return [{ ...next, recovering: revert }, ...verdicts];
+  }
   // A program that refuses the earlier data too, for example because it is not running, says nothing about the new data.
   if (cause === 'threw' && final && state.running === null) return retriedAt(state.restore.atMs);
   if (cause !== 'unhealthy' || reportedHealth(state)?.healthy === false) return reject(state, failure, false);
   if (isRepeated) return reject(state, failure, true);
-  // The second attempts of a fleet are spread out, so that bad data does not stop all routers at once again.
-  return retriedAt(nowMs + (times.healthIntervalMs * limits.healthIntervalsMax * (1 + random)) / 2);
+  return retriedAt(secondAttemptAtMs(context));
+}
+
+/** A program that the data has killed needs time to start again, so it is too early to say whether going back helps. */
+function awaitsRecovery(state: GuardState, { failure, hasHarmedAgain }: Revert, context: GuardContext): boolean {
+  if (!wasTriedWhileHealthy(state, failure.key) || !['threw', 'unhealthy'].includes(failure.cause)) return false;
+  if (hasHarmedAgain) return reportedHealth(state)?.healthy === false;
+  return state.running === null && baseOf(state, context)?.data != null;
+}
+
+function judgeRecovery(given: GuardState, context: GuardContext): GuardState {
+  if (given.recovering === null || given.running === null || reportedHealth(given)?.healthy === false) return given;
+  const { failure, hasHarmedAgain } = given.recovering;
+  const state = withAttempt({ ...given, recovering: null }, failure.key, { atMs: secondAttemptAtMs(context) });
+  return reject(state, { ...failure, final: false }, hasHarmedAgain)[0];
+}
+
+/** The second attempts of a fleet are spread out, so that bad data does not stop all routers at once again. */
+function secondAttemptAtMs({ nowMs, times, random }: GuardContext): number {
+  return nowMs + (times.healthIntervalMs * limits.healthIntervalsMax * (1 + random)) / 2;
 }
 
 function reject(state: GuardState, failure: Failure, isToBlame: boolean): Step {

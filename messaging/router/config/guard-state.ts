@@ -15,6 +15,8 @@ export interface Trial {
   readonly hadContact: boolean;
   /** Whether the data has failed a health check before. */
   readonly isRetry: boolean;
+  /** Whether an agent has tried the data on a healthy program before, without success. */
+  readonly mayHaveHarmed: boolean;
 }
 
 /** The failure because of which the router goes back. */
@@ -22,6 +24,8 @@ export interface Revert {
   readonly failure: Failure;
   /** Whether the data has failed a health check before, and has now made a healthy router unhealthy. */
   readonly isRepeated: boolean;
+  /** Whether the data has now failed on an agent's healthy program for the second time in a row. */
+  readonly hasHarmedAgain: boolean;
 }
 
 /** In each phase but `idle`, the guard waits for the result of one call. */
@@ -63,6 +67,10 @@ export interface GuardState {
   readonly resumed: Content | null;
   /** The verdict on each rejected content, and the time of the next attempt. */
   readonly rejected: ReadonlyMap<string, { readonly outcome: Outcome; readonly atMs: number }>;
+  /** The verdict on the data that `record.unverified` names. */
+  readonly unverifiedOutcome?: Outcome;
+  /** Set until the program has recovered from a failure, which shows that going back has helped. */
+  readonly recovering: Revert | null;
   /** The next attempt to apply the base, and the error of the last one. */
   readonly restore: {
     readonly atMs: number;
@@ -100,6 +108,7 @@ export function initialState({ latest, ...saved }: ConfigRecord, context: GuardC
     probationEndsAtMs: Infinity,
     resumed: latest,
     rejected: new Map(),
+    recovering: null,
     restore: { atMs: 0, attempts: 0, reason: 'start' },
   };
   for (const failure of failures) state = withRejection(state, failure, 0);
@@ -122,8 +131,13 @@ export function savedRecord({ record, resumed, probation }: GuardState): ConfigR
   return { ...record, latest: resumed ?? probation.at(-1)?.content ?? null };
 }
 
-/** Undefined if the program has no health check, or runs no config. */
-export function reportedHealth({ restore: { error }, running, health }: GuardState): RouterHealth | undefined {
+/** Undefined if the program has no health check, runs no config, or is being given data that has made it unhealthy. */
+export function reportedHealth({ restore: { error }, running, health, phase }: GuardState): RouterHealth | undefined {
+  const isOutdated =
+    'trial' in phase
+      ? phase.trial.isRetry && phase.trial.mayHaveHarmed
+      : 'revert' in phase && phase.revert?.isRepeated === true && phase.revert.hasHarmedAgain;
+  if (error === undefined && isOutdated && health?.healthy === true) return undefined;
   if (error === undefined) return running?.data === null ? undefined : health;
   return { healthy: false, reason: reasonOf(`the last good config cannot be applied: ${error}`) };
 }
@@ -150,6 +164,22 @@ export function withRecord(state: GuardState, change: Partial<GuardState['record
 
 export function withGood(state: GuardState, good: Content): GuardState {
   return { ...withRecord(state, { good }), probation: [], resumed: null };
+}
+
+export function wasTriedWhileHealthy({ record }: GuardState, key: string): boolean {
+  return record.triedWhileHealthy?.includes(key) === true;
+}
+
+/** Unlike a failure, this outlasts a restart, an operator's retry and other data. */
+export function withTriedWhileHealthy(state: GuardState, key: string, isSo: boolean): GuardState {
+  if (isSo === wasTriedWhileHealthy(state, key)) return state;
+  const others = state.record.triedWhileHealthy?.filter((each) => each !== key) ?? [];
+  return withRecord(state, { triedWhileHealthy: isSo ? [...others, key].slice(-limits.triedKeptMax) : others });
+}
+
+/** The probation without the data that has never passed a health check. */
+export function verifiedTrials({ probation, record }: GuardState): readonly Trial[] {
+  return probation.filter(({ content }) => content.key !== record.unverified);
 }
 
 export function failureOf({ record }: GuardState, key: string | undefined): Failure | undefined {

@@ -54,8 +54,15 @@ export async function listRejections(
   return { routers: new Set(all.map(({ router }) => router)).size, entities };
 }
 
-export function described(model: ModelStore, { kind, id, reason, reverted }: Rejection) {
-  return { kind, id, name: model.get(kind, id)?.name ?? id, reason, ...(reverted === true && { reverted }) };
+export function described(model: ModelStore, { kind, id, reason, reverted, unverified }: Rejection) {
+  return {
+    kind,
+    id,
+    name: model.get(kind, id)?.name ?? id,
+    reason,
+    ...(reverted === true && { reverted }),
+    ...(unverified === true && { unverified }),
+  };
 }
 
 export async function lastChangeOf(model: ModelStore, { kind, id }: Rejection): Promise<LastChange | undefined> {

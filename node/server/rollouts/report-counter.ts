@@ -196,6 +196,7 @@ function listOf(listed: string[]): Pick<ReportSummary, 'listed'> {
 /** Ranks the rejections that decide the verdict first, so that the limit of the list cannot hide them. */
 function certaintyOf({ final, rejection }: Extract<RouterVerdict, { state: 'rejected' }>): number {
   if (rejection.reverted === true) return 2;
+  if (rejection.unverified === true) return -1;
   return final === undefined ? 1 : final ? 2 : 0;
 }
 

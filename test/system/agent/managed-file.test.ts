@@ -318,3 +318,13 @@ test('the agent knows whether its newest data changed the files, even after a re
   }
   t.deepEqual(found, [false, true, true, false, false, false, true]);
 });
+
+test('files that may have killed the program are not kept as its fix', async (t) => {
+  const { start, site } = machine();
+  await start().apply('old');
+  const { managed, health } = start({ health: 'false', reload: 'false' });
+  await t.throwsAsync(health());
+  const call = { signal: never, key: 'fatal', passed: ['"old"'], revision: 'r2', mayHaveHarmed: true };
+  await t.throwsAsync(managed.apply('fatal', { ...call, reason: 'change' }), { message: /^reload failed/ });
+  t.is(site(), 'old\n');
+});

@@ -233,3 +233,58 @@ for (const onRemove of ['restore', 'keep'] as const)
       );
       t.is(program.outcomeOf('none'), null);
     });
+
+for (const is of ['fatal', 'exits']) {
+  test(`an agent gives "${is}" up after two attempts, although its program is slow to restart`, async (t) => {
+    const program = await settledProgram({ renders: true });
+    await program.want(is, 600_000);
+    t.is(program.calls.filter((each) => each === is).length, 2);
+    t.deepEqual([program.outcomeOf(is)?.final, program.guard.health], [true, { healthy: true }]);
+  });
+
+  test(`"${is}" is no fix for the program that it has killed, even after a restart and a retry`, async (t) => {
+    const program = await settledProgram({ renders: true });
+    program.restartMs = Infinity;
+    await program.want(is);
+    t.false(program.mayHaveHarmed);
+    await program.crash();
+    program.guard.retry();
+    await program.want(is);
+    t.true(program.mayHaveHarmed);
+  });
+}
+
+test('an agent does not claim to be healthy while it tries harmful data again', async (t) => {
+  const program = await settledProgram({ renders: true });
+  await program.want('sick');
+  while (program.calls.length < 3) await program.pass(250);
+  t.is(program.guard.health, undefined);
+});
+
+test('an agent keeps data that arrives during an outage unverified, until health passes', async (t) => {
+  const program = await settledProgram({ renders: true });
+  program.sick.add('good').add('fix');
+  await program.want('fix', 120_000);
+  program.sick.add('none');
+  await program.crash();
+  await program.want('fix', 120_000);
+  t.deepEqual([program.calls, program.outcomeOf('fix')?.unverified], [['fix', 'fix'], true]);
+  program.sick.clear();
+  await program.pass(6_000);
+  t.deepEqual([program.outcomeOf('fix'), program.saved.good?.data], [null, { is: 'good' }]);
+  await program.pass(61_000);
+  t.deepEqual(program.saved.good?.data, { is: 'fix' });
+});
+
+test('a retry takes unverified data back only if the earlier data works', async (t) => {
+  const program = await settledProgram({ renders: true });
+  program.sick.add('good').add('other');
+  for (const is of ['other', 'sick']) await program.want(is, 10_000);
+  for (const left of ['sick', 'good']) {
+    program.guard.retry();
+    await program.pass(120_000);
+    t.is(program.calls.at(-1), left);
+    program.sick.delete('good');
+  }
+  t.like(program.outcomeOf('sick'), { reverted: true, final: true });
+});

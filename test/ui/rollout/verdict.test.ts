@@ -4,7 +4,7 @@ import { driveRollout } from '../../../console/rollout/drive.js';
 import { followWrite } from '../../../console/rollout/follow-write.js';
 import { promoteRollout } from '../../../console/rollout/older-leader.js';
 import type { ApiClient } from '../../../messaging/api-client.js';
-import { judgeReports, type Verdict } from '../../../messaging/report-verdict.js';
+import { isMerelyUnverified, judgeReports, type Verdict } from '../../../messaging/report-verdict.js';
 import type { ReportSummary } from '../../../messaging/schemas/rollout.js';
 import type { StageProgress } from '../../../messaging/schemas/stages.js';
 import { firstStage, rejecting, summaryOf, unhealthy, written } from '../../support/reports.js';
@@ -109,4 +109,12 @@ test('neither the bake time nor the time without a leader counts towards the tim
   });
   t.like(await driveRollout(leader, firstStage, options), { state: 'completed', stage: 2 });
   t.is(asked, states.length + 2);
+});
+
+test('a change is merely unverified only if no router has another objection', (t) => {
+  const counts = { applied: 0, received: 0, rejected: 2, pending: 0, offline: 0 };
+  const waiting = { router: 'a', unverified: true };
+  t.true(isMerelyUnverified({ counts, rejections: [waiting] }));
+  t.false(isMerelyUnverified({ counts, rejections: [waiting, { router: 'b' }] }));
+  t.false(isMerelyUnverified({ counts: { ...counts, lost: 1 }, rejections: [waiting] }));
 });

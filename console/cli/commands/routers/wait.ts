@@ -4,7 +4,7 @@ import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { newRequestId, revertIdPrefix } from '../../../../messaging/identifiers.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
-import { judgeReports } from '../../../../messaging/report-verdict.js';
+import { isMerelyUnverified, judgeReports } from '../../../../messaging/report-verdict.js';
 import { outcomeText, reasonsText } from '../../../../messaging/rollout.js';
 import type { ReportSummary } from '../../../../messaging/schemas/rollout.js';
 import { plural } from '../../../../messaging/util/words.js';
@@ -133,6 +133,15 @@ export async function waitForRouters(
     );
   const code = 'change-rejected';
   const message = failureText(routers, result, position === null);
+  if (position !== null && isMerelyUnverified(routers))
+    throw new QuorateError(
+      code,
+      `the change is in place, but health still fails on ${plural(routers.counts.rejected, 'router')}`,
+      {
+        remedy: `It counts as applied as soon as the health check passes. To load it again: ${followUp(context, 'routers retry')}\n${takeBack(context, position)}`,
+        details,
+      },
+    );
   if (position === null || !given.undoOnReject) {
     const first = position === null ? 'Nothing was written. See `quorate status`.' : takeBack(context, position);
     throw new QuorateError(code, message, { remedy: `${first}${retryAdvice(context, routers)}`, details });

@@ -30,6 +30,11 @@ export class GuardedProgram {
   release = (): void => {};
   /** If set, all data is rendered as this. */
   template: string | undefined;
+  /** The data `fatal` kills the program during `apply`, and `exits` just after it. It is down for this long. */
+  restartMs = 8_000;
+  /** What the last call with `fatal` or `exits` was told. */
+  mayHaveHarmed: boolean | undefined;
+  #upAtMs = -Infinity;
   guard: ConfigGuard;
   readonly #outcomes = new Map<string, Outcome>();
   #runs = 'none';
@@ -89,16 +94,20 @@ export class GuardedProgram {
     const calls = new HandlerCalls(
       {
         ...this.#handler,
-        apply: async (data, { reason, key, passed }) => {
+        apply: async (data, { reason, key, passed, mayHaveHarmed }) => {
           const is = (passed.includes(key) ? this.#rendered.get(key) : undefined) ?? this.#render(data);
           this.#rendered.set(key, is);
           this.calls.push(is);
           this.reasons.push(reason);
+          const [isDown, kills] = [this.clock.now() < this.#upAtMs, is === 'fatal' || is === 'exits'];
+          if (kills) this.mayHaveHarmed = mayHaveHarmed;
+          if (kills && !isDown) this.#upAtMs = this.clock.now() + this.restartMs;
+          if (isDown || is === 'fatal') throw new Error('down');
           if (this.throws.has(is)) throw new Error('refused');
           if (this.hangs.has(is)) await new Promise<void>((resolve) => (this.release = resolve));
           this.#runs = is;
         },
-        health: () => !this.sick.has(this.#runs),
+        health: () => this.clock.now() >= this.#upAtMs && !this.sick.has(this.#runs),
       },
       this.clock,
     );
