@@ -2,7 +2,7 @@
 import type { ApiClient } from '../../messaging/api-client.js';
 import { toQuorateError } from '../../messaging/errors.js';
 import { isRefusedWrite } from '../../messaging/report-verdict.js';
-import { isPaused, isUnfinished, type StagedRollout } from '../../messaging/schemas/stages.js';
+import { earlyRouters, isPaused, isUnfinished, type StagedRollout } from '../../messaging/schemas/stages.js';
 import { driveStage, failRollout } from './client-drive.js';
 import { type DriveEvent, type DriveOptions, endedElsewhereError, requestTimeoutMs } from './drive-options.js';
 import { pollReports } from './poll-reports.js';
@@ -89,11 +89,12 @@ export async function followLeader(
 
 /** The leader may take several steps between two polls. */
 function eventsBetween(before: StagedRollout, now: StagedRollout): readonly DriveEvent[] {
-  const added = now.early?.routers.slice(before.early?.routers.length ?? 0) ?? [];
-  const events: DriveEvent[] = added.length > 0 ? [{ type: 'canaries', routers: added }] : [];
+  const events: DriveEvent[] = [];
   for (let stage = before.stage; stage <= now.stage; stage += 1) {
     const [rollout, routers] = [{ ...now, stage }, now.results?.find((result) => result.stage === stage)?.routers];
     if (stage > before.stage) events.push({ type: 'stage', rollout });
+    const added = earlyRouters(now, stage).slice(earlyRouters(before, stage).length);
+    if (added.length > 0) events.push({ type: 'canaries', routers: added });
     if (routers !== undefined && stage > (before.passed ?? 0))
       events.push({ type: 'passed', rollout, progress: { state: 'passed', bakeLeftMs: 0, routers } });
   }

@@ -73,6 +73,15 @@ export const driveSchema = z.object({
 const excusedSchema = z.object({ router: z.string(), reason: z.string().optional() });
 export type ExcusedRouter = z.infer<typeof excusedSchema>;
 
+const joinedSchema = z.object({
+  stage: z.int(),
+  routers: z.array(z.string()),
+  /** The indexes of the routers' planned writes. */
+  writes: z.array(z.int()),
+  /** How many of the routers joined with the latest addition. */
+  latest: z.int(),
+});
+
 export const stagedRolloutSchema = z.object({
   id: z.string(),
   title: z.string(),
@@ -92,8 +101,8 @@ export const stagedRolloutSchema = z.object({
   drive: driveSchema.optional(),
   /** The operators who have advanced the rollout since the feature `rollout-policy` was enabled, newest first. */
   drivers: z.array(z.string()).optional(),
-  /** The routers that joined the first stage because it had tested nothing, and the indexes of their planned writes. */
-  early: z.object({ routers: z.array(z.string()), writes: z.array(z.int()) }).optional(),
+  /** One entry for each stage that routers have joined because it had not tested the change. */
+  early: z.array(joinedSchema).optional(),
   /** Counts the writes of this record, for compare-and-set. */
   revision: z.int(),
   state: z.enum(['running', 'undoing', 'completed', 'undone']),
@@ -120,6 +129,11 @@ export type StagedRollout = z.infer<typeof stagedRolloutSchema>;
 
 export function isUnfinished({ state }: Pick<StagedRollout, 'state'>): boolean {
   return state === 'running' || state === 'undoing';
+}
+
+/** The routers that have joined an earlier stage than planned: the given stage, or else any. */
+export function earlyRouters({ early = [] }: Pick<StagedRollout, 'early'>, stage?: number): readonly string[] {
+  return early.flatMap((joined) => (stage === undefined || joined.stage === stage ? joined.routers : []));
 }
 
 export function hasStagePassed({ stage, passed = 0 }: StagedRollout): boolean {

@@ -1,88 +1,183 @@
 /**
- * Decides whether the first stage has tested the change, and which routers try it next if not. A router tests nothing if
- * its agent has rendered the same files as before, or if it was revoked or retired.
+ * Decides whether a stage has tested the new data of each of its configs, and which routers try it next if not. A router
+ * tests nothing if its agent has rendered the same files as before, or if it was revoked or retired.
  */
 import { nthRequestId } from '../../../messaging/identifiers.js';
 import { configIdsOf, typeOfConfig } from '../../../messaging/kinds/config.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
-import type { RolloutPlan, StagedRollout } from '../../../messaging/schemas/stages.js';
+import {
+  earlyRouters,
+  hasStagePassed,
+  type RolloutPlan,
+  type StagedRollout,
+} from '../../../messaging/schemas/stages.js';
 import { contentBefore } from '../../model/index.js';
 import type { Progress, RouterReports } from '../routers/index.js';
 import { type Stage, withdrawnAmong } from './stage-reports.js';
 import type { EvidenceType } from './stage-watch.js';
 
-export type Canaries = NonNullable<StagedRollout['early']>;
-type FirstStage = Omit<Stage, 'watch'>;
+export interface Canaries {
+  readonly routers: readonly string[];
+  readonly writes: readonly number[];
+}
 
 export type Evidence =
   | { readonly type: Exclude<EvidenceType, 'untested'> }
-  | { readonly type: 'untested'; readonly next: Canaries };
+  | {
+      readonly type: 'untested';
+      readonly next: Canaries;
+      /** Whether routers of the stage have changed. They must pass their bake time before others join them. */
+      readonly bakesFirst: boolean;
+    };
 
-/** Moves the routers that have joined the first stage, and their writes, into that stage. */
-export function withCanaries(plan: RolloutPlan, early: Canaries | undefined): RolloutPlan {
-  if (early === undefined) return plan;
-  const [routers, writes] = [new Set(early.routers), new Set(early.writes)];
-  return {
-    stages: plan.stages.map((ids, at) => (at === 0 ? [...ids, ...routers] : ids.filter((id) => !routers.has(id)))),
-    writes: plan.writes.map((write, at) => (writes.has(at) ? { ...write, stage: 1 } : write)),
-  };
+type PlannedStage = Omit<Stage, 'watch'>;
+type Reports = Pick<RouterReports, 'progress' | 'presence'>;
+
+interface RouterChange {
+  readonly id: string;
+  /** The configs of which the router gets new data if it is in the current stage. */
+  readonly configs: readonly { readonly id: string; readonly type: string }[];
+  /** The writes that concern this router alone. */
+  readonly writes: readonly number[];
 }
 
-/** @param judged the routers of the first stage that are neither excused nor withdrawn */
+/** Moves the routers that have joined a stage, and their writes, into that stage. */
+export function withCanaries(plan: RolloutPlan, early: StagedRollout['early'] = []): RolloutPlan {
+  return early.reduce((moved, { stage, ...joined }) => {
+    const [routers, writes] = [new Set(joined.routers), new Set(joined.writes)];
+    return {
+      stages: moved.stages.map((ids, at) => [
+        ...ids.filter((id) => !routers.has(id)),
+        ...(at + 1 === stage ? routers : []),
+      ]),
+      writes: moved.writes.map((write, at) => (writes.has(at) && write.stage > stage ? { ...write, stage } : write)),
+    };
+  }, plan);
+}
+
+/** The rollout's field `early` once these canaries have joined its current stage. */
+export function earlyWith({ stage, early = [] }: StagedRollout, { routers, writes }: Canaries): StagedRollout['early'] {
+  const before = early.find((joined) => joined.stage === stage);
+  return [
+    ...early.filter((joined) => joined !== before),
+    {
+      stage,
+      routers: [...(before?.routers ?? []), ...routers],
+      writes: [...(before?.writes ?? []), ...writes],
+      latest: routers.length,
+    },
+  ];
+}
+
+/** @param judged the routers of the stages so far that are neither excused nor withdrawn */
 export function evidenceOf(
-  stage: FirstStage,
+  stage: PlannedStage,
   judged: readonly Progress[],
-  reports: Pick<RouterReports, 'progress' | 'presence'>,
+  excused: readonly string[],
+  reports: Reports,
 ): Evidence {
   const { rollout, plan } = stage;
-  const [first = [], ...later] = plan.stages;
+  const isOpen = !hasStagePassed(rollout) && (rollout.stage === 1 || rollout.stage < plan.stages.length);
+  if (!isOpen && excused.length === 0) return { type: 'tested' };
   const changeOf = changesIn(stage);
   const witnesses = judged.filter(({ presence }) => presence === 'online');
-  const tests = ({ id, applied }: Progress): boolean => {
-    if (applied?.unchanged === undefined) return true;
-    const { types } = changeOf(id);
-    return types.length === 0 || types.some((type) => !applied.unchanged?.includes(type));
-  };
-  if (witnesses.some(tests)) return { type: 'tested' };
-  const withdrawn = new Set(withdrawnAmong(plan.stages.flat(), stage));
-  // The rollout itself has disabled the routers of this stage.
-  if (witnesses.length === 0 && !first.some((id) => withdrawn.has(id))) return { type: 'exhausted' };
-  const rest = later.flatMap((ids, at) =>
-    ids.filter((id) => !withdrawn.has(id)).map((id) => ({ id, at, ...changeOf(id) })),
+  const { testers, tested } = testsBy(witnesses, changeOf);
+  if (isOpen && rollout.stage === 1 && testers.size === 0)
+    return excused.length > 0 ? { type: 'refuted' } : withoutAnyTest(stage, witnesses.length > 0, reports);
+
+  const untestedOf = (routers: readonly string[]): readonly string[] =>
+    routers.flatMap((router) => changeOf(router).configs.flatMap(({ id }) => (tested.has(id) ? [] : id)));
+  const offline = new Set(rollout.offline);
+  const current = isOpen ? (plan.stages[rollout.stage - 1] ?? []) : [];
+  const [failed, open] = [untestedOf(excused), untestedOf(current.filter((id) => !offline.has(id)))];
+  const hasGap = withdrawnAmong(current, stage).length > 0;
+  if (failed.length === 0 && open.length === 0 && !hasGap) return { type: 'tested' };
+  const later = laterChanges(stage);
+  if (usersOf(failed, later).flat().length > 0) return { type: 'refuted' };
+  // The model no longer says which configs a retired router was to test.
+  const orphaned = hasGap ? withoutCanary(later, plannedSize(stage, 1)).filter((id) => !tested.has(id)) : [];
+  const latest = current.slice(
+    -(rollout.early?.find((joined) => joined.stage === rollout.stage)?.latest ?? current.length),
   );
-  const withData = rest.filter(({ types }) => types.length > 0);
-  const wanted = withData.length > 0 || witnesses.length > 0 ? withData : rest;
+  const bakesFirst = latest.some((id) => testers.has(id) || excused.includes(id));
+  return chooseAmong(usersOf([...open, ...orphaned], later), stage, reports, bakesFirst);
+}
+
+type LaterStages = readonly (readonly RouterChange[])[];
+
+/** The routers that have tested something, and the configs that they have tested. */
+function testsBy(witnesses: readonly Progress[], changeOf: (router: string) => RouterChange) {
+  const [testers, tested] = [new Set<string>(), new Set<string>()];
+  for (const { id, applied } of witnesses) {
+    const { configs } = changeOf(id);
+    const changed = configs.filter(({ type }) => !applied?.unchanged?.includes(type));
+    if (configs.length === 0 || changed.length > 0) testers.add(id);
+    for (const config of changed) tested.add(config.id);
+  }
+  return { testers, tested };
+}
+
+/** The first stage must test something, even if the change has no config data. */
+function withoutAnyTest(stage: PlannedStage, hasWitness: boolean, reports: Reports): Evidence {
+  // The rollout itself has disabled the routers of this stage.
+  if (!hasWitness && withdrawnAmong(stage.plan.stages[0] ?? [], stage).length === 0) return { type: 'exhausted' };
+  const later = laterChanges(stage);
+  const withData = later.map((changes) => changes.filter(({ configs }) => configs.length > 0));
+  const wanted = withData.flat().length > 0 || hasWitness ? withData : later;
+  const evidence = chooseAmong(wanted, stage, reports, false);
+  return evidence.type === 'exhausted' && !hasWitness && wanted.flat().length > 0 ? { type: 'missing' } : evidence;
+}
+
+function chooseAmong(wanted: LaterStages, stage: PlannedStage, reports: Reports, bakesFirst: boolean): Evidence {
   const online = new Map(
     [...reports.progress()].flatMap((each) => (each.presence === 'online' ? [[each.id, each.applied]] : [])),
   );
-  const able = wanted.filter(
-    ({ id, types }) => online.get(id) && types.every((type) => online.get(id)?.configTypes?.includes(type)),
-  );
+  const isAble = ({ id, configs }: RouterChange) =>
+    online.get(id) && configs.every(({ type }) => online.get(id)?.configTypes?.includes(type));
   // Routers of different stages may be each other's redundancy, so they do not go together.
-  const next = able
-    .filter(({ at }) => at === able[0]?.at)
-    .slice(0, first.length - (rollout.early?.routers.length ?? 0));
+  const able = wanted.find((changes) => changes.some(isAble))?.filter(isAble) ?? [];
+  const next = able.slice(0, Math.min(plannedSize(stage, 1), plannedSize(stage, stage.rollout.stage)));
   if (next.length > 0)
     return {
       type: 'untested',
       next: { routers: next.map(({ id }) => id), writes: next.flatMap(({ writes }) => writes) },
+      bakesFirst,
     };
-  const isAwaited = ({ id }: { readonly id: string }): boolean =>
-    witnesses.length === 0 || (!online.has(id) && reports.presence.mayBeOnline(id));
-  return { type: wanted.some(isAwaited) ? 'missing' : 'exhausted' };
+  const isAwaited = wanted.flat().some(({ id }) => !online.has(id) && reports.presence.mayBeOnline(id));
+  return { type: isAwaited ? 'missing' : 'exhausted' };
 }
 
-/** For a router: the config types of which it gets new data in the first stage, and the writes that concern it alone. */
-function changesIn({ rollout, plan, model }: FirstStage) {
+function plannedSize({ rollout, plan }: PlannedStage, stage: number): number {
+  return (plan.stages[stage - 1]?.length ?? 0) - earlyRouters(rollout, stage).length;
+}
+
+function laterChanges(stage: PlannedStage): LaterStages {
+  const later = stage.plan.stages.slice(stage.rollout.stage);
+  const [withdrawn, changeOf] = [new Set(withdrawnAmong(later.flat(), stage)), changesIn(stage)];
+  return later.map((ids) => ids.filter((id) => !withdrawn.has(id)).map(changeOf));
+}
+
+function usersOf(configIds: readonly string[], later: LaterStages): LaterStages {
+  const ids = new Set(configIds);
+  return later.map((changes) => changes.filter(({ configs }) => configs.some(({ id }) => ids.has(id))));
+}
+
+/** The configs whose next stage gives them to more than `limit` routers. */
+function withoutCanary(later: LaterStages, limit: number): readonly string[] {
+  const uses = later.flatMap((changes, at) => changes.flatMap(({ configs }) => configs.map(({ id }) => ({ id, at }))));
+  return [...Map.groupBy(uses, ({ id }) => id)].flatMap(([id, all]) => (all[limit]?.at === all[0]?.at ? id : []));
+}
+
+function changesIn({ rollout, plan, model }: PlannedStage): (router: string) => RouterChange {
   const planned = Map.groupBy(
     plan.writes.map((write, at) => ({ ...write, at })).filter(({ type }) => type !== 'deleted'),
     entityKey,
   );
   const writesOf = (kind: string, id: string) => planned.get(entityKey({ kind, id })) ?? [];
-  return (router: string): { readonly types: readonly string[]; readonly writes: readonly number[] } => {
+  return (router) => {
     const own = writesOf('router', router);
     if (own.some(({ patch }) => patch.spec?.['disabled'] === true))
-      return { types: [], writes: own.map(({ at }) => at) };
+      return { id: router, configs: [], writes: own.map(({ at }) => at) };
     const assignment = own.findLast(({ patch }) => patch.spec?.['configs'] !== undefined);
     const done = assignment && model.outcomeOf(nthRequestId(rollout.id, assignment.at + 1));
     const before = done && done.type !== 'refused' ? contentBefore(done) : model.get('router', router);
@@ -93,11 +188,15 @@ function changesIn({ rollout, plan, model }: FirstStage) {
     const edits = held
       .flatMap((id) => writesOf('config', id))
       .filter(
-        ({ id, shared, stage, patch }) => patch.spec?.['data'] !== undefined && (shared || stage === 1 || isOwn(id)),
+        ({ id, shared, stage, patch }) =>
+          patch.spec?.['data'] !== undefined && (shared || stage <= rollout.stage || isOwn(id)),
       );
     const changed = held.filter((id) => !had.includes(id) || edits.some((edit) => edit.id === id));
     return {
-      types: changed.flatMap((id) => model.get('config', id) ?? []).map(typeOfConfig),
+      id: router,
+      configs: changed
+        .flatMap((id) => model.get('config', id) ?? [])
+        .map((config) => ({ id: config.id, type: typeOfConfig(config) })),
       writes: [...own, ...edits.filter(({ shared }) => !shared)].map(({ at }) => at),
     };
   };

@@ -7,7 +7,7 @@ export interface JudgedStage {
   readonly progress: StageProgress;
   /** Whether the routers have had their time to apply the change. */
   readonly isOverdue: boolean;
-  /** Present if the first stage has tested nothing so far. */
+  /** Present if further routers must test the change. */
   readonly canaries?: Canaries;
 }
 

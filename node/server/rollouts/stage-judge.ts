@@ -1,7 +1,8 @@
 /** Keeps the watch of the current stage, and combines its reports, its tolerance and its evidence into one judgement. */
+import { entityKey } from '../../../messaging/model/entity-key.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
-import { hasStagePassed, type RolloutPlan, type StagedRollout } from '../../../messaging/schemas/stages.js';
+import { earlyRouters, type RolloutPlan, type StagedRollout } from '../../../messaging/schemas/stages.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import type { Clock } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';
@@ -13,7 +14,7 @@ import { evidenceOf } from './canaries.js';
 import type { JudgedStage } from './next-step.js';
 import type { PolicyGuard } from './policy-guard.js';
 import type { ReportCounter } from './report-counter.js';
-import { reportsOfStage, type Stage, withdrawnAmong } from './stage-reports.js';
+import { isLeftEmpty, reportsOfStage, type Stage, withdrawnAmong } from './stage-reports.js';
 import { StageWatch } from './stage-watch.js';
 
 export interface JudgeContext {
@@ -29,8 +30,8 @@ export class StageJudge {
   /** Two judgements at once could both spend the same tolerance. */
   readonly #queue = new SerialQueue();
   #watch: StageWatch | undefined;
-  /** The entities of the routers, which are read once for each change of the model. */
-  #routers = { position: '', byId: new Map<string, Entity | undefined>() };
+  /** The routers and their configs, which are read once for each change of the model. */
+  #entities = { position: '', byKey: new Map<string, Entity | undefined>() };
 
   constructor(storage: { readonly model: ModelStore }, clock: Pick<Clock, 'monotonicMs'>) {
     this.#storage = storage;
@@ -62,33 +63,38 @@ export class StageJudge {
   }
 
   async #judge(leading: JudgeContext, stage: Stage, drives: boolean): Promise<JudgedStage> {
-    const { rollout, watch } = stage;
+    const { rollout, plan, watch } = stage;
     const nowMs = this.#clock.monotonicMs();
     const { summary, routers } = await reportsOfStage(leading, stage, drives && watch.shouldPrompt(nowMs));
     if (watch.excuse(rollout, summary, routers, nowMs)) return this.#judge(leading, stage, drives);
-    const needsEvidence = rollout.drivers !== undefined && rollout.stage === 1 && !hasStagePassed(rollout);
-    const evidence =
-      needsEvidence && summary.counts.pending === 0 ? evidenceOf(stage, routers, leading.reports) : undefined;
-    const { progress, unheard } = watch.judge(rollout, summary, routers, nowMs, evidence?.type);
-    if (drives) leading.reports.prompt(unheard, 'heartbeat');
-    const canaries = evidence?.type === 'untested' && progress.state === 'baking' ? evidence.next : undefined;
+    const excused = watch.excusedIn(rollout).map(({ router }) => router);
+    const needsEvidence = rollout.drivers !== undefined && summary.counts.pending === 0;
+    const evidence = needsEvidence ? evidenceOf(stage, routers, excused, leading.reports) : undefined;
+    const untested = evidence?.type === 'untested' ? evidence : undefined;
+    const timed = isLeftEmpty(stage) ? { ...rollout, bakeMs: 0 } : rollout;
+    const judged = watch.judge(timed, summary, routers, nowMs, untested?.bakesFirst ? 'tested' : evidence?.type);
+    if (drives) leading.reports.prompt(judged.unheard, 'heartbeat');
+    const canaries =
+      judged.progress.state === (untested?.bakesFirst ? 'passed' : 'baking') ? untested?.next : undefined;
+    const progress = canaries === undefined ? judged.progress : { ...judged.progress, state: 'baking' as const };
     // A canary that was deleted or disabled still counts against the policy, so its replacement has to wait.
     const mustWait =
       canaries !== undefined &&
-      leading.policy.hasJustChanged(withdrawnAmong(rollout.reservation?.canaries ?? [], stage));
+      rollout.reservation !== undefined &&
+      leading.policy.hasJustChanged(withdrawnAmong(plan.stages[rollout.stage - 1] ?? [], stage));
     return { progress, canaries: mustWait ? undefined : canaries, isOverdue: watch.isOverdue(rollout, nowMs) };
   }
 
   #model(): Stage['model'] {
     const { model } = this.#storage;
     const position = formatPosition(lastChangeOf(metaOf(model)));
-    if (this.#routers.position !== position) this.#routers = { position, byId: new Map() };
-    const { byId } = this.#routers;
+    if (this.#entities.position !== position) this.#entities = { position, byKey: new Map() };
+    const { byKey } = this.#entities;
     return {
       get(kind, id) {
-        if (kind !== 'router') return model.get(kind, id);
-        if (!byId.has(id)) byId.set(id, model.get(kind, id));
-        return byId.get(id);
+        const key = entityKey({ kind, id });
+        if (!byKey.has(key)) byKey.set(key, model.get(kind, id));
+        return byKey.get(key);
       },
       outcomeOf: (requestId) => model.outcomeOf(requestId),
       referrers: (kind, id, limit) => model.referrers(kind, id, limit),
@@ -102,6 +108,6 @@ export class StageJudge {
 
   #keyOf({ replica }: JudgeContext, { id, stage, early }: StagedRollout): string {
     const { timeline } = metaOf(this.#storage.model).position;
-    return [id, stage, early?.routers.length, replica.leadership().term, timeline.id].join(' ');
+    return [id, stage, earlyRouters({ early }).length, replica.leadership().term, timeline.id].join(' ');
   }
 }

@@ -27,6 +27,9 @@ export async function reportsOfStage(
 ): Promise<{ readonly summary: ReportSummary; readonly routers: readonly Progress[] }> {
   const { rollout, plan, watch } = stage;
   const ids = new Set(plan.stages.slice(0, rollout.stage).flat());
+  const newcomers = newcomersIn(stage);
+  for (const router of reports.progress((id) => newcomers.has(id)))
+    if (router.presence === 'online' || watch.hasEnded(router)) ids.add(router.id);
   // The controllers refuse a router that the rollout itself disables, so it goes offline without being lost.
   for (const { kind, id, patch } of plan.writes)
     if (kind === 'router' && patch.spec?.['disabled'] === true) ids.delete(id);
@@ -64,6 +67,28 @@ export async function reportsOfStage(
     lost: lost.slice(0, rolloutListedMax),
   };
   return { summary, routers: present() };
+}
+
+/** The routers outside the plan that refer to a changed config. They get its new data with the last stage. */
+function newcomersIn({ rollout, plan, model }: Stage): ReadonlySet<string> {
+  if (rollout.stage < plan.stages.length) return new Set();
+  const planned = new Set(plan.stages.flat());
+  const users = plan.writes
+    .filter(({ kind, patch }) => kind === 'config' && patch.spec?.['data'] !== undefined)
+    .flatMap(({ id }) => model.referrers('config', id, Number.MAX_SAFE_INTEGER));
+  return new Set(users.flatMap(({ kind, id }) => (kind === 'router' && !planned.has(id) ? id : [])));
+}
+
+/** Whether all routers of the stage have passed as canaries of earlier stages, and it changes nothing else. */
+export function isLeftEmpty(stage: Stage): boolean {
+  const { rollout, plan } = stage;
+  return (
+    rollout.early !== undefined &&
+    (rollout.passed ?? 0) >= rollout.stage - 1 &&
+    plan.stages[rollout.stage - 1]?.length === 0 &&
+    plan.writes.every((write) => write.stage !== rollout.stage || write.shared) &&
+    newcomersIn(stage).size === 0
+  );
 }
 
 /** Finds the routers that an operator has revoked or retired. They neither fail a stage nor confirm it. */

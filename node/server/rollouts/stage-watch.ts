@@ -19,10 +19,10 @@ const drivenForMs = 10_000;
 const promptAfterMs = 1_000;
 
 /**
- * Whether a router of the first stage has tested the change. If none has, others can (`untested`), none can at present
- * (`missing`), or there is nothing to test (`exhausted`).
+ * Whether the stage has tested the change. If not, other routers can (`untested`), none can at present (`missing`), there
+ * is nothing to test (`exhausted`), or the only routers that have tested a part of it have failed (`refuted`).
  */
-export type EvidenceType = 'tested' | 'untested' | 'missing' | 'exhausted';
+export type EvidenceType = 'tested' | 'untested' | 'missing' | 'exhausted' | 'refuted';
 
 export class StageWatch {
   /** The model's newest change when this watch began. */
@@ -63,6 +63,11 @@ export class StageWatch {
 
   shouldPrompt(nowMs: number): boolean {
     return nowMs - this.#progressedAtMs >= promptAfterMs;
+  }
+
+  /** Whether a session of this router has ended during this watch. */
+  hasEnded({ ended }: Progress): boolean {
+    return ended.some((session) => !this.#endedBefore.has(session));
   }
 
   /** The routers that have restarted during this watch, or are offline although they were online for their stage. */
@@ -127,8 +132,7 @@ export class StageWatch {
       progress: { state, bakeLeftMs, routers: judged, ...(excused.length > 0 && { excused: [...excused] }) },
       unheard,
     });
-    // The only routers that have tested the change are those that failed.
-    if (verdict === 'confirmed' && evidence !== 'tested' && excused.length > 0) return result('failed');
+    if (verdict === 'confirmed' && evidence === 'refuted') return result('failed');
     if (verdict !== 'confirmed' || evidence === 'untested' || bakeLeftMs > 0) {
       this.#heardAtEnd = undefined;
       return result(verdict === 'confirmed' ? 'baking' : hasFailed(verdict) ? 'failed' : 'waiting');

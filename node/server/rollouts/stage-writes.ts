@@ -9,7 +9,12 @@ import { isJsonMap } from '../../../messaging/kinds/document.js';
 import { withoutField } from '../../../messaging/kinds/kind.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
 import { keyTags, revokedTag } from '../../../messaging/revocation.js';
-import type { PlannedWrite, RolloutPlan, StagedRollout } from '../../../messaging/schemas/stages.js';
+import {
+  earlyRouters,
+  type PlannedWrite,
+  type RolloutPlan,
+  type StagedRollout,
+} from '../../../messaging/schemas/stages.js';
 import {
   type EntityCommand,
   type ModelStore,
@@ -176,10 +181,10 @@ export class StageWrites {
     await Promise.all(commands.map(write));
   }
 
-  /** Each stage, and each addition to the first, has its own range of request numbers after the planned writes. */
+  /** Each stage, and each addition to one, has its own range of request numbers after the planned writes. */
   #setNext(id: string, next: NextData | null, at: number): EntityCommand {
     const { stage, early } = this.#rollout;
-    const stamp = this.#stamp((stage + (early?.routers.length ?? 0) + 1) * this.#plan.writes.length + at + 1);
+    const stamp = this.#stamp((stage + earlyRouters({ early }).length + 1) * this.#plan.writes.length + at + 1);
     return { type: 'update', ...stamp, kind: 'config', id, version: null, patch: { spec: { next } } };
   }
 

@@ -33,7 +33,7 @@ import {
 } from '../../model/index.js';
 import { changesBack, firstOf, metaOf } from '../changes/past-changes.js';
 import type { EventPublisher } from '../publish/events.js';
-import { withCanaries } from './canaries.js';
+import { earlyWith, withCanaries } from './canaries.js';
 import { type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './next-step.js';
 import type { PolicyGuard } from './policy-guard.js';
 import { type JudgeContext, StageJudge } from './stage-judge.js';
@@ -206,14 +206,15 @@ export class StagedRollouts {
         return this.#update(leading, rollout, { passed: stage, results: [...results, { stage, routers }], excused });
       }
       case 'add-canaries': {
-        const [{ routers, writes }, { early, reservation }] = [step.canaries, rollout];
+        const { stage, reservation } = rollout;
+        const early = earlyWith(rollout, step.canaries);
         const widened = await this.#update(leading, rollout, {
-          written: 0,
-          early: { routers: [...(early?.routers ?? []), ...routers], writes: [...(early?.writes ?? []), ...writes] },
-          stages: withCanaries(this.#planOf(rollout), step.canaries).stages.map((ids) => ids.length),
-          reservation: reservation && { ...reservation, canaries: routers },
+          written: stage - 1,
+          early,
+          stages: this.#planOf({ ...rollout, early }).stages.map((ids) => ids.length),
+          reservation: reservation && { ...reservation, canaries: [...step.canaries.routers] },
         });
-        return this.#writeThrough(leading, widened, 1);
+        return this.#writeThrough(leading, widened, stage);
       }
     }
   }

@@ -41,11 +41,15 @@ async function startRouter(id: string): Promise<void> {
   routers.set(id, router);
 }
 
-async function rollOut(flags: string, { rejects = '', same = '' } = {}) {
+async function allReporting(): Promise<void> {
   const reporting = async () => (await api.request('routers.rollout', { prompt: true })).counts;
   await eventually(async () => reporting().then(({ applied, rejected }) => applied + rejected === routers.size), {
     what: 'all routers to report',
   });
+}
+
+async function rollOut(flags: string, { rejects = '', same = '' } = {}) {
+  await allReporting();
   change = { number: change.number + 1, rejects, same, offered: new Set() };
   return quorate(`model update config web --set data.number=${change.number} ${flags}`);
 }
@@ -93,10 +97,60 @@ test.serial('the tolerance excuses and names a router, but not the only one that
 
 test.serial('the first stage tries one router after another until files change', async (t) => {
   const { stdout, stderr } = await rollOut('--stages 1 --bake 1h', { same: 'ab', rejects: 'c' });
-  t.regex(stdout, /no router has tested the change yet; adding b/);
+  t.regex(stdout, /the change is not fully tested yet; adding b/);
   t.regex(stderr, /2 routers never had the change/);
   t.is(offered(), 'abc');
   t.is((await rollOut('--stages 2 --bake 0s', { same: 'abcde' })).code, 0);
+});
+
+test.serial('the last stage watches a router that was created during the rollout', async (t) => {
+  await rollOut('--stages 1 --bake 0s --until-stage 1', { rejects: 'f' });
+  await api.request('model.create', { kind: 'router', id: 'f', name: 'f', spec: { configs: ['web'] } });
+  await startRouter('f');
+  await allReporting();
+  t.regex((await quorate('rollout resume')).stdout, /✖ f: .*bad/);
+  await routers.get('f')?.close();
+  routers.delete('f');
+  await api.request('model.delete', { kind: 'router', id: 'f' });
+});
+
+test.serial('a config is tested in whichever stage first tries it', async (t) => {
+  const assign = (config: string) =>
+    api.request('model.update', { kind: 'router', id: 'a', patch: { spec: { configs: [config] } } });
+  await api.request('model.create', { kind: 'config', id: 'own', name: 'own', spec: { type: 'web.v1', data: {} } });
+  await assign('own');
+  t.teardown(async () => void (await assign('web')));
+  for (const [stages, rejects, same, state, reached] of [
+    ['ab cde', 'b', '', 'undone', 'ab'],
+    ['a b cde', 'b', '', 'undone', 'ab'],
+    ['ab cde', 'a', '', 'completed', 'abcde'],
+    ['a b cde', 'de', 'bc', 'undone', 'abcd'],
+    ['ab cde', 'cde', 'b', 'undone', 'abcd'],
+    ['a b cde', '', 'bcde', 'completed', 'abcde'],
+  ] as const) {
+    await allReporting();
+    change = { number: change.number + 1, rejects, same, offered: new Set() };
+    const planned = stages.split(' ').map((stage) => [...stage]);
+    const writes = (await api.request('model.list', { kind: 'config' })).entities.map(({ id, version }) => ({
+      ...(id === 'web' ? { stage: planned.length, shared: true } : { stage: 1 }),
+      type: 'updated' as const,
+      kind: 'config',
+      id,
+      version,
+      patch: { spec: { data: { number: change.number } } },
+    }));
+    const plan = { stages: planned, writes };
+    await api.request('rollout.start', {
+      id: crypto.randomUUID(),
+      title: 'both',
+      input: '',
+      bakeMs: 0,
+      tolerate: '1',
+      plan,
+    });
+    await quorate('rollout resume');
+    t.deepEqual([(await view()).rollout?.state, offered()], [state, reached], `${stages}, rejected by ${rejects}`);
+  }
 });
 
 test.serial('under a policy, only an override skips a stage', async (t) => {
@@ -134,10 +188,9 @@ test.serial('a revoked or retired canary is replaced, and the undo does not brin
   await tag('b', revokedTag);
   for (const retired of ['e', 'a'])
     await tag(retired, retiredTag).then(() => api.request('model.delete', { kind: 'router', id: retired }));
-  t.deepEqual(await eventually(async () => (await view()).rollout?.early, { what: 'another canary' }), {
-    routers: ['c'],
-    writes: [2],
-  });
+  t.deepEqual(await eventually(async () => (await view()).rollout?.early, { what: 'another canary' }), [
+    { stage: 1, routers: ['c'], writes: [2], latest: 1 },
+  ]);
   t.like(await api.request('rollout.advance', { id, stage: 2 }), { written: 2 });
   t.like(await api.request('rollout.end', { id, as: 'undone' }), { state: 'undone', kept: undefined });
   const left = (await api.request('model.list', { kind: 'router' })).entities;

@@ -158,11 +158,11 @@ test('at the timeout, a pending router is excused or undoes the rollout', (t) =>
 });
 
 test('the first stage passes without a test only if there is nothing to test', (t) => {
-  const states = (['untested', 'missing', 'exhausted'] as const).map(
+  const states = (['untested', 'missing', 'exhausted', 'refuted'] as const).map(
     (evidence) =>
       watchOf().judge({ ...firstStage, bakeMs: 0 }, summaryOf({ applied: 1 }), [router()], 0, evidence).progress.state,
   );
-  t.deepEqual(states, ['baking', 'waiting', 'passed']);
+  t.deepEqual(states, ['baking', 'waiting', 'passed', 'failed']);
 });
 
 test('under a policy, a rollout moves only from a stage that has passed to the next one', (t) => {

@@ -5,8 +5,7 @@ import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { judgeReports } from '../../../../messaging/report-verdict.js';
 import { namesText, outcomeText } from '../../../../messaging/rollout.js';
 import type { ReportSummary } from '../../../../messaging/schemas/rollout.js';
-import type { StagedRollout } from '../../../../messaging/schemas/stages.js';
-import { isPaused } from '../../../../messaging/schemas/stages.js';
+import { earlyRouters, isPaused, type StagedRollout } from '../../../../messaging/schemas/stages.js';
 import { plural } from '../../../presentation/format.js';
 import { causeText, progressText, sparedText, stageText, undoneText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
@@ -59,14 +58,13 @@ export async function followRollout(
       hasFailed = true;
       print(`  ${out.style('bad', '✖')} ${clean(event.reason)}`);
     } else if (event.type === 'stage') {
-      const added = (stages[event.rollout.stage - 1] ?? []).filter(
-        (id) => event.rollout.stage === 1 || !event.rollout.early?.routers.includes(id),
-      );
+      const early = new Set(earlyRouters(event.rollout));
+      const added = (stages[event.rollout.stage - 1] ?? []).filter((id) => !early.has(id));
       print(
         `  ${stageText(event.rollout.stage, stages.length)}: ${namesText(added, added.length) || 'no further routers'}`,
       );
     } else if (event.type === 'canaries') {
-      print(`  no router has tested the change yet; adding ${namesText(event.routers, event.routers.length)}`);
+      print(`  the change is not fully tested yet; adding ${namesText(event.routers, event.routers.length)}`);
     } else if (event.type === 'passed') {
       if (event.rollout.stage === stages.length || isPaused(event.rollout)) routers = event.progress.routers;
       print(`  ${out.style('good', '✔')} ${clean(outcomeText(event.progress.routers))}`);
@@ -117,7 +115,7 @@ export async function followUndo(
     position,
     timeoutMs: restoredMaxMs,
     signal,
-    routers: [...new Set([...stages.slice(0, stage).flat(), ...(early?.routers ?? [])])],
+    routers: [...new Set([...stages.slice(0, stage).flat(), ...earlyRouters({ early })])],
   });
   const outcome = await out.during('Waiting for the routers', following).catch(() => null);
   if (outcome === null)
