@@ -78,8 +78,5 @@ export function valueText(value: unknown): string {
 /** The warnings about failed changes that an undo would bring back. */
 export function undoWarnings({ failedBefore = [] }: UndoPlan): readonly string[] {
   if (failedBefore.length === 0) return [];
-  return [
-    ...failedBefore.map(({ message }) => clean(message)),
-    'An undo has no stages: it reaches all routers at once.',
-  ];
+  return [...failedBefore.map(({ message }) => clean(message)), 'Without stages, an undo reaches all routers at once.'];
 }

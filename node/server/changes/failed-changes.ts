@@ -4,6 +4,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { revertIdPrefix } from '../../../messaging/identifiers.js';
+import { nextOfConfig } from '../../../messaging/kinds/config.js';
 import { isJsonMap, shortened } from '../../../messaging/kinds/document.js';
 import { withoutField } from '../../../messaging/kinds/kind.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
@@ -104,7 +105,10 @@ async function* rejected(model: ModelStore, rejections: readonly PastRejection[]
     const byVersion = Map.groupBy(ofEntity, ({ version }) => version);
     for await (const row of changesOf(model, kind, id)) {
       // Versions are used again after a deletion or a restore, so an earlier rejection concerns other values.
-      const found = byVersion.get(row.entity.version)?.filter(({ at }) => at >= row.at) ?? [];
+      const later = byVersion.get(row.entity.version)?.filter(({ at }) => at >= row.at) ?? [];
+      // A router outside the stages of a rollout still rejects the stable data, and says nothing about the staged data.
+      const staged = nextOfConfig(row.entity)?.routers;
+      const found = later.filter(({ router }) => staged?.includes(router) !== false);
       const [first, before] = [found[0], contentBefore(row)];
       // A deletion has the version of the change before it.
       if (first === undefined || before === undefined || row.type === 'deleted') continue;

@@ -122,7 +122,7 @@ export const whatIsLost: Check = {
 export const routersAffected: Check = {
   name: 'routers-affected',
   remedy:
-    'A restore has no stages, and overrides a rollout policy. To take back only some changes, use `quorate model undo` or `quorate apply`.',
+    'A restore has no stages, and overrides a rollout policy. To take back only some changes, use `quorate model undo CHANGE` or `quorate apply -f FILE`.',
   answer: withFile(({ routers }) => {
     const part = (ids: readonly string[] = [], effect = '') =>
       ids.length === 0 ? [] : `${plural(ids.length, 'online router')} would ${effect} (${namesText(ids, ids.length)})`;

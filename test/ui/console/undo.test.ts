@@ -67,5 +67,5 @@ test('the undo key acts on the change that the operator saw, and warns of a chan
   t.is(asked.params.change, 'r7@1');
   const failedBefore = [{ kind: 'config', id: 'web', message: 'It failed on edge-1' }];
   const [shown] = press(asking, answerOf('model.plan-undo', asked, { ...undoPlan, failedBefore }));
-  t.regex(frameOf(shown), /▲ It failed on edge-1\s+▲ An undo has no stages/u);
+  t.regex(frameOf(shown), /▲ It failed on edge-1\s+▲ Without stages/u);
 });
