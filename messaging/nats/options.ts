@@ -49,6 +49,8 @@ export interface ConnectionOptions {
    * answer is late.
    */
   readonly patienceMs?: () => number;
+  /** For a slow link: how long a round trip may take while bytes keep arriving ahead of its answer. Default: 0. */
+  readonly receivingMaxMs?: number;
   /**
    * If true, the connection does not receive its own messages. The server then reports "no responders" if no other
    * connection is subscribed.

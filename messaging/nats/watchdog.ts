@@ -5,6 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NatsConnection } from 'nats';
 import { slottedDelay } from '../util/time-slots.js';
+import { arrivalsOn } from './received-bytes.js';
 
 /** Minimum time without an answer after which the client reconnects. */
 const patienceMinMs = 1_000;
@@ -28,18 +29,19 @@ const floodMessagesMin = 100;
 
 /**
  * Runs until the connection is closed. `everyMs` is the pause between two round trips. `wishedMs` lets the caller ask
- * for a longer timeout.
+ * for a longer timeout. For up to `receivingMaxMs`, the timeout starts again whenever bytes arrive.
  */
 export async function watchOver(
   connection: NatsConnection,
   everyMs: number,
   wishedMs = (): number => 0,
+  receivingMaxMs = 0,
 ): Promise<void> {
   let slowestMs = 0;
   while (!connection.isClosed()) {
     const patienceMs = (): number =>
       Math.min(patienceMaxMs, Math.max(patienceMinMs, wishedMs(), slowestMs * patienceFactor));
-    const tookMs = await roundTrip(connection, patienceMs);
+    const tookMs = await roundTrip(connection, patienceMs, receivingMaxMs);
     if (tookMs !== null) {
       slowestMs = Math.max(tookMs, slowestMs * remembered);
       await pause(slottedDelay(everyMs, Date.now()));
@@ -54,17 +56,24 @@ export async function watchOver(
 }
 
 /** Duration of the round trip; null if no answer came in time. */
-function roundTrip(connection: NatsConnection, patienceMs: () => number): Promise<number | null> {
+function roundTrip(
+  connection: NatsConnection,
+  patienceMs: () => number,
+  receivingMaxMs: number,
+): Promise<number | null> {
   return new Promise((resolve) => {
     let waitedMs = 0;
     let quietMs = 0;
+    let deadlineMs = patienceMaxMs;
+    const hasArrived = arrivalsOn(connection);
     let received = connection.stats().inMsgs;
     const waiting = setInterval(() => {
       const { inMsgs } = connection.stats();
       waitedMs += turnMs;
       quietMs = inMsgs - received >= floodMessagesMin ? 0 : quietMs + turnMs;
       received = inMsgs;
-      if (waitedMs >= patienceMaxMs || (quietMs >= patienceMinMs && quietMs >= patienceMs())) end(null);
+      if (waitedMs < receivingMaxMs && hasArrived()) [quietMs, deadlineMs] = [0, waitedMs + patienceMaxMs];
+      if (waitedMs >= deadlineMs || (quietMs >= patienceMinMs && quietMs >= patienceMs())) end(null);
     }, turnMs).unref();
     const end = (tookMs: number | null): void => {
       clearInterval(waiting);

@@ -172,6 +172,7 @@ class NatsRouterClient implements RouterClient {
       ...disk,
       onQuiet: () => this.#dispatch({ input: 'quiet' }),
       onSilent: (silentMs) => this.#onSilent(silentMs),
+      watchTransfer: () => this.#link.watchTransfer(),
     });
     this.#reporter = new Reporter({
       ...disk,

@@ -68,7 +68,7 @@ export const routerLimits = {
    * client library keeps at most a few dozen such requests, because only one of each kind is sent at a time, and the
    * retry delays double.
    */
-  lateAnswerMaxMs: 60_000,
+  lateAnswerMaxMs: 120_000,
   /** Number of changes by which an iteration may fall behind before it ends with `overloaded`. */
   iterationBehindMax: 65_536,
   /** The same limit in bytes of the changed entities. */
@@ -76,6 +76,9 @@ export const routerLimits = {
   /** Waits between attempts to connect to NATS before the first success. */
   connectWaitMinMs: 250,
   connectWaitMaxMs: 5_000,
+  /** Time limit of a connection attempt. After one has timed out, the longer limit applies, because the link may be slow. */
+  connectTimeoutMs: 5_000,
+  slowConnectTimeoutMs: 15_000,
   /**
    * Interval between the round trips that check the connection to NATS, and the timeout of each. It is long for two
    * reasons. A round trip costs the server as much as an event. Also, a server that sends a burst of events to

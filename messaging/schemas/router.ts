@@ -184,6 +184,8 @@ export const syncRequestSchema = z.object({
   router: identifierSchema,
   ...followedCluster,
   ...heldHistory,
+  /** For a slow link: the preferred size of the answer. It still has at least one change, or about 8 KiB of the model. */
+  bytesMax: z.int().min(1).optional(),
   want: z.discriminatedUnion('what', [
     z.object({ what: z.literal('changes'), after: positionSchema }),
     z.object({

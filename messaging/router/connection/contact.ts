@@ -13,6 +13,8 @@ export interface ContactOptions {
   readonly onQuiet: () => void;
   /** Called once if no controller has answered in time. */
   readonly onSilent: (silentMs: number) => void;
+  /** See `RouterLink.watchTransfer`. The answer may be queued behind such a transfer. */
+  readonly watchTransfer?: () => () => boolean;
 }
 
 export class ContactWatch {
@@ -56,9 +58,16 @@ export class ContactWatch {
   }
 
   #ask(): void {
-    const { clock, onQuiet, onSilent } = this.#options;
     this.#isWaitingForQuiet = false;
-    this.#cancel = clock.after(limits.unansweredMs, () => onSilent(clock.now() - this.#heardAtMs));
-    onQuiet();
+    this.#waitForAnswer();
+    this.#options.onQuiet();
+  }
+
+  #waitForAnswer(): void {
+    const { clock, onSilent, watchTransfer } = this.#options;
+    const isReceiving = watchTransfer?.();
+    this.#cancel = clock.after(limits.unansweredMs, () =>
+      isReceiving?.() ? this.#waitForAnswer() : onSilent(clock.now() - this.#heardAtMs),
+    );
   }
 }

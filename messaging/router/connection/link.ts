@@ -11,6 +11,7 @@ import {
   type Subscription,
 } from '../../nats/connection.js';
 import { isOwnScopeKey } from '../../nats/creds.js';
+import { arrivalsOn } from '../../nats/received-bytes.js';
 import type { Position } from '../../position.js';
 import { protocolVersion } from '../../protocol.js';
 import { broadcastSchema, partMessageSchema } from '../../schemas/directed.js';
@@ -23,6 +24,7 @@ import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
 import { Broadcasts } from '../sync/broadcasts.js';
 import type { Change } from '../sync/change-buffer.js';
+import { answerBytes, nextAnswerBytes } from './answer-size.js';
 
 export interface LinkOptions {
   readonly cluster: string;
@@ -56,6 +58,9 @@ export interface LinkHandlers {
 /** The position for the trial request of a router without a model. Controllers refuse it, which is an answer too. */
 const nowhere: Position = { timeline: { id: 'none', epoch: 1 }, indexType: 'raft', index: 0 };
 
+/** TCP, the server's greeting, TLS and the login take about half this many round trips. */
+const probeRoundTrips = 10;
+
 export class RouterLink {
   /** Whether the router's key has the scope `own`. */
   readonly hasOwnKey: boolean;
@@ -67,6 +72,10 @@ export class RouterLink {
   #closed = false;
   #cancelWait: () => void = () => {};
   #attempt = 0;
+  #answerBytes: number = answerBytes.first;
+  #connectTimeoutMs: number = limits.connectTimeoutMs;
+  /** Duration of the first round trip on the present connection. */
+  #roundTripMs = 0;
   #isDirected = false;
   /** The subscription to the events of all entities, or to the broadcasts for directed routers. */
   #changes: Subscription | undefined;
@@ -124,8 +133,9 @@ export class RouterLink {
     const connection = this.#connection;
     if (connection === null) return null;
     try {
-      const text = JSON.stringify(verb === 'sync' && this.#isDirected ? { ...body, controller } : body);
-      const message = await this.#answerTo(connection, subject, text, timeoutMs);
+      const message = await (verb === 'sync'
+        ? this.#answerToSync(connection, subject, this.#isDirected ? { ...body, controller } : body, timeoutMs)
+        : this.#answerTo(connection, subject, JSON.stringify(body), timeoutMs));
       if (message === null) return null;
       const parsed = compiled(schema).safeParse(parseJson(message));
       if (parsed.success) return parsed.data;
@@ -134,6 +144,30 @@ export class RouterLink {
       // No responders, a timeout and a lost connection are all handled alike: the caller retries.
     }
     return null;
+  }
+
+  async #answerToSync(
+    connection: NatsConnection,
+    subject: string,
+    body: object,
+    timeoutMs: number,
+  ): Promise<Msg | null> {
+    const { clock } = this.#options;
+    const [bytesMax, sentAtMs] = [this.#answerBytes, clock.now()];
+    const message = await this.#answerTo(connection, subject, JSON.stringify({ ...body, bytesMax }), timeoutMs);
+    this.#answerBytes = nextAnswerBytes(
+      bytesMax,
+      message && { bytes: message.data.length, tookMs: clock.now() - sentAtMs },
+    );
+    return message;
+  }
+
+  /** Returns a function that says whether one large message has been arriving since this call, and is still incomplete. */
+  watchTransfer(): () => boolean {
+    const connection = this.#connection;
+    if (connection === null) return () => false;
+    const [hasArrived, { inMsgs }] = [arrivalsOn(connection), connection.stats()];
+    return () => hasArrived() && connection.stats().inMsgs === inMsgs;
   }
 
   /**
@@ -176,12 +210,16 @@ export class RouterLink {
     const { router, servers } = this.#options;
     const subject = this.#subjectOf('sync');
     const want = { what: 'changes', after: position ?? nowhere } as const;
-    const body = JSON.stringify({ v: protocolVersion, router, want } satisfies SyncRequest);
+    const timeout = Math.max(
+      limits.probeTimeoutMs,
+      Math.min(limits.slowConnectTimeoutMs, probeRoundTrips * this.#roundTripMs),
+    );
+    const body = JSON.stringify({ v: protocolVersion, router, want, bytesMax: 1 } satisfies SyncRequest);
     for (const list of servers()) {
       if (this.#closed) break;
-      const connection = await this.#open({ servers: list, connectTimeoutMs: limits.probeTimeoutMs }).catch(() => null);
+      const connection = await this.#open({ servers: list, connectTimeoutMs: timeout }).catch(() => null);
       if (connection === null) continue;
-      const answer = await connection.request(subject, body, { timeout: limits.probeTimeoutMs }).catch(() => null);
+      const answer = await connection.request(subject, body, { timeout }).catch(() => null);
       await connection.close().catch(() => {});
       if (answer !== null) return true;
     }
@@ -196,11 +234,13 @@ export class RouterLink {
 
   async #connect(): Promise<void> {
     const { handlers, clock, servers } = this.#options;
-    const lists = servers();
+    const [lists, beganAtMs] = [servers(), clock.now()];
     this.#serversInUse = lists[this.#attempt % lists.length] ?? [];
     try {
       const connection = await this.#open({
         servers: this.#serversInUse,
+        connectTimeoutMs: this.#options.connection.connectTimeoutMs ?? this.#connectTimeoutMs,
+        receivingMaxMs: limits.lateAnswerMaxMs,
         provenEveryMs: limits.provenEveryMs,
         patienceMs: () => limits.provenEveryMs,
         // Report only outages of an established connection here. The `catch` below reports a failed initial attempt.
@@ -217,6 +257,8 @@ export class RouterLink {
     } catch (error) {
       if (this.#closed) return;
       handlers.unreachable(toQuorateError(error));
+      const hasTimedOut = clock.now() - beganAtMs >= limits.connectTimeoutMs;
+      this.#connectTimeoutMs = hasTimedOut ? limits.slowConnectTimeoutMs : limits.connectTimeoutMs;
       const waitMs = Math.min(limits.connectWaitMaxMs, limits.connectWaitMinMs * 2 ** Math.min(this.#attempt, 16));
       this.#attempt += 1;
       this.#cancelWait = clock.after(waitMs * (0.5 + clock.random() / 2), () => void this.#connect());
@@ -225,7 +267,9 @@ export class RouterLink {
 
   /** Reports the link as connected, after a flush has confirmed that the server has processed the subscriptions. */
   async #up(connection: NatsConnection): Promise<void> {
+    const sentAtMs = this.#options.clock.now();
     await connection.flush().catch(() => {});
+    this.#roundTripMs = this.#options.clock.now() - sentAtMs;
     if (connection !== this.#connection || connection.isClosed()) return;
     this.#isUp = true;
     this.#options.handlers.connected(connection.getServer());

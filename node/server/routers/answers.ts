@@ -146,12 +146,13 @@ export class RouterAnswers {
 
   async #syncAnswer(message: Msg): Promise<Uint8Array> {
     this.#messages.checkLimit(message);
-    const { router, clusterId, history, want } = validate(
-      syncRequestSchema,
-      parseJson(message),
-      'invalid-request',
-      'the request',
-    );
+    const {
+      router,
+      clusterId,
+      history,
+      want,
+      bytesMax = Infinity,
+    } = validate(syncRequestSchema, parseJson(message), 'invalid-request', 'the request');
     this.#messages.checkSender(message, router);
     // Events carry no cluster id, so an event with a higher epoch also makes the routers of another cluster with this
     // name request the model. Reject those routers.
@@ -168,10 +169,11 @@ export class RouterAnswers {
     // After a loss, two histories have the same positions, and a restore can make the marks of both known.
     if (want.what === 'model' && want.from && history && this.#options.model.descendsFrom?.(history) === false)
       want.from = undefined;
-    if (subjectToken(message.subject, 2) !== 'sync') return this.#whileWaiting(() => this.#partAnswer(router, want));
+    if (subjectToken(message.subject, 2) !== 'sync')
+      return this.#whileWaiting(() => this.#partAnswer(router, want, bytesMax));
     if (want.what === 'changes') {
       this.#options.counters.changesAnswers += 1;
-      return this.#pacer.paced(() => this.#changes.after(want.after));
+      return this.#pacer.paced(() => this.#changes.after(want.after, bytesMax));
     }
     const difference = want.from === undefined || want.cursor !== null ? null : this.#difference.from(want.from);
     if (difference !== null) {
@@ -179,15 +181,17 @@ export class RouterAnswers {
       return this.#pacer.paced(() => difference);
     }
     const own = want.scope === 'own' ? router : undefined;
-    return this.#whileWaiting(() => this.#page(want.cursor, { own, configs: want.configs, atLeast: want.atLeast }));
+    return this.#whileWaiting(() =>
+      this.#page(want.cursor, { own, configs: want.configs, atLeast: want.atLeast, bytesMax }),
+    );
   }
 
   /** Never answers with anything outside the router's part. A key with the scope `own` can make no other sync request. */
-  async #partAnswer(router: string, want: SyncRequest['want']): Promise<Uint8Array> {
+  async #partAnswer(router: string, want: SyncRequest['want'], bytesMax: number): Promise<Uint8Array> {
     const { directed, counters } = this.#options;
     if (want.what === 'changes') {
       counters.changesAnswers += 1;
-      return directed.changesAfter(router, want.after, this.#pacer.paced);
+      return directed.changesAfter(router, want.after, this.#pacer.paced, bytesMax);
     }
     if (want.scope === 'whole')
       throw new QuorateError('invalid-request', "this subject serves only the router's own part of the model", {
@@ -200,7 +204,7 @@ export class RouterAnswers {
       return this.#pacer.paced(() => difference);
     }
     const atLeast = await directed.earliestFor(router, want.atLeast);
-    return this.#page(cursor, { own: router, configs: true, isConfined: true, atLeast });
+    return this.#page(cursor, { own: router, configs: true, isConfined: true, atLeast, bytesMax });
   }
 
   async #page(cursor: string | null, wanted: Wanted): Promise<Uint8Array> {

@@ -7,6 +7,8 @@ export const serviceLimits = {
   routersMax: 100_000,
   /** Maximum size of a page or of an answer with changes. It is well below NATS's default message limit of 1 MiB. */
   replyBytesMax: 256 * 1024,
+  /** A page of the model consists of as many pieces of this size as the router asks for. */
+  pagePieceBytes: 8 * 1024,
   /** A built model is reused for requests that arrive within this time. Routers fetch later changes separately. */
   modelReuseMs: 3_000,
   /** A built model is released if it has not been requested for this long. */

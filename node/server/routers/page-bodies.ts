@@ -65,3 +65,23 @@ function encode(entity: Entity, sharedBytesMin: number): string | Uint8Array {
   shared.set(entity, bytes);
   return bytes;
 }
+
+const comma = Buffer.from(',');
+
+/** Joins as many bodies as fit, and at least one, starting at `first`. `next` is the first one that was left out. */
+export function joinBodies(
+  bodies: readonly PageBody[],
+  first: number,
+  bytesMax: number,
+): { readonly body: PageBody; readonly next: number } {
+  const body: Uint8Array[] = [];
+  let [next, bytes] = [first, 0];
+  for (let piece = bodies[next]; piece !== undefined; piece = bodies[next]) {
+    bytes += piece.reduce((sum, { length }) => sum + length, comma.length);
+    if (next > first && bytes > bytesMax) break;
+    if (next > first) body.push(comma);
+    body.push(...piece);
+    next += 1;
+  }
+  return { body, next };
+}

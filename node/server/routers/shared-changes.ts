@@ -28,20 +28,22 @@ export class SharedChanges {
    * Returns the encoded changes that follow `after`, which is the router's position.
    * @throws QuorateError `behind`, `timeline-conflict` or `snapshot-required`
    */
-  after(after: Position): Uint8Array {
+  after(after: Position, bytesMax = Infinity): Uint8Array {
+    // Rounding to a power of two lets routers with similar links share an answer.
+    const replyBytesMax = Math.min(this.#limits.replyBytesMax, 2 ** Math.floor(Math.log2(bytesMax)));
     const position = this.#options.reader.position();
     if (position === null) throw new QuorateError('behind', 'this controller has no model yet');
     checkReachable(after, position);
-    const key = `${position.timeline.id} ${position.indexType} ${after.index} ${position.index}`;
+    const key = `${position.timeline.id} ${position.indexType} ${after.index} ${position.index} ${replyBytesMax}`;
     const kept = this.#kept.get(key);
     if (kept !== undefined) return kept;
-    const answer = this.#encode(after, position);
+    const answer = this.#encode(after, position, replyBytesMax);
     this.#kept.set(key, answer);
     return answer;
   }
 
-  #encode(after: Position, position: Position): Uint8Array {
-    const { replyBytesMax, changesMax } = this.#limits;
+  #encode(after: Position, position: Position, replyBytesMax: number): Uint8Array {
+    const { changesMax } = this.#limits;
     const changes =
       after.index === position.index ? [] : this.#options.reader.changesAfter(after.index, changesMax, replyBytesMax);
     if (changes === 'snapshot-required') throw new QuorateError('snapshot-required');

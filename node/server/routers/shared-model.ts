@@ -13,7 +13,7 @@ import { type Paced, unpaced } from '../limits/answers.js';
 import { serviceLimits as limits, type ServiceLimits } from './limits.js';
 import { copyModel } from './model-copy.js';
 import type { RouterModelReader } from './model-reader.js';
-import { PageBodies, type PageBody } from './page-bodies.js';
+import { joinBodies, PageBodies, type PageBody } from './page-bodies.js';
 import { PartIndex } from './part-index.js';
 import { type Search, weightOf } from './slices.js';
 
@@ -37,6 +37,8 @@ export interface Wanted {
   readonly isConfined?: boolean;
   /** The earliest position that the router can use. */
   readonly atLeast?: Position;
+  /** The preferred size of the page. */
+  readonly bytesMax?: number;
 }
 
 interface BuiltModel {
@@ -57,7 +59,7 @@ interface BuiltModel {
 interface Pages {
   /** Index of the part in a cursor, or -1 for the whole model. */
   readonly number: number;
-  /** The encoded items of each page, without the enclosing array brackets. */
+  /** The encoded items of each piece of a page, without the enclosing array brackets. */
   readonly bodies: Promise<readonly PageBody[]>;
 }
 
@@ -93,14 +95,14 @@ export class SharedModel {
     if (cursor === null) {
       const model = this.#reusable(wanted) ?? (await this.#buildFor(wanted));
       return wanted.own === undefined
-        ? this.#page(model, this.#whole(model), 0, null)
-        : this.#firstOfPart(model, wanted.own, wanted.configs === true);
+        ? this.#page(model, this.#whole(model), 0, wanted)
+        : this.#firstOfPart(model, wanted.own, wanted);
     }
     const [id, number, part] = cursor.split('/');
     const model = this.#kept.find((each) => each.id === id);
     const pages = model && pagesAt(model, part, wanted);
     if (model === undefined || pages === undefined || pages === null) throw gone();
-    return this.#page(model, pages, Number(number), null);
+    return this.#page(model, pages, Number(number), wanted);
   }
 
   /** Releases models that have not been requested recently, and large copies that are too old for reuse. */
@@ -118,7 +120,7 @@ export class SharedModel {
     return model.whole;
   }
 
-  #firstOfPart(model: BuiltModel, router: string, withConfigs: boolean): Promise<Uint8Array> {
+  #firstOfPart(model: BuiltModel, router: string, { configs, bytesMax }: Wanted): Promise<Uint8Array> {
     const { index } = copyOf(model);
     const found = index.find(router);
     const policies = found?.policies ?? [];
@@ -129,9 +131,9 @@ export class SharedModel {
       pages = { number: model.parts.size, bodies: this.#encode(index.joinedBy(policies)) };
       model.parts.set(key, pages);
     }
-    // Put configs on separate pages before the shared ones, so that routers with their own configs still share the
+    // Put configs into separate pieces before the shared ones, so that routers with their own configs still share the
     // rest.
-    for (const group of withConfigs && found !== null ? index.configGroups(found) : []) {
+    for (const group of configs === true && found !== null ? index.configGroups(found) : []) {
       const rest: Pages = pages;
       pages = model.parts.get(group.key) ?? {
         number: model.parts.size,
@@ -142,23 +144,28 @@ export class SharedModel {
       model.parts.set(group.key, pages);
     }
     model.partOfRouter.set(router, pages);
-    return this.#page(model, pages, 0, found?.self ?? null);
+    return this.#page(model, pages, 0, { bytesMax, first: found?.self });
   }
 
-  async #page(model: BuiltModel, pages: Pages, number: number, first: Entity | null): Promise<Uint8Array> {
+  async #page(
+    model: BuiltModel,
+    pages: Pages,
+    number: number,
+    { bytesMax = Infinity, first }: Pick<Wanted, 'bytesMax'> & { readonly first?: Entity },
+  ): Promise<Uint8Array> {
     model.usedAt = this.#options.now();
     const bodies = await pages.bodies;
-    const body = bodies[number];
-    if (body === undefined) throw new QuorateError('invalid-request', 'the model has no such page');
+    const { body, next } = joinBodies(bodies, number, Math.min(bytesMax, this.#limits.replyBytesMax));
+    if (bodies[number] === undefined) throw new QuorateError('invalid-request', 'the model has no such page');
     const part = pages.number < 0 ? '' : `/${pages.number}`;
-    const cursor = number === bodies.length - 1 ? null : `${model.id}/${number + 1}${part}`;
+    const cursor = next === bodies.length ? null : `${model.id}/${next}${part}`;
     const { controller, paced = unpaced } = this.#options;
     const { position, history } = model;
     const head = JSON.stringify({ v: protocolVersion, what: 'model', controller, position, history, cursor }).slice(
       0,
       -1,
     );
-    const before = first === null ? '' : `${JSON.stringify(first)}${body.length === 0 ? '' : ','}`;
+    const before = first === undefined ? '' : `${JSON.stringify(first)}${body.length === 0 ? '' : ','}`;
     const chunks = [Buffer.from(`${head},"entities":[${before}`), ...body, Buffer.from(']}')];
     return paced(() => Buffer.concat(chunks));
   }
@@ -235,11 +242,11 @@ export class SharedModel {
     throw new QuorateError('overloaded', 'the model changes faster than it can be read');
   }
 
-  /** Encodes items into pages, each within the limit of a reply. */
+  /** Encodes items into the pieces of which pages consist. */
   async #encode(entities: Search, sharedBytesMin = 0): Promise<readonly PageBody[]> {
     const { yieldTurn } = this.#options;
     const { replyBytesMax, sliceEntities } = this.#limits;
-    const bodies = new PageBodies(replyBytesMax, sharedBytesMin);
+    const bodies = new PageBodies(Math.min(replyBytesMax, limits.pagePieceBytes), sharedBytesMin);
     let inSlice = 0;
     for (const entity of entities) {
       if (entity === null) {

@@ -17,13 +17,17 @@ export class StepEncoder {
   readonly #kept = new BoundedMap<Step, Encoded>(limits.trackedSliceChanges);
 
   /** Encodes as many steps as fit into a message, separated by commas. `through` is the index of the last of them. */
-  take(steps: Iterable<LinkedStep>): { readonly text: string; readonly through: number; readonly more: boolean } {
+  take(
+    steps: Iterable<LinkedStep>,
+    bytesMax = Infinity,
+  ): { readonly text: string; readonly through: number; readonly more: boolean } {
     const texts: string[] = [];
     let [total, through] = [0, 0];
     for (const { step, previousIndex } of steps) {
       const { rest, bytes } = this.#kept.get(step) ?? this.#encode(step);
       total += bytes + linkBytes;
-      if (texts.length > 0 && total > limits.replyBytesMax) return { text: texts.join(','), through, more: true };
+      if (texts.length > 0 && total > Math.min(bytesMax, limits.replyBytesMax))
+        return { text: texts.join(','), through, more: true };
       texts.push(`{"previousIndex":${previousIndex},${rest}`);
       through = step.position.index;
     }

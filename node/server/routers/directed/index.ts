@@ -131,16 +131,16 @@ export class DirectedDelivery {
    * The answer with the changes of a router's part after its position.
    * @throws QuorateError `behind`, `timeline-conflict` or `snapshot-required`
    */
-  async changesAfter(router: string, after: Position, paced: Paced): Promise<Uint8Array> {
+  async changesAfter(router: string, after: Position, paced: Paced, bytesMax = Infinity): Promise<Uint8Array> {
     const log = await this.#currentLog();
-    return paced(() => this.#encodeChanges(log, router, after));
+    return paced(() => this.#encodeChanges(log, router, after, bytesMax));
   }
 
-  #encodeChanges(log: PartLog, router: string, after: Position): Uint8Array {
+  #encodeChanges(log: PartLog, router: string, after: Position, bytesMax: number): Uint8Array {
     const { position } = log;
     checkReachable(after, position);
     if (after.index < log.floorOf(router)) throw new QuorateError('snapshot-required');
-    const { text, more } = this.#encoder.take(log.after(router, after.index));
+    const { text, more } = this.#encoder.take(log.after(router, after.index), bytesMax);
     const history = this.#options.model.historyAt(position.index);
     const head = { v: protocolVersion, what: 'changes', controller: this.#options.nodeId, position, history, more };
     return Buffer.from(`${JSON.stringify(head).slice(0, -1)},"changes":[${text}]}`);

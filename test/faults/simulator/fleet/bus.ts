@@ -260,6 +260,10 @@ export class BusConnection {
     return false;
   }
 
+  stats(): { readonly inMsgs: number } {
+    return { inMsgs: 0 };
+  }
+
   getServer(): string {
     return this.info.server_name;
   }
