@@ -3,8 +3,8 @@
  * use this verdict, on the leader and in clients. Pure.
  */
 import { isRetryable, QuorateError, toQuorateError } from './errors.js';
-import { namesText, reasonsText } from './rollout.js';
-import type { LostRouter, ReportSummary } from './schemas/rollout.js';
+import { lossOf, namesText, reasonsText } from './rollout.js';
+import type { ReportSummary } from './schemas/rollout.js';
 import type { ExcusedRouter, RolloutView, StageProgress } from './schemas/stages.js';
 import { hasStagePassed, type StagedRollout } from './schemas/stages.js';
 import { formatDuration } from './util/words.js';
@@ -83,10 +83,6 @@ export function excusable(
   ];
   const byRouter = new Map(failed.map(({ router, reason }) => [router, { router, reason }]));
   return byRouter.size > room ? [] : [...byRouter.values()];
-}
-
-function lossOf({ router, cause }: LostRouter) {
-  return { router, reason: cause === 'offline' ? 'went offline' : 'restarted' };
 }
 
 /** `2 excused (edge-1: restarted; edge-7: went offline)` */

@@ -6,7 +6,7 @@
 import { canonicalJson } from './entity-hash.js';
 import { comparable, type Position } from './position.js';
 import type { Content } from './schemas/changes.js';
-import type { Applied, ReportSummary, Rollout, UnhealthyRouters } from './schemas/rollout.js';
+import type { Applied, LostRouter, ReportSummary, Rollout, UnhealthyRouters } from './schemas/rollout.js';
 import type { RouterView } from './schemas/router.js';
 import { formatCount } from './util/words.js';
 
@@ -81,10 +81,7 @@ export function outcomeText({
   offline,
   lost = [],
 }: Omit<ReportSummary, 'position'>): string {
-  const causes = lost.map(({ router, cause }) => ({
-    router,
-    reason: cause === 'offline' ? 'went offline' : 'restarted',
-  }));
+  const causes = lost.map(lossOf);
   const parts = [
     part(counts.applied, 'applied', ''),
     part(counts.stopped ?? 0, 'stopped serving', ''),
@@ -138,4 +135,9 @@ function more(count: number): readonly string[] {
 /** Whether the router says that it does nothing with configs of this type, as an agent without a rule for it does. */
 export function ignoresType(applied: Applied | undefined, type: string): boolean {
   return applied?.ignoresOtherTypes === true && applied.configTypes?.includes(type) !== true;
+}
+
+export function lossOf({ router, cause, disabled }: LostRouter): { readonly router: string; readonly reason: string } {
+  if (disabled === true) return { router, reason: 'was disabled' };
+  return { router, reason: cause === 'offline' ? 'went offline' : 'restarted' };
 }

@@ -104,6 +104,8 @@ export const lostRouterSchema = z.object({
   router: z.string(),
   /** Whether the router went offline, or was replaced by a new process. */
   cause: z.enum(['offline', 'restarted']),
+  /** Set in a staged rollout if an operator has disabled the router. */
+  disabled: z.boolean().optional(),
 });
 export type LostRouter = z.infer<typeof lostRouterSchema>;
 

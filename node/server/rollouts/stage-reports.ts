@@ -60,11 +60,12 @@ export async function reportsOfStage(
     reports.prompt([...new Set([...counted.pending, ...awaited.map(({ id }) => id)])], 'heartbeat');
   }
   const { counts } = counted;
+  const isDisabled = (id: string): boolean => stage.model.get('router', id)?.spec['disabled'] === true;
   const summary = {
     ...counted,
     counts: { ...counts, pending: counts.pending + unproven.size, ...(lost.length > 0 && { lost: lost.length }) },
     pending: [...counted.pending, ...unproven].slice(0, rolloutListedMax),
-    lost: lost.slice(0, rolloutListedMax),
+    lost: lost.slice(0, rolloutListedMax).map((each) => (isDisabled(each.router) ? { ...each, disabled: true } : each)),
   };
   return { summary, routers: present() };
 }

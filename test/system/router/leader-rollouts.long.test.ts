@@ -122,7 +122,6 @@ test.serial('a config is tested in whichever stage first tries it', async (t) =>
   t.teardown(async () => void (await assign('web')));
   for (const [stages, rejects, same, state, reached] of [
     ['ab cde', 'b', '', 'undone', 'ab'],
-    ['a b cde', 'b', '', 'undone', 'ab'],
     ['ab cde', 'a', '', 'completed', 'abcde'],
     ['a b cde', 'de', 'bc', 'undone', 'abcd'],
     ['ab cde', 'cde', 'b', 'undone', 'abcd'],

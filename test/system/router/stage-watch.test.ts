@@ -1,9 +1,9 @@
 /** The conditions under which the leader lets a stage pass, on injected time. */
 import test from 'ava';
-import { skipRefusal } from '../../../messaging/report-verdict.js';
+import { failureText, skipRefusal } from '../../../messaging/report-verdict.js';
 import type { PlannedWrite } from '../../../messaging/schemas/stages.js';
 import { nextStep } from '../../../node/server/rollouts/next-step.js';
-import { reportsOfStage } from '../../../node/server/rollouts/stage-reports.js';
+import { isLeftEmpty, reportsOfStage } from '../../../node/server/rollouts/stage-reports.js';
 import { StageWatch } from '../../../node/server/rollouts/stage-watch.js';
 import type { Progress } from '../../../node/server/routers/index.js';
 import { firstStage, rejecting, summaryOf, unhealthy, written } from '../../support/reports.js';
@@ -81,7 +81,7 @@ test('a watch ends with its stage or leadership, or when no command has asked fo
 /** Judges the first stage, which has the router `a`. The counter takes every router that it is asked about as applied. */
 async function stageWith(
   routers: readonly Progress[],
-  { watch = watchOf(), offline = [] as string[], configs = ['web'], disabled = false } = {},
+  { watch = watchOf(), offline = [] as string[], configs = ['web'], disabled = false, spec = {} } = {},
 ) {
   const counter = {
     summarize: async (_: unknown, asked: { routers: string[] }) => summaryOf({ applied: asked.routers.length }),
@@ -91,7 +91,8 @@ async function stageWith(
   const model = {
     outcomeOf: () => undefined,
     referrers: () => [],
-    get: (kind: string, id: string) => ({ id, tags: {}, spec: kind === 'config' ? config : { configs } }) as never,
+    get: (kind: string, id: string) =>
+      ({ id, tags: {}, spec: kind === 'config' ? config : { configs, ...spec } }) as never,
   };
   const writes: PlannedWrite[] = [
     { stage: 1, type: 'updated', kind: 'router', id: 'a', patch: { spec: { disabled } } },
@@ -114,6 +115,23 @@ test('an offline router fails its stage, unless it was offline before or the rol
   t.like(await stageWith(gone), { state: 'failed', routers: { lost: [{ router: 'a', cause: 'offline' }] } });
   t.deepEqual((await stageWith(gone, { offline: ['a'] })).routers.lost, []);
   t.deepEqual((await stageWith(gone, { disabled: true })).routers.lost, []);
+});
+
+test('a router that an operator has disabled is reported as such', async (t) => {
+  t.is(
+    failureText(await stageWith([router({ presence: 'offline' })], { spec: { disabled: true } })),
+    'a: was disabled',
+  );
+});
+
+test('a stage whose routers have all gone early needs no bake time, unless it changes something else', (t) => {
+  const rollout = { ...firstStage, stage: 2, passed: 1, early: [{ stage: 1, routers: ['b'], writes: [], latest: 1 }] };
+  const isEmpty = ({ left = [] as string[], shared = true, user = 'b' }) => {
+    const writes = [{ stage: 2, kind: 'config', id: 'web', patch: { spec: { data: {} } }, shared }];
+    const model = { referrers: () => [{ kind: 'router', id: user }] };
+    return isLeftEmpty({ rollout, plan: { stages: [['a', 'b'], left], writes }, model } as never);
+  };
+  t.deepEqual([{}, { left: ['c'] }, { shared: false }, { user: 'new' }].map(isEmpty), [true, false, false, false]);
 });
 
 test('a stage waits for a router that the leader has not heard of, or that does not use the staged data', async (t) => {
