@@ -46,6 +46,7 @@ test("after all controller disks and backups are lost, the model is recovered fr
   t.deepEqual([router.model.size, router.stale !== null], [3, true]);
 
   await Promise.all(['n1', 'n2'].map((id) => cluster.restart(id)));
+  await cluster.waitUntil(({ size }) => size === 2, 'both controllers to start', slowMs);
   await cluster.waitUntil(hasAlarm('earlier-cluster'), 'the controllers to hear the router', slowMs);
   await quorate('bootstrap', '--yes', '--i-understand', cluster.name);
   await cluster.waitUntil(hasAlarm('routers-not-following'), 'the router to keep its model', slowMs);

@@ -44,7 +44,7 @@ test('commands end when the controllers freeze, before or during their work', as
   const ended = await Promise.all(lines.map((line) => callQuorate(line.split(' '), { env, timeoutMs: endsWithinMs })));
   for (const [at, { code, stderr }] of ended.entries()) t.is(code, 1, `${lines[at]}: ${stderr}`);
   t.is((await importing.waitForExit(endsWithinMs)).code, 1);
-  t.regex(importing.stderr(), /the import stopped after \d+ of 30000/);
+  t.regex(importing.stderr(), /the import stopped after at least \d+ of 30000/);
   t.is((await following.waitForExit(endsWithinMs)).code, 1);
   t.regex(following.stderr(), /the outcome of the operation \S+ is not known/);
   for (const id of ['n1', 'n2', 'n3']) cluster.resume(id);
