@@ -59,3 +59,7 @@ function dataReader(config: Entity): (router: string) => readonly [type: string,
   const early = new Set(next?.routers);
   return (router) => [typeOfConfig(config), early.has(router) ? staged : stable];
 }
+
+export function isDisabledRouter(entity: Entity | null | undefined): boolean {
+  return entity?.kind === 'router' && entity.spec['disabled'] === true;
+}

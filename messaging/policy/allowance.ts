@@ -6,24 +6,27 @@ import { QuorateError } from '../errors.js';
 import { configIdsOf } from '../kinds/config.js';
 import { retiredTag, revokedTag } from '../revocation.js';
 import { namesText } from '../rollout.js';
-import { routerEffects } from '../router-effects.js';
+import { isDisabledRouter, routerEffects } from '../router-effects.js';
 import type { Entity } from '../schemas/model.js';
 import type { Allowance } from '../schemas/rollout-policy.js';
 import { formatDuration, plural } from '../util/words.js';
 
 /**
  * Returns the routers that count against the allowance if they are online. A revocation, a retirement and a router's
- * first config do not count. The parameters are those of {@link routerEffects}.
+ * first config do not count. `before` and `after` are as for {@link routerEffects}.
  */
-export function limitedRouters(before: readonly Entity[], after: readonly Entity[]): readonly string[] {
+export function limitedRouters(
+  before: readonly Entity[],
+  after: readonly Entity[],
+  effects = routerEffects(before, after),
+): readonly string[] {
   const [was, will] = [routersById(before), routersById(after)];
-  const effects = routerEffects(before, after);
   return [...new Set([...was.keys(), ...will.keys()])].filter((id) => {
     const [old, next] = [was.get(id), will.get(id)];
     if (next === undefined) return effects.has(id) && old?.tags[retiredTag] === undefined;
     // A router may be online without an entity, and is then stopped by one that is created as disabled.
-    if (isDisabled(next)) return !isDisabled(old) && next.tags[revokedTag] === undefined;
-    return effects.has(id) && old !== undefined && !isDisabled(old) && configIdsOf(old).length > 0;
+    if (isDisabledRouter(next)) return !isDisabledRouter(old) && next.tags[revokedTag] === undefined;
+    return effects.has(id) && old !== undefined && !isDisabledRouter(old) && configIdsOf(old).length > 0;
   });
 }
 
@@ -36,7 +39,7 @@ export interface AffectedRouters {
 /** Divides the {@link limitedRouters} by what happens to them. */
 export function affectedRouters(...[before, after, ignores]: Parameters<typeof routerEffects>): AffectedRouters {
   const effects = routerEffects(before, after, ignores);
-  const { changed = [], stopped = [] } = Object.groupBy(limitedRouters(before, after), (id) =>
+  const { changed = [], stopped = [] } = Object.groupBy(limitedRouters(before, after, effects), (id) =>
     effects.get(id)?.stops === false ? 'changed' : 'stopped',
   );
   return { changed, stopped };
@@ -45,8 +48,6 @@ export function affectedRouters(...[before, after, ignores]: Parameters<typeof r
 export function routersById(model: readonly Entity[]): ReadonlyMap<string, Entity> {
   return new Map(model.filter(({ kind }) => kind === 'router').map((router) => [router.id, router]));
 }
-
-const isDisabled = (router: Entity | undefined): boolean => router?.spec['disabled'] === true;
 
 /**
  * Returns the error that refuses to change or stop these online routers now, or null. `details.allowedInMs` is present

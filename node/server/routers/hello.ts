@@ -4,6 +4,7 @@ import { QuorateError, type WireError } from '../../../messaging/errors.js';
 import { comparable, type Position } from '../../../messaging/position.js';
 import { agreeVersion, protocolVersion, supportedVersions, type VersionRange } from '../../../messaging/protocol.js';
 import { revokedTag } from '../../../messaging/revocation.js';
+import { isDisabledRouter } from '../../../messaging/router-effects.js';
 import { supportsDirected } from '../../../messaging/schemas/directed.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { EndpointList, HelloReply, HelloRequest } from '../../../messaging/schemas/router.js';
@@ -41,7 +42,7 @@ export function refusalOf(hello: HelloRequest, facts: HelloFacts): WireError | n
     ).toWire();
   }
   if (facts.isTwin === true) return twinError(hello.router);
-  if (isDisabled(facts.router)) return disabledError(hello.router, facts.router);
+  if (isDisabledRouter(facts.router)) return disabledError(hello.router, facts.router);
   if (facts.position !== null && !hello.indexTypes.includes(facts.position.indexType)) {
     return new QuorateError('hello-refused', `the router does not support ${facts.position.indexType} indexes`, {
       remedy: 'Upgrade the router.',
@@ -53,11 +54,7 @@ export function refusalOf(hello: HelloRequest, facts: HelloFacts): WireError | n
 /** Returns a refusal if the router is disabled in the model, regardless of its version. Otherwise returns null. */
 export function refusalByModel(router: string, model: Pick<RouterModelReader, 'entity'>): WireError | null {
   const entity = model.entity('router', router) ?? null;
-  return isDisabled(entity) ? disabledError(router, entity) : null;
-}
-
-function isDisabled(router: Entity | null): boolean {
-  return router?.spec['disabled'] === true;
+  return isDisabledRouter(entity) ? disabledError(router, entity) : null;
 }
 
 function disabledError(router: string, entity: Entity | null): WireError {

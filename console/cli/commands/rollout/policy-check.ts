@@ -2,6 +2,7 @@
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { configIdsOf } from '../../../../messaging/kinds/config.js';
+import { nameKey } from '../../../../messaging/model/entity-key.js';
 import { limitedRouters } from '../../../../messaging/policy/allowance.js';
 import { afterWrites, type PendingWrite } from '../../../../messaging/policy/pending-writes.js';
 import { namesText } from '../../../../messaging/rollout.js';
@@ -87,9 +88,11 @@ export class PolicyCheck {
     // A leader of 0.2.0 does not know the kind `config`.
     const hasConfigs = routers.some((router) => configIdsOf(router).length > 0);
     const before = [...routers, ...(hasConfigs ? await allOfKind(this.#client, 'config') : [])];
-    const ids = new Map(before.map(({ kind, name, id }) => [`${kind}/${name}`, id]));
+    const ids = new Map(before.map((entity) => [nameKey(entity), entity.id]));
     const resolved = writes.map((write) =>
-      write.type === 'updated' ? { ...write, id: ids.get(`${write.kind}/${write.id}`) ?? write.id } : write,
+      write.type === 'updated'
+        ? { ...write, id: ids.get(nameKey({ kind: write.kind, name: write.id })) ?? write.id }
+        : write,
     );
     return this.ofChange({ before, after: afterWrites(before, resolved) });
   }

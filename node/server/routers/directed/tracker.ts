@@ -5,6 +5,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { HistoryLink } from '../../../../messaging/history-mark.js';
 import { comparable, isSamePosition, type Position } from '../../../../messaging/position.js';
+import { isDisabledRouter } from '../../../../messaging/router-effects.js';
 import type { PartDelta } from '../../../../messaging/schemas/directed.js';
 import type { Entity, ModelChange } from '../../../../messaging/schemas/model.js';
 import { SerialQueue } from '../../../../messaging/util/serial-queue.js';
@@ -210,8 +211,4 @@ function* crossOver({ graph, log }: Tracked, { to, changes }: TransitionRecord):
 
 function rewoundChangesOf(graph: ModelGraph | undefined): number {
   return Math.max(limits.rewoundChangesMin, limits.rewoundChangesPerRouter * (graph?.routers.size ?? 0));
-}
-
-function isDisabledRouter(entity: Entity | undefined): boolean {
-  return entity?.kind === 'router' && entity.spec['disabled'] === true;
 }
