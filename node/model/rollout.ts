@@ -6,7 +6,7 @@
 import { revertIdPrefix } from '../../messaging/identifiers.js';
 import { configIdsOf } from '../../messaging/kinds/config.js';
 import { entityKey } from '../../messaging/model/entity-key.js';
-import { keyTags, retiredTag } from '../../messaging/revocation.js';
+import { keyTags, retiredTag, revokedTag } from '../../messaging/revocation.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import { isUnfinished, type PlannedWrite, type StagedRollout } from '../../messaging/schemas/stages.js';
 import { type EntityCommand, type RolloutPutCommand, subjectOf } from './commands.js';
@@ -112,6 +112,8 @@ function changesKeys(command: EntityCommand): boolean {
 }
 
 function retires(command: EntityCommand, held: Entity | undefined): boolean {
+  // A router without an entity is revoked by creating a disabled one.
+  if (command.type === 'create') return command.tags[revokedTag] !== undefined && command.spec['disabled'] === true;
   if (command.type === 'delete') return held?.tags[retiredTag] !== undefined;
   return command.type === 'update' && command.patch.spec === undefined && command.patch.tags?.[retiredTag] != null;
 }

@@ -150,16 +150,20 @@ async function findingsOf(client: ApiClient, access: Access | null, id: string):
           `Remove @${id} from them first. To cut the router off now: \`quorate auth revoke router ${shellOperands(id, access === null ? '' : flagsOf(access).dirAndNats)}\`.`,
         ),
     presence?.online === true
-      ? warn(
-          'not-online',
-          'It is online.',
-          access === null ? 'Stop it first, or it will reappear.' : 'It will be cut off.',
-        )
+      ? warn('not-online', 'It is online.', access === null ? await stopAdvice(client) : 'It will be cut off.')
       : ok('not-online', 'It is not online.'),
     ...(losesKeys
       ? [fail('key-revoked', '`quorate auth` manages its key, which would stay valid.', 'Leave out --keep-key.')]
       : []),
   ];
+}
+
+/** A rollout takes a router that stops for a failure, unless that router is already retired. */
+async function stopAdvice(client: ApiClient): Promise<string> {
+  const { rollout } = await client.request('status.get', {}, { node: 'leader' });
+  return rollout === undefined
+    ? 'Stop it first, or it will reappear.'
+    : 'Retire it before you stop it, or the unfinished rollout may be undone. If it reappears, retire it again once it has stopped.';
 }
 
 function hasKeyIn({ deployment }: Access, id: string): boolean {
