@@ -43,7 +43,10 @@ function effectText(change: PastChange): string {
   const what = `${type} ${entity.kind} ${entity.name}`;
   if (change.trimmed === true) return `${what}: its values are not kept`;
   if (fields === null) return `${what}: its previous version is not kept`;
-  return fields.length === 0 ? what : `${what}: ${fields.map(fieldText).join(', ')}`;
+  // The last stage of a rollout moves the staged data to `data`, which would show the same change twice.
+  const hasData = fields.some(({ field }) => /^(spec\.)?data\b/.test(field));
+  const shown = fields.filter(({ field }) => !hasData || !/^(spec\.)?next\b/.test(field));
+  return shown.length === 0 ? what : `${what}: ${shown.map(fieldText).join(', ')}`;
 }
 
 /** The fields that a change affected; null if that is no longer known. */

@@ -3,6 +3,8 @@
  * command. Rules that depend on the rest of the model (is the name free, does the version match, do referenced entities
  * exist) are checked when the command is applied (`apply.ts`), because only then are all earlier changes known.
  */
+
+import { QuorateError } from '../../messaging/errors.js';
 import type { ApiParsedParams, Entity, EntityPatch } from '../../messaging/index.js';
 import { kindNamed } from '../../messaging/kinds/index.js';
 import { checkLabels, checkPatchedLabels, defaultId } from '../../messaging/kinds/labels.js';
@@ -32,6 +34,16 @@ export function prepareUpdate(params: ApiParsedParams<'model.update'>, stamp: St
   const kind = kindNamed(params.kind);
   const { name, tags, spec } = params.patch;
   checkPatchedLabels(params.kind, params.patch);
+  // Beside other fields it is dropped, so that a printed config can be written back.
+  if (
+    params.kind === 'config' &&
+    Object.keys(spec ?? {}).join() === 'next' &&
+    name === undefined &&
+    Object.keys(tags ?? {}).length === 0
+  )
+    throw new QuorateError('invalid-entity', 'only a rollout can write the field spec.next of a config', {
+      remedy: 'Change spec.data with --stages. To remove staged data: `quorate rollout abort`.',
+    });
   const patch: EntityPatch = { name, tags, spec: spec === undefined ? undefined : { ...kind.parsePatch(spec) } };
   return { type: 'update', ...stamp, kind: params.kind, id: params.id, version: params.version ?? null, patch };
 }

@@ -129,6 +129,16 @@ export function pastChange(
 /** Counts changes by type of change and kind of entity. */
 export class Counts {
   readonly #counts = new Map<string, ChangeCount>();
+  readonly #updatedConfigs = new Set<string>();
+
+  /** A rollout updates a shared config in each stage, which counts as one change. */
+  addRow({ type, entity: { kind, id } }: ChangeRow): void {
+    if (type === 'updated' && kind === 'config') {
+      if (this.#updatedConfigs.has(id)) return;
+      this.#updatedConfigs.add(id);
+    }
+    this.add(type, kind);
+  }
 
   add(type: ChangeCount['type'], kind: string): this {
     const count = this.#counts.get(`${type} ${kind}`)?.count ?? 0;
@@ -232,7 +242,7 @@ async function commandsBefore(
     if (!commands.has(id) && (commands.size === limit || !room.takes(pastChange(journal, row, []))))
       return page(row.index + 1);
     commands.set(id, command);
-    command.counts.add(row.type, row.entity.kind);
+    command.counts.addRow(row);
   }
   return page(null);
 }

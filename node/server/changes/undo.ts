@@ -133,7 +133,7 @@ export async function planUndo(
   }
   const [newest] = rows;
   const changed = new Counts();
-  for (const { type, entity } of rows.toReversed()) changed.add(type, entity.kind);
+  for (const row of rows.toReversed()) changed.addRow(row);
   if (newest === undefined) throw new Error('a change that was found has gone');
   return {
     commands,

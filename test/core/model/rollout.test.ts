@@ -72,7 +72,8 @@ test('a delayed write of a stage cannot follow the undo', (t) => {
 test('only a rollout can stage data', (t) => {
   const model = fleet();
   const patch = { spec: { next: { data: {}, routers: ['a'] } } };
-  model.update('config', 'web', patch);
+  t.throws(() => model.update('config', 'web', patch), { code: 'invalid-entity', message: /only a rollout/ });
+  model.update('config', 'web', { spec: { ...patch.spec, data: {} } });
   t.false('next' in (model.store.get('config', 'web')?.spec ?? {}), 'a request drops the field');
   const undo = model.apply({ type: 'update', ...stamp(), kind: 'config', id: 'web', version: null, patch });
   t.is(inShort(undo), 'refused invalid-entity');
