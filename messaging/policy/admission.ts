@@ -12,7 +12,7 @@ import type { CurrentPolicy, Reservation } from '../schemas/rollout-policy.js';
 import type { RolloutPlan } from '../schemas/stages.js';
 import { countOf, parseStages, type StageSize } from '../stage-sizes.js';
 import { shellOption } from '../util/shell-word.js';
-import { formatDuration, plural } from '../util/words.js';
+import { exactDuration, plural } from '../util/words.js';
 import { limitedRouters, routersById } from './allowance.js';
 import { afterWrites } from './pending-writes.js';
 import { toleratedAmong } from './settings.js';
@@ -55,9 +55,9 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fl
     untried(stages, limit) ??
     together(stages, policy.spread);
   if (fault !== undefined) {
-    const flags = `${shellOption('stages', policy.stages)} ${shellOption('bake', formatDuration(policy.bakeMs))}`;
+    const flags = `${shellOption('stages', policy.stages)} ${shellOption('bake', exactDuration(policy.bakeMs))}`;
     throw new QuorateError('policy-violation', `the rollout is laxer than the rollout policy: ${fault}`, {
-      remedy: `Nothing was changed. Use the policy's settings (\`${flags}\`), or roll the change out in parts. In an emergency, add \`--i-understand CLUSTER\`.`,
+      remedy: `Nothing was changed. Use the policy's settings (\`${flags}\`), or roll the change out in parts. In an emergency, add \`--i-understand CLUSTER\` (quorate 0.5.0 or later).`,
     });
   }
   const [reached, stopping] = [
@@ -100,7 +100,7 @@ function modelInStage(model: readonly Entity[], { stages, writes }: RolloutPlan,
 type Stages = readonly (readonly Reached[])[];
 
 function laxSetting(policy: CurrentPolicy, { plan, bakeMs, tolerate }: ProposedRollout): string | undefined {
-  if (bakeMs < policy.bakeMs) return `its bake time is shorter than ${formatDuration(policy.bakeMs)}`;
+  if (bakeMs < policy.bakeMs) return `its bake time is shorter than ${exactDuration(policy.bakeMs)}`;
   const totals = plan.stages.map((_, at) => plan.stages.slice(0, at + 1).flat().length);
   if (totals.every((total) => toleratedAmong(total, tolerate) <= toleratedAmong(total, policy.tolerate)))
     return undefined;

@@ -4,6 +4,7 @@
  */
 import { join } from 'node:path';
 import * as z from 'zod';
+import { exactDuration as formatDuration } from '../../../messaging/util/words.js';
 import { homeFolder } from '../../local/user-folders.js';
 import { parseDuration } from '../../presentation/duration.js';
 
@@ -123,13 +124,6 @@ export function pastTime(now: () => number = Date.now): z.ZodType<number> {
   });
 }
 
-export function formatDuration(ms: number): string {
-  if (ms % 86_400_000 === 0 && ms > 86_400_000) return `${ms / 86_400_000}d`;
-  if (ms % 3_600_000 === 0 && ms > 0) return `${ms / 3_600_000}h`;
-  if (ms % 60_000 === 0 && ms > 0) return `${ms / 60_000}m`;
-  return ms % 1000 === 0 ? `${ms / 1000}s` : `${ms}ms`;
-}
-
 const truths = new Set(['1', 'true', 't', 'yes', 'y', 'on']);
 const falsehoods = new Set(['0', 'false', 'f', 'no', 'n', 'off']);
 
@@ -189,3 +183,5 @@ export function choice<const Choices extends readonly [string, ...string[]]>(
 ): z.ZodType<Choices[number]> {
   return z.enum(choices, { error: `must be one of ${choices.join(', ')}` });
 }
+
+export { formatDuration };

@@ -1,6 +1,7 @@
 /** Performs the effects of staged rollouts, with the planner and the driver that the command line uses. */
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError } from '../../../messaging/errors.js';
+import { withClusterName } from '../../../messaging/policy/override-remedy.js';
 import { allRouters } from '../../model-files/cluster/read-routers.js';
 import { inputOfEdits, stepsOfEdits, stepsOfUndo } from '../../rollout/edit-plan.js';
 import { planWithinPolicy, readPolicy } from '../../rollout/policy.js';
@@ -19,15 +20,19 @@ export async function prepareEdit(
   const change = await ('undo' in edit ? stepsOfUndo(client, edit.undo, signal) : stepsOfEdits(client, [edit], signal));
   const policy = await readPolicy(client, leader);
   const { tolerate, spread } = policy ?? {};
-  const planned = planWithinPolicy({
-    ...change,
-    routers: await allRouters(client),
-    sizes,
-    bakeMs,
-    policy,
-    tolerate,
-    spread,
-  });
-  if (planned === null) throw new QuorateError('check-failed', 'the change concerns no router that has connected');
-  return { steps: change.steps, planned, input: inputOfEdits('undo' in edit ? edit.undo : [edit]), bakeMs, tolerate };
+  try {
+    const planned = planWithinPolicy({
+      ...change,
+      routers: await allRouters(client),
+      sizes,
+      bakeMs,
+      policy,
+      tolerate,
+      spread,
+    });
+    if (planned === null) throw new QuorateError('check-failed', 'the change concerns no router that has connected');
+    return { steps: change.steps, planned, input: inputOfEdits('undo' in edit ? edit.undo : [edit]), bakeMs, tolerate };
+  } catch (error) {
+    throw withClusterName(error, leader.cluster);
+  }
 }

@@ -7,6 +7,7 @@ import { parseJson } from '../../../messaging/api-client.js';
 import { QuorateError, validate } from '../../../messaging/errors.js';
 import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
 import { natsFailureOf } from '../../../messaging/nats/failure.js';
+import { withClusterName } from '../../../messaging/policy/override-remedy.js';
 import {
   type ApiBatchAnswer,
   type ApiBatchResult,
@@ -249,7 +250,8 @@ export class ApiServer {
       if (typeof result === 'function' || readsRunningMax.has(asked.verb)) this.#replies.queue(due);
       else this.#replies.answer(due);
     } catch (error) {
-      for (const message of recipients.take()) this.#replies.refuse(message, error);
+      for (const message of recipients.take())
+        this.#replies.refuse(message, withClusterName(error, this.#context.cluster));
     }
   }
 
@@ -278,7 +280,12 @@ export class ApiServer {
       if (log.writes('debug')) log.debug('answered a request', describe(request, asked));
       return { ok: true, result };
     } catch (cause) {
-      return { ok: false, error: this.#replies.refusal(cause, asked, () => describe(request, asked)) };
+      return {
+        ok: false,
+        error: this.#replies.refusal(withClusterName(cause, this.#context.cluster), asked, () =>
+          describe(request, asked),
+        ),
+      };
     }
   }
 
