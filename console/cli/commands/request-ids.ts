@@ -20,7 +20,8 @@ export function withRequestIds(client: ApiClient, given: string = newRequestId()
     ...client,
     async request(verb, params, options = {}) {
       if (!apiVerbs[verb].changes) return client.request(verb, params, options);
-      changes += 1;
+      // A repeated command finds no rollout to abort, and its changes must still get the same numbers.
+      if (verb !== 'rollout.end' || options.requestId === undefined) changes += 1;
       const requestId = options.requestId ?? nthRequestId(given, changes);
       const partOf = requestId.startsWith(`${given}-`) ? given : undefined;
       try {

@@ -1,54 +1,10 @@
-/** The rollout policy through the command line and the API, with real controllers and router clients. */
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import test from 'ava';
-import { connectRouter, formatPosition } from '../../../messaging/index.js';
 import { callQuorate } from '../../support/cli.js';
-import { startCluster } from '../../support/cluster.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
+import { fileOf, fleet, ids, routersWith, startPolicyFleet } from './support/policy-fleet.js';
 
-const cluster = await startCluster({ controllers: 2 });
-const { api } = cluster;
-const quorate = (line: string) =>
-  callQuorate([...line.split(' '), '--nats', cluster.natsUrl, '--cluster', cluster.name], { timeoutMs: 90_000 });
-const override = `--i-understand ${cluster.name}`;
-const ids = ['edge-1', 'edge-2', 'edge-3'];
-const ports = new Map<string, unknown>();
-const routers = await Promise.all(
-  ids.map(async (id) => {
-    const router = await connectRouter({
-      cluster: cluster.name,
-      servers: [cluster.natsUrl],
-      id,
-      dataDirectory: temporaryDirectory(id),
-    });
-    router.onConfig('web.v1', { apply: (data) => void ports.set(id, data?.['port']) });
-    await router.whenLive();
-    return router;
-  }),
-);
-test.after.always(async () => {
-  await Promise.all(routers.map((router) => router.close()));
-  await cluster.end();
-});
-
-function fileOf(...documents: string[]): string {
-  const path = join(temporaryDirectory('fleet'), 'fleet.yaml');
-  writeFileSync(path, documents.join('\n---\n'));
-  return path;
-}
-const routersWith = (spec: string): string[] =>
-  ids.map((id) => `{kind: router, id: ${id}, name: ${id}, spec: {${spec}}}`);
-const fleet = (port: number): string =>
-  fileOf(
-    '{kind: configType, name: web.v1, spec: {schema: {}}}',
-    `{kind: config, name: web, spec: {type: web.v1, data: {port: ${port}}}}`,
-    ...routersWith('configs: [web]'),
-  );
-const leader = () => api.request('status.get', {}, { node: 'leader' });
-const lastChange = async (): Promise<string> =>
-  (await api.request('model.history', { limit: 1 })).changes.map(({ position }) => formatPosition(position)).join();
+const { api, quorate, override, ports, leader, lastChange, end } = await startPolicyFleet(2);
+test.after.always(end);
 const refused = { code: 'policy-violation' };
 
 test.serial('without a policy, a command that stops routers warns, and does not count them as applied', async (t) => {
@@ -83,7 +39,10 @@ test.serial(
       api.request('rollout.start', { id: crypto.randomUUID(), title: 'web', input: '', bakeMs: 3_600_000, plan }),
       refused,
     );
-    t.regex((await quorate(`apply -f ${fleet(81)} --bake 1s --dry-run`)).stderr, /bake time is shorter/);
+    t.regex(
+      (await quorate(`apply -f ${fleet(81)} --bake 1s --dry-run`)).stderr,
+      new RegExp(`bake time is shorter.*${override}`, 's'),
+    );
     t.is(await lastChange(), before);
   },
 );
@@ -103,6 +62,8 @@ test.serial('the command in a refusal works, and an undo takes the stages of the
   const undone = await quorate(`model undo ${await lastChange()} --yes`);
   t.regex(undone.stdout, /stage 1 of 2.*is complete/s, undone.stderr);
   t.deepEqual([...ports.values()], [81, 81, 81]);
+  t.regex(undone.stdout + undone.stderr, /Undo: updated config web: (?!.*next)/);
+  t.like((await api.request('model.history', { limit: 1 })).changes, [{ counts: [{ kind: 'config', count: 1 }] }]);
 });
 
 test.serial('a restore keeps the policy, and a new leader knows which routers count', async (t) => {

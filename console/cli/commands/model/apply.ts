@@ -5,6 +5,7 @@ import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { usesConfigs } from '../../../../messaging/kinds/config.js';
 import { isUncertain, remedyOfCause } from '../../../../messaging/may-be-done.js';
+import { nameKey } from '../../../../messaging/model/entity-key.js';
 import { patchBetween } from '../../../../messaging/model/patch.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
@@ -23,11 +24,12 @@ import { choice, onOff, path, repeated, type SettingTable, type SettingValues, t
 import { confirm } from '../../output/confirm.js';
 import { ProgressLine } from '../../output/progress.js';
 import { always, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
+import { abortForOverride, abortNotice, rolloutInTheWay, subjectsOfSteps } from '../rollout/override.js';
 import { PolicyCheck } from '../rollout/policy-check.js';
 import { printCompleted } from '../rollout/rollout.js';
 import { continueRollout, refuseConflict, StagedChange, stageSettings, stagingOf } from '../rollout/stages.js';
 import { isWaiting, prepareWait, waitForRouters, waitSettings } from '../routers/wait.js';
-import { withSession } from '../session.js';
+import { type Session, withSession } from '../session.js';
 import { PlanView } from './apply-view.js';
 import { kinds } from './model.js';
 import { type GivenFiles, readFiles } from './model-input.js';
@@ -115,7 +117,7 @@ export const applyCommand = defineCommand({
   async run(context, given) {
     const manifests = await readAll(given);
     const input = { manifests: manifests.entities, set: given.set, prune: given.prune };
-    return withSession(context, given, async ({ client, connection }) => {
+    const apply = async ({ client, connection }: Session, hasAborted = false): Promise<void> => {
       const { out, signal } = context;
       const held = await readHeld(context, client);
       const leader = held.status;
@@ -123,12 +125,24 @@ export const applyCommand = defineCommand({
       const staging = stagingOf(given, check.policy);
       const unfinished = await unfinishedRollout(client, leader);
       const continues = unfinished !== null && staging !== null && unfinished.rollout.input === prefixOf(input);
-      const view = await plan(context, held, manifests, { ...given, overwrite: given.overwrite || continues });
+      const view = await plan(context, held, manifests, {
+        ...given,
+        overwrite: given.overwrite || continues || hasAborted,
+      });
       const { steps, writes, after } = view.plan;
       if (continues && given.dryRun)
         return showOnly(context, view, ' The unfinished rollout would continue (--dry-run).');
       if (continues)
         return printCompleted(context, await continueRollout(context, client, unfinished, staging), view.json());
+      const inTheWay = unfinished && rolloutInTheWay(unfinished, given, subjectsOf(view, manifests));
+      if (inTheWay !== null && !hasAborted) {
+        if (given.dryRun) return showOnly(context, view, ` ${abortNotice(inTheWay)} Nothing was changed (--dry-run).`);
+        const yes = given.yes || steps.every(({ type }) => type !== 'deleted');
+        if (!yes) showOnly(context, view, ` ${abortNotice(inTheWay)}`);
+        await confirm(out, { action: 'apply', word: given.cluster, purpose: 'abort the rollout', yes, signal });
+        await abortForOverride(context, client, inTheWay);
+        return apply({ client, connection }, true);
+      }
       refuseConflict(context, unfinished, steps, false);
       const change = { steps: writes, before: held.entities, after };
       const staged = await StagedChange.plan(context, client, leader, change, staging);
@@ -158,7 +172,8 @@ export const applyCommand = defineCommand({
       if (out.json)
         out.printJson(Object.assign(view.json(), { position, routers }, stopping.length > 0 && { stopped: stopping }));
       else if (position !== null) out.print(out.style('dim', `  ${takeBack(context, position)}`));
-    });
+    };
+    return withSession(context, given, apply);
   },
 });
 
@@ -186,6 +201,12 @@ export const diffCommand = defineCommand({
     }
   },
 });
+
+/** Includes the entities that already match their files, because a rollout may be about to change them. */
+function subjectsOf({ plan: { steps, after } }: PlanView, { entities }: Manifests) {
+  const named = new Set(entities.map(nameKey));
+  return [...subjectsOfSteps(steps), ...after.filter((entity) => named.has(nameKey(entity)))];
+}
 
 async function readAll({ files, kind, set, prune, allowEmpty }: Input): Promise<Manifests> {
   if (files.length === 0) throw usageError('--file is missing', 'Give a file or a folder: -f fleet/');

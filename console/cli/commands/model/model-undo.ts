@@ -19,11 +19,12 @@ import { clientSettings, dryRunSetting, requestIdSetting, setting, yesSetting } 
 import { onOff, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, followUp, inTarget } from '../command.js';
+import { abortForOverride, abortNotice, overriddenRollout, rolloutInTheWay } from '../rollout/override.js';
 import { printCompleted } from '../rollout/rollout.js';
 import { type PreparedUndo, prepareUndo } from '../rollout/staged-undo.js';
 import { stageSettings } from '../rollout/stages.js';
 import { prepareWait, waitForRouters, waitSettings } from '../routers/wait.js';
-import { withSession } from '../session.js';
+import { type Session, withSession } from '../session.js';
 
 export const modelUndoCommand = defineCommand({
   path: ['model', 'undo'],
@@ -68,7 +69,7 @@ export const modelUndoCommand = defineCommand({
   ],
   async run(context, { change, only, overwrite, dryRun, yes, ...given }) {
     const { requestId = newRequestId() } = given;
-    return withSession(context, { ...given, requestId }, async ({ client, connection }) => {
+    const undo = async ({ client, connection }: Session, hasAborted = false): Promise<0 | 1> => {
       const { out, signal } = context;
       const ask = (through: number) =>
         out.during(
@@ -77,9 +78,16 @@ export const modelUndoCommand = defineCommand({
         );
       const first = await ask(0);
       const through = overwrite ? first.position.index : 0;
-      const { writes, ...plan } = first.mayRun || !overwrite ? first : await ask(through);
-      const { staged, stopping }: PreparedUndo = plan.mayRun ? await prepareUndo(context, client, given, writes) : {};
+      const { writes, ...asked } = first.mayRun || !overwrite ? first : await ask(through);
+      const unfinished = hasAborted ? null : await overriddenRollout(client, given);
+      const inTheWay = asked.obstacles.some(isRolloutLock)
+        ? unfinished?.rollout
+        : rolloutInTheWay(unfinished, given, asked.steps);
+      const plan = inTheWay ? withoutRolloutLocks(asked) : asked;
+      const { staged, stopping }: PreparedUndo =
+        plan.mayRun && !inTheWay ? await prepareUndo(context, client, given, writes) : {};
       const lines = [...planLines(context, plan), ...(staged?.lines() ?? [])];
+      if (inTheWay && plan.mayRun) lines.push(abortNotice(inTheWay));
       if (dryRun) {
         if (out.json) out.printJson({ ...plan, ...staged?.json() });
         else out.print([...lines, 'Nothing was changed (--dry-run).'].join('\n'));
@@ -90,7 +98,7 @@ export const modelUndoCommand = defineCommand({
       if (out.quiet) for (const warning of undoWarnings(plan)) out.warn(warning);
       await prepareWait(client, given);
       if (plan.steps.length > 0 && !yes) await refuseReadOnly(connection, given);
-      if (plan.steps.length > 0)
+      if (plan.steps.length > 0 && !hasAborted)
         await confirm(out, {
           action: 'undo',
           word: given.cluster,
@@ -98,6 +106,7 @@ export const modelUndoCommand = defineCommand({
           yes,
           signal,
         });
+      if (inTheWay) return abortForOverride(context, client, inTheWay).then(() => undo({ client, connection }, true));
       if (staged !== undefined) {
         const { counts, failedBefore } = plan;
         printCompleted(context, await staged.run(context, client, inputOfEdits(writes ?? [])), {
@@ -118,9 +127,17 @@ export const modelUndoCommand = defineCommand({
       if (out.json)
         out.printJson({ counts: done.counts, position: done.position, routers, failedBefore: plan.failedBefore });
       return 0;
-    });
+    };
+    return withSession(context, { ...given, requestId }, undo);
   },
 });
+
+const isRolloutLock = ({ error }: UndoObstacle): boolean => error.code === 'rollout-running';
+
+function withoutRolloutLocks(plan: UndoPlan): UndoPlan {
+  const obstacles = plan.obstacles.filter((each) => !isRolloutLock(each));
+  return { ...plan, obstacles, mayRun: obstacles.length === 0 };
+}
 
 function outcomeLine(context: CommandContext, { counts, position }: ApiResult<'model.undo'>): string {
   if (counts.length === 0) return 'Nothing was changed: the entities already have their earlier values.';

@@ -23,6 +23,7 @@ import { clientSettings, requestIdSetting, setting, yesSetting } from '../../con
 import { anyText, integer, path, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
+import { abortForEdits, abortForOverride, abortNotice, rolloutBlockingDeletion } from '../rollout/override.js';
 import { checkCreations, overrideSetting, PolicyCheck } from '../rollout/policy-check.js';
 import { rollOutEdits, stagingOfEdits } from '../rollout/staged-edits.js';
 import { stageSettings } from '../rollout/stages.js';
@@ -171,7 +172,7 @@ export const modelUpdateCommand = defineCommand({
   ],
   async run(context, given) {
     const documents = await documentsOf(context, given, {});
-    const updates = documents.map((each): Update => {
+    let updates = documents.map((each): Update => {
       const kind = kindOf(each, given.kind);
       const ref = given.ref ?? each.id ?? each.name;
       if (ref === undefined)
@@ -198,6 +199,8 @@ export const modelUpdateCommand = defineCommand({
           given.requestId && nthRequestId(given.requestId, place + 1),
           setsWithinData(given.sets),
         );
+      if (await abortForEdits(context, client, given, () => Promise.all(updates.map(editAt))))
+        updates = updates.map((update) => ({ ...update, version: undefined }));
       if (staging !== null && (await rollOutEdits(context, client, await Promise.all(updates.map(editAt)), staging)))
         return;
       const writes = updates.map(({ kind, ref, patch }) => ({ type: 'updated' as const, kind, id: ref, patch }));
@@ -264,7 +267,9 @@ export const modelEditCommand = defineCommand({
         );
       await warnOfUnquoted(context.out, client, document.unquoted, document.spec ?? {});
       const patch = patchOf(entity, document);
-      const { kind, id, version } = entity;
+      const { kind, id } = entity;
+      const hasAborted = await abortForEdits(context, client, given, async () => [{ ...entity, patch }]);
+      const version = hasAborted ? undefined : entity.version;
       const check = await readCheck();
       const staging = stagingOfEdits(given, [given], check.policy);
       if (staging !== null && (await rollOutEdits(context, client, [{ kind, id, version, patch }], staging))) return;
@@ -304,6 +309,9 @@ export const modelDeleteCommand = defineCommand({
       const report = await reporter(context, client, given, 1);
       const check = await PolicyCheck.read(context, client, given, [entity]);
       if (kind === 'router') await check.ofWrites([{ type: 'deleted', kind, id: entity.id, patch: {} }]);
+      const isExpected = (given.version ?? entity.version) === entity.version;
+      const inTheWay = isExpected ? await rolloutBlockingDeletion(context, client, given, entity) : null;
+      if (inTheWay !== null) context.out.note(abortNotice(inTheWay));
       if (!given.yes) await refuseReadOnly(connection, given);
       await confirm(context.out, {
         action: 'delete',
@@ -314,7 +322,8 @@ export const modelDeleteCommand = defineCommand({
       });
       // Delete only the version that the operator confirmed, not a newer one.
       const version = given.version ?? (given.yes ? undefined : entity.version);
-      const deleted = client.request('model.delete', { kind, id: entity.id, version });
+      if (inTheWay !== null) await abortForOverride(context, client, inTheWay);
+      const deleted = client.request('model.delete', { kind, id: entity.id, version: inTheWay ? undefined : version });
       await report('deleted', await context.out.during('Deleting', deleted));
     });
   },

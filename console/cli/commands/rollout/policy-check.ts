@@ -20,7 +20,7 @@ import type { CommandContext } from '../command.js';
 
 export const overrideSetting = understoodSetting(
   'CLUSTER',
-  'In an emergency, override the rollout policy of this cluster; the history records that',
+  'In an emergency, override the rollout policy of this cluster, and abort a rollout that is in the way; the history records that',
 );
 
 interface Given {

@@ -174,7 +174,7 @@ export function refuseConflict(
       ? `a new rollout cannot start before ${what} has ended`
       : `the ${step.kind} ${step.entity.name} is part of ${what}`;
   throw new QuorateError('rollout-running', message, {
-    remedy: `Nothing was changed. See \`${rolloutCommand(context, 'status')}\`. Wait for that rollout, or end it with \`quorate rollout resume\`, \`promote\` or \`abort\`.`,
+    remedy: `Nothing was changed. See \`${rolloutCommand(context, 'status')}\`. Wait for that rollout, or end it with \`quorate rollout resume\`, \`promote\` or \`abort\`. In an emergency, \`--i-understand CLUSTER\` aborts it and makes this change.`,
   });
 }
 
