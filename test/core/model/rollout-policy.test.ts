@@ -99,6 +99,22 @@ test('a rollout shares the allowance until its first stage has passed, and never
   const disable = () => inShort(model.setSpec('router', 'c', off, { at: 600_000 }));
   t.is(disable(), refused);
   t.is(retire(model, 'a').type, 'changed');
+  const recreate = (tags: Record<string, string>) =>
+    inShort(
+      model.apply({
+        type: 'create',
+        requestId: crypto.randomUUID(),
+        at: 60_000,
+        by: 'alice',
+        kind: 'router',
+        id: 'a',
+        name: 'a',
+        tags,
+        spec: off,
+      }),
+    );
+  t.is(recreate({}), 'refused rollout-running');
+  t.is(recreate({ [revokedTag]: 'now' }), 'created 1', 'a router that reappears can be revoked again');
   t.is(inShort(model.create('router', 'd', { configs: ['dns'] })), 'created 1');
   t.is(put({ revision: 2, passed: 1 }), 'rollout');
   t.is(inShort(model.setSpec('router', 'c', off, { at: 61_000 })), refused, 'a canary counts for a whole bake time');
