@@ -60,6 +60,21 @@ export class RuleCommands {
     return rendered;
   }
 
+  /** Whether `data` renders to something other than `files`, or is refused. Running out of time shows neither. */
+  async rendersOther(data: unknown, files: FileSet, call: Call): Promise<boolean> {
+    for (const { path, render } of this.#files) {
+      if (render === undefined) return true;
+      if (call.signal?.aborted) return false;
+      const result = await runShell(
+        render,
+        this.#optionsFor({ ...call, file: path, input: `${JSON.stringify(data)}\n` }),
+      );
+      if (!result.isOk) return result.ending.startsWith('exit code');
+      if (result.output.toString('base64') !== files[path]?.base64) return true;
+    }
+    return false;
+  }
+
   /** The unchecked files stay out of the program's folder, where a pattern such as `conf.d/*` could include them. */
   async check(files: FileSet, call: Call): Promise<void> {
     const { check } = this.#rule;

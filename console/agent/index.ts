@@ -17,8 +17,10 @@ export interface AgentOptions {
   readonly log: RouterLog;
 }
 
-/** Besides a render for each file, one attempt runs at most check, reload, and a second reload for the previous files. */
-const otherCommandsMax = 3;
+/** One attempt reloads at most the previous files, the new ones twice, and the previous ones again. */
+const reloadsMax = 4;
+/** Besides the renders and the reloads, it runs `check` once and `health` at most once. */
+const otherCommandsMax = 2;
 /** Time for writing the files of one attempt, and for ending a command that has exceeded its limit. */
 const overheadMs = 15_000;
 
@@ -55,7 +57,8 @@ function handlerFor(managed: ManagedFiles): RenderingHandler {
     health: health === undefined ? undefined : ({ signal }) => managed.checkHealth(signal),
     rendering: managed,
     onRemove,
-    applyTimeoutMs: (files.length + otherCommandsMax) * timeout + healthDelay + overheadMs,
+    // The comparison with earlier data has as much time as the render itself.
+    applyTimeoutMs: (2 * files.length + otherCommandsMax) * timeout + reloadsMax * (timeout + healthDelay) + overheadMs,
     healthTimeoutMs: timeout + overheadMs,
     contactTimeoutMs: contactTimeout,
     healthIntervalMs: healthInterval,

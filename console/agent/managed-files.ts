@@ -7,16 +7,20 @@ import { existsSync, statSync } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
 import type { ApplyCall } from '../../messaging/router/config/config-handler.js';
 import { noConfig } from '../../messaging/router/config/guard-state.js';
+import { changedPartKeys, partKeys } from '../../messaging/router/config/parts.js';
 import type { RouterLogCodeName } from '../../messaging/router/log-codes.js';
 import { SerialQueue } from '../../messaging/util/serial-queue.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { reasonOf } from '../../messaging/util/text-file.js';
 import { RuleCommands, type RuleContext } from './commands.js';
+import { effectsOf } from './effects.js';
 import { differingPaths, type FileSet, hasOtherContents, readSet, writeVersion } from './file-version.js';
 import { emptyRecord, legacyKeyOf, type RuleRecord, readRecord, type SavedSet, writeRecord } from './record.js';
 import type { ApplyRule } from './rule.js';
 
 type Call = ApplyCall & { readonly signal: AbortSignal };
+
+const suspectsMax = 64;
 
 export class ManagedFiles {
   readonly rule: ApplyRule;
@@ -54,8 +58,12 @@ export class ManagedFiles {
     });
   }
 
-  get isUnchanged(): boolean {
-    return this.#loaded()?.isUnchanged === true;
+  get types(): ApplyRule['types'] {
+    return this.rule.types;
+  }
+
+  get unchanged(): readonly string[] {
+    return [this.types].flat().filter((type) => this.#loaded()?.unchanged?.includes(type));
   }
 
   idle(): Promise<void> {
@@ -113,12 +121,25 @@ export class ManagedFiles {
     }
   }
 
-  async #change(data: unknown, { key, revision, passed, signal, mayHaveHarmed }: Call): Promise<void> {
+  async #change(data: unknown, call: Call): Promise<void> {
+    const { key, revision, passed, signal, mayHaveHarmed, previousData = null } = call;
+    const { types } = this;
     const present = await this.#read();
     const loaded = this.#loaded();
     const files = await this.#commands.render(data, { ...loaded?.files, ...existing(present) }, { signal, revision });
     const isNew = hasOtherContents(files, present) || hasOtherContents(files, loaded?.files ?? present);
     if (isNew) await this.#commands.check(files, { signal, revision });
+    const limit = AbortSignal.timeout(this.rule.files.length * this.rule.timeout);
+    const differs = (other: unknown) =>
+      this.#commands.rendersOther(other, files, { signal: AbortSignal.any([signal, limit]), revision });
+    const effects = await effectsOf({ types, data, previous: previousData, hasNewFiles: isNew, differs }, loaded);
+    const hadFiles = Object.keys(existing(loaded?.files ?? present)).length > 0;
+    const wasRunning = isNew && (await this.#isRunning(hadFiles, signal));
+    const parts = changedPartKeys(types, data, previousData);
+    const own = parts.length > 0 ? parts : [key];
+    const cleared = [...passed, ...partKeys(types, previousData)];
+    const known = this.#record.suspects?.filter((each) => !cleared.includes(each)) ?? [];
+    const suspects = [...new Set([...known, ...own])].slice(-suspectsMax);
     signal.throwIfAborted();
     // A first config goes back to the files that it found.
     const isFirst = passed.every((each) => each === noConfig.key) && this.#record.sets[noConfig.key] === undefined;
@@ -129,19 +150,52 @@ export class ManagedFiles {
       sets: {
         ...setsToKeep(this.#record.sets, passed),
         [previousKey]: previous,
-        [key]: { revision, files, isUnchanged: loaded?.revision === revision ? loaded.isUnchanged : !isNew },
+        [key]: { revision, files, ...effects },
       },
       loaded: previousKey,
       isReloadDue: isNew || this.#record.isReloadDue,
+      suspects: wasRunning ? suspects : known,
     });
     try {
       await this.#load(key, 'wrote', signal);
+      await this.#saveIfPossible({ ...this.#record, suspects });
+      if (wasRunning && hadFiles && this.#isUnhealthy) await this.#confirmSurvival(call);
     } catch (error) {
+      if (!hadFiles && !wasRunning && (await this.#failsDifferently(error, call)))
+        await this.#saveIfPossible({ ...this.#record, suspects });
       // Without any file, health passes unchecked, and the program may need its first files in order to start.
-      const hasWorked = mayHaveHarmed === true && Object.keys(existing(previous.files)).length > 0;
-      const fix = this.#isUnhealthy && !hasWorked ? files : undefined;
+      const isSuspect =
+        (mayHaveHarmed === true && hadFiles) || own.some((each) => this.#record.suspects?.includes(each));
+      const fix = this.#isUnhealthy && !isSuspect ? files : undefined;
       throw await this.#takeBack(fix, () => this.#restore(previousKey, previous), error, signal);
     }
+  }
+
+  /** Health fails both for a program that is down and for one whose backend is, but only the latter can reload. */
+  async #isRunning(hasFiles: boolean, signal: AbortSignal): Promise<boolean> {
+    const call = { signal, revision: this.#loaded()?.revision ?? '' };
+    if (!hasFiles) return this.rule.health === undefined || succeeds(this.#commands.health(call));
+    if (!this.#isUnhealthy) return true;
+    // An edit by hand has passed no check, and must not be loaded.
+    await this.#write(this.#filesOf(this.#loaded()));
+    this.#deadProgram = undefined;
+    return succeeds(this.#commands.reload(call));
+  }
+
+  /** A reload that only sends a signal succeeds even if the program dies of it, but the next one fails. */
+  async #confirmSurvival({ signal, revision }: Call): Promise<void> {
+    if (!(await succeeds(this.#commands.health({ signal, revision }))))
+      await this.#commands.reload({ signal, revision });
+  }
+
+  /** A program that was down all along fails each reload in the same way, apart from times and process ids. */
+  async #failsDifferently(first: unknown, { signal, revision }: Call): Promise<boolean> {
+    if (signal.aborted || systemFailureOf(first) !== undefined) return false;
+    const textOf = (error: unknown): string => reasonOf(error).replace(/(?<!exit code \d*)\d+/g, '');
+    return this.#commands.reload({ signal, revision }).then(
+      () => false,
+      (second: unknown) => !signal.aborted && textOf(second) !== textOf(first),
+    );
   }
 
   /** Handles a set that could not be loaded, and returns the error to report. */
@@ -152,10 +206,7 @@ export class ManagedFiles {
     signal: AbortSignal,
   ): Promise<unknown> {
     // If this reload fails too, it stays due, and the next call repeats it.
-    const hasHelped = await restore().then(
-      () => true,
-      () => false,
-    );
+    const hasHelped = await succeeds(restore());
     if (hasHelped || fix === undefined || signal.aborted || systemFailureOf(error) !== undefined) return error;
     // The program was down before the change. Whoever starts it should find the new files, which may be the fix.
     await this.#write(fix);
@@ -168,8 +219,9 @@ export class ManagedFiles {
     const [record, files, present] = [this.#record, this.#filesOf(set), await this.#read()];
     const isOther = [present, this.#filesOf(this.#loaded() ?? set)].some((each) => hasOtherContents(files, each));
     await this.#saveIfPossible({
+      ...record,
       originals: { ...present, ...record.originals },
-      sets: { ...record.sets, [key]: key === record.loaded ? set : { ...set, isUnchanged: !isOther } },
+      sets: { ...record.sets, [key]: set },
       loaded: key,
       isReloadDue: record.isReloadDue || isOther,
     });
@@ -183,7 +235,7 @@ export class ManagedFiles {
     const found = reason === 'change' ? undefined : sets[noConfig.key];
     await this.#restore(noConfig.key, found ?? { revision: '', files: originals });
     const { [noConfig.key]: _released, ...others } = setsToKeep(sets, passed);
-    await this.#saveIfPossible({ ...emptyRecord, sets: others });
+    await this.#saveIfPossible({ ...emptyRecord, sets: others, suspects: this.#record.suspects });
   }
 
   async #load(key: string, verb: string, signal: AbortSignal | undefined): Promise<void> {
@@ -247,6 +299,13 @@ export class ManagedFiles {
     );
     this.#record = record;
   }
+}
+
+function succeeds(work: Promise<unknown>): Promise<boolean> {
+  return work.then(
+    () => true,
+    () => false,
+  );
 }
 
 function existing(files: FileSet): FileSet {

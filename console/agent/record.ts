@@ -10,8 +10,10 @@ import { fileVersionSchema, readSet } from './file-version.js';
 const fileSetSchema = z.record(z.string(), fileVersionSchema.nullable());
 const savedSetSchema = z.object({
   revision: z.string(),
-  /** True if these files were already in place when the set was loaded. */
-  isUnchanged: z.boolean().optional(),
+  /** For each type, its data before its newest change; null if there was none. */
+  earlier: z.record(z.string(), z.unknown()).optional(),
+  /** The types whose earlier data gives these files too. */
+  unchanged: z.array(z.string()).optional(),
   files: fileSetSchema,
 });
 export type SavedSet = Readonly<z.infer<typeof savedSetSchema>>;
@@ -25,6 +27,8 @@ const recordSchema = z.object({
   loaded: z.string().nullable(),
   /** Set before the first file is replaced, because after a kill the files alone would look as if they were loaded. */
   isReloadDue: z.boolean(),
+  /** The keys of configs that a running program was given, and that have not passed. If it is down, they are no fix. */
+  suspects: z.array(z.string()).optional(),
 });
 export type RuleRecord = Readonly<z.infer<typeof recordSchema>>;
 

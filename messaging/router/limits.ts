@@ -99,7 +99,7 @@ export const routerLimits = {
   /** After going back, an agent gives its program this long to recover before it tries the same data again. */
   recoveryWaitMs: 60_000,
   /** An agent remembers this many contents that have failed on a healthy program. */
-  triedKeptMax: 16,
+  triedKeptMax: 64,
   /** Waits before further attempts at data that the `apply` of `onConfig` has refused. After the last, it is final. */
   refusedWaitsMs: [1_000, 5_000, 25_000],
   /** Time for an `apply` that has exceeded its limit to end, before the router goes back. */

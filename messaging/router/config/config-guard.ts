@@ -64,8 +64,8 @@ export class ConfigGuard {
   }
 
   /** Sets the data that the model asks for. */
-  want(content: Content, position: Position, router: 'enabled' | 'disabled' | 'absent'): void {
-    this.#reduce({ type: 'want', content, position, router });
+  want(content: Content, position: Position, router: 'enabled' | 'disabled' | 'absent', isStaged = false): void {
+    this.#reduce({ type: 'want', content, position, router, isStaged });
   }
 
   /** Tries rejected data again, at an operator's request. */
@@ -89,8 +89,16 @@ export class ConfigGuard {
 
   #context(): GuardContext {
     const { clock, calls, store } = this.#options;
-    const { times, renders, keepsRemoved } = calls;
-    return { nowMs: clock.now(), random: this.#random, times, renders, keepsRemoved, isDisabled: store.disabled };
+    const { times, renders, renderedTypes, keepsRemoved } = calls;
+    return {
+      nowMs: clock.now(),
+      random: this.#random,
+      times,
+      renders,
+      renderedTypes,
+      keepsRemoved,
+      isDisabled: store.disabled,
+    };
   }
 
   #reduce(input: GuardInput): readonly Verdict[] {
@@ -150,7 +158,8 @@ export class ConfigGuard {
   async #apply({ key, data }: Content, reason: ApplyReason, mayHaveHarmed = false): Promise<CallResult> {
     await this.#save();
     const passed = passedContents(this.#state).map((each) => each.key);
-    const call = { reason, revision: revisionOf(key), key, passed, mayHaveHarmed };
+    const previousData = this.#options.calls.renders ? passedContents(this.#state).at(-1)?.data : undefined;
+    const call = { reason, revision: revisionOf(key), key, passed, previousData, mayHaveHarmed };
     const failure = await this.#options.calls.apply(data, call, () => {
       this.#reduce({ type: 'overwritten' });
       this.#options.onChange();

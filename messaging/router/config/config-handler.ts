@@ -6,6 +6,7 @@ import { formatDuration } from '../../util/words.js';
 import { reasonOf } from '../apply/verdicts.js';
 import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
+import type { ConfigTypes } from './effective-config.js';
 
 /** `start`: saved data after a restart. `change`: data from the model. `revert`: earlier data, because a change failed. */
 export type ApplyReason = 'start' | 'change' | 'revert';
@@ -48,6 +49,8 @@ export interface ApplyCall {
   readonly key: string;
   /** The keys that have passed their trial, and that a later call may return to. */
   readonly passed: readonly string[];
+  /** The data of the newest of those keys. */
+  readonly previousData?: unknown;
   /** Whether an earlier attempt at this data found the program healthy. If it is down now, this data is no fix. */
   readonly mayHaveHarmed?: boolean;
 }
@@ -59,8 +62,9 @@ export interface RenderingHandler extends ConfigHandler {
     fingerprint(data: JsonMap, signal: AbortSignal): Promise<string | undefined>;
     /** The files that somebody else has changed. */
     drift(): Promise<readonly string[]>;
-    /** Whether the running data gave the same files as the data before it. */
-    readonly isUnchanged?: boolean;
+    readonly types?: ConfigTypes;
+    /** The types whose running data gives the same files as their data before it. */
+    readonly unchanged?: readonly string[];
   };
   apply(data: JsonMap | undefined, context: ConfigContext & ApplyCall): void | Promise<void>;
 }
@@ -105,8 +109,14 @@ export class HandlerCalls {
     return this.#handler.rendering !== undefined;
   }
 
-  get isUnchanged(): boolean {
-    return this.#handler.rendering?.isUnchanged === true;
+  /** The types that are rendered together, if the handler has a list of them. */
+  get renderedTypes(): readonly string[] {
+    const types = this.#handler.rendering?.types ?? [];
+    return typeof types === 'string' ? [] : types;
+  }
+
+  get unchanged(): readonly string[] {
+    return this.#handler.rendering?.unchanged ?? [];
   }
 
   get keepsRemoved(): boolean {

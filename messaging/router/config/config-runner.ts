@@ -105,7 +105,7 @@ export class ConfigRunner {
       .flatMap(([, { guard }]) => guard?.drift ?? [])
       .slice(0, driftReportedMax)
       .map(reasonOf);
-    const unchanged = all.flatMap(([types, { calls }]) => (calls.isUnchanged ? types : []));
+    const unchanged = all.flatMap(([, { calls }]) => calls.unchanged);
     const notServing = all.flatMap(([types, { guard }]) => (guard?.hasLostConfig === true ? types : []));
     return {
       ...merged,
@@ -160,12 +160,13 @@ export class ConfigRunner {
       // A router that was away when it was disabled learns that only from the refusal of its hello.
       this.#store.disabled = isRefused() ?? this.#store.disabled;
       if (position === null) continue;
-      const content = versions.follow(position, source);
+      const record = this.#store.recordOf(type);
+      const content = versions.follow(position, record, source);
       // A router that catches up passes through outdated data. And the model is saved with a delay, so after a crash it
       // may be older than the data that was being tried.
-      const seen = this.#store.recordOf(type).wanted?.position;
+      const seen = record.wanted?.position;
       if (phase === 'syncing' || (phase !== 'live' && seen !== undefined && isBefore(position, seen))) continue;
-      guard.want(content, position, state);
+      guard.want(content, position, state, versions.isStaged);
       if (state === 'disabled') this.#store.disabled = true;
     }
     this.#wake();

@@ -46,7 +46,7 @@ const recordSchema = z.object({
   latest: contentSchema.nullable(),
   /** The key of `latest`, if an agent has put it in place but it has never passed a health check. */
   unverified: z.string().optional(),
-  /** The keys of data that an agent has tried on a healthy program, and that has not passed. */
+  /** The keys of data, and of its changed configs, that an agent has tried on a healthy program, and that has not passed. */
   triedWhileHealthy: z.array(z.string()).optional(),
   /** The key of the data that the model asked for last, and the model's position at that time. */
   wanted: z.object({ key: z.string(), position: positionSchema }).nullable(),

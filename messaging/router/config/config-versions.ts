@@ -3,6 +3,7 @@
  * entities. A verdict belongs to the configs that have changed, or to the router's own entity if it has only lost one.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { nextOfConfig } from '../../kinds/config.js';
 import type { JsonMap } from '../../kinds/document.js';
 import type { Position } from '../../position.js';
 import type { Entity } from '../../schemas/model.js';
@@ -11,8 +12,10 @@ import { type Subject, Verdicts } from '../apply/verdicts.js';
 import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
 import type { ModelView, RouterChange } from '../model-view.js';
-import { type Content, contentOf } from './config-store.js';
+import { type ConfigRecord, type Content, contentOf } from './config-store.js';
 import { type ConfigTypes, effectiveConfig, effectiveData } from './effective-config.js';
+import { partOf } from './parts.js';
+import { hasSameData } from './variants.js';
 
 /** Null if the data is applied. Each failed attempt has its own object. */
 export type Outcome = Pick<Rejection, 'reason' | 'reverted' | 'final' | 'unverified'> | null;
@@ -55,8 +58,16 @@ export class ConfigVersions {
     this.#verdicts = new Verdicts(options.clock);
   }
 
+  /** Whether the model asks for data that a rollout has staged, and may still withdraw. */
+  get isStaged(): boolean {
+    const { parts = [] } = this.#open.at(-1) ?? this.#settled?.version ?? {};
+    return parts.some(
+      ({ entity }) => entity?.kind === 'config' && nextOfConfig(entity)?.routers.includes(this.#options.router),
+    );
+  }
+
   /** Looks at the model, which stands at `position`, and returns the data that it asks for. */
-  follow(position: Position, source?: RouterChange['source']): Content {
+  follow(position: Position, saved: Pick<ConfigRecord, 'good' | 'latest'>, source?: RouterChange['source']): Content {
     const { model, router, types } = this.#options;
     if (source === 'model') this.#verdicts.skippedUpTo(position);
     const newest = this.#open.at(-1) ?? this.#settled?.version;
@@ -79,9 +90,13 @@ export class ConfigVersions {
     const content = contentOf(effectiveData(model, router, types));
     const isAfterApplied =
       this.#open.length === 0 && this.#settled?.outcome === null && newest?.content.key !== content.key;
+    // The first version after a start is compared with what the previous process ran.
+    const ran = hasSameData(saved.latest, content) ? saved.good : (saved.latest ?? saved.good);
+    const earlier =
+      newest?.parts.map(({ data }) => data) ??
+      [types].flat().map((type) => (ran === null ? undefined : partOf(types, ran.data, type)));
     const changed = parts.map(
-      ({ data }, at) =>
-        !isDeepStrictEqual(data, newest?.parts[at]?.data) || (!isAfterApplied && newest?.changed[at] === true),
+      ({ data }, at) => !isDeepStrictEqual(data, earlier[at]) || (!isAfterApplied && newest?.changed[at] === true),
     );
     this.#open.push({ parts, changed, content, until: position });
     this.#skip(this.#open.length - limits.openVersionsMax);
@@ -112,7 +127,12 @@ export class ConfigVersions {
   }
 
   #skip(count: number): void {
-    const skipped = new Set(this.#open.splice(0, count).flatMap(subjectsOf));
+    const skipped = new Set(
+      this.#open
+        .splice(0, count)
+        .filter(({ changed }) => changed.includes(true))
+        .flatMap(subjectsOf),
+    );
     // A config is not skipped if it was tried before, or will be tried together with a later change of another one.
     for (const each of [this.#settled?.version, this.#open[0]].flatMap(subjectsOf)) skipped.delete(each);
     for (const subject of skipped) this.#verdicts.skipped(subject);
@@ -125,7 +145,8 @@ export class ConfigVersions {
 }
 
 function subjectsOf(version: Version | undefined): readonly Subject[] {
-  const changed = version?.parts.filter((_part, at) => version.changed[at]) ?? [];
+  // If data fails that has run before the start, no config is a likelier cause than another.
+  const changed = version?.parts.filter((_part, at) => version.changed[at] || !version.changed.includes(true)) ?? [];
   const configs = changed.filter(({ data }) => data !== null);
   return (configs.length > 0 ? configs : changed.slice(0, 1)).map(({ subject }) => subject);
 }

@@ -22,6 +22,7 @@ import {
   failureOf,
   type GuardContext,
   type GuardState,
+  mustBeHealthy,
   noConfig,
   outcomeOf,
   type Phase,
@@ -36,9 +37,11 @@ import {
   withFinal,
   withGood,
   withoutFailures,
+  withoutWithdrawn,
   withRecord,
   withTriedWhileHealthy,
 } from './guard-state.js';
+import { changedPartKeys } from './parts.js';
 import { distinctFrom, hasSameData, isVariant, variantOf } from './variants.js';
 
 export type Task =
@@ -59,6 +62,7 @@ export type GuardInput =
       readonly content: Content;
       readonly position: Position;
       readonly router: 'enabled' | 'disabled' | 'absent';
+      readonly isStaged: boolean;
     }
   /** `retry` is an operator's request, and `plan` precedes the choice of the next task. */
   | { readonly type: 'retry' | 'overwritten' | 'stop' | 'plan' }
@@ -131,7 +135,7 @@ function mayRefresh({ isRefreshDue, running, wanted, record }: GuardState): bool
 
 function want(
   given: GuardState,
-  { content, position, router }: Extract<GuardInput, { type: 'want' }>,
+  { content, position, router, isStaged }: Extract<GuardInput, { type: 'want' }>,
   context: GuardContext,
 ): GuardState {
   // A disabled router keeps its records, and continues with them when it is enabled again.
@@ -146,7 +150,7 @@ function want(
   const asked = isKept ? (passed.at(-1) ?? content) : content;
   const known = [state.wanted, passed.at(-1)].find((each) => hasSameData(each, asked));
   const wanted = known ?? (context.renders && asked.data !== null ? distinctFrom(passed, asked) : asked);
-  return { ...state, wanted, isKept, isDeleted: router === 'absent' && !isKept };
+  return { ...state, wanted, isKept, isStaged, isDeleted: router === 'absent' && !isKept };
 }
 
 /** Returns the verdict on the wanted data, if there is one. */
@@ -185,7 +189,7 @@ function takeResult(state: GuardState, result: CallResult, context: GuardContext
       return [goBack(state, phase.trial, failure.isTimeout ? 'timeout' : 'threw', failure.reason, context)];
     case 'testing-health': {
       const { trial } = phase;
-      if ((trial.wasHealthy || trial.isRetry || trial.mayHaveHarmed) && health?.healthy === false)
+      if (health?.healthy === false && mustBeHealthy(state, trial, context))
         return [goBack(state, trial, 'unhealthy', unhealthyText(health), context)];
       return trial.hadContact
         ? [{ ...state, phase: { name: 'testing-contact', trial, health } }]
@@ -227,22 +231,31 @@ function takeCheck(given: GuardState, health: RouterHealth | undefined, context:
     const isRetryDue = (state.rejected.get(key)?.atMs ?? Infinity) <= context.nowMs;
     // Data that has worked is not exchanged for no config at all, which could serve nothing.
     const hasEarlierData = state.probation.length > 1 || state.record.good?.data != null;
-    if (trial?.wasHealthy === true && hasEarlierData && !isRetryDue)
+    if (trial?.wasHealthy === true && hasEarlierData && !isRetryDue && state.probationEndsAtMs < Infinity)
       return goBack(state, trial, 'unhealthy', unhealthyText(health), context);
   }
   if (running !== null && context.nowMs >= state.probationEndsAtMs) {
     const deaths = state.record.deaths.filter((key) => key !== running.key);
     state = { ...withRecord(state, { suspect: null, deaths }), probationEndsAtMs: Infinity };
-    if (trial !== undefined && !isUnverified) state = withGood(state, running);
   }
+  if (trial !== undefined && !isUnverified && becomesGood(given, trial, context))
+    state = withGood(state, trial.content);
   return idle(withNextCheck(running?.data == null ? state : { ...state, health }, context));
+}
+
+function becomesGood(state: GuardState, trial: Trial, { nowMs }: GuardContext): boolean {
+  if (state.isStaged || !withoutWithdrawn(state, state.wanted).probation.includes(trial)) return false;
+  // If the probation has ended while the data was staged, the rollout must have kept the data.
+  return state.probationEndsAtMs === Infinity
+    ? hasSameData(trial.content, state.wanted)
+    : nowMs >= state.probationEndsAtMs;
 }
 
 function beginTrial(
   state: GuardState,
   { candidate: content, isResumed }: Extract<Phase, { name: 'checking' }>,
   { health, hasContact = false }: CallResult,
-  { isDisabled, nowMs, times, renders }: GuardContext,
+  { isDisabled, nowMs, times, renders, renderedTypes }: GuardContext,
 ): GuardState {
   // The model may have changed during the check.
   if (content === null || isDisabled || (content.key !== state.wanted?.key && content !== state.resumed)) return state;
@@ -253,8 +266,9 @@ function beginTrial(
   const wasHealthy =
     health?.healthy !== false || (isResumed && good.data !== null && content.key !== state.record.unverified);
   const mayHaveHarmed = wasTriedWhileHealthy(state, content.key);
-  const noted = renders && wasHealthy ? withTriedWhileHealthy(state, content.key, true) : state;
-  const trial = { content, wasHealthy, hadContact: hasContact, isRetry: cause === 'unhealthy', mayHaveHarmed };
+  const parts = changedPartKeys(renderedTypes, content.data, (state.probation.at(-1)?.content ?? good).data);
+  const trial = { content, wasHealthy, hadContact: hasContact, isRetry: cause === 'unhealthy', mayHaveHarmed, parts };
+  const noted = renders && wasHealthy ? withTriedWhileHealthy(state, trial, true) : state;
   return apply({ ...withRecord(noted, { good }), recovering: null }, content, {
     name: 'applying',
     trial,
@@ -268,12 +282,7 @@ function apply(state: GuardState, { key }: Content, phase: Phase): GuardState {
 
 function pass(given: GuardState, trial: Trial, health: RouterHealth | undefined, context: GuardContext): Step {
   const { content } = trial;
-  // If the model returns to earlier data, what came in between was withdrawn, and the router must not go back to it.
-  const earlier = given.probation.findLastIndex((each) => hasSameData(each.content, content));
-  const isReturn = earlier >= 0 || hasSameData(given.record.good, content);
-  const kept = verifiedTrials(given)
-    .slice(0, isReturn ? earlier + 1 : undefined)
-    .filter((each) => each.content.key !== content.key);
+  const kept = verifiedTrials(withoutWithdrawn(given, content)).filter((each) => each.content.key !== content.key);
   const probation = content.key === given.record.good?.key ? [] : [...kept, trial].slice(-limits.probationsMax);
   const hasPassedBefore = content.key === given.resumed?.key && content.key !== given.record.unverified;
   // For other handlers, release 0.4.0 promises that an unhealthy router accepts any change.
@@ -281,7 +290,7 @@ function pass(given: GuardState, trial: Trial, health: RouterHealth | undefined,
   const outcome = isUnverified
     ? { reason: `in place, but the health check still fails (${health.reason})`, unverified: true }
     : null;
-  const cleared = withTriedWhileHealthy(withoutFailures(given, content.key), content.key, false);
+  const cleared = withTriedWhileHealthy(withoutFailures(given, content.key), trial, false);
   const state = {
     ...withRecord(cleared, { unverified: isUnverified ? content.key : undefined }),
     unverifiedOutcome: outcome,
@@ -317,7 +326,8 @@ function withRunning(
 }
 
 function withNextCheck(state: GuardState, { nowMs, times }: GuardContext): GuardState {
-  const isOnProbation = state.probation.length > 0 && state.running?.key !== state.record.unverified;
+  const isOnProbation =
+    state.probation.length > 0 && state.probationEndsAtMs < Infinity && state.running?.key !== state.record.unverified;
   const pauseMs = Math.min(times.healthIntervalMs, isOnProbation ? limits.probationCheckMs : Infinity);
   const checkAtMs = state.running?.data == null ? Infinity : Math.min(state.probationEndsAtMs, nowMs + pauseMs);
   return { ...state, checkAtMs };
@@ -333,10 +343,12 @@ function goBack(
   const { key } = trial.content;
   // The data itself has run before, so the operator must look at the router.
   const origin = isVariant(trial.content) ? 'rendered again on the router: ' : '';
-  const [state, failure] = withFailure(given, { key, cause, reason: origin + reason }, context);
+  // Withdrawn data is still better than data that cannot be loaded, or that cuts the router off.
+  const pruned = cause === 'unhealthy' ? withoutWithdrawn(given, given.wanted) : given;
+  const [state, failure] = withFailure(pruned, { key, cause, reason: origin + reason }, context);
   const hasHarmedAgain =
     trial.wasHealthy && trial.mayHaveHarmed && given.running === null && given.restore.error === undefined;
-  const noted = context.renders && trial.wasHealthy ? withTriedWhileHealthy(state, key, true) : state;
+  const noted = context.renders && trial.wasHealthy ? withTriedWhileHealthy(state, trial, true) : state;
   return restore(noted, 'revert', { failure, isRepeated: trial.wasHealthy && trial.isRetry, hasHarmedAgain }, context);
 }
 

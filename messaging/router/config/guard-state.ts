@@ -5,6 +5,7 @@ import { routerLimits as limits } from '../limits.js';
 import type { ApplyReason, HandlerCalls } from './config-handler.js';
 import { type ConfigRecord, type Content, contentOf, type Failure } from './config-store.js';
 import type { Outcome } from './config-versions.js';
+import { hasSameData } from './variants.js';
 
 export const noConfig = contentOf(null);
 
@@ -17,6 +18,8 @@ export interface Trial {
   readonly isRetry: boolean;
   /** Whether an agent has tried the data on a healthy program before, without success. */
   readonly mayHaveHarmed: boolean;
+  /** The keys of the configs that this data changes, if an agent renders several together. */
+  readonly parts: readonly string[];
 }
 
 /** The failure because of which the router goes back. */
@@ -53,6 +56,8 @@ export interface GuardState {
   readonly isDeleted: boolean;
   /** Whether `wanted` is earlier data, which is kept although the model has no config. */
   readonly isKept: boolean;
+  /** Whether a rollout may still withdraw `wanted`, which therefore does not become the last good data yet. */
+  readonly isStaged: boolean;
   readonly isRefreshDue: boolean;
   /** The data that the program runs; null if that is unknown. */
   readonly running: Content | null;
@@ -85,6 +90,7 @@ export interface GuardContext {
   readonly times: HandlerCalls['times'];
   readonly isDisabled: boolean;
   readonly renders: boolean;
+  readonly renderedTypes: readonly string[];
   readonly keepsRemoved: boolean;
   /** From 0 to below 1. */
   readonly random: number;
@@ -99,6 +105,7 @@ export function initialState({ latest, ...saved }: ConfigRecord, context: GuardC
     wanted: null,
     isDeleted: false,
     isKept: false,
+    isStaged: false,
     isRefreshDue: true,
     running: null,
     isOverwritten: false,
@@ -171,15 +178,35 @@ export function wasTriedWhileHealthy({ record }: GuardState, key: string): boole
 }
 
 /** Unlike a failure, this outlasts a restart, an operator's retry and other data. */
-export function withTriedWhileHealthy(state: GuardState, key: string, isSo: boolean): GuardState {
-  if (isSo === wasTriedWhileHealthy(state, key)) return state;
-  const others = state.record.triedWhileHealthy?.filter((each) => each !== key) ?? [];
-  return withRecord(state, { triedWhileHealthy: isSo ? [...others, key].slice(-limits.triedKeptMax) : others });
+export function withTriedWhileHealthy(state: GuardState, { content, parts }: Trial, isSo: boolean): GuardState {
+  const keys = [...parts, content.key];
+  if (keys.every((key) => isSo === wasTriedWhileHealthy(state, key))) return state;
+  const others = state.record.triedWhileHealthy?.filter((each) => !keys.includes(each)) ?? [];
+  return withRecord(state, { triedWhileHealthy: isSo ? [...others, ...keys].slice(-limits.triedKeptMax) : others });
+}
+
+/** Whether data that fails its first health check is taken back. */
+export function mustBeHealthy(state: GuardState, trial: Trial, context: GuardContext): boolean {
+  // After an undo, going back would lead to this very data.
+  if (baseOf(withoutWithdrawn(state, trial.content), context)?.key === trial.content.key) return false;
+  return (
+    trial.wasHealthy ||
+    trial.isRetry ||
+    trial.mayHaveHarmed ||
+    trial.parts.some((key) => wasTriedWhileHealthy(state, key))
+  );
 }
 
 /** The probation without the data that has never passed a health check. */
 export function verifiedTrials({ probation, record }: GuardState): readonly Trial[] {
   return probation.filter(({ content }) => content.key !== record.unverified);
+}
+
+/** If the model returns to earlier data, what came in between was withdrawn, and the router must not go back to it. */
+export function withoutWithdrawn(state: GuardState, wanted: Content | null): GuardState {
+  const earlier = state.probation.findLastIndex(({ content }) => hasSameData(content, wanted));
+  const isReturn = earlier >= 0 || hasSameData(state.record.good, wanted);
+  return isReturn ? { ...state, probation: state.probation.slice(0, earlier + 1) } : state;
 }
 
 export function failureOf({ record }: GuardState, key: string | undefined): Failure | undefined {

@@ -306,17 +306,66 @@ for (const [title, health, reload, left] of [
     t.is(site(), left);
   });
 
-test('the agent knows whether its newest data changed the files, even after a restart', async (t) => {
-  const { start } = machine({ render: 'cut -c2' });
-  const passed: string[] = [];
-  const found: boolean[] = [];
-  for (const key of ['a1', 'a2', 'a2', 'b1', 'b1', 'a2', 'a1']) {
-    const { managed } = start();
-    await managed.apply(key, { signal: never, key, passed, reason: 'change', revision: key });
+/** A rule with the types `a` and `b`. Each change is made by a new process, after a health check. */
+function withTwoTypes(rule: Given) {
+  const made = machine({ types: ['a', 'b'], ...rule });
+  const passed = [noConfig.key];
+  let previousData: unknown;
+  async function change(a: string, b: string): Promise<readonly string[]> {
+    const [{ managed, health }, key] = [made.start(), a + b];
+    await health().catch(() => undefined);
+    await managed.apply({ a, b }, { signal: never, key, passed, previousData, reason: 'change', revision: key });
     passed.push(key);
-    found.push(managed.isUnchanged);
+    previousData = { a, b };
+    return managed.unchanged;
   }
-  t.deepEqual(found, [false, true, true, false, false, false, true]);
+  return { ...made, change };
+}
+
+for (const prefix of ['', 'echo $QUORATE_REVISION; '])
+  test(`the agent knows which types have changed its files, ${prefix ? 'with' : 'without'} a revision in them`, async (t) => {
+    // The template ignores digits, and `own` overrides the type `a`.
+    const { change } = withTwoTypes({ render: `${prefix}sed 's/[0-9]//g; s/.*own.*/own/'` });
+    for (const [a, b, unchanged] of [
+      ['x1', 'x1', []],
+      ['x2', 'y1', ['a']],
+      ['x2', 'y1', ['a']],
+      ['x2', 'z1', ['a']],
+      ['x3', 'z2', ['a', 'b']],
+      ['y1', 'z2', ['b']],
+      ['y1', 'own', ['a']],
+    ] as const)
+      t.deepEqual(await change(a, b), unchanged, `${a} ${b}`);
+  });
+
+const isUp = 'test ! -e "$HERE/dead"';
+const reloadThatKills = (code: number) =>
+  `${isUp} || exit 7; if grep -q fatal "$QUORATE_FILE"; then touch "$HERE/dead"; exit ${code}; fi`;
+
+for (const [title, health, code, hasFile] of [
+  ['a healthy program', isUp, 7, true],
+  ['an unhealthy program', 'false', 7, true],
+  ['an unhealthy program after its reload', 'false', 0, true],
+  ['a healthy program without a file', isUp, 7, false],
+  ['an unhealthy program without a file', 'false', 52, false],
+] as const)
+  test(`a config that kills ${title} stays off the disk, even if another config changes`, async (t) => {
+    const { change, site } = withTwoTypes({ health, reload: reloadThatKills(code) });
+    if (hasFile) await change('old', 'one');
+    const before = site();
+    for (const other of ['one', 'one', 'two']) {
+      await t.throwsAsync(change('fatal', other), { message: /^reload failed/ });
+      t.is(site(), before);
+    }
+    await t.throwsAsync(change('fix', 'two'), { message: /^the program is down/ });
+    t.regex(site(), /fix/);
+  });
+
+test('a program that has never run gets its first file', async (t) => {
+  const { change, site } = withTwoTypes({ health: 'false', reload: 'echo "$$: not running" >&2; false' });
+  await t.throwsAsync(change('first', 'one'));
+  await t.throwsAsync(change('first', 'one'), { message: /^the program is down/ });
+  t.regex(site(), /first/);
 });
 
 test('files that may have killed the program are not kept as its fix', async (t) => {

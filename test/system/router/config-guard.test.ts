@@ -288,3 +288,40 @@ test('a retry takes unverified data back only if the earlier data works', async 
   }
   t.like(program.outcomeOf('sick'), { reverted: true, final: true });
 });
+
+for (const renders of [false, true])
+  for (const [isStaged, bakeMs] of [
+    [false, 5_000],
+    [true, 120_000],
+  ] as const)
+    test(`${renders ? 'an agent' : 'a router'} does not return to data that was aborted after ${bakeMs} ms`, async (t) => {
+      const program = await settledProgram({ renders });
+      program.isStaged = isStaged;
+      await program.want('aborted', bakeMs);
+      program.isStaged = false;
+      program.sick.add('good');
+      await program.want('good', 20_000);
+      program.sick.clear();
+      await program.pass(60_000);
+      t.deepEqual([program.calls.lastIndexOf('aborted'), program.outcomeOf('good')], [0, null]);
+    });
+
+test('staged data has the usual probation, and becomes the last good data when its rollout completes', async (t) => {
+  const program = await settledProgram();
+  program.isStaged = true;
+  await program.want('new', 70_000);
+  program.sick.add('new');
+  await program.pass(20_000);
+  t.deepEqual([program.calls, program.saved.good?.data], [['new'], { is: 'good' }]);
+  program.isStaged = false;
+  await program.want('new', 10_000);
+  t.deepEqual(program.saved.good?.data, { is: 'new' });
+});
+
+test('a harmful config does not stay as unverified when another config of its rule changes', async (t) => {
+  const program = await settledProgram({ renders: true });
+  await program.want('sick');
+  program.sick.add('good');
+  await program.want('sick+other', 20_000);
+  t.like(program.outcomeOf('sick+other'), { reverted: true, unverified: undefined });
+});

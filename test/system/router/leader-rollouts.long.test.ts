@@ -27,14 +27,14 @@ async function startRouter(id: string): Promise<void> {
     id,
     dataDirectory: temporaryDirectory(id),
   });
-  const rendering = { isUnchanged: false, drift: async () => [], fingerprint: async () => undefined };
+  const rendering = { unchanged: [] as string[], drift: async () => [], fingerprint: async () => undefined };
   const handler: RenderingHandler = {
     rendering,
     apply(data) {
       if (data?.['number'] !== change.number) return;
       change.offered.add(id);
       if (change.rejects.includes(id)) throw new Error('bad');
-      rendering.isUnchanged = change.same.includes(id);
+      rendering.unchanged = change.same.includes(id) ? ['web.v1'] : [];
     },
   };
   router.onConfig('web.v1', handler);

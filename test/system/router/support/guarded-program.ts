@@ -8,7 +8,11 @@ import type { Outcome } from '../../../../messaging/router/config/config-version
 import { ManualClock } from './manual-clock.js';
 
 const position = { timeline: { id: 't', epoch: 1 }, indexType: 'raft', index: 1 } as const;
-const contentNamed = (is: string) => contentOf(is === 'none' ? null : { is });
+/** `a+b` is the data `a` together with a second config. */
+function contentNamed(name: string) {
+  const [is, other] = name.split('+');
+  return contentOf(is === 'none' ? null : { is, ...(other && { other }) });
+}
 const stepMs = 250;
 
 interface Options extends Pick<RenderingHandler, 'onRemove'> {
@@ -34,6 +38,7 @@ export class GuardedProgram {
   restartMs = 8_000;
   /** What the last call with `fatal` or `exits` was told. */
   mayHaveHarmed: boolean | undefined;
+  isStaged = false;
   #upAtMs = -Infinity;
   guard: ConfigGuard;
   readonly #outcomes = new Map<string, Outcome>();
@@ -46,7 +51,10 @@ export class GuardedProgram {
 
   constructor({ renders = false, onRemove }: Options = {}) {
     const fingerprint = async (data: JsonMap) => (this.#render(data) === this.#runs ? undefined : this.#render(data));
-    this.#handler = { onRemove, rendering: renders ? { fingerprint, drift: async () => [] } : undefined };
+    this.#handler = {
+      onRemove,
+      rendering: renders ? { types: ['is', 'other'], fingerprint, drift: async () => [] } : undefined,
+    };
     this.guard = this.#start();
   }
 
@@ -57,7 +65,7 @@ export class GuardedProgram {
 
   async want(is: string, forMs = 5_000, router: 'enabled' | 'disabled' | 'absent' = 'enabled'): Promise<void> {
     this.#isDisabled = router === 'disabled';
-    this.guard.want(contentNamed(is), position, router);
+    this.guard.want(contentNamed(is), position, router, this.isStaged);
     await this.pass(forMs);
   }
 

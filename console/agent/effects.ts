@@ -1,0 +1,36 @@
+/** Finds the configs of a rule whose newest data has no effect on its files, so that this router is no test of them. */
+import { isDeepStrictEqual } from 'node:util';
+import type { ConfigTypes } from '../../messaging/router/config/effective-config.js';
+import { changedTypes, partOf, withPart } from '../../messaging/router/config/parts.js';
+import type { SavedSet } from './record.js';
+
+type Effects = Pick<SavedSet, 'earlier' | 'unchanged'>;
+
+interface Change {
+  readonly types: ConfigTypes;
+  readonly data: unknown;
+  readonly previous: unknown;
+  readonly hasNewFiles: boolean;
+  /** Whether other data gives other files than `data` does, under the same revision. */
+  readonly differs: (other: unknown) => Promise<boolean>;
+}
+
+export async function effectsOf(change: Change, before: Effects = {}): Promise<Effects> {
+  const { types, data, previous, hasNewFiles } = change;
+  const differs = (other: unknown) => other === null || change.differs(other);
+  const changed = changedTypes(types, data, previous);
+  const earlier = {
+    ...before.earlier,
+    ...Object.fromEntries(changed.map((type) => [type, partOf(types, previous, type)])),
+  };
+  const known = [types].flat().filter((type) => Object.hasOwn(earlier, type));
+  if (!hasNewFiles || (changed.length > 0 && !(await differs(previous))))
+    return { earlier, unchanged: known.filter((type) => changed.includes(type) || before.unchanged?.includes(type)) };
+  // The configs of one rollout may arrive one by one, and a later one may override an earlier one, so all are judged again.
+  const unchanged: string[] = [];
+  for (const type of known) {
+    const other = withPart(types, data, type, earlier[type]);
+    if (!isDeepStrictEqual(other, previous) && !(await differs(other))) unchanged.push(type);
+  }
+  return { earlier, unchanged };
+}

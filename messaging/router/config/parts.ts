@@ -1,0 +1,33 @@
+/** Takes the data of a handler apart into that of each config type. Pure. */
+import { isDeepStrictEqual } from 'node:util';
+import { isJsonMap } from '../../kinds/document.js';
+import { contentOf } from './config-store.js';
+import type { ConfigTypes } from './effective-config.js';
+
+/** Null if the data has no config of this type. */
+export function partOf(types: ConfigTypes, data: unknown, type: string): unknown {
+  if (typeof types === 'string') return data ?? null;
+  return isJsonMap(data) && Object.hasOwn(data, type) ? data[type] : null;
+}
+
+/** The data with another config of one type; null if no config is left. */
+export function withPart(types: ConfigTypes, data: unknown, type: string, part: unknown): unknown {
+  if (typeof types === 'string') return part;
+  const parts = types.map((each) => [each, each === type ? part : partOf(types, data, each)]);
+  const present = parts.filter(([, each]) => each !== null);
+  return present.length === 0 ? null : Object.fromEntries(present);
+}
+
+export function changedTypes(types: ConfigTypes, data: unknown, previous: unknown): readonly string[] {
+  return [types].flat().filter((type) => !isDeepStrictEqual(partOf(types, data, type), partOf(types, previous, type)));
+}
+
+/** A hash for each type, which stays the same when the config of another type changes. */
+export function partKeys(types: ConfigTypes, data: unknown): readonly string[] {
+  return [types].flat().map((type) => contentOf({ type, part: partOf(types, data, type) }).key);
+}
+
+export function changedPartKeys(types: ConfigTypes, data: unknown, previous: unknown): readonly string[] {
+  const known = partKeys(types, previous);
+  return partKeys(types, data).filter((key) => !known.includes(key));
+}
