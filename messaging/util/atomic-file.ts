@@ -36,11 +36,10 @@ const privateMode = 0o600;
 /** Replaces the file without blocking the event loop. Creates its folder if that is missing. */
 export async function replaceFile(path: string, contents: Contents, options: ReplaceOptions = {}): Promise<void> {
   const temporary = temporaryOf(path, options);
-  await promises.rm(temporary, { force: true });
   const create = () => promises.open(temporary, 'wx', privateMode);
   const file = await create().catch(async (error: unknown) => {
-    if (!isNotFound(error)) throw error;
-    await promises.mkdir(dirname(path), { recursive: true });
+    if (isNotFound(error)) await promises.mkdir(dirname(path), { recursive: true });
+    else await promises.rm(temporary, { force: true });
     return create();
   });
   try {
