@@ -354,6 +354,10 @@ test('the removal of a host can be repeated after its revocation has failed', as
 test('a key that a controller still needs is not revoked, unless the operator overrides the check', async (t) => {
   t.timeout(240_000);
   const { auth, alice, changeMembers, credsOf, store, controllers } = await world();
+  await eventually(async () => (await auth('revoke', 'controller', 'ctrl3', '--dry-run')).code === 0, {
+    what: 'the other voters to be healthy after the preceding tests',
+    timeoutMs: 60_000,
+  });
   t.regex((await auth('revoke', 'controller', 'ctrl3')).stderr, /ctrl3 is a voter[\s\S]*not-confirmed/);
   for (const refusal of await changeMembers('remove', 'ctrl3', '--i-understand', 'ctrl3')) t.log(refusal);
   t.regex((await auth('revoke', 'controller', 'ctrl3')).stdout, /^✔ controller ctrl3 is revoked/);
