@@ -2,6 +2,7 @@
 import { canonicalJson } from './entity-hash.js';
 import { configIdsOf, nextOfConfig, typeOfConfig } from './kinds/config.js';
 import type { Entity } from './schemas/model.js';
+import type { Applied } from './schemas/rollout.js';
 
 export interface RouterEffect {
   /** The router is deleted or disabled, or loses a config without a successor. No health check can object to that. */
@@ -35,6 +36,31 @@ export function routerEffects(
   return effects;
 }
 
+/**
+ * Returns the cause if a router reports that it serves neither a type that it has lost nor the replacement. Removing a
+ * config without a replacement is a request to stop. Without a policy, so is every other stop that the plan names.
+ * @param types the types of the router's configs
+ */
+export function unintendedStop(
+  { before, after }: { readonly before: readonly string[]; readonly after: readonly string[] },
+  {
+    notServing = [],
+    configTypes = [],
+    ignoresOtherTypes,
+  }: Pick<Applied, 'notServing' | 'configTypes' | 'ignoresOtherTypes'>,
+  isUnderPolicy: boolean,
+): string | undefined {
+  const added = after.filter((type) => !before.includes(type));
+  for (const lost of before.filter((type) => notServing.includes(type) && !after.includes(type))) {
+    const versions = added.filter((type) => areVersionsOfOneType(lost, type));
+    if (!isUnderPolicy && (versions.length === 0 || ignoresOtherTypes === true)) continue;
+    const successors = versions.length > 0 ? versions : added;
+    if (successors.length > 0 && !successors.some((type) => configTypes.includes(type) && !notServing.includes(type)))
+      return `it stopped serving ${lost}, and has not taken up ${successors.join(' or ')}`;
+  }
+  return undefined;
+}
+
 /** Whether the names differ only in their version, as `proxy`, `proxy.v1` and `proxy.v2beta1` do. */
 function areVersionsOfOneType(one: string, other: string): boolean {
   const version = /[._-]?v?\d+(?:\.\d+|alpha\d*|beta\d*)*$/;
@@ -53,7 +79,7 @@ function dataByRouter(model: readonly Entity[]): ReadonlyMap<string, ReadonlyMap
 }
 
 /** Serializes a config once, however many routers share it. The routers of a rollout's stages run its staged data. */
-function dataReader(config: Entity): (router: string) => readonly [type: string, data: string] {
+export function dataReader(config: Entity): (router: string) => readonly [type: string, data: string] {
   const next = nextOfConfig(config);
   const [stable, staged] = [canonicalJson(config.spec['data'] ?? {}), canonicalJson(next?.data ?? {})];
   const early = new Set(next?.routers);

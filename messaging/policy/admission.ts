@@ -3,10 +3,11 @@
  * does not depend on the client that made the plan. Pure.
  */
 import { QuorateError } from '../errors.js';
-import { configIdsOf, typeOfConfig } from '../kinds/config.js';
+import { configIdsOf } from '../kinds/config.js';
+import { entityKey } from '../model/entity-key.js';
 import { ownValue } from '../model/patch.js';
 import { namesText } from '../rollout.js';
-import { routerEffects } from '../router-effects.js';
+import { dataReader, routerEffects } from '../router-effects.js';
 import type { Entity } from '../schemas/model.js';
 import type { CurrentPolicy, Reservation } from '../schemas/rollout-policy.js';
 import type { RolloutPlan } from '../schemas/stages.js';
@@ -33,8 +34,8 @@ export interface Fleet {
 export interface Reached {
   readonly router: Entity;
   readonly stops: boolean;
-  /** The configs of which it gets new data. */
-  readonly configs: readonly string[];
+  /** The configs of which it gets new data, with that data as canonical JSON. */
+  readonly configs: readonly { readonly id: string; readonly data: string }[];
 }
 
 /**
@@ -46,9 +47,11 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fl
   const models = [fleet.model, ...rollout.plan.stages.map((_, at) => modelInStage(fleet.model, rollout.plan, at + 1))];
   const steps = models.slice(1).map((after, at) => [models[at] ?? [], after] as const);
   const limited = new Set(steps.flatMap((step) => limitedRouters(...step)).filter(fleet.isOnline));
-  if (limited.size === 0) return { limit, canaries: [], stopped: [] };
   const stages = steps.map((step) => reachedBy(...step, fleet.isOnline));
+  const hidden = rewritten(rollout.plan) ?? selfStaged(rollout.plan) ?? transient(rollout.plan, stages, fleet);
+  if (limited.size === 0 && hidden === undefined) return { limit, canaries: [], stopped: [] };
   const fault =
+    hidden ??
     laxSetting(policy, rollout) ??
     unwatched(rollout.plan, stages) ??
     oversized(policy, rollout.plan, stages, fleet) ??
@@ -74,14 +77,17 @@ export function reachedBy(
   isOnline: Fleet['isOnline'],
 ): readonly Reached[] {
   const routers = routersById([...before, ...after]);
-  const types = new Map(after.filter(({ kind }) => kind === 'config').map((each) => [each.id, typeOfConfig(each)]));
+  const readers = new Map(after.filter(({ kind }) => kind === 'config').map((each) => [each.id, dataReader(each)]));
   return [...routerEffects(before, after)].flatMap(([id, { stops, changedTypes }]) => {
     const router = routers.get(id);
     if (router === undefined || !isOnline(id)) return [];
     return {
       router,
       stops,
-      configs: configIdsOf(router).filter((each) => changedTypes.includes(types.get(each) ?? '')),
+      configs: configIdsOf(router).flatMap((config) => {
+        const [type, data] = readers.get(config)?.(id) ?? ['', ''];
+        return changedTypes.includes(type) ? { id: config, data } : [];
+      }),
     };
   });
 }
@@ -98,6 +104,55 @@ function modelInStage(model: readonly Entity[], { stages, writes }: RolloutPlan,
 }
 
 type Stages = readonly (readonly Reached[])[];
+
+/**
+ * The other rules compare the ends of stages, and the leader keeps its evidence by config. Both need each config and
+ * router to have one new state. Further writes of names and tags are harmless, and an exchange of names needs them.
+ */
+function rewritten({ writes }: RolloutPlan): string | undefined {
+  const effective = writes.filter(
+    ({ kind, type, patch }) =>
+      (kind === 'config' || kind === 'router') && (type !== 'updated' || patch.spec !== undefined),
+  );
+  const [, again] = [...Map.groupBy(effective, entityKey).values()].find((own) => own.length > 1) ?? [];
+  return again && `it changes the ${again.kind} ${again.id} more than once`;
+}
+
+/** The model drops `spec.next` from a planned write, so the prediction of its effects would be wrong. */
+function selfStaged({ writes }: RolloutPlan): string | undefined {
+  const write = writes.find(({ kind, patch }) => kind === 'config' && patch.spec?.['next'] != null);
+  return write && `it sets spec.next of the config ${write.id}, which only the leader may do`;
+}
+
+/** Within one stage, a router may leave a config just after its data changes, or join it just before. */
+function transient({ writes }: RolloutPlan, stages: Stages, { model, isOnline }: Fleet): string | undefined {
+  const [routers, canaries] = [routersById(model), new Set(idsOf(stages[0] ?? []))];
+  const tried = new Set(
+    stages
+      .slice(0, -1)
+      .flat()
+      .flatMap(({ configs }) => configs.map(({ id }) => id)),
+  );
+  const updates = (kind: string, field: string) =>
+    writes.flatMap((write, at) =>
+      write.kind === kind && write.type === 'updated' && write.patch.spec?.[field] !== undefined
+        ? { ...write, at }
+        : [],
+    );
+  const edits = new Map(updates('config', 'data').map((edit) => [edit.id, edit]));
+  for (const { id, stage, patch, at } of updates('router', 'configs')) {
+    if (!isOnline(id) || canaries.has(id)) continue;
+    const [had, held] = [configIdsOf(routers.get(id) ?? { spec: {} }), configIdsOf({ spec: patch.spec ?? {} })];
+    const config = [...had, ...held].find((config) => {
+      const edit = edits.get(config);
+      if (edit?.stage !== stage) return false;
+      return edit.at > at ? !had.includes(config) : !held.includes(config) && !(edit.shared && tried.has(config));
+    });
+    if (config !== undefined)
+      return `during stage ${stage}, the router ${id} would briefly run untried data of the config ${config}`;
+  }
+  return undefined;
+}
 
 function laxSetting(policy: CurrentPolicy, { plan, bakeMs, tolerate }: ProposedRollout): string | undefined {
   if (bakeMs < policy.bakeMs) return `its bake time is shorter than ${exactDuration(policy.bakeMs)}`;
@@ -157,10 +212,12 @@ export type Groups = readonly (readonly (readonly [name: string, routers: readon
 
 /** Finds the configs whose new data goes to more than `limit` routers although no earlier stage has tried it. */
 export function untriedGroups(stages: Stages, limit: number): Groups {
-  const tried = new Set<string>();
+  const tried = new Map<string, Set<string>>();
   return stages.map((stage) => {
-    const uses = stage.flatMap((each) => each.configs.filter((id) => !tried.has(id)).map((id) => ({ ...each, id })));
-    for (const { id } of uses) tried.add(id);
+    const uses = stage.flatMap((each) =>
+      each.configs.filter(({ id, data }) => !tried.get(id)?.has(data)).map((config) => ({ ...each, ...config })),
+    );
+    for (const { id, data } of uses) tried.set(id, (tried.get(id) ?? new Set<string>()).add(data));
     const groups = [...Map.groupBy(uses, ({ id }) => id)];
     return groups.filter(([, users]) => users.length > limit).map(([id, users]) => [id, idsOf(users)] as const);
   });

@@ -101,3 +101,40 @@ test("the plan for a policy's own stages is always admitted", (t) => {
   );
   t.notThrows(() => fc.assert(property, { numRuns: 500, seed: 1 }));
 });
+
+test('a plan cannot give routers other data than its canaries have tried', (t) => {
+  const edit = (id: string, stage: number): PlannedWrite => ({ ...shared(id, stage), shared: false });
+  const move = (ids: string, to: string, stage: number) =>
+    [...ids].map(
+      (id): PlannedWrite => ({ stage, type: 'updated', kind: 'router', id, patch: { spec: { configs: [to] } } }),
+    );
+  const spare = config('spare', 79);
+  const admitting = (writes: PlannedWrite[]) => () =>
+    admitRollout(
+      policy,
+      { plan: { stages: [['a'], [...'bc'], [...'def']], writes }, bakeMs: 1_000 },
+      { model: [...model, spare], isOnline: () => true },
+    );
+  const table: readonly [PlannedWrite[], RegExp][] = [
+    [
+      [{ ...edit('eu', 1), patch: { spec: { data: {}, next: { data: { port: 80 }, routers: [...'abcdef'] } } } }],
+      /sets spec.next/,
+    ],
+    [[shared('eu', 3), { ...edit('eu', 3), patch: { spec: { data: { port: 82 } } } }], /config eu more than once/],
+    [[edit('eu', 1), { ...edit('eu', 1), patch: { spec: { data: { port: 80 } } } }], /config eu more than once/],
+    [[{ ...edit('new', 1), type: 'created' }, edit('new', 3)], /config new more than once/],
+    [
+      [
+        { ...edit('spare', 1), type: 'deleted', patch: {} },
+        { ...edit('spare', 1), type: 'created' },
+      ],
+      /config spare more than once/,
+    ],
+    [[...move('abc', 'spare', 1), ...move('abc', 'eu', 1)], /router a more than once/],
+    [[...move('a', 'spare', 1), edit('spare', 2), ...move('bc', 'spare', 2)], /spare reaches 3 online routers before/],
+    [[edit('eu', 1), ...move('abcdef', 'us', 1)], /briefly run untried data of the config eu/],
+    [[...move('def', 'spare', 3), shared('spare', 3)], /briefly run untried data of the config spare/],
+  ];
+  for (const [writes, message] of table) t.throws(admitting(writes), { code: 'policy-violation', message });
+  t.notThrows(admitting([{ ...edit('eu', 1), patch: { name: 'old' } }, shared('eu', 3), ...move('f', 'us', 3)]));
+});
