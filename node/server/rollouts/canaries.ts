@@ -1,6 +1,6 @@
 /**
  * Decides whether a stage has tested the new data of each of its configs, and which routers try it next if not. A router
- * tests nothing if its agent has rendered the same files as before, or if it was revoked or retired.
+ * tests nothing if its agent has rendered the same files as before, or if it was withdrawn.
  */
 import { nthRequestId } from '../../../messaging/identifiers.js';
 import { configIdsOf, typeOfConfig } from '../../../messaging/kinds/config.js';
@@ -13,7 +13,7 @@ import {
 } from '../../../messaging/schemas/stages.js';
 import { contentBefore } from '../../model/index.js';
 import type { Progress, RouterReports } from '../routers/index.js';
-import { type Stage, withdrawnAmong } from './stage-reports.js';
+import { formerHolders, type Stage, withdrawnAmong } from './stage-reports.js';
 import type { EvidenceType } from './stage-watch.js';
 
 export interface Canaries {
@@ -90,11 +90,11 @@ export function evidenceOf(
   const offline = new Set(rollout.offline);
   const current = isOpen ? (plan.stages[rollout.stage - 1] ?? []) : [];
   const [failed, open] = [untestedOf(excused), untestedOf(current.filter((id) => !offline.has(id)))];
-  const hasGap = withdrawnAmong(current, stage).length > 0;
+  const hasGap = withdrawnAmong(current, stage).length > 0 || (isOpen && formerHolders(stage).length > 0);
   if (failed.length === 0 && open.length === 0 && !hasGap) return { type: 'tested' };
   const later = laterChanges(stage);
   if (usersOf(failed, later).flat().length > 0) return { type: 'refuted' };
-  // The model no longer says which configs a retired router was to test.
+  // The model no longer says which configs a retired or reassigned router was to test.
   const orphaned = hasGap ? withoutCanary(later, plannedSize(stage, 1)).filter((id) => !tested.has(id)) : [];
   const latest = current.slice(
     -(rollout.early?.find((joined) => joined.stage === rollout.stage)?.latest ?? current.length),
@@ -134,9 +134,19 @@ function chooseAmong(wanted: LaterStages, stage: PlannedStage, reports: Reports,
   );
   const isAble = ({ id, configs }: RouterChange) =>
     online.get(id) && configs.every(({ type }) => online.get(id)?.configTypes?.includes(type));
+  // A router that is already unhealthy would fail a good change, so it is the last resort.
+  const isHealthy = (change: RouterChange) => isAble(change) && online.get(change.id)?.health?.healthy !== false;
+  const isChosen = wanted.flat().some(isHealthy) ? isHealthy : isAble;
   // Routers of different stages may be each other's redundancy, so they do not go together.
-  const able = wanted.find((changes) => changes.some(isAble))?.filter(isAble) ?? [];
-  const next = able.slice(0, Math.min(plannedSize(stage, 1), plannedSize(stage, stage.rollout.stage)));
+  const able = wanted.find((changes) => changes.some(isChosen))?.filter(isChosen) ?? [];
+  const next = able.slice(
+    0,
+    Math.min(
+      plannedSize(stage, 1),
+      plannedSize(stage, stage.rollout.stage),
+      stage.rollout.reservation?.limit ?? Infinity,
+    ),
+  );
   if (next.length > 0)
     return {
       type: 'untested',

@@ -11,6 +11,7 @@ import type { Progress, RouterReports } from '../routers/index.js';
 import { stateAt } from './command-changes.js';
 import type { ReportCounter } from './report-counter.js';
 import type { StageWatch } from './stage-watch.js';
+import { stoppedAmong } from './stopped-routers.js';
 
 export interface Stage {
   readonly rollout: StagedRollout;
@@ -46,11 +47,17 @@ export async function reportsOfStage(
   );
   // After a migration or a recovery, rejections can no longer be traced to the rollout's writes, so all of them count.
   const written = rollout.position !== null && comparable(rollout.position, watch.position) ? rollout.position : null;
+  const position = written ?? watch.position;
+  const isSettled = (each: Progress): boolean =>
+    each.presence === 'online' && !gone.has(each.id) && !unproven.has(each.id) && stateAt(position, each) === 'applied';
+  const settled = routers.filter(isSettled);
+  const stops = stoppedAmong(settled, stage);
+  const stopped = new Set(stops.map(({ router }) => router));
   const counted = await counter.summarize(reports, {
-    position: written ?? watch.position,
+    position,
     allRejections: written === null,
     prompt: false,
-    routers: [...ids].filter((id) => !gone.has(id) && !unproven.has(id)),
+    routers: [...ids].filter((id) => !gone.has(id) && !unproven.has(id) && !stopped.has(id)),
   });
   if (prompt) {
     const awaited = routers.filter(
@@ -59,11 +66,26 @@ export async function reportsOfStage(
     );
     reports.prompt([...new Set([...counted.pending, ...awaited.map(({ id }) => id)])], 'heartbeat');
   }
+  // A report that arrived during the count may be counted as applied, although it says that the router has stopped.
+  const checked = new Set(settled.map(({ id }) => id));
+  if (
+    stoppedAmong(
+      present().filter((each) => !checked.has(each.id) && isSettled(each)),
+      stage,
+    ).length > 0
+  )
+    return reportsOfStage({ counter, reports }, stage, false);
   const { counts } = counted;
   const isDisabled = (id: string): boolean => stage.model.get('router', id)?.spec['disabled'] === true;
   const summary = {
     ...counted,
-    counts: { ...counts, pending: counts.pending + unproven.size, ...(lost.length > 0 && { lost: lost.length }) },
+    counts: {
+      ...counts,
+      rejected: counts.rejected + stops.length,
+      pending: counts.pending + unproven.size,
+      ...(lost.length > 0 && { lost: lost.length }),
+    },
+    rejections: [...stops, ...counted.rejections].slice(0, rolloutListedMax),
     pending: [...counted.pending, ...unproven].slice(0, rolloutListedMax),
     lost: lost.slice(0, rolloutListedMax).map((each) => (isDisabled(each.router) ? { ...each, disabled: true } : each)),
   };
@@ -92,7 +114,7 @@ export function isLeftEmpty(stage: Stage): boolean {
   );
 }
 
-/** Finds the routers that an operator has revoked or retired. They neither fail a stage nor confirm it. */
+/** Finds the routers that an operator has revoked, retired or reassigned. They neither fail a stage nor confirm it. */
 export function withdrawnAmong(
   ids: readonly string[],
   { rollout, plan, model }: Omit<Stage, 'watch'>,
@@ -104,15 +126,45 @@ export function withdrawnAmong(
         ? write.stage > rollout.written
         : model.outcomeOf(nthRequestId(rollout.id, at + 1))?.type === 'deleted';
     });
+  const reassigned = new Set(reassignedIn({ rollout, plan, model }));
   return ids.filter((id) => {
+    if (reassigned.has(id)) return true;
     const tags = model.get('router', id)?.tags;
     return tags === undefined ? !isAbsentByPlan(id) : revokedTag in tags || retiredTag in tags;
   });
 }
 
+/** The routers that were given the staged data of a config, and no longer refer to that config. */
+export function formerHolders({ plan, model }: Omit<Stage, 'watch'>): readonly string[] {
+  const configs = plan.writes.flatMap(({ id, shared }) => (shared === true ? (model.get('config', id) ?? []) : []));
+  return configs.flatMap((config) =>
+    (nextOfConfig(config)?.routers ?? []).filter(
+      (id) => !configIdsOf(model.get('router', id) ?? { spec: {} }).includes(config.id),
+    ),
+  );
+}
+
+/** The canaries so far that were changed during the rollout, so that none of its changes reaches them any more. */
+function reassignedIn(stage: Omit<Stage, 'watch'>): readonly string[] {
+  const { rollout, plan, model } = stage;
+  const idsOf = (kind: string) => new Set(plan.writes.flatMap((write) => (write.kind === kind ? write.id : [])));
+  const [routers, configs, former] = [idsOf('router'), idsOf('config'), new Set(formerHolders(stage))];
+  const gets = (router: string, config: string): boolean =>
+    configs.has(config) &&
+    nextOfConfig(model.get('config', config) ?? { spec: {} })?.routers.includes(router) !== false;
+  return plan.stages
+    .slice(0, Math.min(rollout.stage, plan.stages.length - 1))
+    .flat()
+    .filter((id) => {
+      const router = routers.has(id) ? undefined : model.get('router', id);
+      const wasChanged = router !== undefined && (former.has(id) || router.updatedAt > rollout.startedAt);
+      return wasChanged && !configIdsOf(router).some((config) => gets(id, config));
+    });
+}
+
 /**
- * Finds the online routers whose report says nothing about the staged data: since the plan was made, they were given
- * another config, or their program was replaced with one that does not take part in stages.
+ * Finds the online routers whose report says nothing about the staged data: since the plan was made, their program
+ * was replaced with one that does not take part in stages.
  */
 function notUsingNext({ plan, model }: Stage, routers: readonly Progress[]): readonly string[] {
   const online = new Map(routers.flatMap((router) => (router.presence === 'online' ? [[router.id, router]] : [])));
@@ -121,7 +173,7 @@ function notUsingNext({ plan, model }: Stage, routers: readonly Progress[]): rea
     (nextOfConfig(config)?.routers ?? []).filter((id) => {
       if (!online.has(id)) return false;
       const takesPart = online.get(id)?.applied?.configTypes?.includes(typeOfConfig(config)) === true;
-      return !takesPart || !configIdsOf(model.get('router', id) ?? { spec: {} }).includes(config.id);
+      return !takesPart && configIdsOf(model.get('router', id) ?? { spec: {} }).includes(config.id);
     }),
   );
 }

@@ -152,6 +152,39 @@ test.serial('a config is tested in whichever stage first tries it', async (t) =>
   }
 });
 
+test.serial('a canary that is given another config is replaced', async (t) => {
+  await rollOut('--stages 1 --bake 1h --detach');
+  await quorate('model update router a --set configs=[own]');
+  await eventually(() => change.offered.has('b'), { what: 'another canary' });
+  await eventually(async () => (await view()).progress?.state === 'baking', { what: 'the bake time' });
+  t.like((await view()).progress?.routers.counts, { applied: 1, pending: 0 });
+  await quorate('rollout abort --yes');
+  await quorate('model update router a --set configs=[web]');
+});
+
+test.serial('a canary that stops serving fails its stage, unless it takes up the new type', async (t) => {
+  await api.request('model.create', { kind: 'configType', name: 'web.v2', spec: { schema: { type: 'object' } } });
+  await api.request('model.create', { kind: 'config', id: 'new', name: 'new', spec: { type: 'web.v2' } });
+  await api.request('model.create', { kind: 'router', id: 'g', name: 'g', spec: { configs: ['web'] } });
+  const router = await connectRouter({
+    cluster: cluster.name,
+    servers: [cluster.natsUrl],
+    id: 'g',
+    dataDirectory: temporaryDirectory('g'),
+  });
+  router.onConfig('web.v1', { apply() {} });
+  routers.set('g', router);
+  const replace = () =>
+    allReporting().then(() => quorate('model update router g --set configs=[new] --stages 1 --bake 0s'));
+  t.regex((await replace()).stdout, /g: .*stopped serving web.v1, and has not taken up web.v2/);
+  t.is((await view()).rollout?.state, 'undone');
+  router.onConfig('web.v2', { apply() {} });
+  t.is((await replace()).code, 0);
+  await router.close();
+  routers.delete('g');
+  await api.request('model.delete', { kind: 'router', id: 'g' });
+});
+
 test.serial('under a policy, only an override skips a stage', async (t) => {
   await api.request('rollout.set-policy', { policy: { stages: '1', bakeMs: 3_600_000 } });
   t.teardown(async () => void (await api.request('rollout.set-policy', { policy: null })));

@@ -1,7 +1,9 @@
 /** The conditions under which the leader lets a stage pass, on injected time. */
 import test from 'ava';
 import { failureText, skipRefusal } from '../../../messaging/report-verdict.js';
+import { unintendedStop } from '../../../messaging/router-effects.js';
 import type { PlannedWrite } from '../../../messaging/schemas/stages.js';
+import { evidenceOf } from '../../../node/server/rollouts/canaries.js';
 import { nextStep } from '../../../node/server/rollouts/next-step.js';
 import { isLeftEmpty, reportsOfStage } from '../../../node/server/rollouts/stage-reports.js';
 import { StageWatch } from '../../../node/server/rollouts/stage-watch.js';
@@ -138,7 +140,6 @@ test('a stage waits for a router that the leader has not heard of, or that does 
   const waiting = { state: 'waiting', routers: { pending: ['a'], counts: { applied: 0 } } };
   t.like(await stageWith([]), waiting);
   t.like(await stageWith([router({ applied: { ...applied, configTypes: [] } })]), waiting);
-  t.like(await stageWith([router()], { configs: ['other'] }), waiting);
 });
 
 test('failed routers are excused within the tolerance, but never the last router', (t) => {
@@ -195,4 +196,32 @@ test('under a policy, a rollout moves only from a stage that has passed to the n
     [3, 3, 3, true],
   ] as const)
     t.is(skipRefusal({ ...bound, stage, passed }, target) === null, isAllowed, `${stage} to ${target}`);
+});
+
+test('a router may stop serving a type only if it takes up the replacement, or was meant to stop', (t) => {
+  for (const [before, after, handled, isUnderPolicy, fails] of [
+    [['p.v1'], ['p.v2'], [], true, true],
+    [['p.v1'], ['p.v2'], [], false, true],
+    [['p.v1'], ['p.v2'], ['p.v2'], true, false],
+    [['p.v1'], ['p.v2', 'q'], ['q'], true, true],
+    [['p.v1'], ['q'], ['q'], true, false],
+    [['p.v1'], ['q'], [], true, true],
+    [['p.v1'], ['q'], [], false, false],
+    [['p.v1'], [], [], true, false],
+    [[], ['p.v2'], [], true, false],
+  ] as const) {
+    const report = { notServing: ['p.v1'], configTypes: ['p.v1', ...handled] };
+    t.is(unintendedStop({ before, after }, report, isUnderPolicy) !== undefined, fails, `${before} to ${after}`);
+  }
+});
+
+test('a further canary is unhealthy only if no healthy router is left', (t) => {
+  const writes = [{ stage: 3, kind: 'config', id: 'web', patch: { spec: { data: {} } }, shared: true }];
+  const model = { get: (_: string, id: string) => ({ id, tags: {}, spec: { type: 'web.v1', configs: ['web'] } }) };
+  const stage = { rollout: firstStage, plan: { stages: [['a'], ['b', 'c'], ['d']], writes }, model };
+  const judged = [router({ applied: { ...applied, unchanged: ['web.v1'] } })];
+  for (const [failing, chosen] of Object.entries({ b: 'c', bc: 'd', bcd: 'b' })) {
+    const progress = () => [...'bcd'].map((id) => router({ id, applied: failing.includes(id) ? sick : applied }));
+    t.like(evidenceOf(stage as never, judged, [], { progress } as never), { next: { routers: [chosen] } });
+  }
 });
