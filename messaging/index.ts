@@ -281,6 +281,8 @@ export {
   heartbeatSchema,
   helloReplySchema,
   helloRequestSchema,
+  type Keepalive,
+  keepaliveSchema,
   type ModelReport,
   type ModelSum,
   modelReportSchema,

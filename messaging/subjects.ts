@@ -58,6 +58,12 @@ export interface Subjects {
 export type RouterVerb = (typeof routerVerbs)[number];
 export const routerVerbs = ['hello', 'heartbeat', 'sync', 'alert'] as const;
 
+/**
+ * A keepalive is published as a hello to the controller of this name, which no controller can have. The keys of all
+ * releases permit that subject, and readers of the subject `heartbeat` see only whole heartbeats.
+ */
+export const keepaliveAddressee = '$alive';
+
 export const lanes = ['control', 'bulk'] as const;
 
 /** Roles of clients of NATS. `registrar` accepts enrolments; `enrolment` is a router that has only its one-time token. */
@@ -100,8 +106,9 @@ function makeSubjects(cluster: string, token: (text: string) => string): Subject
     event: (type) => `${root}.events.${type}`,
     operation: (id) => `${root}.operations.${wildcardOr(id)}`,
     routerRequest: (router, verb, node) =>
-      `${root}.router.${token(router)}.${verb}${node === undefined ? '' : `.${token(node)}`}`,
-    routerRequests: (verb, node) => `${root}.router.*.${verb}${node === undefined ? '' : `.${wildcardOr(node)}`}`,
+      `${root}.router.${token(router)}.${verb}${node === undefined ? '' : `.${addresseeOr(node, token)}`}`,
+    routerRequests: (verb, node) =>
+      `${root}.router.*.${verb}${node === undefined ? '' : `.${addresseeOr(node, wildcardOr)}`}`,
     endpoints: () => `${root}.endpoints`,
     routerDirect: (router) => `${root}.to-router.${token(router)}`,
     routerBroadcast: () => `${root}.to-router.$all`,
@@ -157,4 +164,8 @@ function token(text: string): string {
 
 function wildcardOr(text: string): string {
   return text === '*' ? text : token(text);
+}
+
+function addresseeOr(text: string, checked: (text: string) => string): string {
+  return text === keepaliveAddressee ? text : checked(text);
 }

@@ -10,6 +10,7 @@ const programs = {
     writes: { file: 'dist/test/bench/main.js', tool: 'etcd' },
     fleet: { file: 'dist/test/bench/fleet/main.js', tool: 'etcd' },
     sites: { file: 'dist/test/bench/sites/main.js', tool: 'etcd' },
+    idle: { file: 'dist/test/bench/idle.js' },
     limits: { file: 'dist/test/bench/limits.js' },
     routers: { file: 'dist/test/bench/routers.js' },
     'fan-out': { file: 'dist/test/bench/fan-out.js' },

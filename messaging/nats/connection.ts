@@ -71,7 +71,12 @@ export async function openConnection(options: ConnectionOptions): Promise<NatsCo
   if (report !== undefined) void explainOutages(connecting, { servers, failureAt, report });
   try {
     const connection = await connecting;
-    void watchOver(connection, options.provenEveryMs ?? provenEveryMs, options.patienceMs, options.receivingMaxMs);
+    void watchOver(
+      connection,
+      options.untilNextCheck ?? options.provenEveryMs ?? provenEveryMs,
+      options.patienceMs,
+      options.receivingMaxMs,
+    );
     void leaveLameDucks(connection, async (server) => (await failureAt(server)) === null);
     return connection;
   } catch (error) {

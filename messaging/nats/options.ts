@@ -44,6 +44,8 @@ export interface ConnectionOptions {
    * reconnects. Default: 1,000.
    */
   readonly provenEveryMs?: number;
+  /** Replaces that interval: the next round trip begins when the returned promise resolves. */
+  readonly untilNextCheck?: () => Promise<void>;
   /**
    * Returns a longer timeout for these round trips, up to 8 s, for a server that may be busy. It is called whenever an
    * answer is late.

@@ -28,12 +28,13 @@ const turnMs = 100;
 const floodMessagesMin = 100;
 
 /**
- * Runs until the connection is closed. `everyMs` is the pause between two round trips. `wishedMs` lets the caller ask
- * for a longer timeout. For up to `receivingMaxMs`, the timeout starts again whenever bytes arrive.
+ * Runs until the connection is closed. `between` is the pause between two round trips, in milliseconds or as a function
+ * that waits. `wishedMs` lets the caller ask for a longer timeout.
+ * For up to `receivingMaxMs`, the timeout starts again whenever bytes arrive.
  */
 export async function watchOver(
   connection: NatsConnection,
-  everyMs: number,
+  between: number | (() => Promise<void>),
   wishedMs = (): number => 0,
   receivingMaxMs = 0,
 ): Promise<void> {
@@ -44,7 +45,7 @@ export async function watchOver(
     const tookMs = await roundTrip(connection, patienceMs, receivingMaxMs);
     if (tookMs !== null) {
       slowestMs = Math.max(tookMs, slowestMs * remembered);
-      await pause(slottedDelay(everyMs, Date.now()));
+      await (typeof between === 'number' ? pause(slottedDelay(between, Date.now())) : between());
       continue;
     }
     // Double the timeout for the next connection, because on a slow network repeated reconnects do more harm than

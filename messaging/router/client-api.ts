@@ -33,6 +33,11 @@ export interface RouterOptions {
   readonly saveModel?: boolean;
   /** At the start, a saved model that is older than this is ignored, with an alarm. Default: no limit. */
   readonly modelAgeMaxMs?: number;
+  /**
+   * For a metered link: the interval at which the router reports that it is alive while nothing changes, up to 5 minutes.
+   * It counts as offline after three such intervals. Default: the controllers' interval of 5 s.
+   */
+  readonly keepaliveMs?: number;
   /** Version of the router's software, shown to operators. At most 64 characters. */
   readonly version?: string;
   /** Range of protocol versions to offer. Default: all that this client understands. */

@@ -6,13 +6,15 @@ import { QuorateError, toQuorateError, validate } from '../errors.js';
 import { identifierSchema } from '../identifiers.js';
 import { configOf } from '../kinds/config.js';
 import { openConnection } from '../nats/connection.js';
-import { isSamePosition } from '../position.js';
+import { isSamePosition, type Position } from '../position.js';
 import { protocolVersion, supportedVersions, versionRangeSchema } from '../protocol.js';
 import { partReplySchema } from '../schemas/directed.js';
 import {
   type EndpointList,
+  type Heartbeat,
   type HelloRequest,
   helloReplySchema,
+  keepaliveMaxMs,
   type RouterDirect,
   routerAlertReplySchema,
   type SyncRequest,
@@ -30,6 +32,7 @@ import { type RouterClock, realClock } from './clock.js';
 import type { ConfigHandler } from './config/config-handler.js';
 import { AuthorityKeeper } from './connection/authority-keeper.js';
 import { ContactWatch } from './connection/contact.js';
+import { HeartbeatFilter } from './connection/heartbeat-filter.js';
 import { RouterLink } from './connection/link.js';
 import { serverListsOf } from './connection/servers.js';
 import { EndpointFileWriter, type EndpointFinding, endpointFileName, readEndpointFile } from './disk/endpoint-file.js';
@@ -100,6 +103,8 @@ function checkOptions(options: RouterOptions): void {
   if (options.servers.length === 0) throw new QuorateError('invalid-config', 'no NATS server is given');
   if (options.modelAgeMaxMs !== undefined && !(options.modelAgeMaxMs > 0))
     throw new QuorateError('invalid-config', 'modelAgeMaxMs must be a number above 0');
+  if (options.keepaliveMs !== undefined && !(options.keepaliveMs > 0 && options.keepaliveMs <= keepaliveMaxMs))
+    throw new QuorateError('invalid-config', `keepaliveMs must be a number above 0, and at most ${keepaliveMaxMs}`);
   if ((options.version ?? '').length > 64)
     throw new QuorateError('invalid-config', 'the version has more than 64 characters');
 }
@@ -128,6 +133,8 @@ class NatsRouterClient implements RouterClient {
   readonly #saver: ModelSaver | null;
   readonly #reporter: Reporter;
   readonly #contact: ContactWatch;
+  readonly #heartbeats = new HeartbeatFilter();
+  readonly #wantedKeepaliveMs: number;
   /** When a controller last confirmed the model, in milliseconds since 1970. */
   #liveAt: number | null = null;
   #isStale = true;
@@ -139,6 +146,7 @@ class NatsRouterClient implements RouterClient {
   constructor(options: RouterOptions, path: string, open: typeof openConnection, saved: ModelFinding | null) {
     this.id = options.id;
     this.#clock = options.clock ?? realClock;
+    this.#wantedKeepaliveMs = options.keepaliveMs ?? 0;
     this.#log = options.log ?? (() => {});
     this.#authority = new AuthorityKeeper(options, this.#clock, this.#log);
     this.#emitter = new Emitter((error) => {
@@ -170,6 +178,7 @@ class NatsRouterClient implements RouterClient {
     this.#saver = saved && new ModelSaver({ ...disk, finding: saved });
     this.#contact = new ContactWatch({
       ...disk,
+      keepaliveMs: () => this.#state.session?.keepaliveMs,
       onQuiet: () => this.#dispatch({ input: 'quiet' }),
       onSilent: (silentMs) => this.#onSilent(silentMs),
       watchTransfer: () => this.#link.watchTransfer(),
@@ -202,13 +211,38 @@ class NatsRouterClient implements RouterClient {
   }
 
   /** The position shows that the answer to a heartbeat is about this model, and comes from the router's own cluster. */
-  #onCurrent({ position, reachIndex, prompt }: RouterDirect & { readonly what: 'current' }): void {
+  #onCurrent(position: Position | null, reachIndex: number | undefined): void {
     const { held } = this.#state.follow;
-    if (this.#closing === null && this.phase === 'live' && held !== null && isSamePosition(held, position)) {
+    if (this.#closing === null && this.phase === 'live' && held && position && isSamePosition(held, position)) {
       this.#model.extendReach(position, reachIndex);
       this.#heard();
     }
-    if (prompt === true) this.#dispatch({ input: 'timer', timer: 'heartbeat' });
+  }
+
+  #onDirect(direct: RouterDirect): void {
+    switch (direct.what) {
+      case 'retry':
+        return this.#reporter.retry();
+      case 'current':
+        this.#onCurrent(direct.position, direct.reachIndex);
+        if (direct.prompt === true) this.#sendWholeHeartbeat();
+        return;
+      case 'heard':
+        return this.#onCurrent(this.#heartbeats.positionOf(direct.serial), direct.reachIndex);
+      case 'heartbeat-again':
+        return this.#sendWholeHeartbeat();
+      case 'settled':
+        return this.#saver?.kept.settle(direct.file);
+      case 'reload':
+        return this.#giveUpModel(disputeInRequest(this.#state, direct));
+      default:
+        return this.#dispatch({ input: 'direct', direct });
+    }
+  }
+
+  #sendWholeHeartbeat(): void {
+    this.#heartbeats.reset();
+    this.#dispatch({ input: 'timer', timer: 'heartbeat' });
   }
 
   #heard(): void {
@@ -258,11 +292,7 @@ class NatsRouterClient implements RouterClient {
         broadcastsHeard: (position) => this.#dispatch({ input: 'broadcasts-heard', position }),
         endpoints: (list) => this.#dispatch({ input: 'endpoints', list }),
         direct: (direct) => {
-          if (direct.what === 'retry') this.#reporter.retry();
-          else if (direct.what === 'current') this.#onCurrent(direct);
-          else if (direct.what === 'settled') this.#saver?.kept.settle(direct.file);
-          else if (direct.what === 'reload') this.#giveUpModel(disputeInRequest(this.#state, direct));
-          else this.#dispatch({ input: 'direct', direct });
+          this.#onDirect(direct);
           this.#reporter.hurry();
         },
         undecodable: () => this.#count('undecodable'),
@@ -377,7 +407,7 @@ class NatsRouterClient implements RouterClient {
   async #close(): Promise<void> {
     const { session } = this.#state;
     if (session !== null) {
-      this.#link.publish('heartbeat', {
+      const heartbeat: Heartbeat = {
         v: protocolVersion,
         router: this.id,
         incarnation: this.#state.settings.incarnation,
@@ -392,7 +422,8 @@ class NatsRouterClient implements RouterClient {
         ...this.#provenance(),
         leaving: true,
         counters: this.#counters,
-      });
+      };
+      this.#link.report({ heartbeat });
     }
     for (const cancel of this.#timers.values()) cancel();
     this.#timers.clear();
@@ -475,19 +506,7 @@ class NatsRouterClient implements RouterClient {
           .request('alert', effect.alert, routerAlertReplySchema, limits.alertTimeoutMs)
           .then((reply) => this.#dispatch({ input: 'alert-answered', id: effect.alert.id, taken: reply !== null }));
       case 'heartbeat':
-        this.#link.publish('heartbeat', {
-          ...effect.heartbeat,
-          ...this.#delivery(),
-          ...this.#provenance(),
-          entities: this.#model.size,
-          applied: this.#reporter.reportInHeartbeat(),
-          counters: this.#counters,
-          quiet: this.#contact.isQuiet || this.#isPositionWatched || undefined,
-          reachIndex: this.#state.follow.directed === true ? (this.#model.reach?.index ?? 0) : undefined,
-          report: effect.reports === 'sha256' ? this.#model.report() : undefined,
-          sum: effect.reports === 'sum' ? this.#model.sum() : undefined,
-        });
-        this.#isPositionWatched = false;
+        this.#sendHeartbeat(effect);
         return;
       case 'timer':
         this.#startTimer(effect.timer, effect.minMs + (effect.maxMs - effect.minMs) * this.#clock.random());
@@ -519,6 +538,26 @@ class NatsRouterClient implements RouterClient {
     }
   }
 
+  #sendHeartbeat(effect: RouterEffect & { readonly effect: 'heartbeat' }): void {
+    const { session } = this.#state;
+    const heartbeat: Heartbeat = {
+      ...effect.heartbeat,
+      ...this.#delivery(),
+      ...this.#provenance(),
+      entities: this.#model.size,
+      applied: this.#reporter.reportInHeartbeat(),
+      counters: this.#counters,
+      quiet: this.#contact.isQuiet || this.#isPositionWatched || undefined,
+      reachIndex: this.#state.follow.directed === true ? (this.#model.reach?.index ?? 0) : undefined,
+      report: effect.reports === 'sha256' ? this.#model.report() : undefined,
+      sum: effect.reports === 'sum' ? this.#model.sum() : undefined,
+    };
+    const outgoing = session && this.#heartbeats.pass(heartbeat, session, this.#clock.now());
+    if (outgoing === null) return;
+    this.#link.report(outgoing, session?.keepaliveMs);
+    this.#isPositionWatched = false;
+  }
+
   #patch({ delta, source }: RouterEffect & { readonly effect: 'patch' }): void {
     // The part of a router that is not in the model is empty.
     if (delta.isForAll && this.#model.get('router', this.id) === undefined) this.#model.advance(delta.position);
@@ -546,6 +585,7 @@ class NatsRouterClient implements RouterClient {
       ...this.#provenance(),
       entities: this.#model.size,
       applied: this.#reporter.report(),
+      keepaliveMs: this.#wantedKeepaliveMs,
     };
     const answer = await this.#link.request(
       'hello',

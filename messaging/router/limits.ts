@@ -52,6 +52,8 @@ export const routerLimits = {
   /** A router that has heard no controller for this long sends a hello. `modelAgeMaxMs` can lower it to the minimum. */
   quietMs: 20_000,
   quietMinMs: 1_000,
+  /** A router with rare keepalives waits for this many of their intervals instead. */
+  quietKeepalives: 4,
   /** After this share of that time, heartbeats ask for an answer, so that a regular one precedes the earliest hello. */
   quietHeartbeatShare: 0.45,
   /** If no controller answers for this much longer, the router is no longer live. */
@@ -141,6 +143,8 @@ export const routerLimits = {
   earlierCopiesMax: 5,
   /** Heartbeat delays below this are not rounded to a time slot, because rounding would change them too much. */
   slottedHeartbeatMinMs: 2_000,
+  /** An idle router sends its whole heartbeat at this interval, and keepalives in between. */
+  fullHeartbeatEveryMs: 300_000,
   heartbeatMinMs: 50,
   heartbeatMaxMs: 60_000,
 } as const;

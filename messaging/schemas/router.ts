@@ -11,6 +11,8 @@ import { appliedSchema } from './rollout.js';
 export const controllersMax = 128;
 export const addressesMax = 16;
 export const predecessorsMax = 32;
+/** The longest interval of keepalives that a router can ask for. */
+export const keepaliveMaxMs = 300_000;
 
 export const endpointSchema = z.object({
   id: identifierSchema,
@@ -87,6 +89,8 @@ export const helloRequestSchema = z.object({
   ...keptModels,
   ...appliedByProgram,
   ...delivery,
+  /** Present if the router can send keepalives: the interval that it asks for, or 0 for the usual one. */
+  keepaliveMs: z.number().min(0).optional(),
   /** Increases at each start of the router. */
   incarnation: z.int(),
 });
@@ -99,6 +103,8 @@ export const helloReplySchema = z.discriminatedUnion('ok', [
     controller: z.string(),
     protocolVersion: z.int(),
     heartbeatMs: z.number(),
+    /** Present if the router may send keepalives, at this interval, while its heartbeat does not change. */
+    keepaliveMs: z.number().optional(),
     /**
      * The list of controllers. It is validated separately, so that an invalid list does not invalidate the whole
      * answer. Absent if the router has a newer list.
@@ -167,12 +173,35 @@ export const heartbeatSchema = z.object({
   quiet: z.boolean().optional(),
   /** For a directed router: no change after `position`, up to this index, concerns its part. */
   reachIndex: z.int().nonnegative().optional(),
+  /** The number by which keepalives refer to this heartbeat. */
+  serial: z.int().optional(),
+  /** The interval of keepalives from the answer to the hello. */
+  keepaliveMs: z.number().min(0).optional(),
   /** Set in the last heartbeat before the router stops. */
   leaving: z.boolean().optional(),
   /** Counters since the router started, such as `events`, `gaps`, `duplicates`, `resyncs`. */
   counters: z.record(z.string(), z.number()),
 });
 export type Heartbeat = z.infer<typeof heartbeatSchema>;
+
+/** Stands for a heartbeat that would be the same as the router's last one. */
+export const keepaliveSchema = z.object({
+  v: messageVersionSchema,
+  incarnation: z.int(),
+  /** The `serial` of that heartbeat. */
+  serial: z.int(),
+  /** As in a heartbeat. The leader may answer with the message `heard`. */
+  quiet: z.boolean().optional(),
+});
+export type Keepalive = z.infer<typeof keepaliveSchema>;
+
+/** The protocol version that introduced keepalives. */
+const keepalivesSince = 10;
+
+/** Every controller tracks every router, so all of them must understand keepalives. */
+export function understandKeepalives(controllers: readonly Pick<Endpoint, 'protocol'>[]): boolean {
+  return controllers.every(({ protocol }) => protocol.max >= keepalivesSince);
+}
 
 /**
  * Requests missing data: either the changes after a position, or the model in pages. Any controller may answer the
@@ -292,6 +321,8 @@ export const routerAlertReplySchema = z.object({
  * - `settled` is sent when an operator has dealt with a kept model. The router stops reporting that file.
  * - `retry` is sent when an operator asks the router to try its rejected changes again, including the `final` ones.
  * - `current` answers a heartbeat with `quiet`: a router at `position` has missed nothing, and need not send a hello.
+ * - `heard` answers a keepalive with `quiet` in the same way, for the position in the heartbeat `serial`.
+ * - `heartbeat-again` is sent by a controller that lacks the heartbeat for which the router's keepalives stand.
  */
 export const routerDirectSchema = z.discriminatedUnion('what', [
   z.object({
@@ -324,6 +355,14 @@ export const routerDirectSchema = z.discriminatedUnion('what', [
     /** If true, the router sends a heartbeat at once. */
     prompt: z.boolean().optional(),
   }),
+  z.object({
+    v: messageVersionSchema,
+    what: z.literal('heard'),
+    serial: z.int(),
+    /** As in `current`. */
+    reachIndex: z.int().nonnegative().optional(),
+  }),
+  z.object({ v: messageVersionSchema, what: z.literal('heartbeat-again') }),
 ]);
 export type RouterDirect = z.infer<typeof routerDirectSchema>;
 
@@ -352,6 +391,8 @@ export const routerViewSchema = z.object({
   kept: z.array(keptModelSchema).optional(),
   ...appliedByProgram,
   lastContactMs: z.number(),
+  /** Present if the router has asked for a longer interval between its heartbeats. */
+  keepaliveMs: z.number().optional(),
   connectedTo: z.string().nullable(),
   /** Whether the router holds the whole model, or only its own part. */
   scope: z.enum(['whole', 'own']).default('whole'),

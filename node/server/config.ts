@@ -72,6 +72,8 @@ export interface ControllerConfig {
   readonly onModeStep?: (step: ModeChangeStep) => void;
   /** Heartbeat interval of routers. Tests shorten it. */
   readonly routerHeartbeatMs?: number;
+  /** If true, idle routers keep sending whole heartbeats instead of keepalives. */
+  readonly fullHeartbeats?: boolean;
   /** Requests that one sender may send to this controller in a second. */
   readonly requestsPerSecondMax?: number;
   readonly timing?: MemberTiming;

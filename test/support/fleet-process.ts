@@ -81,6 +81,7 @@ async function start(settings: FleetSettings, ids: readonly string[]): Promise<v
         dataDirectory: join(settings.directory, id),
         scope: scopeOf(id),
         version: 'simulated',
+        keepaliveMs: settings.keepaliveMs,
         // Saving is too expensive here: real routers each have their own CPU and disk, but these share one machine.
         saveModel: false,
       }),

@@ -1,5 +1,6 @@
 /** Controls thousands of router clients in a few processes, and reports their combined state. */
 import { type ChildProcess, fork } from 'node:child_process';
+import { constants, setPriority } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import type { Entity } from '../../messaging/index.js';
 import { endWithUs, hasEnded } from './children.js';
@@ -23,6 +24,7 @@ export interface FleetSettings {
   readonly directory: string;
   readonly reports: boolean;
   readonly configType: string | undefined;
+  readonly keepaliveMs: number | undefined;
 }
 
 export type FleetOrder =
@@ -81,11 +83,14 @@ export interface FleetOptions {
   readonly reports?: boolean;
   /** The type of config that the routers take through `onConfig`. They apply it immediately, and are healthy. */
   readonly configType?: string;
+  readonly keepaliveMs?: number;
   readonly mix?: FleetMix | undefined;
   /** Prefix of the routers' ids, followed by a number; default `router`. */
   readonly prefix?: string;
   /** Arguments for Node in the routers' processes. */
   readonly execArgv?: readonly string[];
+  /** Lets the servers have the processors first, as if the routers had their own. */
+  readonly hasLowPriority?: boolean;
   /** Called from time to time during long waits. */
   readonly onProgress?: (what: string, report: FleetReport) => void;
 }
@@ -151,10 +156,11 @@ class ForkedFleet implements Fleet {
       scope,
       reports,
       configType,
+      keepaliveMs: options.keepaliveMs,
       mix: options.mix,
       directory: memoryDirectory('fleet'),
     };
-    this.#children = Array.from({ length: options.processes ?? 1 }, () => new Child(options.execArgv ?? []));
+    this.#children = Array.from({ length: options.processes ?? 1 }, () => new Child(options));
   }
 
   async start(timeoutMs: number): Promise<void> {
@@ -289,12 +295,13 @@ class Child {
   readonly #waiting = new Map<number, (reply: { readonly answer?: unknown; readonly error?: string }) => void>();
   #asked = 0;
 
-  constructor(execArgv: readonly string[]) {
+  constructor({ execArgv = [], hasLowPriority }: FleetOptions) {
     const main = fileURLToPath(new URL('./fleet-process.js', import.meta.url));
     this.#process = fork(main, { execArgv: [...execArgv], stdio: ['ignore', 'inherit', 'inherit', 'ipc'] });
     const { pid } = this.#process;
     if (pid !== undefined) {
       endWithUs(pid);
+      if (hasLowPriority) setPriority(pid, constants.priority.PRIORITY_LOW);
       this.#process.once('exit', () => hasEnded(pid));
     }
     this.#process.on('message', (message: { readonly number: number; readonly answer?: unknown }) => {

@@ -175,6 +175,7 @@ function routerFields(facts: Facts, routers: RouterData, view: RouterView): read
     { name: 'Version', value: `${view.version}, protocol ${view.protocolVersion ?? 'not agreed'}` },
     { name: 'Hello answered by', value: view.connectedTo ?? '-' },
     { name: 'Last contact', value: volatile(`${formatAge(since)} ago`) },
+    ...(view.keepaliveMs === undefined ? [] : [{ name: 'Keepalive', value: `every ${formatAge(view.keepaliveMs)}` }]),
   ];
 }
 

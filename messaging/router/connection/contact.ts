@@ -9,6 +9,8 @@ import { routerLimits as limits } from '../limits.js';
 export interface ContactOptions {
   readonly clock: RouterClock;
   readonly ageMaxMs: number;
+  /** The agreed interval of keepalives. */
+  readonly keepaliveMs?: () => number | undefined;
   /** Asks the controllers for an answer. */
   readonly onQuiet: () => void;
   /** Called once if no controller has answered in time. */
@@ -19,15 +21,19 @@ export interface ContactOptions {
 
 export class ContactWatch {
   readonly #options: ContactOptions;
-  readonly #quietMs: number;
   #heardAtMs = 0;
   #isWaitingForQuiet = false;
   #cancel: () => void = () => {};
 
   constructor(options: ContactOptions) {
     this.#options = options;
+  }
+
+  get #quietMs(): number {
+    const { keepaliveMs, ageMaxMs } = this.#options;
+    const usualMs = Math.max(limits.quietMs, limits.quietKeepalives * (keepaliveMs?.() ?? 0));
     // With a low age limit, ask more often, or a healthy router would find its model too old after a restart.
-    this.#quietMs = Math.max(limits.quietMinMs, Math.min(limits.quietMs, options.ageMaxMs / 4));
+    return Math.max(limits.quietMinMs, Math.min(usualMs, ageMaxMs / 4));
   }
 
   /** Records a message from a controller of the router's cluster. This runs for every change, so it rarely sets a timer. */

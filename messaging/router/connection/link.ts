@@ -18,13 +18,15 @@ import { broadcastSchema, partMessageSchema } from '../../schemas/directed.js';
 import { entityChangeEventSchema } from '../../schemas/events.js';
 import type { ModelChange } from '../../schemas/model.js';
 import { type RouterDirect, routerDirectSchema, type SyncRequest } from '../../schemas/router.js';
-import { type RouterVerb, subjectsOf } from '../../subjects.js';
+import { keepaliveAddressee, type RouterVerb, subjectsOf } from '../../subjects.js';
 import { compiled } from '../../util/compiled-schema.js';
 import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
 import { Broadcasts } from '../sync/broadcasts.js';
 import type { Change } from '../sync/change-buffer.js';
 import { answerBytes, nextAnswerBytes } from './answer-size.js';
+import { CheckSchedule } from './check-schedule.js';
+import type { Outgoing } from './heartbeat-filter.js';
 
 export interface LinkOptions {
   readonly cluster: string;
@@ -80,12 +82,14 @@ export class RouterLink {
   /** The subscription to the events of all entities, or to the broadcasts for directed routers. */
   #changes: Subscription | undefined;
   readonly #broadcasts: Broadcasts;
+  readonly #checks: CheckSchedule;
 
   constructor(options: LinkOptions) {
     this.#options = options;
     this.hasOwnKey = isOwnScopeKey(options.connection);
     this.#subjects = subjectsOf(options.cluster);
     this.#broadcasts = new Broadcasts(options.router);
+    this.#checks = new CheckSchedule(options.clock);
   }
 
   get hearsBroadcasts(): boolean {
@@ -116,9 +120,13 @@ export class RouterLink {
     this.#cancelWait();
     const connection = this.#connection;
     this.#connection = null;
-    if (connection === null) return;
-    if (this.#isUp) await connection.flush().catch(() => {});
-    await connection.close().catch(() => {});
+    if (this.#isUp) {
+      // If the server hangs, only a check ends the wait.
+      this.#checks.checkNow();
+      await connection?.flush().catch(() => {});
+    }
+    this.#checks.close();
+    await connection?.close().catch(() => {});
   }
 
   /** Sends a request. Resolves to null if no answer arrives, or if the answer does not match the schema. */
@@ -182,6 +190,7 @@ export class RouterLink {
     const tooLate = new Promise<null>((resolve) => {
       cancel = this.#options.clock.after(timeoutMs, () => {
         const giveUp = (): void => void setImmediate(() => resolve(null));
+        this.#checks.checkNow();
         connection.flush().then(giveUp, giveUp);
       });
     });
@@ -194,12 +203,15 @@ export class RouterLink {
     }
   }
 
-  publish(verb: RouterVerb, body: unknown): void {
+  /** @param intervalMs the longest time until the next such message */
+  report(outgoing: Outgoing, intervalMs = 0): void {
     const connection = this.#connection;
     // Drop the message while disconnected. The library would buffer it and send it later, and an outdated heartbeat
     // would be misleading.
     if (connection === null || connection.isClosed() || !this.#isUp) return;
-    connection.publish(this.#subjects.routerRequest(this.#options.router, verb), JSON.stringify(body));
+    this.#checks.sending(intervalMs);
+    if ('heartbeat' in outgoing) connection.publish(this.#subjectOf('heartbeat'), JSON.stringify(outgoing.heartbeat));
+    else connection.publish(this.#subjectOf('hello', keepaliveAddressee), JSON.stringify(outgoing.keepalive));
   }
 
   /**
@@ -241,7 +253,7 @@ export class RouterLink {
         servers: this.#serversInUse,
         connectTimeoutMs: this.#options.connection.connectTimeoutMs ?? this.#connectTimeoutMs,
         receivingMaxMs: limits.lateAnswerMaxMs,
-        provenEveryMs: limits.provenEveryMs,
+        untilNextCheck: () => this.#checks.pause(),
         patienceMs: () => limits.provenEveryMs,
         // Report only outages of an established connection here. The `catch` below reports a failed initial attempt.
         onConnectFailure: (failure) => {

@@ -13,7 +13,9 @@ import {
   type EndpointList,
   type HelloReply,
   type HelloRequest,
+  keepaliveMaxMs,
   predecessorsMax,
+  understandKeepalives,
 } from '../../schemas/router.js';
 import { routerLimits as limits } from '../limits.js';
 import { decideByOrigin, decideEndpoints, type EndpointRule } from './endpoints.js';
@@ -85,7 +87,12 @@ function onAccepted(turn: Turn, reply: Welcome): void {
   const before = turn.state.session;
   const isFirst = before === null;
   const heartbeatMs = Math.min(limits.heartbeatMaxMs, Math.max(limits.heartbeatMinMs, reply.heartbeatMs));
-  const session: Session = { controller: reply.controller, protocolVersion: reply.protocolVersion, heartbeatMs };
+  const session: Session = {
+    controller: reply.controller,
+    protocolVersion: reply.protocolVersion,
+    heartbeatMs,
+    ...(reply.keepaliveMs !== undefined && { keepaliveMs: Math.min(reply.keepaliveMs, keepaliveMaxMs) }),
+  };
   turn.state = { ...turn.state, session, hello: { ...turn.state.hello, attempt: 0, refusal: null, others: null } };
   if (!isFirst) {
     // If a different controller has accepted the router, send an early heartbeat, so that all controllers learn of
@@ -211,13 +218,7 @@ export function takeEndpoints(
       );
       onNewHistory(turn, decision.list.position.timeline);
       onRemoved(turn, decision.list);
-      // An older controller would send nothing to a directed router if it became the leader.
-      if (
-        state.session !== null &&
-        state.follow.directed === true &&
-        !decision.list.controllers.every(supportsDirected)
-      )
-        helloSoon(turn);
+      if (changesAgreement(state, decision.list)) helloSoon(turn);
       turn.state = {
         ...turn.state,
         endpoints: decision.list,
@@ -225,6 +226,14 @@ export function takeEndpoints(
       };
       return null;
   }
+}
+
+/** Whether the versions of the controllers have changed so that a hello would get another answer. */
+function changesAgreement({ session, follow, endpoints }: RouterState, { controllers }: EndpointList): boolean {
+  if (session === null) return false;
+  // An older controller would send nothing to a directed router if it became the leader.
+  if (follow.directed === true && !controllers.every(supportsDirected)) return true;
+  return endpoints !== null && understandKeepalives(endpoints.controllers) !== understandKeepalives(controllers);
 }
 
 function wasOvertaken(rule: EndpointRule): boolean {

@@ -79,6 +79,8 @@ export interface Session {
   readonly controller: string;
   readonly protocolVersion: number;
   readonly heartbeatMs: number;
+  /** Present if the controllers take keepalives. */
+  readonly keepaliveMs?: number;
 }
 
 export type RouterTimer = 'hello' | 'sync' | 'alert' | 'heartbeat';

@@ -148,6 +148,7 @@ export class Services {
     return createRouterService({
       ...this.#context,
       heartbeatMs: routerHeartbeatMs,
+      fullHeartbeats: this.#context.config.fullHeartbeats,
       model: readerOf(storage.model, () => (this.#leading ? state.leadershipId(replica.leadership().term) : undefined)),
       known: knownRouters(join(dataDirectory, knownRoutersFile), () => state.clusterId()),
       readBarrier: () => readBarrier(replica),

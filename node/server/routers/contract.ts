@@ -52,6 +52,8 @@ export interface RouterServiceOptions {
   readonly contentsOf?: Standing['contentsOf'];
   readonly publishEvent: (event: RouterServiceEvent) => void;
   readonly heartbeatMs?: number;
+  /** If true, routers are not offered keepalives. */
+  readonly fullHeartbeats?: boolean;
   readonly heartbeatsMissedMax?: number;
   /** Protocol versions offered to routers. Default: all versions of this build. */
   readonly protocol?: VersionRange;

@@ -7,13 +7,21 @@ import { revokedTag } from '../../../messaging/revocation.js';
 import { isDisabledRouter } from '../../../messaging/router-effects.js';
 import { supportsDirected } from '../../../messaging/schemas/directed.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
-import type { EndpointList, HelloReply, HelloRequest } from '../../../messaging/schemas/router.js';
+import {
+  type EndpointList,
+  type HelloReply,
+  type HelloRequest,
+  keepaliveMaxMs,
+  understandKeepalives,
+} from '../../../messaging/schemas/router.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { RouterModelReader } from './model-reader.js';
 
 export interface HelloFacts {
   readonly controller: string;
   readonly heartbeatMs: number;
+  /** If true, keepalives are not offered. */
+  readonly fullHeartbeats?: boolean;
   /** Protocol versions that this controller may use with routers. */
   readonly protocol?: VersionRange;
   readonly position: Position | null;
@@ -97,6 +105,19 @@ export function offersDirected({
   return supportsDirected({ protocol }) && endpoints?.controllers.every(supportsDirected) === true;
 }
 
+/** The interval at which a router is heard that has asked for `wantedMs`. */
+export function grantedIntervalMs(heartbeatMs: number, wantedMs = 0): number {
+  return Math.max(heartbeatMs, Math.min(wantedMs, keepaliveMaxMs));
+}
+
+function keepalivesFor(
+  { keepaliveMs }: HelloRequest,
+  { protocol = supportedVersions, endpoints, heartbeatMs, fullHeartbeats }: HelloFacts,
+): { readonly keepaliveMs?: number } {
+  const isOffered = fullHeartbeats !== true && understandKeepalives([{ protocol }, ...(endpoints?.controllers ?? [])]);
+  return isOffered && keepaliveMs !== undefined ? { keepaliveMs: grantedIntervalMs(heartbeatMs, keepaliveMs) } : {};
+}
+
 export function answerHello(hello: HelloRequest, facts: HelloFacts): HelloReply {
   const refusal = refusalOf(hello, facts);
   if (refusal !== null) return { v: protocolVersion, ok: false, error: refusal };
@@ -114,6 +135,7 @@ export function answerHello(hello: HelloRequest, facts: HelloFacts): HelloReply 
     controller: facts.controller,
     protocolVersion: agreed,
     heartbeatMs: facts.heartbeatMs,
+    ...keepalivesFor(hello, facts),
     ...(holdsNewerThan(facts.endpoints, hello) ? {} : { endpoints: facts.endpoints }),
     position: facts.position,
     ...(hello.directed === true && offersDirected(facts) && { directed: true }),

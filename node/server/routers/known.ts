@@ -11,7 +11,13 @@ import { replaceFileSync } from '../../../messaging/util/atomic-file.js';
 const knownRoutersSchema = z.object({
   clusterId: z.string(),
   routers: z.array(
-    z.object({ id: z.string(), version: z.string(), heardAt: z.number(), directed: z.boolean().optional() }),
+    z.object({
+      id: z.string(),
+      version: z.string(),
+      heardAt: z.number(),
+      directed: z.boolean().optional(),
+      keepaliveMs: z.number().optional(),
+    }),
   ),
 });
 /** `heardAt`: milliseconds since 1970. */

@@ -16,6 +16,7 @@ import type { Applied } from '../../../messaging/schemas/rollout.js';
 import type { Heartbeat, HelloRequest, RouterView } from '../../../messaging/schemas/router.js';
 import { lifted } from './directed/lifted.js';
 import type { ContentsReport } from './expected-contents.js';
+import { grantedIntervalMs } from './hello.js';
 import type { KnownRouter } from './known.js';
 import type { Holding } from './objections.js';
 import {
@@ -228,9 +229,11 @@ export class Presence {
     const isLeaving = heartbeat.leaving === true;
     seen.directed = heartbeat.directed === true;
     const { position } = this.#lifted(seen, { position: heartbeat.position });
+    const intervalMs = grantedIntervalMs(this.#options.heartbeatMs, heartbeat.keepaliveMs);
     Object.assign(seen, {
       online: !isLeaving,
       left: isLeaving,
+      keepaliveMs: intervalMs > this.#options.heartbeatMs ? intervalMs : undefined,
       refused: null,
       incarnation: heartbeat.incarnation,
       version: heartbeat.version,
@@ -302,11 +305,24 @@ export class Presence {
     if (sinceMs > heartbeatMs * 2) this.listenAgain();
     for (const seen of this.#routers.values()) {
       const silentMs = this.#listenedMs - Math.max(seen.silentSince, this.#silenceCountsFrom);
-      seen.isOverdue ||= this.#listenedMs - seen.silentSince > heartbeatMs * overdueHeartbeats;
-      if (!seen.online || silentMs <= heartbeatMs * heartbeatsMissedMax) continue;
+      seen.isOverdue ||= !this.#isInTime(seen);
+      if (!seen.online || silentMs <= (seen.keepaliveMs ?? heartbeatMs) * heartbeatsMissedMax) continue;
       seen.online = false;
       this.#changed(seen);
     }
+  }
+
+  /** Whether the router's next message is not overdue. For an unknown router, the time counts from this member's start. */
+  #isInTime(seen: Seen | undefined): boolean {
+    const intervalMs = seen?.keepaliveMs ?? this.#options.heartbeatMs;
+    return this.#listenedMs - (seen?.silentSince ?? 0) <= intervalMs * overdueHeartbeats;
+  }
+
+  /** Records a keepalive that stands for an unknown heartbeat. It shows that the router lives, but not in which state. */
+  awaitHeartbeat(router: string, nowMs: number): void {
+    const seen = this.#routers.get(router);
+    if (seen === undefined) this.recall([{ id: router, version: '', heardAt: 0 }], nowMs, 0);
+    else seen.silentSince = this.#listeningAt(nowMs);
   }
 
   /** Returns the transitions that the leader has to publish. Call `published` for each of them afterwards. */
@@ -381,7 +397,6 @@ export class Presence {
    * position, so that it does not count as having reached any change.
    */
   *progress({ contentsOf }: Standing, isWanted: (id: string) => boolean = () => true): Generator<Progress> {
-    const isEarly = this.#listenedMs < this.#options.heartbeatMs * overdueHeartbeats;
     for (const seen of this.#sortedIds()
       .filter(isWanted)
       .flatMap((id) => this.#routers.get(id) ?? [])) {
@@ -389,7 +404,7 @@ export class Presence {
       const { position, applied } = this.#lifted(seen);
       const { ended } = seen.sessions;
       const claim = reportedModelOf(seen);
-      const presence = seen.online ? 'online' : seen.recalled && isEarly ? 'unheard' : 'offline';
+      const presence = seen.online ? 'online' : seen.recalled && this.#isInTime(seen) ? 'unheard' : 'offline';
       const contents = claim === null ? undefined : contentsOf?.(claim);
       // A router with a mark is checked only if the model lacks that change.
       const differs = contents === 'differs' || (contents === 'checking' && seen.history !== undefined);
@@ -408,8 +423,7 @@ export class Presence {
   /** False only if this member has listened long enough to know that the router is not online. */
   mayBeOnline(router: string): boolean {
     const seen = this.#routers.get(router);
-    const isEarly = this.#listenedMs < this.#options.heartbeatMs * overdueHeartbeats;
-    return seen?.online === true || (isEarly && (seen === undefined || seen.recalled));
+    return seen?.online === true || (this.#isInTime(seen) && (seen === undefined || seen.recalled));
   }
 
   /** Number of online routers in each state of applying the model. */
@@ -429,11 +443,17 @@ export class Presence {
 
   /** Adds the routers that were known before this controller started. They count as away until they send a message. */
   recall(known: readonly KnownRouter[], nowMs: number, now: number): void {
-    for (const { id, version, heardAt, directed = false } of known) {
+    for (const { id, version, heardAt, directed = false, keepaliveMs } of known) {
       if (this.#routers.has(id)) continue;
       const seen = this.#hear(id, nowMs, false);
       if (seen !== null)
-        Object.assign(seen, { recalled: true, version, directed, heardAt: nowMs - Math.max(0, now - heardAt) });
+        Object.assign(seen, {
+          recalled: true,
+          version,
+          directed,
+          keepaliveMs,
+          heardAt: nowMs - Math.max(0, now - heardAt),
+        });
     }
   }
 
@@ -442,10 +462,11 @@ export class Presence {
     return [...this.#routers.values()]
       .sort((one, other) => other.heardAt - one.heardAt)
       .slice(0, limit)
-      .map(({ id, version, heardAt, directed }) => ({
+      .map(({ id, version, heardAt, directed, keepaliveMs }) => ({
         id,
         version,
         ...(directed && { directed }),
+        ...(keepaliveMs !== undefined && { keepaliveMs }),
         heardAt: Math.round(now - (nowMs - heardAt)),
       }));
   }
@@ -491,6 +512,7 @@ export class Presence {
         ...this.#syncOf(seen, standing),
         ...(seen.kept?.[0] && { kept: [...seen.kept] }),
         lastContactMs: Math.max(0, Math.round(nowMs - seen.heardAt)),
+        ...(seen.keepaliveMs !== undefined && { keepaliveMs: seen.keepaliveMs }),
         connectedTo: seen.controller,
         scope: seen.scope,
         ...(seen.directed && { directed: true }),

@@ -19,6 +19,8 @@ export interface Seen {
    * When the router was last heard, on the listening clock, which runs only while this member can receive heartbeats.
    */
   silentSince: number;
+  /** Present if the router is heard less often than every heartbeat interval. */
+  keepaliveMs?: number | undefined;
   incarnation: number;
   version: string;
   protocolVersion: number | null;
@@ -168,8 +170,8 @@ export function reportedModelOf({
   return { id, position, history, kept, scope, generation, isInherited: first?.timeline.id === position.timeline.id };
 }
 
-export function isStuck({ sessions }: Seen, listenedMs: number): boolean {
-  return sessions.pendingMs(listenedMs) > stuckAfterMs;
+export function isStuck({ sessions, keepaliveMs = 0 }: Seen, listenedMs: number): boolean {
+  return sessions.pendingMs(listenedMs) > stuckAfterMs + keepaliveMs;
 }
 
 export function modelSyncOf(

@@ -8,6 +8,7 @@
 import { parseJson } from '../../../messaging/api-client.js';
 import { validate, type WireError } from '../../../messaging/errors.js';
 import type { HistoryMark } from '../../../messaging/history-mark.js';
+import { identifierSchema } from '../../../messaging/identifiers.js';
 import { type Msg, NatsEvents, type Subscription } from '../../../messaging/nats/connection.js';
 import { isSamePosition, type Position } from '../../../messaging/position.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
@@ -19,9 +20,12 @@ import {
   type HelloRequest,
   heartbeatSchema,
   helloRequestSchema,
+  type Keepalive,
+  keepaliveSchema,
   type RouterDirect,
   type RouterView,
 } from '../../../messaging/schemas/router.js';
+import { keepaliveAddressee, subjectToken } from '../../../messaging/subjects.js';
 import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import { compiled } from '../../../messaging/util/compiled-schema.js';
 import { RouterAlerts } from './alerts.js';
@@ -31,6 +35,7 @@ import { DirectedDelivery } from './directed/index.js';
 import { EndpointBroadcast } from './endpoint-broadcast.js';
 import type { ContentsReport } from './expected-contents.js';
 import { type HelloFacts, namesOthers, offersDirected, refusalByModel, refusalOf } from './hello.js';
+import { Keepalives } from './keepalives.js';
 import { serviceLimits as limits } from './limits.js';
 import { checkEndpoints } from './mark-check.js';
 import { kindOfHello, RouterMessages } from './messages.js';
@@ -49,6 +54,7 @@ class NatsRouterService implements RouterService {
   readonly #now: () => number;
   readonly #heartbeatMs: number;
   readonly #presence: Presence;
+  readonly #keepalives = new Keepalives();
   readonly #directed: DirectedDelivery;
   readonly #messages: RouterMessages;
   readonly #answers: RouterAnswers;
@@ -106,8 +112,8 @@ class NatsRouterService implements RouterService {
     });
     this.#alerts = new RouterAlerts({ ...shared, messages: this.#messages });
     this.#endpoints = new EndpointBroadcast({ ...options, holdings: () => this.#presence.holdings(this.#now()) });
-    this.#recallKnown();
     this.#subscribeAll();
+    this.#recallKnown();
     void this.#watchConnection();
     const every = options.every ?? everyInterval;
     this.#stopTicking = every(Math.max(20, this.#heartbeatMs / 4), () => this.#tick());
@@ -180,6 +186,7 @@ class NatsRouterService implements RouterService {
       if (retiredTag in entity.tags && this.#options.model.entity('router', entity.id) === undefined) {
         if (this.#options.isLeader()) this.#publishTransitions();
         this.#presence.forget(entity.id);
+        this.#keepalives.forget(entity.id);
         continue;
       }
       const was = this.#presence.refusalOf(entity.id);
@@ -249,6 +256,8 @@ class NatsRouterService implements RouterService {
   }
 
   #onHello(message: Msg): void {
+    if (message.subject.endsWith(keepaliveAddressee))
+      return this.#messages.observe(message, () => this.#onKeepalive(message));
     const kind = kindOfHello(message);
     if (kind === 'hello') this.#messages.observe(message, () => this.#observeHello(this.#helloIn(message)));
     else if (kind === 'addressed part') this.#answers.answerIfAddressed(message);
@@ -285,6 +294,22 @@ class NatsRouterService implements RouterService {
   #onHeartbeat(message: Msg): void {
     const heartbeat = validate(compiled(heartbeatSchema), parseJson(message), 'invalid-request', 'the heartbeat');
     this.#messages.checkSender(message, heartbeat.router);
+    this.#keepalives.remember(heartbeat);
+    this.#observeHeartbeat(heartbeat);
+  }
+
+  #onKeepalive(message: Msg): void {
+    const keepalive = validate(compiled(keepaliveSchema), parseJson(message), 'invalid-request', 'the keepalive');
+    const router = subjectToken(message.subject, 1);
+    const heartbeat = this.#keepalives.heartbeatOf(router, keepalive);
+    if (heartbeat !== undefined) return this.#observeHeartbeat(heartbeat, keepalive);
+    validate(identifierSchema, router, 'invalid-request', 'the id of the router');
+    this.#presence.awaitHeartbeat(router, this.#now());
+    this.#tell(router, { v: protocolVersion, what: 'heartbeat-again' });
+  }
+
+  /** @param keepalive the message that stood for the heartbeat */
+  #observeHeartbeat(heartbeat: Heartbeat, keepalive?: Keepalive): void {
     this.#counters.heartbeats += 1;
     const disabled = this.#disabled(heartbeat.router);
     if (disabled !== null) this.#counters.refused += 1;
@@ -301,17 +326,18 @@ class NatsRouterService implements RouterService {
     const missed = this.#messages.waitedMs < limits.heartbeatStaleMs ? nudge : null;
     const reason = disabled?.message ?? missed ?? (heartbeat.directed === false ? this.#offer() : null);
     if (reason !== null) this.#nudge(heartbeat.router, reason);
-    else if (nudge === null && heartbeat.quiet === true) this.#confirm(heartbeat);
+    else if (nudge === null && (keepalive ?? heartbeat).quiet === true) this.#confirm(heartbeat, keepalive);
   }
 
   /** Answers a heartbeat if the answer to a hello would tell the router nothing new. */
-  #confirm({ router, position, history, directed }: Heartbeat): void {
+  #confirm({ router, position, history, directed }: Heartbeat, keepalive: Keepalive | undefined): void {
     const newest = this.#options.model.position();
     if (position === null || newest === null || !this.#options.serves()) return;
     const target = directed === true ? this.#directed.targetOf(router, position, newest) : newest;
     if (!isSamePosition(position, target)) return;
     const reachIndex = directed === true ? this.#directed.reachIndexOf({ router, position, history }) : undefined;
-    this.#tell(router, { v: protocolVersion, what: 'current', position, reachIndex });
+    if (keepalive === undefined) this.#tell(router, { v: protocolVersion, what: 'current', position, reachIndex });
+    else this.#tell(router, { v: protocolVersion, what: 'heard', serial: keepalive.serial, reachIndex });
   }
 
   /**
@@ -344,6 +370,9 @@ class NatsRouterService implements RouterService {
     const known = this.#options.known?.read() ?? [];
     const recent = known.filter(({ heardAt }) => now - heardAt < limits.knownForgottenMs);
     this.#presence.recall(recent, this.#now(), now);
+    // The next keepalive of these routers may be minutes away.
+    for (const { id, keepaliveMs } of recent)
+      if (keepaliveMs !== undefined) this.#tell(id, { v: protocolVersion, what: 'heartbeat-again' });
     for (const { id } of this.#presence.directed()) this.#directed.arrived(id);
     this.#written = { count: this.#presence.known, atMs: this.#now() };
   }
@@ -433,6 +462,7 @@ class NatsRouterService implements RouterService {
       isTwin: this.#presence.isTwin(hello),
       controller: this.#options.nodeId,
       heartbeatMs: this.#heartbeatMs,
+      fullHeartbeats: this.#options.fullHeartbeats,
       protocol: this.#options.protocol,
       position: this.#options.model.position(),
       router: this.#options.model.entity('router', hello.router) ?? null,

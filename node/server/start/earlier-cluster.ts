@@ -10,7 +10,7 @@ import { parseJson } from '../../../messaging/api-client.js';
 import { toQuorateError } from '../../../messaging/errors.js';
 import { formatPosition, positionSchema } from '../../../messaging/position.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { subjectToken } from '../../../messaging/subjects.js';
+import { keepaliveAddressee, subjectToken } from '../../../messaging/subjects.js';
 import type { Context } from '../context/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
 
@@ -80,9 +80,14 @@ export class EarlierCluster {
         },
       }),
     );
+    const keepalives = connection.subscribe(subjects.routerRequests('hello', keepaliveAddressee), {
+      callback: (error, message) => {
+        if (error === null) this.#found(`router ${subjectToken(message.subject, 1)} follows it`);
+      },
+    });
     this.#stopListening = [
       this.#parts.board.onStatus((status) => this.#heard(status)),
-      ...subscriptions.map((each) => () => each.unsubscribe()),
+      ...[...subscriptions, keepalives].map((each) => () => each.unsubscribe()),
     ];
     if (config.backup === undefined) this.#hasReadBackups = true;
     // All attempts share one folder object, which starts no new process while an earlier one still hangs.

@@ -1,7 +1,7 @@
 /** The targets of the fuzzer: each subscribed subject with a valid message for it. The keys are those of `Subjects`. */
 import { QuorateError } from '../../../messaging/errors.js';
 import { apiVerbs } from '../../../messaging/schemas/api.js';
-import { lanes, routerVerbs, type Subjects } from '../../../messaging/subjects.js';
+import { keepaliveAddressee, lanes, routerVerbs, type Subjects } from '../../../messaging/subjects.js';
 import type { PeerVerb } from '../../../node/member/transport/index.js';
 import type { Random } from '../../support/random.js';
 
@@ -86,11 +86,19 @@ const targets: Readonly<Record<Exclude<keyof Subjects, 'cluster'>, Draw | null>>
   }),
   routerRequest: (random, world) => {
     const verb = random.pick(routerVerbs);
-    const node = random.chance(0.3) ? random.pick(world.controllers) : undefined;
+    const node = random.chance(0.3) ? random.pick([...world.controllers, keepaliveAddressee]) : undefined;
     const router = someRouter(random, world);
     return {
       subject: world.subjects.routerRequest(router, verb, verb === 'hello' || verb === 'sync' ? node : undefined),
-      honest: { v: 1, router, incarnation: 0, position, endpoints: null, want: { what: 'changes', after: position } },
+      honest: {
+        v: 1,
+        router,
+        incarnation: 0,
+        serial: 1,
+        position,
+        endpoints: null,
+        want: { what: 'changes', after: position },
+      },
     };
   },
   routerRequests: null,

@@ -48,6 +48,7 @@ import {
   heartbeatSchema,
   helloReplySchema,
   helloRequestSchema,
+  keepaliveSchema,
   routerAlertReplySchema,
   routerAlertSchema,
   routerDirectSchema,
@@ -107,6 +108,7 @@ const messages = {
   helloRequestSchema,
   helloReplySchema,
   heartbeatSchema,
+  keepaliveSchema,
   syncRequestSchema,
   syncReplySchema,
   routerAlertSchema,
@@ -125,6 +127,7 @@ const fromRouters: readonly string[] = [
   'apiRequestSchema',
   'helloRequestSchema',
   'heartbeatSchema',
+  'keepaliveSchema',
   'syncRequestSchema',
   'routerAlertSchema',
 ];

@@ -336,3 +336,19 @@ test('a router that connects with an existing model is not in sync until its con
   t.like(presence.view(compared, 0), [{ inSync: true }, open, open]);
   t.like(presence.states(compared), { 'in-sync': 1, behind: 2 });
 });
+
+test('a router with a longer interval is offline after three of them, and a restarted member waits for one', (t) => {
+  const [presence, restarted] = [new Presence(options), new Presence(options)];
+  let nowMs = 0;
+  const listenUntil = (untilMs: number): void => {
+    for (; nowMs <= untilMs; nowMs += 500) for (const each of [presence, restarted]) each.listened(nowMs);
+  };
+  presence.heartbeat(beat('r1', { keepaliveMs: 10_000 }), standing, 0);
+  restarted.recall(presence.lastHeard(0, 0, 1), 0, 0);
+  listenUntil(12_000);
+  t.true(restarted.mayBeOnline('r1'));
+  listenUntil(30_000);
+  t.deepEqual([presence.online, restarted.mayBeOnline('r1')], [1, false]);
+  listenUntil(30_500);
+  t.is(presence.online, 0);
+});

@@ -17,11 +17,16 @@ function blankController(list: () => Promise<readonly unknown[]>) {
   const time = new ManualClock();
   const notes: Notes = {};
   const folder = { list, run: () => folder.list(), close: () => undefined };
+  const handlers = new Map<string, (error: null, message: { subject: string }) => void>();
+  const subscribe = (subject: string, { callback }: { callback: () => void }) => {
+    handlers.set(subject, callback);
+    return { unsubscribe: () => undefined };
+  };
   const context = fakeContext({
     config: { bootstrapExpect: 3, backup: { directory: '/backups' } },
     routerHeartbeatMs: 1_000,
     clock: { ...clockAt(time.now), after: (delayMs, call) => time.after(delayMs, call) },
-    connection: { subscribe: () => ({ unsubscribe: () => undefined }) } as unknown as NatsConnection,
+    connection: { subscribe } as unknown as NatsConnection,
     storage: { raft: { notes: () => notes, note: (changes) => void Object.assign(notes, changes) } },
     openBackupFolder: (() => folder) as unknown as Context['openBackupFolder'],
   });
@@ -40,7 +45,7 @@ function blankController(list: () => Promise<readonly unknown[]>) {
       .map(({ message }) => message)
       .join();
   };
-  return { earlier, folder, later, promise: () => bootstrapper.promise('n0', { clusterId: 'new' }) };
+  return { earlier, handlers, folder, later, promise: () => bootstrapper.promise('n0', { clusterId: 'new' }) };
 }
 
 test('founding waits, with an alarm, until the backup directory can be read', async (t) => {
@@ -73,4 +78,11 @@ test('an operator can allow founding although the backup directory cannot be rea
   t.is(await later(), '');
   t.true(earlier.hasSearched);
   t.notThrows(promise);
+});
+
+test('the keepalive of an idle router is evidence of an earlier cluster', async (t) => {
+  const { handlers, later, promise } = blankController(async () => []);
+  handlers.get('quorate.test.router.*.hello.$alive')?.(null, { subject: 'quorate.test.router.edge-1.hello.$alive' });
+  t.regex(await later(), /router edge-1 follows it/);
+  t.throws(promise, { code: 'cluster-exists' });
 });

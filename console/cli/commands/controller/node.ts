@@ -78,6 +78,15 @@ export const nodeCommand = defineCommand({
         'Serve routers alone, without a cluster, if the data directory is empty and no cluster or standalone controller uses this cluster name',
       schema: onOff,
     }),
+    fullHeartbeats: setting({
+      flag: 'full-heartbeats',
+      env: 'QUORATE_FULL_HEARTBEATS',
+      key: 'node.fullHeartbeats',
+      group: 'Options',
+      describe:
+        'Make idle routers send whole heartbeats instead of keepalives, for a program that counts them; the same on all controllers',
+      schema: onOff,
+    }),
     name: setting({
       flag: 'name',
       env: 'QUORATE_NODE_NAME',
@@ -312,6 +321,7 @@ export const nodeCommand = defineCommand({
         advertise: given.advertise ?? nats.servers,
         bootstrap: given.bootstrap,
         bootstrapExpect: given.bootstrapExpect,
+        fullHeartbeats: given.fullHeartbeats,
         restoreFrom: given.restoreFrom === undefined ? null : resolve(given.restoreFrom),
         standalone: given.standalone,
         http: given.http,

@@ -5,6 +5,7 @@ import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { isOwnScopeKey } from '../../../../messaging/nats/creds.js';
 import { spokenVersions } from '../../../../messaging/protocol.js';
 import type { RouterOptions } from '../../../../messaging/router/index.js';
+import { keepaliveMaxMs } from '../../../../messaging/schemas/router.js';
 import { type LogFields, type LogLevel, logLevels, logLine } from '../../../../messaging/util/log-line.js';
 import { makeDirectory } from '../../../../messaging/util/make-directory.js';
 import { softwareVersion } from '../../../../messaging/version.js';
@@ -61,6 +62,17 @@ export const routerCommand = defineCommand({
       defaultText: 'no limit',
       schema: durationMs(1, 3_650 * 86_400_000).optional(),
     }),
+    keepaliveMs: setting({
+      flag: 'keepalive',
+      env: 'QUORATE_ROUTER_KEEPALIVE',
+      key: 'router.keepalive',
+      placeholder: 'TIME',
+      group: 'Options',
+      describe:
+        'For a metered link: how often an idle router reports, up to 5m. It is offline after three such intervals',
+      defaultText: '5s',
+      schema: durationMs(5_000, keepaliveMaxMs).optional(),
+    }),
     apply: applySetting,
     dryRun: dryRunSetting("Render and check the agent's files, show how they differ, and change nothing"),
     logFormat: logFormatSetting('router.logFormat'),
@@ -90,6 +102,7 @@ export const routerCommand = defineCommand({
       protocol: spokenVersions(context.env),
       scope: isOwnScopeKey(credentials) ? 'own' : given.scope,
       modelAgeMaxMs: given.modelAgeMaxMs,
+      keepaliveMs: given.keepaliveMs,
     };
     const { dryRun, recordPid } = await import('./router-dry-run.js');
     if (given.dryRun) return dryRun(context, given.apply, options);

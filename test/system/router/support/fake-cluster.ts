@@ -25,6 +25,7 @@ export interface FakeClusterOptions {
   readonly natsUrl?: string;
   readonly source?: ModelSource;
   readonly heartbeatMs?: number;
+  readonly fullHeartbeats?: boolean;
   readonly heartbeatsMissedMax?: number;
   readonly protocol?: VersionRange;
   readonly now?: () => number;
@@ -110,6 +111,7 @@ export class FakeCluster {
       heartbeatMs: this.options.heartbeatMs ?? 200,
       // Generous, so that a busy machine does not cause a router to be marked offline.
       heartbeatsMissedMax: this.options.heartbeatsMissedMax ?? 40,
+      fullHeartbeats: this.options.fullHeartbeats,
       protocol: this.options.protocol,
       now: this.options.now,
       log: () => {},
