@@ -13,6 +13,7 @@
 import type { Position } from '../../position.js';
 import type { RouterHealth } from '../../schemas/rollout.js';
 import { formatDuration } from '../../util/words.js';
+import { reasonOf } from '../apply/verdicts.js';
 import { routerLimits as limits } from '../limits.js';
 import type { ApplyReason, CallFailure } from './config-handler.js';
 import type { Content, Failure } from './config-store.js';
@@ -42,6 +43,7 @@ import {
   withTriedWhileHealthy,
 } from './guard-state.js';
 import { changedPartKeys } from './parts.js';
+import { followStaging, wasAborted, withoutAborted } from './staged-data.js';
 import { distinctFrom, hasSameData, isVariant, variantOf } from './variants.js';
 
 export type Task =
@@ -141,8 +143,8 @@ function want(
   // A disabled router keeps its records, and continues with them when it is enabled again.
   if (router === 'disabled') return { ...given, wanted: content, isDeleted: false };
   const { key } = content;
-  let state =
-    given.record.wanted?.key === key ? given : withoutFailures(withRecord(given, { wanted: { key, position } }));
+  let state = followStaging(given, content, isStaged);
+  if (state.record.wanted?.key !== key) state = withoutFailures(withRecord(state, { wanted: { key, position } }));
   const isKept = content.data === null && context.keepsRemoved && passedContents(state).at(-1)?.data != null;
   const isUndone = hasSameData(state.record.good, content) && !hasSameData(state.resumed, content);
   if (isUndone && !isKept) state = { ...state, resumed: null };
@@ -244,6 +246,7 @@ function takeCheck(given: GuardState, health: RouterHealth | undefined, context:
 }
 
 function becomesGood(state: GuardState, trial: Trial, { nowMs }: GuardContext): boolean {
+  if (wasAborted(state, trial.content)) return false;
   if (state.isStaged || !withoutWithdrawn(state, state.wanted).probation.includes(trial)) return false;
   // If the probation has ended while the data was staged, the rollout must have kept the data.
   return state.probationEndsAtMs === Infinity
@@ -344,8 +347,12 @@ function goBack(
   // The data itself has run before, so the operator must look at the router.
   const origin = isVariant(trial.content) ? 'rendered again on the router: ' : '';
   // Withdrawn data is still better than data that cannot be loaded, or that cuts the router off.
-  const pruned = cause === 'unhealthy' ? withoutWithdrawn(given, given.wanted) : given;
-  const [state, failure] = withFailure(pruned, { key, cause, reason: origin + reason }, context);
+  const pruned = withoutAborted(cause === 'unhealthy' ? withoutWithdrawn(given, given.wanted) : given, trial.content);
+  const fallback = pruned.probation.findLast(({ content }) => content.key !== key)?.content;
+  const text = wasAborted(pruned, fallback)
+    ? reasonOf(`keeps the data of an undone rollout: ${origin}${reason}`)
+    : origin + reason;
+  const [state, failure] = withFailure(pruned, { key, cause, reason: text }, context);
   const hasHarmedAgain =
     trial.wasHealthy && trial.mayHaveHarmed && given.running === null && given.restore.error === undefined;
   const noted = context.renders && trial.wasHealthy ? withTriedWhileHealthy(state, trial, true) : state;

@@ -306,6 +306,24 @@ for (const renders of [false, true])
       t.deepEqual([program.calls.lastIndexOf('aborted'), program.outcomeOf('good')], [0, null]);
     });
 
+for (const [earlier, stable, restarts, left] of [
+  ['good', 'throws', false, 'good'],
+  ['good', 'throws', true, 'good'],
+  ['good', 'sick', false, 'good'],
+  ['none', 'throws', false, 'aborted'],
+] as const)
+  test(`an abort to data that is rejected (${stable}) leaves ${left} data${restarts ? ' after a restart' : ''}`, async (t) => {
+    const program = await settledProgram();
+    for (const is of [earlier, stable]) await program.want(is);
+    program.isStaged = true;
+    await program.want('aborted', 70_000);
+    if (restarts) await program.crash();
+    program.isStaged = false;
+    await program.want(stable, 200_000);
+    t.is(program.calls.at(-1), left);
+    t.is(program.outcomeOf(stable)?.reason.includes('undone rollout'), left === 'aborted');
+  });
+
 test('staged data has the usual probation, and becomes the last good data when its rollout completes', async (t) => {
   const program = await settledProgram();
   program.isStaged = true;
