@@ -1,4 +1,5 @@
 /** Past changes of the model in words, for the command line and the console. */
+import { nextOfConfig } from '../../messaging/kinds/config.js';
 import type { ChangeCount, Content, PastChange, UndoPlan, UndoStep } from '../../messaging/schemas/changes.js';
 import { cutToDifference, type FieldChange, fieldChanges, inDetail } from './field-changes.js';
 import { plural } from './format.js';
@@ -45,8 +46,21 @@ function effectText(change: PastChange): string {
   if (fields === null) return `${what}: its previous version is not kept`;
   // The last stage of a rollout moves the staged data to `data`, which would show the same change twice.
   const hasData = fields.some(({ field }) => /^(spec\.)?data\b/.test(field));
+  const staged = hasData ? null : stagedText(change);
+  if (staged !== null) return `${what}: ${staged}`;
   const shown = fields.filter(({ field }) => !hasData || !/^(spec\.)?next\b/.test(field));
   return shown.length === 0 ? what : `${what}: ${shown.map(fieldText).join(', ')}`;
+}
+
+/** Describes a write of `spec.next` by its effect on the routers of the stages. */
+function stagedText({ entity, before }: PastChange): string | null {
+  if (entity.kind !== 'config' || before == null) return null;
+  const [was, is, stable] = [nextOfConfig(before), nextOfConfig(entity), entity.spec['data']];
+  const next = is ?? was;
+  if (next === undefined) return null;
+  const [from, to] = is === undefined ? [next.data, stable] : [stable, next.data];
+  const fields = inDetail([{ field: 'data', before: from, after: to }]).map(fieldText);
+  return `${fields.join(', ')} (${is === undefined ? 'withdrawn from' : 'staged for'} ${plural(next.routers.length, 'router')})`;
 }
 
 /** The fields that a change affected; null if that is no longer known. */
