@@ -102,7 +102,7 @@ export function planStages(input: StageInput): StagePlan | null {
   const stages = splitStages(chosen, candidates, input);
   const writes = assignStages(placed, stages);
   const plan = { stages, writes };
-  refuseLargePlan(plan);
+  refuseLargePlan(plan, withoutStages);
   const early = new Set(stages.slice(0, -1).flat());
   const isUnstaged = ({ placement, concerned }: Placed): boolean =>
     placement.type === 'shared'

@@ -36,13 +36,18 @@ export const rolloutPlanSchema = z.object({
 export type RolloutPlan = z.infer<typeof rolloutPlanSchema>;
 
 /** @throws QuorateError `too-large` */
-export function refuseLargePlan(plan: RolloutPlan): void {
+export function refuseLargePlan(plan: RolloutPlan, withoutStages?: string): void {
   const bytes = Buffer.byteLength(JSON.stringify(plan));
   if (bytes <= planBytesMax) return;
+  // The margin allows for parts of unequal size.
+  const parts = Math.ceil((1.25 * bytes) / planBytesMax);
+  const atOnce = withoutStages === undefined ? '' : ` To give the change to all routers at once, add ${withoutStages}.`;
   throw new QuorateError(
     'too-large',
     `the changes of this rollout have ${formatCount(bytes)} bytes; the limit is ${formatCount(planBytesMax)}`,
-    { remedy: 'Nothing was changed. Roll out the files in several parts, or give `--stages none`.' },
+    {
+      remedy: `Nothing was changed. Split the changed entities into ${parts} parts of similar size, and apply one after another, without --prune.${atOnce}`,
+    },
   );
 }
 
