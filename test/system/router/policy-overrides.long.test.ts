@@ -94,6 +94,41 @@ test.serial('an override aborts the rollout in its way, and makes its change', a
   }
 });
 
+test.serial('files that a rollout is about to depart from do not count as unchanged', async (t) => {
+  const exported = join(temporaryDirectory('export'), 'model.json');
+  await succeed(`export -f ${exported}`);
+  await pause();
+  t.regex(await succeed('model history --limit 1'), /data.port 82 → 99 \(staged for 1 router/);
+  await succeed('rollout abort');
+  t.regex(await succeed('model history --limit 1'), /data.port 99 → 82 \(withdrawn from 1 router/);
+  await pause(tagged(ids));
+  const waiting = ids.find((id) => ports.get(id) !== 99);
+  const unwritten = fileOf(`{kind: router, name: ${waiting}, spec: {configs: [web]}}`);
+  const shared = fileOf('{kind: config, name: web, spec: {type: web.v1, data: {port: 82}}}');
+  const lines = ['apply', 'diff', 'model update'].flatMap((verb) =>
+    [shared, unwritten].map((file) => `${verb} -f ${file}`),
+  );
+  for (const line of [...lines, `import ${exported} --yes`]) {
+    const { code, stderr } = await quorate(line);
+    t.is(code, 1, line);
+    t.regex(stderr, /unfinished rollout.*abort/s, line);
+  }
+  await succeed('rollout abort');
+  await succeed(`diff -f ${fleet(82)}`);
+});
+
+test.serial('a rollout that is too large has a remedy that the policy allows', async (t) => {
+  const large = Array.from(
+    { length: 9 },
+    (_, at) => `{kind: config, name: c${at}, spec: {type: web.v1, data: {text: ${'x'.repeat(60_000)}}}}`,
+  );
+  const all = ['{kind: config, name: web, spec: {type: web.v1, data: {port: 84}}}', ...large];
+  const apply = `apply -f ${fileOf(...all)}`;
+  t.regex((await quorate(apply)).stderr, new RegExp(`too-large.*into 2 parts.*--stages none ${override}`, 's'));
+  await succeed(`${apply} --stages none ${override} --dry-run`);
+  for (const part of [all.slice(0, 5), all.slice(5)]) await succeed(`apply -f ${fileOf(...part)}`);
+});
+
 test.serial('a canary that is retired as advised leaves a paused rollout intact', async (t) => {
   await pause(tagged(ids));
   const at = ids.findIndex((id) => ports.get(id) === 99);

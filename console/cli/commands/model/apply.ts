@@ -5,7 +5,7 @@ import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { usesConfigs } from '../../../../messaging/kinds/config.js';
 import { isUncertain, remedyOfCause } from '../../../../messaging/may-be-done.js';
-import { nameKey } from '../../../../messaging/model/entity-key.js';
+import { entityKey, nameKey } from '../../../../messaging/model/entity-key.js';
 import { patchBetween } from '../../../../messaging/model/patch.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
@@ -18,12 +18,14 @@ import { type WriteCommand, Writes } from '../../../model-files/cluster/run-writ
 import { applySetTag } from '../../../model-files/formats/key-tags.js';
 import { formatCount, plural } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
+import { pendingEntities } from '../../../rollout/pending-entities.js';
 import { unfinishedRollout } from '../../../rollout/start.js';
 import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
 import { choice, onOff, path, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { ProgressLine } from '../../output/progress.js';
 import { always, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
+import { contradiction } from '../rollout/contradiction.js';
 import { abortForOverride, abortNotice, rolloutInTheWay, subjectsOfSteps } from '../rollout/override.js';
 import { PolicyCheck } from '../rollout/policy-check.js';
 import { printCompleted } from '../rollout/rollout.js';
@@ -119,11 +121,10 @@ export const applyCommand = defineCommand({
     const input = { manifests: manifests.entities, set: given.set, prune: given.prune };
     const apply = async ({ client, connection }: Session, hasAborted = false): Promise<void> => {
       const { out, signal } = context;
-      const held = await readHeld(context, client);
+      const { held, unfinished } = await readWithRollout(context, client);
       const leader = held.status;
       const check = await PolicyCheck.read(context, client, given, leader);
       const staging = stagingOf(given, check.policy);
-      const unfinished = await unfinishedRollout(client, leader);
       const continues = unfinished !== null && staging !== null && unfinished.rollout.input === prefixOf(input);
       const view = await plan(context, held, manifests, {
         ...given,
@@ -144,6 +145,9 @@ export const applyCommand = defineCommand({
         return apply({ client, connection }, true);
       }
       refuseConflict(context, unfinished, steps, false);
+      const pending = pendingEntities(unfinished, held.entities, unchangedOf(view, manifests));
+      const refusal = contradiction(context, unfinished, pending);
+      if (refusal !== null) throw refusal;
       const change = { steps: writes, before: held.entities, after };
       const staged = await StagedChange.plan(context, client, leader, change, staging);
       refuseConflict(context, unfinished, steps, staged !== null);
@@ -191,10 +195,15 @@ export const diffCommand = defineCommand({
     try {
       const manifests = await readAll(given);
       const options = Object.assign({ overwrite: true }, given);
-      const held = await withSession(context, given, ({ client }) => readHeld(context, client));
+      const { held, unfinished } = await withSession(context, given, async ({ client }) =>
+        readWithRollout(context, client),
+      );
       const view = await plan(context, held, manifests, options);
+      const pending = pendingEntities(unfinished, held.entities, unchangedOf(view, manifests));
+      const refusal = contradiction(context, unfinished, pending);
       showOnly(context, view, '');
-      return view.plan.steps.length === 0 ? 0 : 1;
+      if (refusal !== null) context.out.warn(clean(`${refusal.message}. ${refusal.remedy}`));
+      return view.plan.steps.length + pending.length === 0 ? 0 : 1;
     } catch (error) {
       if (!context.signal.aborted) context.out.error(error);
       return 2;
@@ -203,9 +212,14 @@ export const diffCommand = defineCommand({
 });
 
 /** Includes the entities that already match their files, because a rollout may be about to change them. */
-function subjectsOf({ plan: { steps, after } }: PlanView, { entities }: Manifests) {
+function subjectsOf(view: PlanView, manifests: Manifests) {
+  return [...subjectsOfSteps(view.plan.steps), ...unchangedOf(view, manifests)];
+}
+
+function unchangedOf({ plan: { steps, after } }: PlanView, { entities }: Manifests) {
+  const changed = new Set(steps.map(({ entity }) => entityKey(entity)));
   const named = new Set(entities.map(nameKey));
-  return [...subjectsOfSteps(steps), ...after.filter((entity) => named.has(nameKey(entity)))];
+  return after.filter((entity) => named.has(nameKey(entity)) && !changed.has(entityKey(entity)));
 }
 
 async function readAll({ files, kind, set, prune, allowEmpty }: Input): Promise<Manifests> {
@@ -222,9 +236,10 @@ async function readAll({ files, kind, set, prune, allowEmpty }: Input): Promise<
 const emptyRemedy =
   'Check the path, and the program that wrote the file. If it is meant to be empty, for example to delete all entities of a set, give --allow-empty.';
 
-function readHeld({ out, signal }: CommandContext, client: ApiClient): Promise<WholeModel> {
+async function readWithRollout({ out, signal }: CommandContext, client: ApiClient) {
   const progress = new ProgressLine(out, 'Reading the model');
-  return readModel({ client, kinds, signal, onProgress: progress.show }).finally(() => progress.end());
+  const held = await readModel({ client, kinds, signal, onProgress: progress.show }).finally(() => progress.end());
+  return { held, unfinished: await unfinishedRollout(client, held.status) };
 }
 
 async function plan(

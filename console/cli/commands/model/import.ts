@@ -7,7 +7,7 @@ import { formatPosition, type Position } from '../../../../messaging/position.js
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { closedGate, entityRules } from '../../../model-files/cluster/entity-rules.js';
-import { later, pagesOf } from '../../../model-files/cluster/read-model.js';
+import { later, pagesOf, readModel } from '../../../model-files/cluster/read-model.js';
 import { linesOfFile, linesOfText } from '../../../model-files/formats/export-stream.js';
 import {
   type Remark,
@@ -29,6 +29,8 @@ import { type ImportOutcome, runImport } from '../../../model-files/import/run-i
 import type { SavedModel } from '../../../model-files/import/saved-order.js';
 import { countsInWords, formatCount, formatDuration, plural } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
+import { pendingEntities } from '../../../rollout/pending-entities.js';
+import { unfinishedRollout } from '../../../rollout/start.js';
 import { clientSettings, dryRunSetting, setting, understoodSetting, yesSetting } from '../../config/common.js';
 import { anyText, choice } from '../../config/setting.js';
 import { confirm, namedInScript, refuseUnnamed, refuseWrongName } from '../../output/confirm.js';
@@ -36,6 +38,7 @@ import type { Output } from '../../output/output.js';
 import { ProgressLine } from '../../output/progress.js';
 import { always, argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
 import { nameOfGiven, readGiven } from '../given-file.js';
+import { contradiction } from '../rollout/contradiction.js';
 import { checkCreations } from '../rollout/policy-check.js';
 import { prepareWait, type WaitSettings, waitForRouters, waitSettings } from '../routers/wait.js';
 import { withSession } from '../session.js';
@@ -102,6 +105,7 @@ export const importCommand = defineCommand({
       const missing =
         (source.entitiesSha256 === null || plan.kinds.length === 0 ? null : closedGate('model-import', leader)) ??
         (plan.usesConfigs ? closedGate('typed-config', leader) : null);
+      await refuseContradiction(context, client, leader, source);
       await checkCreations(context, client, session, entitiesByKind(source).get('router') ?? []);
       await prepareWait(client, given);
       if (given.dryRun) {
@@ -125,6 +129,22 @@ export const importCommand = defineCommand({
     });
   },
 });
+
+async function refuseContradiction(
+  context: CommandContext,
+  client: ApiClient,
+  leader: NodeStatus,
+  source: Source,
+): Promise<void> {
+  const unfinished = await unfinishedRollout(client, leader);
+  if (unfinished === null) return;
+  const { entities } = await readModel({ client, kinds: [], signal: context.signal });
+  const wanted = entitiesByKind(source)
+    .values()
+    .flatMap((ofKind) => ofKind);
+  const refusal = contradiction(context, unfinished, pendingEntities(unfinished, entities, wanted));
+  if (refusal !== null) throw refusal;
+}
 
 const unreadable = { code: 'import-invalid', remedy: 'Correct the path; - reads standard input.' } as const;
 
