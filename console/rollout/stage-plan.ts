@@ -10,6 +10,7 @@ import { QuorateError } from '../../messaging/errors.js';
 import { configIdsOf, typeOfConfig } from '../../messaging/kinds/config.js';
 import { findKind } from '../../messaging/kinds/index.js';
 import { entityKey, nameKey } from '../../messaging/model/entity-key.js';
+import { ModelGraph } from '../../messaging/model/graph.js';
 import { ownValue, patchBetween } from '../../messaging/model/patch.js';
 import { routersById } from '../../messaging/policy/allowance.js';
 import { ignoresType, namesText } from '../../messaging/rollout.js';
@@ -17,7 +18,6 @@ import { type RouterEffect, routerEffects } from '../../messaging/router-effects
 import { type PlannedWrite, type RolloutPlan, refuseLargePlan } from '../../messaging/schemas/stages.js';
 import { countOf } from '../../messaging/stage-sizes.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
-import { Concerned } from '../model-files/cluster/concerned.js';
 import { type FleetChange, splitStages } from './split-stages.js';
 
 export interface StageInput extends FleetChange {
@@ -156,7 +156,7 @@ function stagedRouters(placement: Placement): readonly string[] {
 }
 
 function placeSteps({ steps, before, after }: StageInput): readonly Placed[] {
-  const [was, will] = [new Concerned(before), new Concerned(after)];
+  const [was, will] = [new ModelGraph(before), new ModelGraph(after)];
   const references = after.flatMap((router) =>
     router.kind === 'router' ? configIdsOf(router).map((id) => ({ id, router: router.id })) : [],
   );
@@ -164,8 +164,8 @@ function placeSteps({ steps, before, after }: StageInput): readonly Placed[] {
   return steps.map((step) => {
     const { type, kind, entity } = step;
     const concerned = new Set([
-      ...(step.before === null ? [] : was.routersOf(step.before)),
-      ...(type === 'deleted' ? [] : will.routersOf(entity)),
+      ...(step.before === null ? [] : was.audienceOf(step.before)),
+      ...(type === 'deleted' ? [] : will.audienceOf(entity)),
     ]);
     const place = (placement: Placement): Placed => ({ step, placement, concerned });
     if (type === 'deleted') return place({ type: 'last' });

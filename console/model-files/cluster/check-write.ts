@@ -1,10 +1,10 @@
 /** Predicts the leader's answer to one write, and counts the routers that it concerns. Nothing is changed. */
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError } from '../../../messaging/errors.js';
+import { ModelGraph } from '../../../messaging/model/graph.js';
 import { checkVersion } from '../../../messaging/model/rules.js';
 import type { Entity, EntityPatch } from '../../../messaging/schemas/model.js';
 import { byText } from '../../presentation/format.js';
-import { Concerned } from './concerned.js';
 import { type Draft, entityRules } from './entity-rules.js';
 import { readModel } from './read-model.js';
 import { TrialModel } from './trial-model.js';
@@ -35,7 +35,7 @@ export async function checkWrite(client: ApiClient, write: EntityWrite, signal: 
       : tryChange(trial, write);
   if (after !== null) trial.put(after);
   const routersOf = (model: readonly Entity[], entity: Entity | null): Iterable<string> =>
-    entity === null ? [] : new Concerned(model).routersOf(entity);
+    entity === null ? [] : new ModelGraph(model).audienceOf(entity);
   const concerned = new Set([...routersOf(entities, before), ...routersOf(trial.all(), after)]);
   const routers = [...entities, after ?? []].flat().filter((entity) => entity.kind === 'router');
   const names = new Map(routers.map(({ id, name }) => [id, name]));

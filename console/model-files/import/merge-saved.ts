@@ -7,7 +7,6 @@ import { entityKey, nameKey } from '../../../messaging/model/entity-key.js';
 import { formatPosition } from '../../../messaging/position.js';
 import { contains, type Part, partOf } from '../../../messaging/router/sync/part.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
-import { selectionOf, selects } from '../../../messaging/selection.js';
 import { isExport, parseFile, readExport } from '../formats/export-file.js';
 import { invalidImport } from '../formats/invalid-import.js';
 import type { Remark, Source } from '../formats/source.js';
@@ -80,9 +79,7 @@ function indexed(file: SavedModel): IndexedModel {
 
 /** Whether the file would contain the entity if it existed in this form. */
 function covers({ part }: IndexedModel, entity: Entity): boolean {
-  if (part === null) return true;
-  if (entity.kind !== 'policy') return contains(part, entity);
-  return part.self !== null && selects(selectionOf(entity, 'routerRoles'), part.self);
+  return part === null || contains(part, entity);
 }
 
 /** Compares the newest copy with all other files, and returns a newer one which shows that the copy is outdated. */

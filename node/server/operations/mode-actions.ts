@@ -28,6 +28,7 @@ export function createModeActions(sources: WorkflowSources): ModeWork {
   const arrival = new RouterArrival({
     routers: () => sources.routers(),
     reader: readerOf(storage.model),
+    readsStore: true,
     now: () => clock.monotonicMs(),
   });
 

@@ -52,6 +52,7 @@ export class RouterAnswers {
     this.#pacer = new SyncPacer(options.connection, now);
     this.#model = new SharedModel({
       reader: model,
+      readGraph: options.directed.readGraph,
       controller: nodeId,
       now,
       limits: sharedModelLimits,
@@ -64,7 +65,7 @@ export class RouterAnswers {
 
   /** Subscribes to the requests of routers if `serves` is true, and unsubscribes otherwise. */
   serve(serves: boolean): void {
-    this.#model.expire();
+    void this.#model.expire();
     if (serves && this.#answering.length === 0) this.#start();
     else if (!serves && this.#answering.length > 0) this.#pause();
   }
@@ -182,7 +183,7 @@ export class RouterAnswers {
     }
     const own = want.scope === 'own' ? router : undefined;
     return this.#whileWaiting(() =>
-      this.#page(want.cursor, { own, configs: want.configs, atLeast: want.atLeast, bytesMax }),
+      this.#page(want.cursor, { router, own, configs: want.configs, atLeast: want.atLeast, bytesMax }),
     );
   }
 
@@ -203,8 +204,8 @@ export class RouterAnswers {
       counters.changesAnswers += 1;
       return this.#pacer.paced(() => difference);
     }
-    const atLeast = await directed.earliestFor(router, want.atLeast);
-    return this.#page(cursor, { own: router, configs: true, isConfined: true, atLeast, bytesMax });
+    const atLeast = cursor === null ? await directed.position() : undefined;
+    return this.#page(cursor, { router, own: router, configs: true, isConfined: true, atLeast, bytesMax });
   }
 
   async #page(cursor: string | null, wanted: Wanted): Promise<Uint8Array> {

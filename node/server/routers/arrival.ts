@@ -4,10 +4,10 @@
  * paused. A router that follows only its own part of the model is compared with that part.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { comparable } from '../../../messaging/position.js';
+import { comparable, isSamePosition } from '../../../messaging/position.js';
 import { byCodeUnit } from '../../model/store.js';
 import type { RouterService } from './contract.js';
-import { type ContentsReport, EntityDigests, ExpectedContents } from './expected-contents.js';
+import { type ContentsReport, ExpectedContents } from './expected-contents.js';
 import { serviceLimits as limits } from './limits.js';
 import { advanceCopy, copyModel, type ModelCopy } from './model-copy.js';
 import type { RouterModelReader } from './model-reader.js';
@@ -17,9 +17,11 @@ import { filterRouters } from './slices.js';
 export interface ArrivalOptions {
   readonly routers: () =>
     | (Pick<RouterService, 'summaries' | 'askReports' | 'reportOf' | 'hasLeft' | 'generationOf'> &
-        Partial<Pick<RouterService, 'reach'>>)
+        Partial<Pick<RouterService, 'reach' | 'readGraph'>>)
     | undefined;
   readonly reader: RouterModelReader;
+  /** Compares only with the store, and not with the graph from which the routers got their contents. */
+  readonly readsStore?: boolean;
   /** A monotonic clock, in milliseconds. */
   readonly now: () => number;
 }
@@ -78,7 +80,7 @@ export class RouterArrival {
   readonly #generations = new Map<string, number | undefined>();
   #timeline = '';
   #copy: ModelCopy | null = null;
-  #digests = new EntityDigests();
+  #expected = new ExpectedContents();
   #looking: Promise<ArrivalReport> | null = null;
 
   constructor(options: ArrivalOptions) {
@@ -133,7 +135,7 @@ export class RouterArrival {
   /** Releases the copy of the model. */
   end(): void {
     this.#copy = null;
-    this.#digests = new EntityDigests();
+    this.#expected = new ExpectedContents();
   }
 
   async #look(except: ReadonlySet<string>): Promise<ArrivalReport> {
@@ -156,7 +158,7 @@ export class RouterArrival {
         ? [{ router, report, generation: service.generationOf(router.id) }]
         : [];
     });
-    await this.#judge(reports);
+    await this.#judge(this.#options.readsStore ? reports : await this.#judgeCurrent(reports));
     this.#ask(service, open);
     const waitingFor = connected
       .map(({ id }) => id)
@@ -193,6 +195,27 @@ export class RouterArrival {
     service.askReports(due);
   }
 
+  /** Judges the reports that hold at the position of the maintained graph. Returns the others, which need a copy. */
+  async #judgeCurrent(reports: readonly Reported[]): Promise<readonly Reported[]> {
+    const service = this.#options.routers();
+    const others: Reported[] = [];
+    const testOf = ({ router, report }: Reported) =>
+      service?.readGraph?.(async ({ graph, position }) => {
+        const reach = router.directed === true ? service.reach?.(router.id, report.position) : undefined;
+        return isSamePosition(reach ?? report.position, position) ? this.#expected.of(graph, router) : undefined;
+      });
+    for (let first = 0; first < reports.length; first += routersInSlice) {
+      const slice = reports.slice(first, first + routersInSlice);
+      const tests = await Promise.all(slice.map(testOf));
+      for (const [place, reported] of slice.entries()) {
+        const isSame = await tests[place]?.(reported.report);
+        if (isSame === undefined) others.push(reported);
+        else this.#record(reported, isSame);
+      }
+    }
+    return others;
+  }
+
   async #judge(reports: readonly Reported[]): Promise<void> {
     if (reports.length === 0) return;
     const { reader } = this.#options;
@@ -203,7 +226,7 @@ export class RouterArrival {
       .filter((index) => index >= (this.#copy?.position.index ?? 0));
     for (const index of indexes.slice(0, hashedPositionsMax)) {
       if (this.#copy === null) return;
-      this.#copy = advanceCopy(this.#copy, reader, index, limits.sliceEntities);
+      this.#copy = await advanceCopy(this.#copy, reader, index, () => nextTurn());
       if (this.#copy === null) this.end();
       else await this.#compare(this.#copy, byIndex.get(index) ?? []);
     }
@@ -220,18 +243,19 @@ export class RouterArrival {
     return position.index <= copied ? Math.min(copied, reach.index) : reach.index;
   }
 
-  async #compare({ entities }: ModelCopy, reports: readonly Reported[]): Promise<void> {
-    const expected = new ExpectedContents(entities, this.#digests);
-    let inSlice = 0;
-    for (const { router, report, generation } of reports) {
-      const isSame = await expected.matches(router, report);
-      if (this.#follow(router.id) !== generation) continue;
-      if (isSame) this.#verified.add(router.id);
-      if (isSame) this.#different.delete(router.id);
-      else this.#different.add(router.id);
-      inSlice = (inSlice + 1) % routersInSlice;
-      if (inSlice === 0) await nextTurn();
+  async #compare({ graph }: ModelCopy, reports: readonly Reported[]): Promise<void> {
+    for (const [place, reported] of reports.entries()) {
+      const matches = await this.#expected.of(graph, reported.router);
+      this.#record(reported, await matches(reported.report));
+      if ((place + 1) % routersInSlice === 0) await nextTurn();
     }
+  }
+
+  #record({ router: { id }, generation }: Reported, isSame: boolean): void {
+    if (this.#follow(id) !== generation) return;
+    if (isSame) this.#verified.add(id);
+    if (isSame) this.#different.delete(id);
+    else this.#different.add(id);
   }
 }
 

@@ -11,6 +11,7 @@ import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Subjects } from '../../../messaging/subjects.js';
 import type { ContentsReport } from './expected-contents.js';
 import type { KnownRouters } from './known.js';
+import type { ReadGraph } from './model-copy.js';
 import type { RouterModelReader } from './model-reader.js';
 import type { Objection } from './objections.js';
 import type { RouterSummary } from './presence.js';
@@ -93,6 +94,7 @@ export interface RouterServiceCounters {
 }
 
 export interface RouterService {
+  readonly readGraph: ReadGraph;
   /** Reports on which changes the routers' programs have applied. They are complete only on the leader. */
   readonly reports: RouterReports;
   /** Known routers with ids after `after`, ordered by id, at most `limit`. */

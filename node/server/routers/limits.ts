@@ -11,15 +11,21 @@ export const serviceLimits = {
   pagePieceBytes: 8 * 1024,
   /** A built model is reused for requests that arrive within this time. Routers fetch later changes separately. */
   modelReuseMs: 3_000,
-  /** A built model is released if it has not been requested for this long. */
-  modelKeepMs: 30_000,
-  /**
-   * A copy of the model with more entities than this is released after `modelReuseMs`. A smaller copy is kept for
-   * routers that follow only their own part.
-   */
-  copyKeptEntitiesMax: 50_000,
-  /** Number of built models that are kept, so that routers can finish reading an older one. */
-  modelsKeptMax: 3,
+  /** A cursor stays usable for this long after its load last made progress. */
+  loadKeepMs: 900_000,
+  /** After this time without progress, a load gives way to new ones if memory is short, and a complete one is dropped. */
+  loadIdleMs: 120_000,
+  /** Memory for the entities of loads, in addition to that for the largest load. Shared entities count once. */
+  loadsBytesMax: 128 * 1024 * 1024,
+  /** Sizes of the caches of encoded pieces, of layers, and of the digests of entities. */
+  piecesCacheBytes: 32 * 1024 * 1024,
+  layersCacheBytes: 64 * 1024 * 1024,
+  digestsCacheBytes: 64 * 1024 * 1024,
+  /** Parts share a selection of at least this many entities, and a policy for at least this many routers. */
+  sharedSelectionMin: 64,
+  sharedPolicyRoutersMin: 8,
+  /** Waiting reads of the graph give way to changes after this time. */
+  graphReadsMs: 10,
   /** Number of entities to read or encode before yielding to the event loop. */
   sliceEntities: 500,
   /** Number of routers to check before yielding to the event loop. */
@@ -30,8 +36,8 @@ export const serviceLimits = {
   buildAttemptsMax: 3,
   /** Maximum number of changes in one answer. */
   changesMax: 1_000,
-  /** Number of cached answers with changes. They are cached because many routers miss the same changes. */
-  changesKeptMax: 64,
+  /** Size of each cache of encoded changes. They are cached because many routers miss the same changes. */
+  changesCacheBytes: 16 * 1024 * 1024,
   /** Number of changes whose effects on the routers' parts are worked out before they are sent. */
   trackedSliceChanges: 200,
   /** Memory for the recent changes of the routers' parts. A router that is further behind fetches its part. */
@@ -68,8 +74,6 @@ export const serviceLimits = {
   /** A sync that has waited this long is refused, well before its router gives up. */
   syncWaitMsMax: 4_000,
   retryAfterWaitMs: 500,
-  /** The pages of the whole model share the bytes of an entity of at least this size with those of the parts. */
-  sharedEntityBytesMin: 2048,
   /** Rate limit on the hellos and syncs of one router. A router requests the pages of the model as fast as it can. */
   asksPerSecondMax: 500,
   /** Rate limit on the hellos, heartbeats and alerts of one router. */

@@ -6,17 +6,22 @@
  * is advanced to a later position by the same replay.
  */
 import { QuorateError } from '../../../messaging/errors.js';
-import { entityKey } from '../../../messaging/model/entity-key.js';
+import { ModelGraph } from '../../../messaging/model/graph.js';
 import { comparable, type Position } from '../../../messaging/position.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
+import { serviceLimits as limits } from './limits.js';
 import type { RouterModelReader } from './model-reader.js';
 import { weightOf } from './slices.js';
 
 export interface ModelCopy {
   readonly position: Position;
-  /** The entities, keyed by `entityKey`. */
-  readonly entities: Map<string, Entity>;
+  readonly graph: ModelGraph;
 }
+
+/**
+ * Runs `work` on the graph that directed delivery maintains, which does not change meanwhile. Resolves to undefined if
+ * there is no such graph.
+ */
+export type ReadGraph = <Result>(work: (copy: ModelCopy) => Promise<Result>) => Promise<Result | undefined>;
 
 /**
  * Copies the model. Returns null if the timeline or the index type changed during the copy, or if the journal no longer
@@ -31,53 +36,36 @@ export async function copyModel(
 ): Promise<ModelCopy | null> {
   const start = reader.position();
   if (start === null) throw new QuorateError('behind', 'this controller has no model yet');
-  const entities = new Map<string, Entity>();
+  const graph = new ModelGraph();
   for (const kind of reader.kinds()) {
     const sliceLength = Math.ceil(sliceEntities / weightOf(kind));
     let after: string | undefined;
     for (;;) {
       const slice = reader.entities(kind, after, sliceLength);
-      for (const entity of slice) entities.set(entityKey(entity), entity);
+      for (const entity of slice) graph.replace(undefined, entity);
       after = slice.at(-1)?.id;
       if (slice.length < sliceLength) break;
       await yieldTurn();
     }
   }
-  let { index } = start;
-  for (;;) {
-    const position = reader.position();
-    if (position === null || !comparable(start, position)) return null;
-    const changes = reader.changesAfter(index, sliceEntities);
-    if (changes === 'snapshot-required') return null;
-    for (const change of changes) replay(entities, change);
-    index = changes.at(-1)?.position.index ?? index;
-    // Nothing else has run since the position was read, so the copy is at exactly that position.
-    if (changes.length < sliceEntities) return { position, entities };
-    await yieldTurn();
-  }
+  return advanceCopy({ position: start, graph }, reader, reader.position()?.index ?? 0, yieldTurn);
 }
 
 /** Moves the copy to a later index; null if the journal or the model does not reach that far. */
-export function advanceCopy(
-  { position, entities }: ModelCopy,
+export async function advanceCopy(
+  { position, graph }: ModelCopy,
   reader: RouterModelReader,
   index: number,
-  changesMax: number,
-): ModelCopy | null {
-  const now = reader.position();
-  if (now === null || !comparable(now, position) || now.index < index) return null;
-  for (let at = position.index; at < index; ) {
-    const changes = reader.changesAfter(at, changesMax);
+  yieldTurn: () => Promise<void>,
+): Promise<ModelCopy | null> {
+  for (let at = position.index; ; await yieldTurn()) {
+    const now = reader.position();
+    if (now === null || !comparable(now, position) || now.index < index || index < at) return null;
+    const changes = at === index ? [] : reader.changesAfter(at, limits.sliceEntities, limits.replyBytesMax);
     if (changes === 'snapshot-required') return null;
-    const due = changes.filter((change) => change.position.index <= index);
-    for (const change of due) replay(entities, change);
-    if (due.length < changes.length || changes.length < changesMax) break;
-    at = due.at(-1)?.position.index ?? index;
+    for (const { type, entity } of changes.filter((change) => change.position.index <= index))
+      graph.replace(graph.get(entity.kind, entity.id), type === 'deleted' ? undefined : entity);
+    at = changes.at(-1)?.position.index ?? index;
+    if (at >= index) return { position: { ...position, index }, graph };
   }
-  return { position: { ...position, index }, entities };
-}
-
-function replay(entities: Map<string, Entity>, change: { readonly type: string; readonly entity: Entity }): void {
-  if (change.type === 'deleted') entities.delete(entityKey(change.entity));
-  else entities.set(entityKey(change.entity), change.entity);
 }

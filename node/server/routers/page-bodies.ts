@@ -1,87 +1,58 @@
-/**
- * Encodes entities into pages of limited size. Pages share the bytes of entities, because one that a thousand routers
- * use may be in a thousand different parts.
- */
+/** Encodes pages on demand. They consist of cached pieces, because many routers ask for the same runs of entities. */
 import type { Entity } from '../../../messaging/schemas/model.js';
+import { SizedCache } from '../../../messaging/util/sized-cache.js';
+import type { Layer } from './layers.js';
 import { serviceLimits as limits } from './limits.js';
+import { weightOf } from './slices.js';
 
-/** Chunks that together are the items of a JSON array, without its brackets. An empty page has no chunks. */
-export type PageBody = readonly Uint8Array[];
-
-/** Each begins with a comma. */
-const shared = new WeakMap<Entity, Uint8Array>();
+interface Piece {
+  readonly entities: Layer;
+  /** Each entity is preceded by a comma. */
+  readonly bytes: Uint8Array;
+}
 
 export class PageBodies {
-  readonly #bytesMax: number;
-  readonly #sharedBytesMin: number;
-  readonly #pages: PageBody[] = [];
-  #chunks: Uint8Array[] = [];
-  /** The small entities and commas since the last chunk. */
-  #text = '';
-  #bytes = 0;
+  /** The pieces by their first entity. */
+  readonly #pieces = new SizedCache<Entity, Piece>(limits.piecesCacheBytes);
+  readonly #pieceBytes: number;
 
-  /** @param sharedBytesMin smaller entities are copied into the page, which costs less if no other page has them */
-  constructor(bytesMax: number, sharedBytesMin: number = limits.sharedEntityBytesMin) {
-    this.#sharedBytesMin = sharedBytesMin;
-    this.#bytesMax = bytesMax;
+  constructor(pieceBytes: number) {
+    this.#pieceBytes = pieceBytes;
   }
 
-  add(entity: Entity): void {
-    const encoded = shared.get(entity) ?? encode(entity, this.#sharedBytesMin);
-    const bytes = Buffer.byteLength(encoded);
-    if (this.#bytes > 0 && this.#bytes + bytes > this.#bytesMax) this.#endPage();
-    this.#bytes += bytes;
-    if (typeof encoded === 'string') {
-      this.#text += encoded;
-    } else {
-      this.#endText();
-      this.#chunks.push(encoded);
+  /**
+   * The items of a JSON array, from the entity number `first`: as many pieces as fit, and at least one. `next` is the
+   * first entity that was left out.
+   */
+  take(layers: readonly Layer[], first: number, bytesMax: number): { body: Uint8Array[]; next: number | null } {
+    const body: Uint8Array[] = [];
+    let [next, start, total] = [first, 0, 0];
+    for (const layer of layers) {
+      for (let entity = layer[next - start]; entity !== undefined; entity = layer[next - start]) {
+        const { entities, bytes } = this.#pieceAt(layer, next - start, entity);
+        total += bytes.length;
+        if (next > first && total > bytesMax) return { body, next };
+        body.push(next > first ? bytes : bytes.subarray(1));
+        next += entities.length;
+      }
+      start += layer.length;
     }
+    return { body, next: null };
   }
 
-  /** Returns the pages. There is at least one. */
-  finish(): readonly PageBody[] {
-    this.#endPage();
-    return this.#pages;
+  #pieceAt(layer: Layer, at: number, first: Entity): Piece {
+    const known = this.#pieces.get(first);
+    if (known?.entities.every((entity, place) => entity === layer[at + place])) return known;
+    let [text, end] = [`,${JSON.stringify(first)}`, at + 1];
+    // A config is a piece by itself, because it may be large, and has other neighbours in each part.
+    const mayJoin = (entity?: Entity): boolean => entity !== undefined && weightOf(entity.kind) === 1;
+    for (let size = Buffer.byteLength(text); mayJoin(first) && mayJoin(layer[end]); end += 1) {
+      const item = `,${JSON.stringify(layer[end])}`;
+      size += Buffer.byteLength(item);
+      if (size > this.#pieceBytes) break;
+      text += item;
+    }
+    const bytes = Buffer.from(text);
+    return this.#pieces.set(first, { entities: layer.slice(at, end), bytes }, bytes.length);
   }
-
-  #endText(): void {
-    if (this.#text !== '') this.#chunks.push(Buffer.from(this.#text));
-    this.#text = '';
-  }
-
-  #endPage(): void {
-    this.#endText();
-    this.#pages.push(this.#chunks.map((chunk, at) => (at === 0 ? chunk.subarray(1) : chunk)));
-    this.#chunks = [];
-    this.#bytes = 0;
-  }
-}
-
-function encode(entity: Entity, sharedBytesMin: number): string | Uint8Array {
-  const text = `,${JSON.stringify(entity)}`;
-  if (Buffer.byteLength(text) < sharedBytesMin) return text;
-  const bytes = Buffer.from(text);
-  shared.set(entity, bytes);
-  return bytes;
-}
-
-const comma = Buffer.from(',');
-
-/** Joins as many bodies as fit, and at least one, starting at `first`. `next` is the first one that was left out. */
-export function joinBodies(
-  bodies: readonly PageBody[],
-  first: number,
-  bytesMax: number,
-): { readonly body: PageBody; readonly next: number } {
-  const body: Uint8Array[] = [];
-  let [next, bytes] = [first, 0];
-  for (let piece = bodies[next]; piece !== undefined; piece = bodies[next]) {
-    bytes += piece.reduce((sum, { length }) => sum + length, comma.length);
-    if (next > first && bytes > bytesMax) break;
-    if (next > first) body.push(comma);
-    body.push(...piece);
-    next += 1;
-  }
-  return { body, next };
 }

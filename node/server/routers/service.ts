@@ -212,6 +212,8 @@ class NatsRouterService implements RouterService {
     return this.#directed.reach(router, held);
   }
 
+  readonly readGraph: RouterService['readGraph'] = (work) => this.#directed.readGraph(work);
+
   hasLeft(router: string): boolean {
     return this.#presence.hasLeft(router);
   }

@@ -3,25 +3,25 @@
 import { QuorateError } from '../../../messaging/errors.js';
 import { type Position, relateTimelines } from '../../../messaging/position.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
-import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { SizedCache } from '../../../messaging/util/sized-cache.js';
 import { serviceLimits as limits, type ServiceLimits } from './limits.js';
 import type { RouterModelReader } from './model-reader.js';
 
 export interface SharedChangesOptions {
   readonly reader: RouterModelReader;
   readonly controller: string;
-  readonly limits?: Partial<Pick<ServiceLimits, 'replyBytesMax' | 'changesMax' | 'changesKeptMax'>>;
+  readonly limits?: Partial<Pick<ServiceLimits, 'replyBytesMax' | 'changesMax' | 'changesCacheBytes'>>;
 }
 
 export class SharedChanges {
   readonly #options: SharedChangesOptions;
   readonly #limits;
-  readonly #kept: BoundedMap<string, Uint8Array>;
+  readonly #kept: SizedCache<string, Uint8Array>;
 
   constructor(options: SharedChangesOptions) {
     this.#options = options;
     this.#limits = { ...limits, ...options.limits };
-    this.#kept = new BoundedMap(this.#limits.changesKeptMax);
+    this.#kept = new SizedCache(this.#limits.changesCacheBytes);
   }
 
   /**
@@ -38,8 +38,7 @@ export class SharedChanges {
     const kept = this.#kept.get(key);
     if (kept !== undefined) return kept;
     const answer = this.#encode(after, position, replyBytesMax);
-    this.#kept.set(key, answer);
-    return answer;
+    return this.#kept.set(key, answer, answer.length);
   }
 
   #encode(after: Position, position: Position, replyBytesMax: number): Uint8Array {

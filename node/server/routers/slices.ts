@@ -10,19 +10,13 @@ export function weightOf(kind: string): number {
   return kind === 'config' || kind === 'configType' ? 50 : 1;
 }
 
-/**
- * A lazy search for entities. It yields null after a long stretch without a result, to make the caller end the slice.
- */
-export type Search = Iterable<Entity | null>;
-
-export async function inSlices(entities: Search, work: (entity: Entity) => void): Promise<void> {
+export async function inSlices(entities: Iterable<Entity>, work: (entity: Entity) => void): Promise<void> {
   let weight = 0;
   for (const entity of entities) {
-    if (entity === null || weight >= limits.sliceEntities) {
+    if (weight >= limits.sliceEntities) {
       weight = 0;
       await nextTurn();
     }
-    if (entity === null) continue;
     work(entity);
     weight += weightOf(entity.kind);
   }

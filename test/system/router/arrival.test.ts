@@ -181,7 +181,7 @@ test('configs, which may be large, are copied in short slices', async (t) => {
     turns += 1;
   };
   const copy = await copyModel(reader, countTurn, 500);
-  t.deepEqual([copy?.entities.size, turns], [100, 10]);
+  t.deepEqual([copy?.graph.entities().toArray().length, turns], [100, 10]);
 });
 
 test('at most 1,000 routers are asked for a report at a time', async (t) => {

@@ -55,7 +55,7 @@ class Controller {
       reader: this.replica,
       controller: id,
       now: () => world.now,
-      limits: { ...small, modelReuseMs: 20, modelKeepMs: 50 },
+      limits: { ...small, modelReuseMs: 20, loadKeepMs: 50 },
       // The model changes whenever the reader yields, and the result must still be exact.
       yieldTurn: async () => {
         if (world.random.chance(0.7)) world.change();

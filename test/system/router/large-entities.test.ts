@@ -6,6 +6,7 @@ import { ChangeQueue } from '../../../messaging/router/apply/change-queue.js';
 import { routerLimits } from '../../../messaging/router/limits.js';
 import { noChanges } from '../../../messaging/router/sync/change-buffer.js';
 import { jsonBytes } from '../../../messaging/util/json-size.js';
+import { SizedCache } from '../../../messaging/util/sized-cache.js';
 import { serviceLimits } from '../../../node/server/routers/limits.js';
 import { PageBodies } from '../../../node/server/routers/page-bodies.js';
 import { SyncPacer } from '../../../node/server/routers/sync-pacer.js';
@@ -53,21 +54,15 @@ test('the buffer of early changes counts the bytes that it holds', (t) => {
   );
 });
 
-test('the pages of different parts share the bytes of a large entity', (t) => {
-  const shared = largeConfig('shared', 1);
-  const chunks = new Set<Uint8Array>();
-  for (let part = 0; part < 10; part += 1) {
-    const own = { ...shared, id: `own-${part}`, spec: {} };
-    const bodies = new PageBodies(100_000);
-    for (const entity of [own, shared, own, shared]) bodies.add(entity);
-    const pages = bodies.finish();
-    t.deepEqual(
-      pages.map((page) => JSON.parse(`[${Buffer.concat(page)}]`)),
-      [[own, shared, own], [shared]],
-    );
-    for (const chunk of pages.flat()) chunks.add(chunk);
-  }
-  t.is(new Set([...chunks].filter(({ length }) => length > 1_000).map(({ buffer }) => buffer)).size, 1);
+test('a page has as many pieces as fit and at least one, and shares them with other pages', (t) => {
+  const [one, other, shared] = [largeConfig('one', 1), largeConfig('other', 1), largeConfig('shared', 1)];
+  const bodies = new PageBodies(1_000);
+  const layers = [[one], [], [shared, other]];
+  t.deepEqual(
+    [1, 150_000, Infinity].map((bytesMax) => bodies.take(layers, 0, bytesMax).next),
+    [1, 2, null],
+  );
+  t.is(bodies.take(layers, 0, Infinity).body[1], bodies.take([[other, shared]], 0, Infinity).body[1]);
 });
 
 test('syncs are encoded only while the connection has room, and are refused after a long wait', async (t) => {
@@ -90,11 +85,12 @@ test('syncs are encoded only while the connection has room, and are refused afte
   t.is(encoded, 5);
 });
 
-test('the pages of parts share the bytes of small entities too', (t) => {
-  const small = { ...largeConfig('small', 1), spec: {} };
-  const [one, other] = [new PageBodies(1_000, 0), new PageBodies(1_000, 0)].map((bodies) => {
-    for (const entity of [{ ...small, id: 'own' }, small]) bodies.add(entity);
-    return bodies.finish().flat().at(-1);
-  });
-  t.true(one !== undefined && one === other);
+test('a full cache evicts its oldest entries, except those that were read', (t) => {
+  const cache = new SizedCache<number, number>(40_000);
+  for (const key of [1, 2, 3, 4, 5]) cache.set(key, cache.get(1) ?? key, 10_000);
+  cache.set(6, 6, 50_000);
+  t.deepEqual(
+    [1, 2, 3, 4, 5, 6].filter((key) => cache.get(key)),
+    [1, 4, 5],
+  );
 });

@@ -2,8 +2,8 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import type { Entity } from '../../../messaging/index.js';
-import { entityKey } from '../../../messaging/model/entity-key.js';
-import { EntityDigests, ExpectedContents } from '../../../node/server/routers/expected-contents.js';
+import { ModelGraph } from '../../../messaging/model/graph.js';
+import { ExpectedContents } from '../../../node/server/routers/expected-contents.js';
 import { serviceLimits } from '../../../node/server/routers/limits.js';
 
 const services = 3 * serviceLimits.sliceSkipped;
@@ -32,9 +32,12 @@ const sliced = test.macro(async (t, attributesAt: (at: number) => readonly strin
       entityOf('service', `s${at}`, { roleAttributes: [...attributesAt(at)] }),
     ),
   ];
-  const expected = new ExpectedContents(new Map(entities.map((each) => [entityKey(each), each])), new EntityDigests());
+  const graph = new ModelGraph(entities);
+  reads.inTurn = reads.inTurnMax = 0;
   const position = { timeline: { id: 't', epoch: 1 }, indexType: 'raft', index: 1 } as const;
-  const matching = expected.matches({ id: 'r', scope: 'own', protocolVersion: 6 }, { position, entitiesSum: '0' });
+  const matching = new ExpectedContents()
+    .of(graph, { id: 'r', scope: 'own', protocolVersion: 6 })
+    .then((matches) => matches({ position, entitiesSum: '0' }));
   while ((await Promise.race([matching, nextTurn()])) === undefined) reads.inTurn = 0;
   t.false(await matching);
   t.true(reads.inTurnMax > 0 && reads.inTurnMax < services / 2, `${reads.inTurnMax} reads in one turn`);

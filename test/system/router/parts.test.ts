@@ -1,13 +1,17 @@
 /** A router's own part of the model: how controllers choose and share it, and how the router applies changes to it. */
+import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
 import type { Entity } from '../../../messaging/index.js';
+import { ModelGraph } from '../../../messaging/model/graph.js';
 import { RouterModel } from '../../../messaging/router/model-view.js';
 import { partAfter, partOf } from '../../../messaging/router/sync/part.js';
 import { syncReplySchema } from '../../../messaging/schemas/router.js';
+import { layersOf } from '../../../node/server/routers/layers.js';
 import { SharedModel, type Wanted } from '../../../node/server/routers/shared-model.js';
 import { bySpecification } from '../../support/parts.js';
 import { type Random, seededRandom } from '../../support/random.js';
 import { eventually } from '../../support/wait.js';
+import { randomChange, routerIds } from './support/random-changes.js';
 import { ModelSource, Replica, sorted } from './support/source.js';
 import { clusterFor, inSync, liveRouter } from './support/watched.js';
 
@@ -39,7 +43,7 @@ function sharedOver(source: ModelSource) {
   const reader = new Replica(source);
   reader.catchUp();
   const clock = { nowMs: 0 };
-  const limits = { replyBytesMax: 700, sliceEntities: 7, modelReuseMs: 100, modelKeepMs: 1000 };
+  const limits = { replyBytesMax: 700, sliceEntities: 7, modelReuseMs: 100, loadKeepMs: 1000 };
   const model = new SharedModel({
     reader,
     controller: 'n1',
@@ -68,16 +72,40 @@ test('a controller serves each router exactly its own part, for random models', 
   for (let seed = 1; seed <= 60; seed += 1) {
     const source = randomModel(seededRandom(seed));
     const { model } = sharedOver(source);
-    const distinct = new Set<string>();
     for (const router of [...routers, ...routers]) {
       const { entities } = await taken(model, { own: router });
       const expected = bySpecification(source.entities.values(), router);
       t.deepEqual(sorted(entities), expected, `seed ${seed}, ${router}`);
       t.is(new Set(entities.map(({ kind, id }) => `${kind}/${id}`)).size, entities.length, 'each once');
-      distinct.add(expected.flatMap(({ kind, id }) => (kind === 'policy' ? [id] : [])).join());
     }
     t.is(model.built, 1, 'copied once');
-    t.is(model.partsBuilt, distinct.size, 'encoded once for all whom the same policies select');
+  }
+});
+
+test('routers with a policy each share the rest of their parts, and no change leaves a shared layer stale', async (t) => {
+  const [source, random, graph] = [new ModelSource(), seededRandom(1), new ModelGraph()];
+  const give = ({ type, entity }: ReturnType<ModelSource['put']>) =>
+    graph.replace(graph.get(entity.kind, entity.id), type === 'deleted' ? undefined : entity);
+  for (let at = 0; at < 70; at += 1) {
+    for (const kind of ['router', 'service']) give(source.put(kind, `x${at}`));
+    give(source.put('policy', `x${at}`, undefined, { routerRoles: [`@x${at}`], serviceRoles: ['#all'] }));
+  }
+  give(source.put('policy', 'wide', undefined, { routerRoles: ['#all'], identityRoles: ['#all'] }));
+  const [one, other] = [await layersOf(graph, 'x0'), await layersOf(graph, 'x1')];
+  t.deepEqual(
+    one.map((layer) => [layer.length, other.includes(layer)]),
+    [
+      [2, false],
+      [1, true],
+      [70, true],
+    ],
+  );
+  for (let step = 0; step < 300; step += 1) {
+    give(randomChange(source, random));
+    for (const router of ['x0', ...routerIds]) {
+      const found = sorted((await layersOf(graph, router)).flat());
+      t.true(isDeepStrictEqual(found, sorted(bySpecification(source.entities.values(), router))), `${step} ${router}`);
+    }
   }
 });
 

@@ -11,7 +11,7 @@ import { TokenBucket } from '../../../node/server/limits/token-bucket.js';
 import { answerHello, type HelloFacts } from '../../../node/server/routers/hello.js';
 import { makeEndpointList } from '../../../node/server/routers/index.js';
 import { SharedChanges } from '../../../node/server/routers/shared-changes.js';
-import { SharedModel } from '../../../node/server/routers/shared-model.js';
+import { SharedModel, type Wanted } from '../../../node/server/routers/shared-model.js';
 import { ModelSource, Replica, sorted } from './support/source.js';
 
 const decode = (bytes: Uint8Array): SyncReply => syncReplySchema.parse(JSON.parse(new TextDecoder().decode(bytes)));
@@ -20,7 +20,7 @@ function shared(source: ModelSource, yieldTurn: () => Promise<void> = () => Prom
   const reader = new Replica(source);
   reader.catchUp();
   const clock = { nowMs: 0 };
-  const limits = { replyBytesMax: 500, sliceEntities: 5, modelReuseMs: 100, modelKeepMs: 1000 };
+  const limits = { replyBytesMax: 500, sliceEntities: 5, modelReuseMs: 100, loadKeepMs: 1000 };
   const model = new SharedModel({ reader, controller: 'n1', yieldTurn, now: () => clock.nowMs, limits });
   return { reader, clock, model };
 }
@@ -107,27 +107,70 @@ test('a cached model is reused unless it is too old, the changes since were prun
   t.is(await built(), 4, 'nothing has changed: age does not matter');
 });
 
-test('a request for a page of an evicted model, or with an invalid cursor, is refused', async (t) => {
+function loading(loadsBytesMax: number) {
   const source = filled(40);
-  const { model, clock, reader } = shared(source);
-  const first = decode(await model.page(null));
-  const cursor = first.what === 'model' ? first.cursor : null;
-  for (let index = 0; index < 3; index += 1) {
-    clock.nowMs += 200;
-    source.put('service', `new${index}`);
-    reader.catchUp();
-    await model.page(null);
+  source.put('policy', 'p', undefined, { routerRoles: ['#all'], serviceRoles: ['#all'] });
+  for (const id of ['slow', 'other']) source.put('router', id);
+  const [reader, clock, limits] = [new Replica(source), { nowMs: 0 }, { replyBytesMax: 500, loadsBytesMax }];
+  const model = new SharedModel({ reader, controller: 'n1', async yieldTurn() {}, now: () => clock.nowMs, limits });
+  reader.catchUp();
+  return {
+    source,
+    async page(cursor: string | null, wanted: Wanted = {}) {
+      const page = decode(await model.page(cursor, wanted));
+      if (page.what !== 'model') throw new Error(page.what);
+      return page;
+    },
+    /** Lets time pass, in which every service changes. */
+    pass(ms: number): Promise<void> {
+      clock.nowMs += ms;
+      for (let index = 0; index < 40; index += 1) source.put('service', `s${index}`);
+      reader.catchUp();
+      return model.expire();
+    },
+  };
+}
+
+test('a slow load finishes in every scope, while the model changes and other loads fill the memory', async (t) => {
+  for (const wanted of [{}, { own: 'slow' }, { own: 'slow', isConfined: true }]) {
+    const { source, page, pass } = loading(10_000);
+    const expected = sorted(source.entities.values()).filter(({ id }) => !wanted.own || id !== 'other');
+    let { cursor, entities } = await page(null, wanted);
+    while (cursor !== null) {
+      await pass(300_000);
+      await page(null, { router: 'other' });
+      const next = await page(cursor, wanted);
+      [cursor, entities] = [next.cursor, [...entities, ...next.entities]];
+    }
+    t.deepEqual(sorted(entities), expected);
   }
-  await t.throwsAsync(() => model.page(cursor), { message: /no longer kept/ }, 'three newer ones are kept');
-  clock.nowMs += 1001;
-  const last = decode(await model.page(null));
-  model.expire();
-  t.notThrows(() => model.page(last.what === 'model' ? last.cursor : null));
-  clock.nowMs += 1001;
-  model.expire();
-  await t.throwsAsync(() => model.page(last.what === 'model' ? last.cursor : null));
-  for (const rubbish of ['', 'x', '1/2/3', `${cursor?.split('/')[0]}/99`])
-    await t.throwsAsync(() => model.page(rubbish));
+});
+
+test('when memory is short, a new load waits for those that progress, and replaces one that has stalled', async (t) => {
+  const { page, pass } = loading(3_000);
+  const moving = await page(null);
+  await pass(5_000);
+  const stalled = await page(null);
+  await pass(100_000);
+  await t.throwsAsync(page(null), { code: 'overloaded' });
+  t.is((await page(null, { own: 'stranger' })).cursor, null, 'a single page needs no memory');
+  const { cursor } = await page(moving.cursor);
+  await pass(100_000);
+  await page(null);
+  await page(cursor);
+  await t.throwsAsync(page(stalled.cursor), { code: 'snapshot-required' });
+});
+
+test('a cursor is refused if it is invalid, abandoned, or outside the part to which the router is confined', async (t) => {
+  const { page, pass } = loading(Infinity);
+  for (const own of [undefined, 'other']) {
+    const { cursor } = await page(null, { own });
+    await t.throwsAsync(page(cursor, { own: 'slow', isConfined: true }), { code: 'snapshot-required' });
+    for (const at of ['99', '-1', '1.5', ''])
+      await t.throwsAsync(page(`${cursor?.split('/')[0]}/${at}`), { code: 'invalid-request' });
+    await pass(900_001);
+    for (const gone of [cursor, '', '1/2/3']) await t.throwsAsync(page(gone), { code: 'snapshot-required' });
+  }
 });
 
 test('a reply with changes is limited in size, and says whether there are more', (t) => {
@@ -136,7 +179,7 @@ test('a reply with changes is limited in size, and says whether there are more',
   const changes = new SharedChanges({
     reader,
     controller: 'n1',
-    limits: { replyBytesMax: 1000, changesMax: 100, changesKeptMax: 2 },
+    limits: { replyBytesMax: 1000, changesMax: 100, changesCacheBytes: 3_000 },
   });
   let after: Position = { ...source.position, index: 0 };
   let answers = 0;

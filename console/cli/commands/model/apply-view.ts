@@ -1,7 +1,8 @@
 /** Shows the plan of `quorate apply` and `quorate diff`, as lines and as JSON. */
+
+import { ModelGraph } from '../../../../messaging/model/graph.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import type { ApplyPlan, Step } from '../../../model-files/apply/apply-plan.js';
-import { Concerned } from '../../../model-files/cluster/concerned.js';
 import { cutToDifference, type FieldChange, inDetail } from '../../../presentation/field-changes.js';
 import { formatCount, plural } from '../../../presentation/format.js';
 import { valueText } from '../../../presentation/past-changes.js';
@@ -12,13 +13,13 @@ const marks = { created: ['+', 'good'], updated: ['~', 'warn'], deleted: ['-', '
 
 export class PlanView {
   readonly plan: ApplyPlan;
-  readonly #before: Concerned;
-  readonly #after: Concerned;
+  readonly #before: ModelGraph;
+  readonly #after: ModelGraph;
 
   constructor(plan: ApplyPlan, held: readonly Entity[]) {
     this.plan = plan;
-    this.#before = new Concerned(held);
-    this.#after = new Concerned(plan.after);
+    this.#before = new ModelGraph(held);
+    this.#after = new ModelGraph(plan.after);
   }
 
   /** Formats the steps of the plan. Steps beyond the first `stepsMax` are only counted. */
@@ -51,8 +52,8 @@ export class PlanView {
 
   /** Number of routers that hold the entity before the step or after it. */
   #concerns({ type, entity, before }: Step): number {
-    const had = before === null ? new Set<string>() : this.#before.routersOf(before);
-    return type === 'deleted' ? had.size : new Set([...had, ...this.#after.routersOf(entity)]).size;
+    const had = before === null ? new Set<string>() : this.#before.audienceOf(before);
+    return type === 'deleted' ? had.size : new Set([...had, ...this.#after.audienceOf(entity)]).size;
   }
 
   #stepLines(out: Output, step: Step): readonly string[] {

@@ -1,12 +1,12 @@
 /** Applies a change to the graph, and works out its effect on the part of each router that it concerns. */
 
 import { entityKey } from '../../../../messaging/model/entity-key.js';
+import { haveSameLinks, type ModelGraph } from '../../../../messaging/model/graph.js';
 import type { PartDelta } from '../../../../messaging/schemas/directed.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import type { EntityDifference } from '../../../../messaging/schemas/router.js';
 import { serviceLimits as limits } from '../limits.js';
 import type { Work } from '../slices.js';
-import { haveSameLinks, type ModelGraph } from './graph.js';
 
 /** The effect of a change on some routers. No router is in two effects of one change. */
 export interface Effect {

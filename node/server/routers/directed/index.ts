@@ -3,19 +3,19 @@
  * for a change depends on the routers that it concerns. Nothing is stored, and a controller that has never heard of a
  * directed router does no work at all.
  *
- * `tracker.ts` follows the journal, `effects.ts` works out what each change does to the parts in `graph.ts`,
+ * `tracker.ts` follows the journal, `effects.ts` works out what each change does to the parts in the `ModelGraph`,
  * `part-log.ts` remembers that, and `sender.ts` sends it.
  */
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { comparable, isSamePosition, type Position } from '../../../../messaging/position.js';
 import { protocolVersion } from '../../../../messaging/protocol.js';
-import { hasReached } from '../../../../messaging/rollout.js';
 import type { Broadcast, PartReply } from '../../../../messaging/schemas/directed.js';
 import type { Heartbeat } from '../../../../messaging/schemas/router.js';
 import type { TransitionRecord } from '../../../model/store.js';
 import type { Paced } from '../../limits/answers.js';
 import type { RouterServiceOptions } from '../contract.js';
 import { serviceLimits as limits } from '../limits.js';
+import type { ReadGraph } from '../model-copy.js';
 import type { Presence } from '../presence.js';
 import { checkReachable } from '../shared-changes.js';
 import { fitsMessage, StepEncoder } from './encoder.js';
@@ -169,12 +169,16 @@ export class DirectedDelivery {
     return Buffer.from(JSON.stringify(reply));
   }
 
-  /** The earliest position of a part from which the router can continue with changes, and not before `wanted`. */
-  async earliestFor(router: string, wanted: Position | undefined): Promise<Position> {
-    const log = await this.#currentLog();
-    const floor = { ...log.position, index: log.floorOf(router) };
-    return wanted !== undefined && hasReached(wanted, floor) ? wanted : floor;
+  /** Brings the graph up to date, and returns its position. Every router can continue from there with changes. */
+  async position(): Promise<Position> {
+    return (await this.#currentLog()).position;
   }
+
+  readonly readGraph: ReadGraph = async (work) => {
+    if (!this.#isUsed) return undefined;
+    await this.#caughtUp();
+    return this.#tracker.read(work);
+  };
 
   async #currentLog(): Promise<PartLog> {
     this.#isUsed = true;

@@ -4,6 +4,7 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { HistoryLink } from '../../../../messaging/history-mark.js';
+import type { ModelGraph } from '../../../../messaging/model/graph.js';
 import { comparable, isSamePosition, type Position } from '../../../../messaging/position.js';
 import { isDisabledRouter } from '../../../../messaging/router-effects.js';
 import type { PartDelta } from '../../../../messaging/schemas/directed.js';
@@ -11,11 +12,10 @@ import type { Entity, ModelChange } from '../../../../messaging/schemas/model.js
 import { SerialQueue } from '../../../../messaging/util/serial-queue.js';
 import type { TransitionRecord } from '../../../model/store.js';
 import { serviceLimits as limits } from '../limits.js';
-import { copyModel } from '../model-copy.js';
+import { copyModel, type ReadGraph } from '../model-copy.js';
 import type { RouterModelReader } from '../model-reader.js';
-import { inSlices, runInSlices, type Work, weightOf } from '../slices.js';
+import { runInSlices, type Work, weightOf } from '../slices.js';
 import { applyChange, type Delta, mergeDeltas } from './effects.js';
-import { ModelGraph } from './graph.js';
 import { PartLog, type Step } from './part-log.js';
 
 export interface Tracked {
@@ -53,6 +53,7 @@ export class PartTracker {
   /** The marks of the first known change that has the newest history id. */
   #link: HistoryLink = {};
   readonly #queue = new SerialQueue();
+  readonly #reads: (() => Promise<void>)[] = [];
   #isQueued = false;
   #isStopped = false;
 
@@ -82,6 +83,27 @@ export class PartTracker {
         if (!this.#isStopped) this.#options.onError(error);
       });
     });
+  }
+
+  readonly read: ReadGraph = (work) =>
+    new Promise((resolve, reject) => {
+      const read = async () => {
+        const [tracked, newest] = [this.#tracked, this.#options.model.position()];
+        if (tracked === null || newest === null || !comparable(tracked.log.position, newest)) return undefined;
+        return work({ graph: tracked.graph, position: tracked.log.position });
+      };
+      if (this.#reads.push(() => read().then(resolve, reject)) === 1) void this.#queue.run(() => this.#serveReads());
+    });
+
+  /** Batches of reads alternate with the changes, so that neither can starve the other. */
+  async #serveReads(): Promise<void> {
+    await nextTurn();
+    // The first read may have to find the layers that the others share, so its time does not count.
+    for (let endMs = Infinity; this.#reads.length > 0 && performance.now() < endMs; this.#reads.shift()) {
+      await this.#reads[0]?.();
+      endMs = Math.min(endMs, performance.now() + limits.graphReadsMs);
+    }
+    if (this.#reads.length > 0) void this.#queue.run(() => this.#serveReads());
   }
 
   stop(): void {
@@ -158,8 +180,7 @@ export class PartTracker {
   async #build(): Promise<Tracked | null> {
     const copy = await copyModel(this.#options.model, nextTurn, limits.sliceEntities);
     if (copy === null) return null;
-    const graph = new ModelGraph();
-    await inSlices(copy.entities.values(), (entity) => graph.replace(undefined, entity));
+    const { graph } = copy;
     const index = await runInSlices(this.#rewind(graph, copy.position.index));
     const tracked = { graph, log: new PartLog({ ...copy.position, index }) };
     const isComplete = await this.#replay(tracked, copy.position);

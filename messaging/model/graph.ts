@@ -4,30 +4,56 @@
  *     router -> policy -> service -> config -> configType
  *     router -> config,   policy -> identity
  *
+ * This is the only definition of a part. Controllers, routers and the console all derive their answers from it.
+ *
  * Links are indexed in both directions, so the cost of a lookup depends on its result and not on the size of the model.
  * A reference to a missing entity is no link, so entities can be added in any order.
  */
-import { configIdsOf, typeOfConfig } from '../../../../messaging/kinds/config.js';
-import type { Entity } from '../../../../messaging/schemas/model.js';
-import {
-  attributesOf,
-  type PolicySide,
-  policySides,
-  type Selection,
-  selectionOf,
-  selects,
-} from '../../../../messaging/selection.js';
+import { configIdsOf, typeOfConfig } from '../kinds/config.js';
+import type { Entity } from '../schemas/model.js';
+import { attributesOf, type PolicySide, policySides, type Selection, selectionOf, selects } from '../selection.js';
 import { PolicyGroups, rolesOf } from './policy-groups.js';
 
 const sides = Object.keys(policySides) as readonly PolicySide[];
 const sideOfKind = new Map<string, PolicySide>(sides.map((side) => [policySides[side], side]));
 const none: ReadonlyMap<string, Entity> = new Map();
 
+/** The entities that one side of a policy selects. */
+export interface Selected {
+  /** Equal for all policies that select in the same way. */
+  readonly key: string;
+  readonly sizeMax: number;
+  entities(): Iterable<Entity>;
+}
+
+type KeyedSelection = Selection & { readonly key: string };
+
 export class ModelGraph {
   /** Entities by id, under each of their {@link termsOf}. */
   readonly #index = new Map<string, Map<string, Entity>>();
   readonly #groups = new PolicyGroups();
-  readonly #selections = new WeakMap<Entity, Partial<Record<PolicySide, Selection>>>();
+  readonly #selections = new WeakMap<Entity, Partial<Record<PolicySide, KeyedSelection>>>();
+  readonly #kinds = new Set<string>();
+  #revision = 0;
+  #policyRevision = 0;
+
+  constructor(entities: Iterable<Entity> = []) {
+    for (const entity of entities) this.replace(undefined, entity);
+  }
+
+  /** Increases with every change. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** Increases with every change of an entity that can be reached through a policy. */
+  get policyRevision(): number {
+    return this.#policyRevision;
+  }
+
+  *entities(): Generator<Entity> {
+    for (const kind of this.#kinds) yield* this.#under(kind).values();
+  }
 
   get(kind: string, id: string): Entity | undefined {
     return this.#under(kind).get(id);
@@ -35,6 +61,12 @@ export class ModelGraph {
 
   /** Replaces `before` with `after`. Either is undefined if the entity does not exist at that time. */
   replace(before: Entity | undefined, after: Entity | undefined): void {
+    const changed = after ?? before;
+    if (changed === undefined) return;
+    const { kind, id } = changed;
+    this.#kinds.add(kind);
+    this.#revision += 1;
+    if (kind === 'config' ? this.#index.has(`service>${id}`) : kind !== 'router') this.#policyRevision += 1;
     if (before?.kind === 'policy') this.#groups.delete(before);
     if (after?.kind === 'policy') this.#groups.add(after);
     const terms = new Set(after && termsOf(after));
@@ -59,7 +91,7 @@ export class ModelGraph {
     const seen = new Set<string>();
     for (const policy of this.#policiesAbove(entity)) {
       // Many policies select their routers in the same way.
-      const roles = `${policy.spec['semantic']} ${JSON.stringify(policy.spec['routerRoles'])}`;
+      const roles = this.#selectionOf(policy, 'routerRoles').key;
       if (seen.has(roles)) continue;
       seen.add(roles);
       for (const { id } of this.#selectedBy(policy, 'routerRoles')) routers.add(id);
@@ -125,9 +157,20 @@ export class ModelGraph {
     if (kind === 'router' || kind === 'service') yield* this.#named('config', configIdsOf(entity));
     if (kind === 'router') yield* this.#selecting(entity);
     if (kind === 'config') yield* this.#named('configType', [typeOfConfig(entity)]);
-    if (kind !== 'policy') return;
-    yield* this.#selectedBy(entity, 'serviceRoles');
-    yield* this.#selectedBy(entity, 'identityRoles');
+    if (kind === 'policy') for (const selected of this.joinedBy(entity)) yield* selected.entities();
+  }
+
+  /** The children of a policy. */
+  joinedBy(policy: Entity): readonly Selected[] {
+    return [this.selected(policy, 'serviceRoles'), this.selected(policy, 'identityRoles')];
+  }
+
+  selected(policy: Entity, side: PolicySide): Selected {
+    const kind = policySides[side];
+    const { key, all, ids, attributes, semantic } = this.#selectionOf(policy, side);
+    const sizes = attributes.map((each) => this.#under(`${kind}#${each}`).size).sort((a, b) => a - b);
+    const named = (semantic === 'AllOf' ? sizes.slice(0, 1) : sizes).reduce((sum, size) => sum + size, ids.size);
+    return { key, sizeMax: all ? this.#under(kind).size : named, entities: () => this.#selectedBy(policy, side) };
   }
 
   links(parent: Entity, child: Entity): boolean {
@@ -178,10 +221,13 @@ export class ModelGraph {
     return side !== undefined && selects(this.#selectionOf(policy, side), entity);
   }
 
-  #selectionOf(policy: Entity, side: PolicySide): Selection {
+  #selectionOf(policy: Entity, side: PolicySide): KeyedSelection {
     const known = this.#selections.get(policy) ?? {};
     this.#selections.set(policy, known);
-    known[side] ??= selectionOf(policy, side);
+    known[side] ??= {
+      ...selectionOf(policy, side),
+      key: JSON.stringify([side, policy.spec['semantic'], policy.spec[side]]),
+    };
     return known[side];
   }
 
@@ -199,6 +245,12 @@ const configuredServices = 'service>';
 const fewGroups = 16;
 
 const isJoined = ({ kind }: Entity): boolean => kind === 'service' || kind === 'identity';
+
+/** Whether the entity can have children in any graph. */
+export function hasLinks(entity: Entity): boolean {
+  const { kind } = entity;
+  return kind === 'service' ? configIdsOf(entity).length > 0 : ['router', 'policy', 'config'].includes(kind);
+}
 
 /** Whether two versions of an entity have the same links in any graph. */
 export function haveSameLinks(one: Entity, other: Entity): boolean {

@@ -2,8 +2,8 @@
  * Groups the policies that join the same routers with the same services, or with the same identities. One policy stands
  * for its group, so a lookup costs no more if a thousand services each have a policy for the same identities.
  */
-import type { Entity } from '../../../../messaging/schemas/model.js';
-import { attributesOf, type PolicySide } from '../../../../messaging/selection.js';
+import type { Entity } from '../schemas/model.js';
+import { attributesOf, type PolicySide } from '../selection.js';
 
 const joinedSides = { service: 'serviceRoles', identity: 'identityRoles' } as const;
 
