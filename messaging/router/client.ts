@@ -121,7 +121,7 @@ class NatsRouterClient implements RouterClient {
   readonly #authority: AuthorityKeeper;
   readonly #model = new RouterModel();
   readonly #view = copyingView(this.#model, () => {
-    this.#isPositionWatched = this.#state.follow.directed === true;
+    this.#isPositionWatched = this.#state.follow.mode.name === 'directed';
     return this.#model.reach;
   });
   readonly #emitter: Emitter<RouterEvents>;
@@ -483,16 +483,10 @@ class NatsRouterClient implements RouterClient {
     if (this.#closing !== null) return;
     switch (effect.effect) {
       case 'apply':
-        for (const change of this.#model.apply(effect.change, effect.source, effect.part)) this.#tell(change);
+        this.#applyChange(effect);
         return;
       case 'replace':
         this.#reload(() => this.#model.replace(effect.entities, effect.position, effect.part));
-        return;
-      case 'continue':
-        this.#reload(() => this.#model.continueAt(effect.position, effect.changes, effect.part));
-        return;
-      case 'patch':
-        this.#patch(effect);
         return;
       case 'advance':
         this.#model.advance(effect.position);
@@ -548,7 +542,7 @@ class NatsRouterClient implements RouterClient {
       applied: this.#reporter.reportInHeartbeat(),
       counters: this.#counters,
       quiet: this.#contact.isQuiet || this.#isPositionWatched || undefined,
-      reachIndex: this.#state.follow.directed === true ? (this.#model.reach?.index ?? 0) : undefined,
+      reachIndex: this.#state.follow.mode.name === 'directed' ? (this.#model.reach?.index ?? 0) : undefined,
       report: effect.reports === 'sha256' ? this.#model.report() : undefined,
       sum: effect.reports === 'sum' ? this.#model.sum() : undefined,
     };
@@ -558,11 +552,11 @@ class NatsRouterClient implements RouterClient {
     this.#isPositionWatched = false;
   }
 
-  #patch({ delta, source }: RouterEffect & { readonly effect: 'patch' }): void {
+  #applyChange({ change, source, part }: RouterEffect & { readonly effect: 'apply' }): void {
     // The part of a router that is not in the model is empty.
-    if (delta.isForAll && this.#model.get('router', this.id) === undefined) this.#model.advance(delta.position);
-    else if (source === 'model') this.#reload(() => this.#model.patch(delta, delta.position, source));
-    else for (const change of this.#model.patch(delta, delta.position, source)) this.#tell(change);
+    if (change.isForAll && this.#model.get('router', this.id) === undefined) this.#model.advance(change.position);
+    else if (source === 'model') this.#reload(() => this.#model.apply(change, source, part));
+    else for (const each of this.#model.apply(change, source, part)) this.#tell(each);
   }
 
   #setDirected(directed: boolean): void {
@@ -573,10 +567,11 @@ class NatsRouterClient implements RouterClient {
 
   /** The fields with which a heartbeat says how the router receives changes. */
   #delivery(): Pick<HelloRequest, 'directed' | 'broadcasts'> {
-    const { follow, session } = this.#state;
-    if (this.#link.hasOwnKey) return { directed: follow.directed };
-    const unheard = follow.directed !== undefined && (session === null || !follow.directed) ? 'untested' : undefined;
-    return { directed: follow.directed, broadcasts: this.#link.hearsBroadcasts ? 'heard' : unheard };
+    const { follow, session, settings } = this.#state;
+    const directed = wantsDirected(settings) ? follow.mode.name === 'directed' : undefined;
+    if (this.#link.hasOwnKey) return { directed };
+    const unheard = directed !== undefined && (session === null || !directed) ? 'untested' : undefined;
+    return { directed, broadcasts: this.#link.hearsBroadcasts ? 'heard' : unheard };
   }
 
   async #greet(request: number, hello: HelloRequest, controller: string | null): Promise<void> {
@@ -595,9 +590,9 @@ class NatsRouterClient implements RouterClient {
       controller ?? undefined,
     );
     const reply = this.#link.hasOwnKey ? requiringDirected(answer) : answer;
-    const { follow, hello: newest } = this.#state;
-    if (reply?.ok && request === newest.request && follow.directed === (reply.directed !== true)) {
-      this.#setDirected(!follow.directed);
+    const [newest, { directed }] = [this.#state.hello, this.#delivery()];
+    if (reply?.ok && request === newest.request && directed === (reply.directed !== true)) {
+      this.#setDirected(!directed);
       // The position in this answer predates the new subscription, so a change in between would go unnoticed.
       return this.#greet(request, hello, reply.controller);
     }
@@ -616,7 +611,7 @@ class NatsRouterClient implements RouterClient {
     const reply = await this.#link.request(
       'sync',
       body,
-      this.#state.follow.directed === true ? partOutcomeSchema : syncOutcomeSchema,
+      this.#state.follow.mode.name === 'directed' ? partOutcomeSchema : syncOutcomeSchema,
       limits.syncTimeoutMs,
       controller ?? undefined,
     );

@@ -3,9 +3,9 @@
 import { entitiesSha256 } from '../entity-hash.js';
 import { RunningSum } from '../entity-sum.js';
 import { isSamePosition, type Position } from '../position.js';
-import type { PartDelta } from '../schemas/directed.js';
-import type { Entity, ModelChange } from '../schemas/model.js';
-import type { EntityDifference, ModelReport, ModelSum } from '../schemas/router.js';
+import type { Entity } from '../schemas/model.js';
+import type { ModelReport, ModelSum } from '../schemas/router.js';
+import type { Change } from './sync/change.js';
 import { contains, type Part } from './sync/part.js';
 
 /**
@@ -87,30 +87,10 @@ export class RouterModel implements ModelView {
    * Applies one change, and returns the changes that the application sees. A router that holds only a part of the model
    * sees no entities outside that part. An entity that enters the part is reported as `created`, and one that leaves it
    * as `deleted`.
-   * @param part the part after the change; null if the router holds the whole model
+   * @param part the part after the change; null if the router does not filter changes
    */
-  apply(change: ModelChange, source: RouterChange['source'], part: Part | null): readonly RouterChange[] {
-    return this.#applyAll([change], change.position, source, part);
-  }
-
-  /** Moves to a new timeline, and applies the differences between the old timeline and the new one. */
-  continueAt(position: Position, changes: readonly EntityDifference[], part: Part | null): readonly RouterChange[] {
-    return this.#applyAll(changes, position, 'model', part);
-  }
-
-  /** Applies what the controllers have worked out for the router's part. */
-  patch({ put, removed }: PartDelta, position: Position, source: RouterChange['source']): readonly RouterChange[] {
-    const changes = put.map(
-      (entity): EntityDifference => ({ type: this.get(entity.kind, entity.id) ? 'updated' : 'created', entity }),
-    );
-    for (const entity of removed.flatMap(({ kind, id }) => this.get(kind, id) ?? []))
-      changes.push({ type: 'deleted', entity });
-    return this.#applyAll(changes, position, source, null);
-  }
-
-  #applyAll(
-    given: readonly EntityDifference[],
-    position: Position,
+  apply(
+    { position, differences, removed }: Change,
     source: RouterChange['source'],
     part: Part | null,
   ): readonly RouterChange[] {
@@ -119,20 +99,22 @@ export class RouterModel implements ModelView {
     const isSamePart = part === this.#part;
     this.#part = part;
     const changes: RouterChange[] = [];
-    for (const { type, entity } of given) {
+    for (const { type, entity } of differences) {
       const held = this.get(entity.kind, entity.id);
       if (type !== 'deleted' && (part === null || contains(part, entity))) {
         this.#put(entity);
-        const typeInPart = held === undefined ? 'created' : 'updated';
-        changes.push({ type: part === null ? type : typeInPart, entity, position, source });
-      } else if (held !== undefined || part === null) {
+        changes.push({ type: held === undefined ? 'created' : 'updated', entity, position, source });
+      } else if (held !== undefined) {
         this.#delete(entity);
-        const last = type === 'deleted' || held === undefined ? entity : held;
+        const last = type === 'deleted' ? entity : held;
         changes.push({ type: 'deleted', entity: last, position, source });
       }
     }
-    if (isSamePart || part === null) return changes;
-    for (const left of [...this.#entities()].filter((each) => !contains(part, each))) {
+    const leaving =
+      isSamePart || part === null
+        ? removed.flatMap(({ kind, id }) => this.get(kind, id) ?? [])
+        : [...this.#entities()].filter((each) => !contains(part, each));
+    for (const left of leaving) {
       this.#delete(left);
       changes.push({ type: 'deleted', entity: left, position, source });
     }

@@ -23,7 +23,7 @@ import { compiled } from '../../util/compiled-schema.js';
 import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
 import { Broadcasts } from '../sync/broadcasts.js';
-import type { Change } from '../sync/change-buffer.js';
+import type { WireChange } from '../sync/change.js';
 import { answerBytes, nextAnswerBytes } from './answer-size.js';
 import { CheckSchedule } from './check-schedule.js';
 import type { Outgoing } from './heartbeat-filter.js';
@@ -46,7 +46,7 @@ export interface LinkHandlers {
   disconnected(): void;
   /** An attempt to connect failed; the link tries again. */
   unreachable(error: Error): void;
-  change(change: Change): void;
+  change(change: WireChange): void;
   /** Called for the first broadcast on a connection, with the leader's position. */
   broadcastsHeard?(position: Position): void;
   /** Called with a list of controllers that is not validated yet. `endpoints.ts` validates it. */

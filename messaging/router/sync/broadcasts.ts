@@ -1,7 +1,7 @@
 /** Decides which of the changes that the leader publishes once for all directed routers this router may apply. */
 import { comparable, type Position, relateTimelines } from '../../position.js';
 import { type Broadcast, digestOfRouter } from '../../schemas/directed.js';
-import type { Change } from './change-buffer.js';
+import type { WireChange } from './change.js';
 
 export class Broadcasts {
   readonly #digest: string;
@@ -25,7 +25,7 @@ export class Broadcasts {
   }
 
   /** Returns the change in a broadcast, or null if there is none for this router. */
-  take({ position, change, except }: Broadcast): Change | null {
+  take({ position, change, except }: Broadcast): WireChange | null {
     if (this.#first === null || isUnrelated(this.#first, position)) this.#first = position;
     if (change === undefined || except.includes(this.#digest)) return null;
     const floor = comparable(this.#first, position) ? this.#first.index : 0;

@@ -1,14 +1,5 @@
-/**
- * Holds changes that are ahead of the router's position, ordered by index and without duplicates. The buffer is
- * immutable to its users, but appending does not copy it. A router that catches up during ongoing writes appends every
- * new change, and copying a thousand changes each time would cost more than applying the change.
- */
-import type { PartChange } from '../../schemas/directed.js';
-import type { ModelChange } from '../../schemas/model.js';
 import { jsonBytes } from '../../util/json-size.js';
-
-/** A change of the model or, with directed delivery, of the router's part. `isForAll` marks a broadcast. */
-export type Change = ModelChange | (PartChange & { readonly isForAll?: true });
+import type { Change } from './change.js';
 
 export class ChangeBuffer {
   /**

@@ -20,20 +20,24 @@ import {
   relateTimelines,
   type Timeline,
 } from '../../position.js';
-import type { PartDelta, PartReply } from '../../schemas/directed.js';
-import type { Entity, ModelChange } from '../../schemas/model.js';
-import type { EntityDifference, SyncReply, SyncRequest } from '../../schemas/router.js';
+import type { PartReply } from '../../schemas/directed.js';
+import type { Entity } from '../../schemas/model.js';
+import type { SyncReply, SyncRequest } from '../../schemas/router.js';
 import { routerLimits as limits } from '../limits.js';
-import { type Change, type ChangeBuffer, noChanges } from './change-buffer.js';
-import { contains, type Part, partAfter, partAfterAll, partOf } from './part.js';
+import { type Change, toChange, type WireChange } from './change.js';
+import { type ChangeBuffer, noChanges } from './change-buffer.js';
+import { contains, type Part, partAfterAll, partOf } from './part.js';
+
+export type FollowMode =
+  /** The router receives the events of all entities, and holds them all. */
+  | { readonly name: 'whole' }
+  /** The router receives the events of all entities, and picks those of its part. */
+  | { readonly name: 'filtered'; readonly router: string; readonly part: Part }
+  /** The controllers send the router the changes of its part. */
+  | { readonly name: 'directed'; readonly router: string };
 
 export interface Follow {
-  /** The router's id if it holds only its own part of the model; null if it holds the whole model. */
-  readonly own: string | null;
-  /** Whether the controllers send the router the changes of its part, so that it does not evaluate policies itself. */
-  readonly directed?: boolean;
-  /** The part that the router holds; null if it holds the whole model, or is directed. */
-  readonly part: Part | null;
+  readonly mode: FollowMode;
   readonly held: Position | null;
   /** The mark of the last change in the router's model. It is dropped when the router gives up that model. */
   readonly history?: HistoryMark | undefined;
@@ -92,6 +96,8 @@ export type FollowCounter =
   | 'targetsGivenUp'
   | 'badReplies';
 
+type Source = 'event' | 'sync' | 'model';
+
 export type FollowEffect =
   | {
       readonly effect: 'ask';
@@ -100,31 +106,21 @@ export type FollowEffect =
       readonly controller: string | null;
     }
   | { readonly effect: 'timer'; readonly timer: 'sync'; readonly minMs: number; readonly maxMs: number }
-  /** `part` is the router's part after the change, or null if the router holds the whole model. */
+  /**
+   * Applies a change, or the difference to a new timeline if `source` is `model`. `part` is the filter after the change,
+   * or null if the router does not filter.
+   */
   | {
       readonly effect: 'apply';
-      readonly change: ModelChange;
-      readonly source: 'event' | 'sync';
+      readonly change: Change;
+      readonly source: Source;
       readonly part: Part | null;
-    }
-  /** Applies a change of a directed router's part, or the difference to a new timeline if `source` is `model`. */
-  | {
-      readonly effect: 'patch';
-      readonly delta: PartDelta & { readonly position: Position; readonly isForAll?: true };
-      readonly source: 'event' | 'sync' | 'model';
     }
   /** Advances the position without changing any entity. */
   | { readonly effect: 'advance'; readonly position: Position }
   | {
       readonly effect: 'replace';
       readonly entities: readonly Entity[];
-      readonly position: Position;
-      readonly part: Part | null;
-    }
-  /** The model continues on a new timeline. All changes are applied in one step. */
-  | {
-      readonly effect: 'continue';
-      readonly changes: readonly EntityDifference[];
       readonly position: Position;
       readonly part: Part | null;
     }
@@ -141,7 +137,17 @@ type Reply<What> = Extract<SyncOutcome, { readonly what: What }>;
 
 /** @param own the router's id, if it holds only its own part of the model */
 export function initialFollow(anchor: Timeline | null, own: string | null = null): Follow {
-  return { own, part: null, held: null, anchor, target: null, buffer: noChanges, sync: null, requests: 0 };
+  const mode: FollowMode = own === null ? { name: 'whole' } : filtered(own, []);
+  return { mode, held: null, anchor, target: null, buffer: noChanges, sync: null, requests: 0 };
+}
+
+function filtered(router: string, entities: readonly Entity[]): FollowMode {
+  return { name: 'filtered', router, part: partOf(router, entities) };
+}
+
+/** The mode with another filter, if it has one. */
+export function withPart(mode: FollowMode, part: Part | null): FollowMode {
+  return mode.name === 'filtered' && part !== null ? { ...mode, part } : mode;
 }
 
 export function isFollowing(follow: Follow): boolean {
@@ -157,16 +163,17 @@ function historyOf(follow: Follow): Timeline | null {
  * How a published change relates to the router's model. If its index fits but its history may not, it counts as a gap,
  * so that a controller judges the router's mark before anything is applied.
  */
-function relationOf({ held, history }: Follow, change: Change): PositionRelation {
+function relationOf({ mode, held, history }: Follow, change: Change): PositionRelation {
   const relation = relate(held, change.position, change.previousIndex);
   // A directed router has skipped the changes that did not concern it, so its mark may precede the end of its history.
-  const end = 'put' in change ? change.previousHistory : undefined;
+  const end = mode.name === 'directed' ? change.previousHistory : undefined;
   const isWithin = end !== undefined && history?.id === end.id && history.index <= end.index;
   return relation === 'next' && !isWithin && !continues(history, change) ? 'gap' : relation;
 }
 
 /** Handles a change that was published. */
-export function onChange(follow: Follow, change: Change, out: FollowEffects): Follow {
+export function onChange(follow: Follow, wire: WireChange, out: FollowEffects): Follow {
+  const change = toChange(wire);
   const known = historyOf(follow);
   const timelines = known === null ? 'newer' : relateTimelines(known, change.position.timeline);
   if (timelines === 'conflict' && known !== null) return conflict(follow, known, change.position.timeline, out);
@@ -252,9 +259,11 @@ export function setDirected(
   entities: readonly Entity[],
   out: FollowEffects,
 ): Follow {
-  const part = directed || follow.own === null ? null : partOf(follow.own, entities);
+  if (follow.mode.name === 'whole') return follow;
+  const { router } = follow.mode;
+  const mode: FollowMode = directed ? { name: 'directed', router } : filtered(router, entities);
   const sync = follow.sync?.what === 'model' ? { ...follow.sync, pages: null } : follow.sync;
-  return resume({ ...follow, directed, part, sync, buffer: noChanges }, out);
+  return resume({ ...follow, mode, sync, buffer: noChanges }, out);
 }
 
 /** After a disconnect, no request is outstanding any more. */
@@ -297,7 +306,7 @@ function onChangesReply(follow: Follow, sync: ChangesSync, reply: Reply<'changes
   if (!comparable(held, reply.position)) return beginModel(raise(follow, reply.position), sync, out);
 
   let next = follow;
-  for (const change of reply.changes) {
+  for (const change of reply.changes.map(toChange)) {
     const relation = relate(next.held, change.position, change.previousIndex);
     if (relation === 'old') continue;
     // An answer with a gap, or from another timeline, is a controller's error: only the whole model is safe then.
@@ -359,20 +368,13 @@ function onPage(follow: Follow, sync: ModelSync, reply: SyncReply & { what: 'mod
 }
 
 function onDifference(follow: Follow, sync: ModelSync, reply: Reply<'difference'>, out: FollowEffects): Follow {
-  const { from, position, history } = reply;
-  const changes = 'changes' in reply ? reply.changes : [];
+  const { from, position } = reply;
   const { held } = follow;
   const fits =
     held !== null && isSamePosition(held, from) && relateTimelines(held.timeline, position.timeline) === 'newer';
-  const part = follow.part === null ? null : partAfterAll(follow.part, changes);
-  if (!fits || (part === null && follow.part !== null)) return ask(follow, { ...sync, needsPages: true }, out);
-  out.push(
-    { effect: 'count', counter: 'continuations' },
-    'put' in reply
-      ? { effect: 'patch', delta: reply, source: 'model' }
-      : { effect: 'continue', changes, position, part },
-  );
-  return catchUp({ ...raise(follow, position), held: position, history, part, sync: null }, out);
+  const applied = fits ? apply(follow, toChange({ ...reply, previousIndex: from.index }), 'model', out) : null;
+  if (applied === null) return ask(follow, { ...sync, needsPages: true }, out);
+  return catchUp({ ...raise(counted(applied, 'continuations', out), position), sync: null }, out);
 }
 
 /**
@@ -406,11 +408,11 @@ function take(
 ): Follow {
   out.push({ effect: 'count', counter: 'resyncs' });
   if (follow.held !== null && comparable(follow.held, position) && follow.held.index >= position.index) return follow;
-  const part = follow.directed === true || follow.own === null ? null : partOf(follow.own, entities);
+  const part = follow.mode.name === 'filtered' ? partOf(follow.mode.router, entities) : null;
   // An older controller sends the whole model, so filter it.
   const taken = part === null ? entities : entities.filter((entity) => contains(part, entity));
   out.push({ effect: 'replace', entities: taken, position, part });
-  return { ...follow, held: position, history, part };
+  return { ...follow, held: position, history, mode: withPart(follow.mode, part) };
 }
 
 /**
@@ -448,16 +450,12 @@ function onOlderReply(follow: Follow, sync: ModelSync, out: FollowEffects): Foll
  * Applies a change. Returns null if the change cannot be applied, because it extends the router's part of the model
  * with entities that the router does not have.
  */
-function apply(follow: Follow, change: Change, source: 'event' | 'sync', out: FollowEffects): Follow | null {
-  if ('put' in change) {
-    if (change.fetch === true) return null;
-    out.push({ effect: 'patch', delta: change, source });
-    return { ...follow, held: change.position, history: change.history };
-  }
-  const part = follow.part === null ? null : partAfter(follow.part, change);
-  if (part === null && follow.part !== null) return null;
+function apply(follow: Follow, change: Change, source: Source, out: FollowEffects): Follow | null {
+  const { mode } = follow;
+  const part = mode.name === 'filtered' ? partAfterAll(mode.part, change.differences) : null;
+  if (change.fetch === true || (mode.name === 'filtered' && part === null)) return null;
   out.push({ effect: 'apply', change, source, part });
-  return { ...follow, held: change.position, history: change.history, part };
+  return { ...follow, held: change.position, history: change.history, mode: withPart(mode, part) };
 }
 
 /** Applies the buffered changes that follow the router's position without a gap. */
@@ -569,7 +567,7 @@ function ask(follow: Follow, sync: Sync, out: FollowEffects): Follow {
       want: {
         what: 'model',
         cursor: sync.pages?.cursor ?? null,
-        ...(follow.own === null ? {} : { scope: 'own' as const, configs: true }),
+        ...(follow.mode.name === 'whole' ? {} : { scope: 'own' as const, configs: true }),
         ...(sync.atLeast === null ? {} : { atLeast: sync.atLeast }),
         ...(held !== null && mayContinue(held, follow.target, sync) ? { from: held } : {}),
       },

@@ -232,7 +232,7 @@ export function takeEndpoints(
 function changesAgreement({ session, follow, endpoints }: RouterState, { controllers }: EndpointList): boolean {
   if (session === null) return false;
   // An older controller would send nothing to a directed router if it became the leader.
-  if (follow.directed === true && !controllers.every(supportsDirected)) return true;
+  if (follow.mode.name === 'directed' && !controllers.every(supportsDirected)) return true;
   return endpoints !== null && understandKeepalives(endpoints.controllers) !== understandKeepalives(controllers);
 }
 

@@ -99,15 +99,20 @@ export function reduce(
 }
 
 function installsModel(effect: RouterEffect): boolean {
-  return effect.effect === 'patch'
-    ? effect.source === 'model'
-    : effect.effect === 'replace' || effect.effect === 'continue';
+  return effect.effect === 'replace' || (effect.effect === 'apply' && effect.source === 'model');
 }
 
 function step(turn: Turn, input: RouterInput | DiskInput): void {
   switch (input.input) {
     case 'model-read':
-      turn.state = { ...turn.state, follow: { ...turn.state.follow, held: input.position, part: input.part } };
+      turn.state = {
+        ...turn.state,
+        follow: {
+          ...turn.state.follow,
+          held: input.position,
+          mode: following.withPart(turn.state.follow.mode, input.part),
+        },
+      };
       return;
     case 'origin-read':
       turn.state = { ...turn.state, origin: input.origin };
@@ -151,7 +156,7 @@ function step(turn: Turn, input: RouterInput | DiskInput): void {
       // would misread.
       if (turn.state.hello.refusal !== null) return;
       // A message of the other kind of delivery may still arrive after a switch.
-      if ('put' in input.change !== (turn.state.follow.directed === true)) return;
+      if ('put' in input.change !== (turn.state.follow.mode.name === 'directed')) return;
       follow(turn, (state, out) => following.onChange(state, input.change, out));
       return;
     case 'delivery':

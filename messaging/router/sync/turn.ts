@@ -15,7 +15,7 @@ import type {
 } from '../../schemas/router.js';
 import { type Alerts, type NewAlarm, nextToSend, type RouterAlarm, raiseAlarm } from '../alerts.js';
 import type { EndpointFinding } from '../disk/endpoint-file.js';
-import type { Change } from './change-buffer.js';
+import type { WireChange } from './change.js';
 import type * as following from './follow.js';
 import type { Origin } from './origin.js';
 
@@ -93,7 +93,7 @@ export type RouterInput =
   | { readonly input: 'hello-answered'; readonly request: number; readonly reply: HelloReply | null }
   | { readonly input: 'sync-answered'; readonly request: number; readonly outcome: following.SyncOutcome }
   | { readonly input: 'alert-answered'; readonly id: string; readonly taken: boolean }
-  | { readonly input: 'change'; readonly change: Change }
+  | { readonly input: 'change'; readonly change: WireChange }
   /** The router switches to directed delivery, or away from it, while it holds `entities`. */
   | { readonly input: 'delivery'; readonly directed: boolean; readonly entities: readonly Entity[] }
   /** The first broadcast has arrived on this connection, while the leader was at `position`. */

@@ -6,6 +6,7 @@ import test from 'ava';
 import type { Entity, ModelChange } from '../../../messaging/index.js';
 import { configIdsOf } from '../../../messaging/kinds/config.js';
 import { RouterModel } from '../../../messaging/router/model-view.js';
+import { toChange } from '../../../messaging/router/sync/change.js';
 import { partAfter, partOf } from '../../../messaging/router/sync/part.js';
 import { selectionOf, selects } from '../../../messaging/selection.js';
 import { SharedModel, type Wanted } from '../../../node/server/routers/shared-model.js';
@@ -79,7 +80,9 @@ test('a router holds exactly the configs of itself and its services, and an olde
         model.replace(entities, source.position, part);
       } else {
         part = after;
-        followed += model.apply(change, 'event', part).filter(({ entity }) => entity.kind === 'config').length;
+        followed += model
+          .apply(toChange(change), 'event', part)
+          .filter(({ entity }) => entity.kind === 'config').length;
       }
       t.deepEqual(sorted(model.kinds().flatMap((kind) => model.list(kind))), wanted, `seed ${seed}, step ${step}`);
     }

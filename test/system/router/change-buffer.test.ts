@@ -1,14 +1,14 @@
 /** The buffer keeps changes that arrive early in order and without duplicates. Its holders do not affect each other. */
 import test from 'ava';
-import type { ModelChange } from '../../../messaging/index.js';
+import type { Change } from '../../../messaging/router/sync/change.js';
 import { type ChangeBuffer, noChanges } from '../../../messaging/router/sync/change-buffer.js';
 import { seededRandom } from '../../support/random.js';
 
-const change = (index: number): ModelChange => ({
+const change = (index: number): Change => ({
   position: { timeline: { id: 'a', epoch: 1 }, indexType: 'raft', index },
   previousIndex: index - 1,
-  type: 'updated',
-  entity: { kind: 'service', id: 'web', name: 'web', version: 1, createdAt: 1, updatedAt: 1, tags: {}, spec: {} },
+  differences: [],
+  removed: [],
 });
 const filled = (...indexes: readonly number[]): ChangeBuffer =>
   indexes.reduce((buffer, index) => buffer.with(change(index)), noChanges);

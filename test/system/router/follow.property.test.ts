@@ -12,6 +12,7 @@ import { toQuorateError } from '../../../messaging/errors.js';
 import type { Entity, ModelChange } from '../../../messaging/index.js';
 import { comparable, type Position, relateTimelines } from '../../../messaging/position.js';
 import { RouterModel } from '../../../messaging/router/model-view.js';
+import type { Change } from '../../../messaging/router/sync/change.js';
 import {
   type Follow,
   type FollowEffect,
@@ -186,7 +187,10 @@ class World {
         this.#timer = true;
         return;
       case 'apply':
-        this.#checkFollows(effect.change);
+        if (effect.source === 'model') {
+          this.#checkForward(effect.change.position);
+          this.continuations += 1;
+        } else this.#checkFollows(effect.change);
         this.model.apply(effect.change, effect.source, effect.part);
         return;
       case 'advance':
@@ -197,11 +201,6 @@ class World {
         this.#checkForward(effect.position);
         this.model.replace(effect.entities, effect.position, effect.part);
         return;
-      case 'continue':
-        this.#checkForward(effect.position);
-        this.model.continueAt(effect.position, effect.changes, effect.part);
-        this.continuations += 1;
-        return;
       case 'conflict':
         throw new Error('there is no conflict in this world');
       case 'count':
@@ -209,7 +208,7 @@ class World {
     }
   }
 
-  #checkFollows(change: ModelChange): void {
+  #checkFollows(change: Change): void {
     const held = this.model.position;
     if (held === null || !comparable(held, change.position)) throw new Error('a change of another history was applied');
     if (change.position.index <= held.index)
@@ -327,7 +326,7 @@ class World {
   async settle(): Promise<void> {
     if (!this.isConnected) this.reconnect();
     for (const controller of this.controllers) controller.replica.catchUp();
-    for (const controller of this.controllers) controller.model.expire();
+    for (const controller of this.controllers) await controller.model.expire();
     const [first] = this.controllers;
     for (let turn = 0; turn < 200; turn += 1) {
       this.now += 1000;

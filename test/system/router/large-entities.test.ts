@@ -4,6 +4,7 @@ import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import { Applier } from '../../../messaging/router/apply/applier.js';
 import { ChangeQueue } from '../../../messaging/router/apply/change-queue.js';
 import { routerLimits } from '../../../messaging/router/limits.js';
+import { toChange } from '../../../messaging/router/sync/change.js';
 import { noChanges } from '../../../messaging/router/sync/change-buffer.js';
 import { jsonBytes } from '../../../messaging/util/json-size.js';
 import { SizedCache } from '../../../messaging/util/sized-cache.js';
@@ -46,8 +47,8 @@ test('a handler that is too many bytes behind skips to the newest versions', asy
 });
 
 test('the buffer of early changes counts the bytes that it holds', (t) => {
-  const each = jsonBytes(largeChange(1));
-  const buffer = [1, 4, 2, 2, 5].reduce((held, index) => held.with(largeChange(index)), noChanges);
+  const each = jsonBytes(toChange(largeChange(1)));
+  const buffer = [1, 4, 2, 2, 5].reduce((held, index) => held.with(toChange(largeChange(index))), noChanges);
   t.deepEqual(
     [0, 1, 3, 4].map((count) => buffer.without(count).bytes / each),
     [4, 3, 1, 0],

@@ -4,6 +4,7 @@ import test from 'ava';
 import type { Entity } from '../../../messaging/index.js';
 import { ModelGraph } from '../../../messaging/model/graph.js';
 import { RouterModel } from '../../../messaging/router/model-view.js';
+import { toChange } from '../../../messaging/router/sync/change.js';
 import { partAfter, partOf } from '../../../messaging/router/sync/part.js';
 import { syncReplySchema } from '../../../messaging/schemas/router.js';
 import { layersOf } from '../../../node/server/routers/layers.js';
@@ -145,7 +146,7 @@ test("the application sees an entity as created when it enters the router's part
     const after = partAfter(part, change);
     if (after === null) return 'more';
     part = after;
-    return model.apply(change, 'event', part).map(({ type, entity }) => `${type} ${entity.id}`);
+    return model.apply(toChange(change), 'event', part).map(({ type, entity }) => `${type} ${entity.id}`);
   };
   const service = (id: string, ...roleAttributes: string[]) =>
     give(source.put('service', id, undefined, { roleAttributes }));
