@@ -160,6 +160,24 @@ export class ModelGraph {
     if (kind === 'policy') for (const selected of this.joinedBy(entity)) yield* selected.entities();
   }
 
+  /** Like {@link childrenOf}, without the selections that a policy in the graph already gives to the same routers. */
+  *newChildrenOf(entity: Entity): Generator<Entity> {
+    if (entity.kind !== 'policy') yield* this.childrenOf(entity);
+    else for (const side of this.#groups.newSidesOf(entity)) yield* this.#selectedBy(entity, side);
+  }
+
+  /** Whether sizes alone show that the policy selects more than `count` entities that the router does not hold. */
+  exceedsPart(policy: Entity, router: string, count: number): boolean {
+    return this.#groups.newSidesOf(policy).some((side) => {
+      const { all, ids, attributes } = this.#selectionOf(policy, side);
+      const isExact = all || (ids.size === 0 && attributes.length === 1);
+      const [self, excess] = [this.get('router', router), this.selected(policy, side).sizeMax - count];
+      if (!isExact || self === undefined || excess <= 0) return false;
+      const { policies } = this.#groups.naming(self, policySides[side]);
+      return policies.reduce((held, each) => held + this.selected(each, side).sizeMax, 0) < excess;
+    });
+  }
+
   /** The children of a policy. */
   joinedBy(policy: Entity): readonly Selected[] {
     return [this.selected(policy, 'serviceRoles'), this.selected(policy, 'identityRoles')];

@@ -31,6 +31,11 @@ export class PolicyGroups {
     }
   }
 
+  /** The sides of a policy for which there is no group. */
+  newSidesOf(policy: Entity): readonly PolicySide[] {
+    return placesOf(policy).flatMap(({ key, side }) => (this.#groups.has(key) ? [] : side));
+  }
+
   /**
    * The policies that name a role of the entity, one for each group. The caller has to test whether they select it.
    * @param kind whether the groups are those for services, or those for identities
@@ -50,9 +55,10 @@ function* firstOfEach(found: readonly ReadonlySet<Map<string, Entity>>[]): Gener
   for (const groups of found) for (const [first] of groups) if (first !== undefined) yield first[1];
 }
 
-function placesOf({ spec }: Entity): readonly { readonly key: string; readonly terms: readonly string[] }[] {
+function placesOf({ spec }: Entity): readonly { side: PolicySide; key: string; terms: readonly string[] }[] {
   const roles = (side: PolicySide) => [spec[side] ?? []].flat();
   return Object.entries(joinedSides).map(([kind, side]) => ({
+    side,
     key: JSON.stringify([kind, spec['semantic'], roles('routerRoles'), roles(side)]),
     terms: [
       ...roles('routerRoles').map((role) => `${kind} router ${role}`),

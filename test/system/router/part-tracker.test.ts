@@ -2,8 +2,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import test from 'ava';
 import type { Entity } from '../../../messaging/index.js';
+import { ModelGraph } from '../../../messaging/model/graph.js';
 import { Broadcasts } from '../../../messaging/router/sync/broadcasts.js';
 import { digestOfRouter, type PartDelta } from '../../../messaging/schemas/directed.js';
+import { applyChange } from '../../../node/server/routers/directed/effects.js';
 import { PartLog } from '../../../node/server/routers/directed/part-log.js';
 import { PartTracker } from '../../../node/server/routers/directed/tracker.js';
 import { serviceLimits } from '../../../node/server/routers/limits.js';
@@ -176,4 +178,16 @@ test('with a policy for each site, a common policy sends an identity only to the
   const sent = (router: string) =>
     [...(tracker.log?.after(router, index) ?? [])].flatMap(({ step }) => step.delta?.put.map(keyOf));
   t.deepEqual([sent('r0'), sent('r7')], [['identity/ann', 'policy/common'], ['policy/common']]);
+});
+
+test('a large selection is not searched if the routers hold none of it, or hold it through an equal policy', (t) => {
+  const source = new ModelSource();
+  source.put('router', 'r1');
+  for (let at = 0; at <= serviceLimits.deltaEntitiesMax; at += 1) source.put('identity', `i${at}`);
+  const graph = new ModelGraph(source.entities.values());
+  const firstStep = (id: string, role: string) =>
+    applyChange(graph, source.put('policy', id, id, { routerRoles: [role], identityRoles: ['#all'] })).next();
+  t.like(firstStep('first', '#all'), { done: true, value: [{ delta: null }] });
+  t.like(firstStep('equal', '#all'), { done: true, value: [{ delta: { put: [{ id: 'equal' }] } }] });
+  t.false(firstStep('different', '@r1').done);
 });

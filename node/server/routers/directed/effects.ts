@@ -79,6 +79,7 @@ function* behindLinks(
   other?: Entity,
 ): Work<readonly Entity[] | null> {
   if (version === undefined) return [];
+  if (version.kind === 'policy' && graph.exceedsPart(version, routers[0] ?? '', limits.deltaEntitiesMax)) return null;
   const found = new Set<Entity>();
   const isHeld = graph.joinedWithAll(routers);
   function* collect(entities: Iterable<Entity>, linkedBy?: Entity): Work<boolean> {
@@ -89,7 +90,7 @@ function* behindLinks(
     }
     return true;
   }
-  return (yield* collect(graph.childrenOf(version), other)) ? [...found] : null;
+  return (yield* collect(graph.newChildrenOf(version), other)) ? [...found] : null;
 }
 
 /** Groups the routers by those of the entities that their parts do not contain. */
