@@ -27,3 +27,8 @@ export function spentBetween(before: Cost, after: Cost): string {
     ? 'another process now'
     : `${Math.round(after.cpuMs - before.cpuMs)} ms CPU, ${after.rssMb} MB`;
 }
+
+/** The highest resident memory that a running process has had. */
+export function peakMbOf(pid: number): number {
+  return Math.round(Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) / 1024);
+}

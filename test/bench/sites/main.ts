@@ -6,6 +6,7 @@ import { findTool } from '../../support/checkout.js';
 import { readOptions } from '../../support/options.js';
 import type { Figures } from '../fleet/common.js';
 import { measureEtcd } from './etcd-side.js';
+import { measurePolicies, measureSitePolicies } from './policies.js';
 import { measureQuorate } from './quorate-side.js';
 
 const given = readOptions(
@@ -15,7 +16,23 @@ const given = readOptions(
     examples: [['--routers 1000,10000 --delivery-only', 'how the time grows with the fleet']],
   },
   {
-    routers: { type: 'string', default: '250,500,1000', describe: 'sizes of the fleet' },
+    routers: { type: 'string', default: '250,500,1000', describe: 'sizes of the fleet; 0 for none' },
+    policies: {
+      type: 'string',
+      default: '200,2000',
+      describe: 'numbers of policies, one for each service; 0 for none',
+    },
+    'site-policies': {
+      type: 'string',
+      default: '90,900',
+      describe: 'numbers of routers with a policy each; 0 for none',
+    },
+    heap: {
+      type: 'string',
+      number: 'whole',
+      default: '128',
+      describe: "cap on the controller's heap with policies, MiB",
+    },
     processes: { type: 'string', number: 'whole', default: '2', describe: 'in which the routers run' },
     rounds: { type: 'string', number: 'whole', default: '5', describe: 'of each measurement; the median counts' },
     'delivery-only': { type: 'boolean', default: false, describe: 'measure neither `quorate apply` nor the traffic' },
@@ -36,9 +53,14 @@ const titles = {
   elections: 'elections afterwards',
 };
 
+const sizesIn = (list: string): readonly number[] =>
+  list
+    .split(',')
+    .map(Number)
+    .filter((size) => size !== 0);
 const etcd = given['no-etcd'] ? undefined : findTool('etcd');
-const table = ['| routers | work | Quorate | etcd |', '| ---: | --- | ---: | ---: |'];
-for (const routers of given.routers.split(',').map(Number)) {
+const table = ['| size | work | Quorate | etcd |', '| ---: | --- | ---: | ---: |'];
+for (const routers of sizesIn(given.routers)) {
   const sizes = { routers, processes: Number(given.processes), rounds: Number(given.rounds) };
   const ours = await measureQuorate(sizes, {
     isDeliveryOnly: given['delivery-only'],
@@ -49,4 +71,11 @@ for (const routers of given.routers.split(',').map(Number)) {
     if (figure in ours)
       table.push(`| ${routers} | ${title} | ${ours[figure]?.toFixed()} | ${theirs[figure]?.toFixed() ?? ''} |`);
 }
+for (const [shape, measure] of [
+  ['policies', measurePolicies],
+  ['site-policies', measureSitePolicies],
+] as const)
+  for (const size of sizesIn(given[shape]))
+    for (const [title, figure] of Object.entries(await measure(size, Number(given.heap))))
+      table.push(`| ${size} | ${shape}: ${title} | ${figure.toFixed()} | |`);
 console.log(table.join('\n'));
