@@ -157,7 +157,8 @@ export class ConfigGuard {
 
   async #apply({ key, data }: Content, reason: ApplyReason, mayHaveHarmed = false): Promise<CallResult> {
     await this.#save();
-    const passed = passedContents(this.#state).map((each) => each.key);
+    const fallbacks = this.#state.record.fallbacks?.map(({ ran }) => ran) ?? [];
+    const passed = [...fallbacks, ...passedContents(this.#state)].map((each) => each.key);
     const previousData = this.#options.calls.renders ? passedContents(this.#state).at(-1)?.data : undefined;
     const call = { reason, revision: revisionOf(key), key, passed, previousData, mayHaveHarmed };
     const failure = await this.#options.calls.apply(data, call, () => {

@@ -50,10 +50,8 @@ const recordSchema = z.object({
   triedWhileHealthy: z.array(z.string()).optional(),
   /** The key of the data that the model asked for last, and the model's position at that time. */
   wanted: z.object({ key: z.string(), position: positionSchema }).nullable(),
-  /** During a rollout: the key that the model asked for before it, and the keys that it has staged. */
-  staged: z.object({ stable: z.string(), keys: z.array(z.string()) }).optional(),
-  /** The keys of staged data whose rollout was undone. */
-  withdrawn: z.array(z.string()).optional(),
+  /** The keys of recently rejected data, each with the data that the router ran instead. */
+  fallbacks: z.array(z.object({ rejected: z.string(), ran: contentSchema })).optional(),
   failures: z.array(failureSchema),
   /** The data to blame if the process dies now. */
   suspect: z.object({ key: z.string(), isApplying: z.boolean() }).nullable(),

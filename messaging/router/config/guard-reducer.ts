@@ -18,6 +18,7 @@ import { routerLimits as limits } from '../limits.js';
 import type { ApplyReason, CallFailure } from './config-handler.js';
 import type { Content, Failure } from './config-store.js';
 import type { Outcome } from './config-versions.js';
+import { fallBack, fallbacksAfterChange, fallbacksAfterProbation } from './fallbacks.js';
 import {
   baseOf,
   failureOf,
@@ -43,7 +44,6 @@ import {
   withTriedWhileHealthy,
 } from './guard-state.js';
 import { changedPartKeys } from './parts.js';
-import { followStaging, wasAborted, withoutAborted } from './staged-data.js';
 import { distinctFrom, hasSameData, isVariant, variantOf } from './variants.js';
 
 export type Task =
@@ -143,8 +143,9 @@ function want(
   // A disabled router keeps its records, and continues with them when it is enabled again.
   if (router === 'disabled') return { ...given, wanted: content, isDeleted: false };
   const { key } = content;
-  let state = followStaging(given, content, isStaged);
-  if (state.record.wanted?.key !== key) state = withoutFailures(withRecord(state, { wanted: { key, position } }));
+  let state = given;
+  if (state.record.wanted?.key !== key)
+    state = withoutFailures(withRecord(fallbacksAfterChange(state, content, isStaged), { wanted: { key, position } }));
   const isKept = content.data === null && context.keepsRemoved && passedContents(state).at(-1)?.data != null;
   const isUndone = hasSameData(state.record.good, content) && !hasSameData(state.resumed, content);
   if (isUndone && !isKept) state = { ...state, resumed: null };
@@ -241,12 +242,11 @@ function takeCheck(given: GuardState, health: RouterHealth | undefined, context:
     state = { ...withRecord(state, { suspect: null, deaths }), probationEndsAtMs: Infinity };
   }
   if (trial !== undefined && !isUnverified && becomesGood(given, trial, context))
-    state = withGood(state, trial.content);
+    state = withGood(fallbacksAfterProbation(state, trial.content), trial.content);
   return idle(withNextCheck(running?.data == null ? state : { ...state, health }, context));
 }
 
 function becomesGood(state: GuardState, trial: Trial, { nowMs }: GuardContext): boolean {
-  if (wasAborted(state, trial.content)) return false;
   if (state.isStaged || !withoutWithdrawn(state, state.wanted).probation.includes(trial)) return false;
   // If the probation has ended while the data was staged, the rollout must have kept the data.
   return state.probationEndsAtMs === Infinity
@@ -347,11 +347,11 @@ function goBack(
   // The data itself has run before, so the operator must look at the router.
   const origin = isVariant(trial.content) ? 'rendered again on the router: ' : '';
   // Withdrawn data is still better than data that cannot be loaded, or that cuts the router off.
-  const pruned = withoutAborted(cause === 'unhealthy' ? withoutWithdrawn(given, given.wanted) : given, trial.content);
-  const fallback = pruned.probation.findLast(({ content }) => content.key !== key)?.content;
-  const text = wasAborted(pruned, fallback)
-    ? reasonOf(`keeps the data of an undone rollout: ${origin}${reason}`)
-    : origin + reason;
+  const { state: pruned, keepsUndone } = fallBack(
+    cause === 'unhealthy' ? withoutWithdrawn(given, given.wanted) : given,
+    trial.content,
+  );
+  const text = keepsUndone ? reasonOf(`keeps the data of an undone change: ${origin}${reason}`) : origin + reason;
   const [state, failure] = withFailure(pruned, { key, cause, reason: text }, context);
   const hasHarmedAgain =
     trial.wasHealthy && trial.mayHaveHarmed && given.running === null && given.restore.error === undefined;

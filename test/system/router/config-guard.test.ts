@@ -321,7 +321,20 @@ for (const [earlier, stable, restarts, left] of [
     program.isStaged = false;
     await program.want(stable, 200_000);
     t.is(program.calls.at(-1), left);
-    t.is(program.outcomeOf(stable)?.reason.includes('undone rollout'), left === 'aborted');
+    t.is(program.outcomeOf(stable)?.reason.includes('undone change'), left === 'aborted');
+  });
+
+for (const [between, left] of [
+  [['second'], 'good'],
+  [['good', 'second'], 'second'],
+  [['second', 'third'], 'third'],
+] as const)
+  test(`a return to rejected data after unstaged ${between.join(' and ')} data leaves the ${left} data`, async (t) => {
+    const program = await settledProgram();
+    for (const is of ['throws', ...between]) await program.want(is, 70_000);
+    await program.crash();
+    await program.want('throws', 200_000);
+    t.is(program.calls.at(-1), left);
   });
 
 test('staged data has the usual probation, and becomes the last good data when its rollout completes', async (t) => {
