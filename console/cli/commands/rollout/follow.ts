@@ -125,6 +125,6 @@ export async function followUndo(
   const sick = unhealthy === undefined ? '' : `; ${plural(unhealthy.count, 'router')} still unhealthy`;
   const text = isConfirmed
     ? `The previous state is confirmed by ${plural(counts.applied + counts.received, 'router')}.`
-    : `After the undo: ${clean(outcomeText(outcome.summary))}${sick}. See \`quorate routers --offline\`.`;
+    : `After the undo: ${clean(outcomeText(outcome.summary))}${sick}. See \`quorate routers${counts.offline > 0 ? ' --offline' : ''}\`.`;
   return { text, routers: outcome.summary, isConfirmed };
 }
