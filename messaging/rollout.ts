@@ -137,6 +137,18 @@ export function ignoresType(applied: Applied | undefined, type: string): boolean
   return applied?.ignoresOtherTypes === true && applied.configTypes?.includes(type) !== true;
 }
 
+export function handlesType(applied: Applied | undefined, type: string): boolean {
+  return applied?.configTypes?.includes(type) === true;
+}
+
+/** Whether a router stops if `type` replaces `lost`. Without a policy, a program is trusted to read it with `config()`. */
+export function ignoresSuccessor(appliedOf: (router: string) => Applied | undefined, isUnderPolicy: boolean) {
+  return (router: string, type: string, lost: string): boolean => {
+    const applied = appliedOf(router);
+    return ignoresType(applied, type) || (isUnderPolicy && handlesType(applied, lost) && !handlesType(applied, type));
+  };
+}
+
 export function lossOf({ router, cause, disabled }: LostRouter): { readonly router: string; readonly reason: string } {
   if (disabled === true) return { router, reason: 'was disabled' };
   return { router, reason: cause === 'offline' ? 'went offline' : 'restarted' };

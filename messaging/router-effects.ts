@@ -15,21 +15,21 @@ export interface RouterEffect {
  * Returns the effects by router id, without the routers that run the same as before.
  * @param before the model before the changes, or a part of it that has the routers of interest and their configs
  * @param after the same part after the changes
- * @param ignores whether a router does nothing with configs of a type, so that such a config succeeds no other
+ * @param ignores whether a router would not take up a config of this type in place of the lost one
  */
 export function routerEffects(
   before: readonly Entity[],
   after: readonly Entity[],
-  ignores: (router: string, type: string) => boolean = () => false,
+  ignores: (router: string, type: string, lost: string) => boolean = () => false,
 ): ReadonlyMap<string, RouterEffect> {
   const [was, will] = [dataByRouter(before), dataByRouter(after)];
   const effects = new Map<string, RouterEffect>();
   for (const id of new Set([...was.keys(), ...will.keys()])) {
     const [old, next] = [was.get(id), will.get(id)];
     const changedTypes = [...(next ?? [])].filter(([type, data]) => old?.get(type) !== data).map(([type]) => type);
-    const added = changedTypes.filter((type) => !old?.has(type) && !ignores(id, type));
+    const added = changedTypes.filter((type) => !old?.has(type));
     const isKept = (type: string): boolean =>
-      next?.has(type) || added.some((other) => areVersionsOfOneType(type, other));
+      next?.has(type) || added.some((other) => areVersionsOfOneType(type, other) && !ignores(id, other, type));
     const stops = old !== undefined && (next === undefined || ![...old.keys()].every(isKept));
     if (stops || changedTypes.length > 0) effects.set(id, { stops, changedTypes });
   }

@@ -3,10 +3,10 @@ import type { ApiClient } from '../../messaging/api-client.js';
 import { QuorateError } from '../../messaging/errors.js';
 import { admitRollout, type ProposedRollout } from '../../messaging/policy/admission.js';
 import { type AffectedRouters, affectedRouters, allowanceRefusal } from '../../messaging/policy/allowance.js';
-import { ignoresType } from '../../messaging/rollout.js';
+import { ignoresSuccessor } from '../../messaging/rollout.js';
 import type { CurrentPolicy } from '../../messaging/schemas/rollout-policy.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
-import type { FleetChange } from './split-stages.js';
+import { type FleetChange, fleetOf } from './split-stages.js';
 import { planStages, type StageInput, type StagePlan } from './stage-plan.js';
 
 /** Asks only a leader whose status shows a policy, so this works with earlier releases and their credentials. */
@@ -24,9 +24,9 @@ export interface Impact extends AffectedRouters {
 }
 
 export function impactOf({ before, after, routers, policy }: Omit<FleetChange, 'sizes'>): Impact {
-  const online = new Map(routers.filter((view) => view.online).map((view) => [view.id, view]));
-  const all = affectedRouters(before, after, (id, type) => ignoresType(online.get(id)?.applied, type));
-  const [changed, stopped] = [all.changed.filter((id) => online.has(id)), all.stopped.filter((id) => online.has(id))];
+  const { isOnline, appliedOf } = fleetOf(routers);
+  const all = affectedRouters(before, after, ignoresSuccessor(appliedOf, policy != null));
+  const [changed, stopped] = [all.changed.filter(isOnline), all.stopped.filter(isOnline)];
   return {
     changed,
     stopped,
@@ -54,8 +54,7 @@ export function usesStages(
 export function planWithinPolicy(input: StageInput & Omit<ProposedRollout, 'plan'>): StagePlan | null {
   const [planned, { policy }] = [planStages(input), input];
   if (planned === null || !policy) return planned;
-  const online = new Set(input.routers.filter((view) => view.online).map(({ id }) => id));
-  const fleet = { model: input.before, isOnline: (id: string) => online.has(id) };
+  const fleet = { model: input.before, ...fleetOf(input.routers) };
   const { canaries, stopped } = admitRollout(policy, { ...input, plan: planned.plan }, fleet);
   const refusal = allowanceRefusal(policy.allowance, [...canaries, ...stopped]);
   if (refusal === null) return planned;

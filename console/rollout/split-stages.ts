@@ -1,6 +1,6 @@
 /** Splits the stages that would break `--spread` or the rollout policy, by letting some of their routers go first. Pure. */
 import { QuorateError } from '../../messaging/errors.js';
-import { type Groups, reachedBy, unspreadGroups, untriedGroups } from '../../messaging/policy/admission.js';
+import { type Fleet, type Groups, reachedBy, unspreadGroups, untriedGroups } from '../../messaging/policy/admission.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { CurrentPolicy } from '../../messaging/schemas/rollout-policy.js';
 import type { RouterView } from '../../messaging/schemas/router.js';
@@ -19,6 +19,11 @@ export interface FleetChange {
   readonly policy?: CurrentPolicy | null;
 }
 
+export function fleetOf(routers: readonly RouterView[]): Required<Omit<Fleet, 'model'>> {
+  const online = new Map(routers.filter((view) => view.online).map(({ id, applied }) => [id, applied]));
+  return { isOnline: (id) => online.has(id), appliedOf: (id) => online.get(id) };
+}
+
 type Stages = readonly (readonly string[])[];
 
 /**
@@ -28,8 +33,7 @@ type Stages = readonly (readonly string[])[];
 export function splitStages(given: string[][], candidates: readonly string[], input: FleetChange): string[][] {
   const { before, after, routers, sizes, spread, policy } = input;
   if (!policy && spread === undefined) return given;
-  const online = new Set(routers.filter((view) => view.online).map(({ id }) => id));
-  const reached = new Map(reachedBy(before, after, (id) => online.has(id)).map((each) => [each.router.id, each]));
+  const reached = new Map(reachedBy(before, after, fleetOf(routers)).map((each) => [each.router.id, each]));
   const reachedIn = (stages: Stages) => stages.map((stage) => stage.flatMap((id) => reached.get(id) ?? []));
   const rank = new Map(candidates.map((id, at) => [id, at]));
   const best = (ids: readonly string[], count: number): readonly string[] =>
@@ -37,8 +41,8 @@ export function splitStages(given: string[][], candidates: readonly string[], in
       .filter((id) => rank.has(id))
       .sort((one, other) => (rank.get(one) ?? 0) - (rank.get(other) ?? 0))
       .slice(0, count);
-  const fromEach = (groups: Groups, share: (size: number) => number): Stages =>
-    groups.map((stage) => stage.flatMap(([, ids]) => best(ids, share(ids.length))));
+  const halfOfEach = (groups: Groups): Stages =>
+    groups.map((stage) => stage.flatMap(([, ids]) => best(ids, Math.floor(ids.length / 2))));
   let stages = given;
   if (policy) {
     const { limit } = policy.allowance;
@@ -46,15 +50,19 @@ export function splitStages(given: string[][], candidates: readonly string[], in
     // The policy's percentage counts only online routers. A first stage that the operator made too large is refused.
     const isOfPolicy = sizes[0]?.text === parseStages(policy.stages)?.[0]?.text;
     if (isOfPolicy && first.length > limit) stages = split(stages, [best(first, limit)]);
-    stages = split(stages, fromEach(untriedGroups(reachedIn(stages), limit), () => 1).with(0, []));
+    const canaryOf = ([config, ids]: Groups[number][number]): readonly string[] => {
+      const handlers = ids.filter((id) =>
+        reached.get(id)?.configs.some((each) => each.id === config && each.isHandled),
+      );
+      return best(handlers.length > 0 ? handlers : ids, 1);
+    };
+    const canaries = untriedGroups(reachedIn(stages), limit).map((groups) => groups.flatMap(canaryOf));
+    stages = split(stages, canaries.with(0, []));
   }
   if (spread !== undefined) {
     if (spread !== policy?.spread && !after.some(({ kind, tags }) => kind === 'router' && Object.hasOwn(tags, spread)))
       throw refusal(`no router has the tag ${spread}`, 'See the tags with `quorate model list router`.');
-    stages = split(
-      stages,
-      fromEach(unspreadGroups(reachedIn(stages), spread), (size) => Math.floor(size / 2)),
-    );
+    stages = split(stages, halfOfEach(unspreadGroups(reachedIn(stages), spread)));
     const [group] = unspreadGroups(reachedIn(stages), spread).flat();
     if (group !== undefined)
       throw refusal(

@@ -13,7 +13,7 @@ import { entityKey, nameKey } from '../../messaging/model/entity-key.js';
 import { ModelGraph } from '../../messaging/model/graph.js';
 import { ownValue, patchBetween } from '../../messaging/model/patch.js';
 import { routersById } from '../../messaging/policy/allowance.js';
-import { ignoresType, namesText } from '../../messaging/rollout.js';
+import { handlesType, ignoresSuccessor, ignoresType, namesText } from '../../messaging/rollout.js';
 import { type RouterEffect, routerEffects } from '../../messaging/router-effects.js';
 import { type PlannedWrite, type RolloutPlan, refuseLargePlan } from '../../messaging/schemas/stages.js';
 import { countOf } from '../../messaging/stage-sizes.js';
@@ -62,8 +62,9 @@ export function planStages(input: StageInput): StagePlan | null {
     placed.flatMap((each) => stagedRouters(each.placement).map((router) => ({ router, ...each }))),
     ({ router }) => router,
   );
-  const ignores = (id: string, type: string): boolean => ignoresType(views.get(id)?.applied, type);
-  const effects = routerEffects(input.before, input.after, ignores);
+  const appliedOf = (id: string) => views.get(id)?.applied;
+  const ignores = (id: string, type: string): boolean => ignoresType(appliedOf(id), type);
+  const effects = routerEffects(input.before, input.after, ignoresSuccessor(appliedOf, input.policy != null));
   const canTakePart = (id: string): boolean => {
     const applied = views.get(id)?.applied;
     if (applied === undefined || effects.get(id)?.changedTypes.some((type) => ignores(id, type))) return false;
@@ -88,12 +89,10 @@ export function planStages(input: StageInput): StagePlan | null {
     .filter(canTakePart)
     .sort((one, other) => Number(counted.has(other)) - Number(counted.has(one)));
   const able = interleaved(preferred, siteOf);
-  const candidates = [false, true].flatMap((isSick) =>
-    interleaved(
-      able.filter((id) => sick.has(id) === isSick),
-      changesOf,
-    ),
-  );
+  const lacksHandler = (id: string): boolean =>
+    input.policy != null && !effects.get(id)?.changedTypes.every((type) => handlesType(appliedOf(id), type));
+  const ranked = Map.groupBy(able, (id) => 2 * Number(sick.has(id)) + Number(lacksHandler(id)));
+  const candidates = [0, 1, 2, 3].flatMap((rank) => interleaved(ranked.get(rank) ?? [], changesOf));
   const away = all.filter((id) => staged.has(id) && views.get(id)?.online !== true && canTakePart(id));
   const bystanders = new Set(known.filter((id) => !canaries.has(id)));
   const chosen = chooseStages(input, { all, candidates, away, bystanders });

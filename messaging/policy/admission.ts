@@ -6,9 +6,10 @@ import { QuorateError } from '../errors.js';
 import { configIdsOf } from '../kinds/config.js';
 import { entityKey } from '../model/entity-key.js';
 import { ownValue } from '../model/patch.js';
-import { namesText } from '../rollout.js';
+import { handlesType, ignoresSuccessor, namesText } from '../rollout.js';
 import { dataReader, routerEffects } from '../router-effects.js';
 import type { Entity } from '../schemas/model.js';
+import type { Applied } from '../schemas/rollout.js';
 import type { CurrentPolicy, Reservation } from '../schemas/rollout-policy.js';
 import type { RolloutPlan } from '../schemas/stages.js';
 import { countOf, parseStages, type StageSize } from '../stage-sizes.js';
@@ -28,6 +29,8 @@ export interface Fleet {
   /** All routers, and at least the configs that the rollout changes, or gives to a router or takes from it. */
   readonly model: readonly Entity[];
   readonly isOnline: (router: string) => boolean;
+  /** The router's last report, which names the config types that it handles. */
+  readonly appliedOf?: (router: string) => Applied | undefined;
 }
 
 /** An online router that a stage changes. */
@@ -35,7 +38,7 @@ export interface Reached {
   readonly router: Entity;
   readonly stops: boolean;
   /** The configs of which it gets new data, with that data as canonical JSON. */
-  readonly configs: readonly { readonly id: string; readonly data: string }[];
+  readonly configs: readonly { readonly id: string; readonly data: string; readonly isHandled: boolean }[];
 }
 
 /**
@@ -47,7 +50,7 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fl
   const models = [fleet.model, ...rollout.plan.stages.map((_, at) => modelInStage(fleet.model, rollout.plan, at + 1))];
   const steps = models.slice(1).map((after, at) => [models[at] ?? [], after] as const);
   const limited = new Set(steps.flatMap((step) => limitedRouters(...step)).filter(fleet.isOnline));
-  const stages = steps.map((step) => reachedBy(...step, fleet.isOnline));
+  const stages = steps.map((step) => reachedBy(...step, fleet));
   const hidden = rewritten(rollout.plan) ?? selfStaged(rollout.plan) ?? transient(rollout.plan, stages, fleet);
   if (limited.size === 0 && hidden === undefined) return { limit, canaries: [], stopped: [] };
   const fault =
@@ -74,11 +77,12 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fl
 export function reachedBy(
   before: readonly Entity[],
   after: readonly Entity[],
-  isOnline: Fleet['isOnline'],
+  { isOnline, appliedOf = () => undefined }: Omit<Fleet, 'model'>,
 ): readonly Reached[] {
   const routers = routersById([...before, ...after]);
   const readers = new Map(after.filter(({ kind }) => kind === 'config').map((each) => [each.id, dataReader(each)]));
-  return [...routerEffects(before, after)].flatMap(([id, { stops, changedTypes }]) => {
+  const effects = routerEffects(before, after, ignoresSuccessor(appliedOf, true));
+  return [...effects].flatMap(([id, { stops, changedTypes }]) => {
     const router = routers.get(id);
     if (router === undefined || !isOnline(id)) return [];
     return {
@@ -86,7 +90,7 @@ export function reachedBy(
       stops,
       configs: configIdsOf(router).flatMap((config) => {
         const [type, data] = readers.get(config)?.(id) ?? ['', ''];
-        return changedTypes.includes(type) ? { id: config, data } : [];
+        return changedTypes.includes(type) ? { id: config, data, isHandled: handlesType(appliedOf(id), type) } : [];
       }),
     };
   });
@@ -210,14 +214,21 @@ function totalsOf(sizes: readonly StageSize[], routers: readonly Entity[]): read
 /** The routers of each stage that break a rule together, with the name of the config or the value of the tag. */
 export type Groups = readonly (readonly (readonly [name: string, routers: readonly string[]])[])[];
 
-/** Finds the configs whose new data goes to more than `limit` routers although no earlier stage has tried it. */
+/**
+ * Finds the configs whose new data goes to more than `limit` routers although no earlier stage has tried it. A router
+ * without a handler for the config tries nothing for those that have one.
+ */
 export function untriedGroups(stages: Stages, limit: number): Groups {
-  const tried = new Map<string, Set<string>>();
+  const [byAny, byHandler] = [new Map<string, Set<string>>(), new Map<string, Set<string>>()];
   return stages.map((stage) => {
     const uses = stage.flatMap((each) =>
-      each.configs.filter(({ id, data }) => !tried.get(id)?.has(data)).map((config) => ({ ...each, ...config })),
+      each.configs
+        .filter(({ id, data, isHandled }) => !(isHandled ? byHandler : byAny).get(id)?.has(data))
+        .map((config) => ({ ...each, ...config })),
     );
-    for (const { id, data } of uses) tried.set(id, (tried.get(id) ?? new Set<string>()).add(data));
+    for (const { id, data, isHandled } of uses)
+      for (const tried of isHandled ? [byAny, byHandler] : [byAny])
+        tried.set(id, (tried.get(id) ?? new Set<string>()).add(data));
     const groups = [...Map.groupBy(uses, ({ id }) => id)];
     return groups.filter(([, users]) => users.length > limit).map(([id, users]) => [id, idsOf(users)] as const);
   });

@@ -163,7 +163,7 @@ export function createHandlers(
     model: storage.model,
     clock,
     events,
-    presence: () => routerService().reports.presence,
+    reports: () => routerService().reports,
   });
   const writes = new EntityWrites(
     gates,

@@ -5,6 +5,7 @@
 import { nthRequestId } from '../../../messaging/identifiers.js';
 import { configIdsOf, typeOfConfig } from '../../../messaging/kinds/config.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
+import { handlesType } from '../../../messaging/rollout.js';
 import {
   earlyRouters,
   hasStagePassed,
@@ -81,7 +82,7 @@ export function evidenceOf(
   if (!isOpen && excused.length === 0) return { type: 'tested' };
   const changeOf = changesIn(stage);
   const witnesses = judged.filter(({ presence }) => presence === 'online');
-  const { testers, tested } = testsBy(witnesses, changeOf);
+  const { testers, tested } = testsBy(witnesses, changeOf, needsHandlerIn(stage, reports));
   if (isOpen && rollout.stage === 1 && testers.size === 0)
     return excused.length > 0 ? { type: 'refuted' } : withoutAnyTest(stage, witnesses.length > 0, reports);
 
@@ -105,12 +106,40 @@ export function evidenceOf(
 
 type LaterStages = readonly (readonly RouterChange[])[];
 
+/** Under a policy, only a handler tests a type that the routers of later stages will pass to their handlers. */
+function needsHandlerIn(stage: PlannedStage, reports: Reports): (type: string) => boolean {
+  if (stage.rollout.reservation === undefined) return () => false;
+  const handledLater = (): readonly string[] => {
+    const later = new Map(
+      laterChanges(stage)
+        .flat()
+        .map(({ id, configs }) => [id, configs]),
+    );
+    return [...reports.progress()]
+      .filter(({ presence }) => presence === 'online')
+      .flatMap(
+        ({ id, applied }) => later.get(id)?.flatMap(({ type }) => (handlesType(applied, type) ? type : [])) ?? [],
+      );
+  };
+  let types: ReadonlySet<string> | undefined;
+  return (type) => {
+    types ??= new Set(handledLater());
+    return types.has(type);
+  };
+}
+
 /** The routers that have tested something, and the configs that they have tested. */
-function testsBy(witnesses: readonly Progress[], changeOf: (router: string) => RouterChange) {
+function testsBy(
+  witnesses: readonly Progress[],
+  changeOf: (router: string) => RouterChange,
+  needsHandler: (type: string) => boolean,
+) {
   const [testers, tested] = [new Set<string>(), new Set<string>()];
   for (const { id, applied } of witnesses) {
     const { configs } = changeOf(id);
-    const changed = configs.filter(({ type }) => !applied?.unchanged?.includes(type));
+    const changed = configs.filter(
+      ({ type }) => !applied?.unchanged?.includes(type) && (handlesType(applied, type) || !needsHandler(type)),
+    );
     if (configs.length === 0 || changed.length > 0) testers.add(id);
     for (const config of changed) tested.add(config.id);
   }

@@ -34,7 +34,7 @@ interface Parts {
   readonly model: ModelStore;
   readonly clock: Pick<Clock, 'now' | 'monotonicMs'>;
   readonly events: Pick<EventPublisher, 'cluster'>;
-  readonly presence: () => RouterReports['presence'];
+  readonly reports: () => Pick<RouterReports, 'presence' | 'progress'>;
 }
 
 /** Keeps a log entry within its limit. Further offline routers of one config count as online. */
@@ -45,7 +45,7 @@ const selectedKeptMs = 1_000;
 export class PolicyGuard {
   readonly #parts: Parts;
   #selected: { readonly text: string; readonly atMs: number; readonly count: number } | undefined;
-  readonly #isOnline = (router: string): boolean => this.#parts.presence().mayBeOnline(router);
+  readonly #isOnline = (router: string): boolean => this.#parts.reports().presence.mayBeOnline(router);
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -116,7 +116,9 @@ export class PolicyGuard {
     if (policy === null) return {};
     if (isOverridden) return { overridesPolicy: true };
     const model = [...this.#routers(), ...configsOf(this.#parts.model, rollout.plan.writes)];
-    return { reservation: admitRollout(policy, rollout, { model, isOnline: this.#isOnline }) };
+    const reports = new Map([...this.#parts.reports().progress()].map(({ id, applied }) => [id, applied]));
+    const fleet = { model, isOnline: this.#isOnline, appliedOf: (id: string) => reports.get(id) };
+    return { reservation: admitRollout(policy, rollout, fleet) };
   }
 
   /** Whether one of these routers was changed or stopped within the policy's bake time. */
@@ -135,7 +137,7 @@ export class PolicyGuard {
   /** The size of the first stage. One router can always be changed. */
   #limitOf({ stages }: RolloutPolicy): number {
     const [size] = parseStages(stages) ?? [];
-    if (size?.type !== 'selector') return Math.max(1, countOf(size, [], this.#parts.presence().online));
+    if (size?.type !== 'selector') return Math.max(1, countOf(size, [], this.#parts.reports().presence.online));
     const atMs = this.#parts.clock.monotonicMs();
     if (this.#selected?.text !== size.text || atMs - this.#selected.atMs > selectedKeptMs) {
       const online = this.#routers().filter(({ id }) => this.#isOnline(id));

@@ -225,3 +225,15 @@ test('a further canary is unhealthy only if no healthy router is left', (t) => {
     t.like(evidenceOf(stage as never, judged, [], { progress } as never), { next: { routers: [chosen] } });
   }
 });
+
+test('under a policy, a canary without a handler is joined by a router that has one', (t) => {
+  const writes = [{ stage: 2, kind: 'config', id: 'web', patch: { spec: { data: {} } }, shared: true }];
+  const model = { get: (_: string, id: string) => ({ id, tags: {}, spec: { type: 'web.v1', configs: ['web'] } }) };
+  const rollout = { ...firstStage, reservation: { limit: 1 } };
+  const stage = { rollout, plan: { stages: [['a'], ['b']], writes }, model };
+  const canary = router({ applied: { ...applied, configTypes: [] } });
+  const before = (later: Progress) =>
+    evidenceOf(stage as never, [canary], [], { progress: () => [{ ...later, id: 'b' }] } as never);
+  t.like(before(router()), { next: { routers: ['b'] } });
+  t.is(before(canary).type, 'tested');
+});

@@ -7,7 +7,7 @@ import { checkPolicy } from '../../../messaging/policy/settings.js';
 import type { CurrentPolicy } from '../../../messaging/schemas/rollout-policy.js';
 import type { PlannedWrite } from '../../../messaging/schemas/stages.js';
 import { countOf, parseStages } from '../../../messaging/stage-sizes.js';
-import { able, changeOf, config, router } from './support.js';
+import { able, changeOf, config, entity, reporting, router } from './support.js';
 
 const policy: CurrentPolicy = { stages: '1,50%,100%', bakeMs: 1_000, allowance: { limit: 1, used: [] } };
 const model = [
@@ -58,6 +58,40 @@ test('an admitted rollout reserves its first routers, and those that it stops', 
   t.deepEqual(admit('a bc defg', { writes: [shared('eu', 3), deletion] }).stopped, ['g']);
   const tagging = { ...shared('eu', 1), patch: { tags: { a: 'b' } } };
   t.deepEqual(admit('abcdef', { writes: [tagging], bakeMs: 0 }).canaries, []);
+});
+
+/** Gives the routers a to f these configs. Those in `upgraded` also handle the type of `new`. */
+function migration(configs: string[], upgraded: string) {
+  const ids = [...'abcdef'];
+  const before = [...model, entity('config', 'new', { type: 'web.v2' })];
+  const appliedOf = (id: string) => ({
+    ...reporting,
+    configTypes: upgraded.includes(id) ? ['web.v1', 'web.v2'] : ['web.v1'],
+  });
+  const change = changeOf(
+    before,
+    ids.map((id) => router(id, configs)),
+  );
+  const routers = ids.map((id) => able(id, { applied: appliedOf(id) }));
+  const input = { ...change, routers, sizes: parseStages(policy.stages) ?? [] };
+  const plan = planStages(input)?.plan ?? { stages: [], writes: [] };
+  return {
+    admitInOrder: () =>
+      admitRollout(policy, { plan, bakeMs: 1_000 }, { model: before, isOnline: () => true, appliedOf }),
+    plan: () => planStages({ ...input, policy })?.plan,
+  };
+}
+
+test('a router counts as stopped if it has no handler for the type that replaces its own', (t) => {
+  t.deepEqual(migration(['new'], 'abc').admitInOrder().stopped, [...'def']);
+  t.throws(migration(['new'], 'abc').plan, { message: /takes a config from them \(d, e, f\)/ });
+  t.deepEqual(migration(['new'], 'abcdef').admitInOrder().stopped, []);
+});
+
+test('a router without a handler is no canary for those that have one', (t) => {
+  t.throws(migration(['eu', 'new'], 'def').admitInOrder, { message: /new reaches 3 online routers before any stage/ });
+  t.deepEqual(migration(['eu', 'new'], 'def').plan()?.stages[0], ['d']);
+  t.notThrows(migration(['eu', 'new'], '').admitInOrder);
 });
 
 test('a policy that limits nothing is refused', (t) => {
