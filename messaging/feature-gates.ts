@@ -82,6 +82,10 @@ export const featureGates = {
     since: 10,
     summary: 'The cluster can enforce a rollout policy, and the leader drives rollouts.',
   },
+  'deleted-routers': {
+    since: 10,
+    summary: 'A router that is deleted while it is disabled stays refused.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

@@ -32,6 +32,7 @@ import {
   type TimelineBeginCommand,
   type TimelineContinueCommand,
 } from './commands.js';
+import { recordDeletedRouter } from './deleted-routers.js';
 import { putDivergences } from './divergences.js';
 import { applyEntityCommand, type EntityChange, isRepeated } from './entities.js';
 import { raiseGate } from './gates.js';
@@ -260,6 +261,7 @@ class Batch {
     // The outcome is not recorded in the journal, because a retry would not change anything either.
     if (type === 'unchanged') return { type, index, entity };
     recordRegistrarWrite(this.store, command, entity);
+    recordDeletedRouter(this.store, command, entity);
     const change: ChangeRow = {
       index,
       requestId: command.requestId,

@@ -240,6 +240,8 @@ export interface RecordTypes {
   readonly changedRouters: readonly (readonly [router: string, at: number])[];
   /** Keyed by the id of a command that overrode the rollout policy. */
   readonly policyOverride: { readonly at: number };
+  /** Keyed by the id of a router that was disabled when it was deleted. */
+  readonly deletedRouter: Record<string, never>;
 }
 export type RecordBucket = keyof RecordTypes;
 /**

@@ -48,6 +48,7 @@ export class MemoryModelStore implements ModelStore {
     policyChanges: new Map(),
     changedRouters: new Map(),
     policyOverride: new Map(),
+    deletedRouter: new Map(),
   };
   /** Functions that undo the writes of the current transaction, oldest first. Undefined outside a transaction. */
   private undo: (() => void)[] | undefined;

@@ -27,6 +27,7 @@ export interface HelloFacts {
   readonly position: Position | null;
   /** The router's entity, or null if the router is not in the model. */
   readonly router: Entity | null;
+  readonly wasDeletedDisabled?: boolean;
   readonly endpoints: EndpointList | null;
   /** Whether another process with this id came online first. */
   readonly isTwin?: boolean;
@@ -50,7 +51,8 @@ export function refusalOf(hello: HelloRequest, facts: HelloFacts): WireError | n
     ).toWire();
   }
   if (facts.isTwin === true) return twinError(hello.router);
-  if (isDisabledRouter(facts.router)) return disabledError(hello.router, facts.router);
+  const disabled = refusalAsDisabled(hello.router, facts);
+  if (disabled !== null) return disabled;
   if (facts.position !== null && !hello.indexTypes.includes(facts.position.indexType)) {
     return new QuorateError('hello-refused', `the router does not support ${facts.position.indexType} indexes`, {
       remedy: 'Upgrade the router.',
@@ -60,9 +62,24 @@ export function refusalOf(hello: HelloRequest, facts: HelloFacts): WireError | n
 }
 
 /** Returns a refusal if the router is disabled in the model, regardless of its version. Otherwise returns null. */
-export function refusalByModel(router: string, model: Pick<RouterModelReader, 'entity'>): WireError | null {
-  const entity = model.entity('router', router) ?? null;
-  return isDisabledRouter(entity) ? disabledError(router, entity) : null;
+export function refusalByModel(router: string, model: RouterReader): WireError | null {
+  return refusalAsDisabled(router, modelFactsOf(router, model));
+}
+
+type RouterReader = Pick<RouterModelReader, 'entity' | 'wasDeletedDisabled'>;
+type ModelFacts = Pick<HelloFacts, 'router' | 'wasDeletedDisabled'>;
+
+export function modelFactsOf(id: string, model: RouterReader): ModelFacts {
+  const router = model.entity('router', id) ?? null;
+  return { router, wasDeletedDisabled: router === null && model.wasDeletedDisabled?.(id) };
+}
+
+function refusalAsDisabled(id: string, { router, wasDeletedDisabled }: ModelFacts): WireError | null {
+  if (wasDeletedDisabled !== true) return isDisabledRouter(router) ? disabledError(id, router) : null;
+  return new QuorateError('hello-refused', `the router ${id} was disabled, and then deleted`, {
+    remedy: `To let it connect again: quorate model create router --id=${id} --name=${id}`,
+    details: { disabled: true },
+  }).toWire();
 }
 
 function disabledError(router: string, entity: Entity | null): WireError {

@@ -33,6 +33,8 @@ export interface RouterModelReader {
   /** The changes of the present timeline up to `index`, newest first, as far as the journal reaches. */
   changesBack?(index: number): Iterable<ReversibleChange>;
   entity(kind: string, id: string): Entity | undefined;
+  /** Whether the router was disabled when it was last deleted. */
+  wasDeletedDisabled?(router: string): boolean;
   kinds(): readonly string[];
   /** Up to `limit` entities of a kind whose ids follow `after`, ordered by id. */
   entities(kind: string, after: string | undefined, limit: number): readonly Entity[];
@@ -92,6 +94,7 @@ export function readerOf(store: ModelStore, leadership?: () => string | undefine
       }
     },
     entity: (kind, id) => store.get(kind, id),
+    wasDeletedDisabled: (router) => store.record('deletedRouter', router) !== undefined,
     kinds: () => Object.keys(store.countsByKind()),
     entities: (kind, after, limit) => store.list(kind, { after, limit }),
   };

@@ -34,7 +34,7 @@ import type { OwnCounters, RouterService, RouterServiceCounters, RouterServiceOp
 import { DirectedDelivery } from './directed/index.js';
 import { EndpointBroadcast } from './endpoint-broadcast.js';
 import type { ContentsReport } from './expected-contents.js';
-import { type HelloFacts, namesOthers, offersDirected, refusalByModel, refusalOf } from './hello.js';
+import { type HelloFacts, modelFactsOf, namesOthers, offersDirected, refusalByModel, refusalOf } from './hello.js';
 import { Keepalives } from './keepalives.js';
 import { serviceLimits as limits } from './limits.js';
 import { checkEndpoints } from './mark-check.js';
@@ -467,7 +467,7 @@ class NatsRouterService implements RouterService {
       fullHeartbeats: this.#options.fullHeartbeats,
       protocol: this.#options.protocol,
       position: this.#options.model.position(),
-      router: this.#options.model.entity('router', hello.router) ?? null,
+      ...modelFactsOf(hello.router, this.#options.model),
       endpoints: this.#options.endpoints(),
     };
   }

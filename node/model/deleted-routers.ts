@@ -1,0 +1,14 @@
+/** A router needs no entity to connect, so deleting a disabled one would enable it. A record prevents that. */
+import { retiredTag } from '../../messaging/revocation.js';
+import { isDisabledRouter } from '../../messaging/router-effects.js';
+import type { Entity } from '../../messaging/schemas/model.js';
+import type { EntityCommand } from './commands.js';
+import { isGateRaised } from './gates.js';
+import type { ModelStore } from './store.js';
+
+/** Retiring a router frees its id, because its key is revoked instead. */
+export function recordDeletedRouter(store: ModelStore, { type }: EntityCommand, entity: Entity): void {
+  if (entity.kind !== 'router' || type !== 'delete' || !isGateRaised(store, 'deleted-routers')) return;
+  if (isDisabledRouter(entity) && !(retiredTag in entity.tags)) store.putRecord('deletedRouter', entity.id, {});
+  else store.deleteRecord('deletedRouter', entity.id);
+}
