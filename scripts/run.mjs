@@ -11,6 +11,7 @@ const programs = {
     fleet: { file: 'dist/test/bench/fleet/main.js', tool: 'etcd' },
     sites: { file: 'dist/test/bench/sites/main.js', tool: 'etcd' },
     idle: { file: 'dist/test/bench/idle.js' },
+    link: { file: 'dist/test/bench/link/main.js' },
     limits: { file: 'dist/test/bench/limits.js' },
     routers: { file: 'dist/test/bench/routers.js' },
     'fan-out': { file: 'dist/test/bench/fan-out.js' },

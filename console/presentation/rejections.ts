@@ -45,12 +45,18 @@ export function withRouterReasons(
   entities: Rejections['entities'],
   commands: RouterCommands,
 ): readonly Reason[] {
-  const { rejecting = 0, stuck, unhealthy, notServing, drifted } = servingStatus(facts)?.routers ?? {};
+  const { rejecting = 0, stalled, stuck, unhealthy, notServing, drifted } = servingStatus(facts)?.routers ?? {};
   const found: Reason[] = rejecting === 0 ? [] : entities.map((entity) => rejectionReason(entity, commands));
   const add = (code: string, sentence: string, remedy: string) =>
     found.push({ code, level: 'warn', node: null, sentence, remedy });
   if (rejecting > 0 && found.length === 0)
     add('change-rejected', `${who(rejecting, 'rejects', 'reject')} a change.`, 'The list of routers shows why.');
+  if (stalled !== undefined)
+    add(
+      'routers-stalled',
+      `${who(stalled.count, 'has', 'have')} made no progress with the model for more than a minute (${reasonsText(stalled.routers, stalled.count)}).`,
+      `Read the router's log, and check the bandwidth and the MTU of its link. See ${commands.list}.`,
+    );
   if (stuck !== undefined)
     add(
       'routers-stuck',

@@ -67,6 +67,7 @@ export async function openConnection(options: ConnectionOptions): Promise<NatsCo
   const { servers, onConnectFailure: report } = options;
   const failureAt = (server: string): Promise<QuorateError | null> => tryServer(server, options);
   await learnRenewals(options, Date.now());
+  const beganAtMs = performance.now();
   const connecting = connectAs(options);
   if (report !== undefined) void explainOutages(connecting, { servers, failureAt, report });
   try {
@@ -75,7 +76,8 @@ export async function openConnection(options: ConnectionOptions): Promise<NatsCo
       connection,
       options.untilNextCheck ?? options.provenEveryMs ?? provenEveryMs,
       options.patienceMs,
-      options.receivingMaxMs,
+      options.slowLink,
+      performance.now() - beganAtMs,
     );
     void leaveLameDucks(connection, async (server) => (await failureAt(server)) === null);
     return connection;

@@ -51,8 +51,16 @@ export interface ConnectionOptions {
    * answer is late.
    */
   readonly patienceMs?: () => number;
-  /** For a slow link: how long a round trip may take while bytes keep arriving ahead of its answer. Default: 0. */
-  readonly receivingMaxMs?: number;
+  /** Makes arriving bytes prove the connection. */
+  readonly slowLink?: {
+    /** How long a round trip may take while bytes keep arriving ahead of its answer. */
+    readonly receivingMaxMs: number;
+    /** Called repeatedly while a round trip is late for that reason. */
+    readonly onCongested?: () => void;
+    readonly onRoundTrip?: (tookMs: number) => void;
+    /** Returns how long lost packets may delay a round trip. */
+    readonly lossDelayMs?: () => number;
+  };
   /**
    * If true, the connection does not receive its own messages. The server then reports "no responders" if no other
    * connection is subscribed.

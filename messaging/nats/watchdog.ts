@@ -5,6 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { NatsConnection } from 'nats';
 import { slottedDelay } from '../util/time-slots.js';
+import type { ConnectionOptions } from './options.js';
 import { arrivalsOn } from './received-bytes.js';
 
 /** Minimum time without an answer after which the client reconnects. */
@@ -26,25 +27,32 @@ const turnMs = 100;
  * extended.
  */
 const floodMessagesMin = 100;
+/** A link is congested if an answer has waited this long behind arriving bytes. */
+const congestedAfterMs = 2_000;
+/** After a lost packet, such a link delivers nothing until the retransmission has passed through its queue. */
+const retransmissionMaxMs = 30_000;
 
 /**
  * Runs until the connection is closed. `between` is the pause between two round trips, in milliseconds or as a function
- * that waits. `wishedMs` lets the caller ask for a longer timeout.
- * For up to `receivingMaxMs`, the timeout starts again whenever bytes arrive.
+ * that waits. `wishedMs` lets the caller ask for a longer timeout. With `slowLink`, the timeout
+ * starts again whenever bytes arrive.
  */
 export async function watchOver(
   connection: NatsConnection,
   between: number | (() => Promise<void>),
   wishedMs = (): number => 0,
-  receivingMaxMs = 0,
+  slowLink?: ConnectionOptions['slowLink'],
+  connectMs = 0,
 ): Promise<void> {
-  let slowestMs = 0;
+  /** Before the first round trip, only the time that connecting took shows how slow the link is. */
+  let slowestMs: number | undefined;
+  if (typeof between === 'function') await between();
   while (!connection.isClosed()) {
     const patienceMs = (): number =>
-      Math.min(patienceMaxMs, Math.max(patienceMinMs, wishedMs(), slowestMs * patienceFactor));
-    const tookMs = await roundTrip(connection, patienceMs, receivingMaxMs);
+      Math.min(patienceMaxMs, Math.max(patienceMinMs, wishedMs(), (slowestMs ?? connectMs) * patienceFactor));
+    const tookMs = await roundTrip(connection, patienceMs, slowLink);
     if (tookMs !== null) {
-      slowestMs = Math.max(tookMs, slowestMs * remembered);
+      slowestMs = Math.max(tookMs, (slowestMs ?? 0) * remembered);
       await (typeof between === 'number' ? pause(slottedDelay(between, Date.now())) : between());
       continue;
     }
@@ -60,12 +68,12 @@ export async function watchOver(
 function roundTrip(
   connection: NatsConnection,
   patienceMs: () => number,
-  receivingMaxMs: number,
+  slowLink: ConnectionOptions['slowLink'],
 ): Promise<number | null> {
   return new Promise((resolve) => {
     let waitedMs = 0;
     let quietMs = 0;
-    let deadlineMs = patienceMaxMs;
+    let provenUntilMs = Math.min(retransmissionMaxMs, slowLink?.lossDelayMs?.() ?? 0);
     const hasArrived = arrivalsOn(connection);
     let received = connection.stats().inMsgs;
     const waiting = setInterval(() => {
@@ -73,8 +81,13 @@ function roundTrip(
       waitedMs += turnMs;
       quietMs = inMsgs - received >= floodMessagesMin ? 0 : quietMs + turnMs;
       received = inMsgs;
-      if (waitedMs < receivingMaxMs && hasArrived()) [quietMs, deadlineMs] = [0, waitedMs + patienceMaxMs];
-      if (waitedMs >= deadlineMs || (quietMs >= patienceMinMs && quietMs >= patienceMs())) end(null);
+      if (slowLink !== undefined && waitedMs < slowLink.receivingMaxMs && hasArrived()) {
+        const isCongested = waitedMs >= congestedAfterMs;
+        provenUntilMs = Math.max(provenUntilMs, waitedMs + (isCongested ? retransmissionMaxMs : patienceMaxMs));
+        if (isCongested) slowLink.onCongested?.();
+      }
+      if (waitedMs < provenUntilMs) return;
+      if (waitedMs >= patienceMaxMs || (quietMs >= patienceMinMs && quietMs >= patienceMs())) end(null);
     }, turnMs).unref();
     const end = (tookMs: number | null): void => {
       clearInterval(waiting);
@@ -82,7 +95,7 @@ function roundTrip(
     };
     const answered = (): void => end(waitedMs);
     // `rtt` fails while there is no connection; the library is then reconnecting.
-    connection.rtt().then(answered, answered);
+    connection.rtt().then(slowLink?.onRoundTrip).then(answered, answered);
   });
 }
 

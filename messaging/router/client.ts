@@ -283,6 +283,7 @@ class NatsRouterClient implements RouterClient {
           if (alarm !== null) this.#raise(alarm);
         },
         disconnected: () => this.#dispatch({ input: 'disconnected' }),
+        congested: () => this.#sendWholeHeartbeat(),
         unreachable: (error) =>
           this.#log('warn', error.message, { code: 'router.nats.unreachable' satisfies RouterLogCodeName }),
         change: (change) => {
@@ -520,6 +521,7 @@ class NatsRouterClient implements RouterClient {
       case 'phase':
         if (effect.phase === 'live') {
           this.#isStale = false;
+          this.#link.download.cancel();
           this.#reporter.hurry();
         }
         this.#reporter.phaseChanged();
@@ -543,6 +545,8 @@ class NatsRouterClient implements RouterClient {
       counters: this.#counters,
       quiet: this.#contact.isQuiet || this.#isPositionWatched || undefined,
       reachIndex: this.#state.follow.mode.name === 'directed' ? (this.#model.reach?.index ?? 0) : undefined,
+      loadedBytes: this.phase === 'syncing' ? this.#link.download.loadedBytes : undefined,
+      link: this.#link.quality.state,
       report: effect.reports === 'sha256' ? this.#model.report() : undefined,
       sum: effect.reports === 'sum' ? this.#model.sum() : undefined,
     };
@@ -608,11 +612,9 @@ class NatsRouterClient implements RouterClient {
       history: this.#state.follow.history,
       want,
     };
-    const reply = await this.#link.request(
-      'sync',
+    const reply = await this.#link.sync(
       body,
       this.#state.follow.mode.name === 'directed' ? partOutcomeSchema : syncOutcomeSchema,
-      limits.syncTimeoutMs,
       controller ?? undefined,
     );
     if (reply !== null) this.#giveUpModel(disputeInAnswer(this.#state, reply));

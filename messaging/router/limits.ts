@@ -116,6 +116,10 @@ export const routerLimits = {
   /** Time limit for opening a trial connection, and for the answer over it; and the pause before the next trial. */
   probeTimeoutMs: 3_000,
   probePauseMs: 1_000,
+  /** For this long, a trial connection that fails while the link is congested does not count. */
+  congestedProbeMaxMs: 300_000,
+  /** The link counts as congested for this long after the last sign of it. */
+  congestedForMs: 20_000,
   /** Data after which the router lost contact this many times is given up, even if going back never helped. */
   cutOffsMax: 5,
   /** Data with which the process died this many times is given up. */

@@ -173,6 +173,10 @@ export const heartbeatSchema = z.object({
   quiet: z.boolean().optional(),
   /** For a directed router: no change after `position`, up to this index, concerns its part. */
   reachIndex: z.int().nonnegative().optional(),
+  /** While the router fetches its model or changes: the bytes that it has received since it last had to begin. */
+  loadedBytes: z.int().min(0).optional(),
+  /** Present if the router's next messages may be late, because round trips are slow or data is queued on its link. */
+  link: z.enum(['slow', 'congested']).optional(),
   /** The number by which keepalives refer to this heartbeat. */
   serial: z.int().optional(),
   /** The interval of keepalives from the answer to the hello. */
@@ -215,6 +219,8 @@ export const syncRequestSchema = z.object({
   ...heldHistory,
   /** For a slow link: the preferred size of the answer. It still has at least one change, or about 8 KiB of the model. */
   bytesMax: z.int().min(1).optional(),
+  /** Present if the router takes a larger answer in pieces. For a further piece: the answer's id, and the bytes that it has. */
+  piece: z.object({ of: z.string().max(64).optional(), offset: z.int().min(0).optional() }).optional(),
   want: z.discriminatedUnion('what', [
     z.object({ what: z.literal('changes'), after: positionSchema }),
     z.object({
@@ -387,6 +393,8 @@ export const routerViewSchema = z.object({
   contents: z.enum(['checking', 'differs']).optional(),
   /** True if the router's program has neither applied nor rejected a change for more than a minute. */
   stuck: z.boolean().optional(),
+  /** The likely cause, if the router lacks changes and has made no progress for more than a minute. */
+  stalled: z.string().optional(),
   /** The kept models that no operator has dealt with yet, if there are any. */
   kept: z.array(keptModelSchema).optional(),
   ...appliedByProgram,

@@ -198,6 +198,10 @@ export const nodeStatusSchema = z.object({
     rejecting: z.int().optional(),
     /** The routers that have been pending for more than a minute: their number, and the first three ids. */
     stuck: z.object({ count: z.int(), routers: z.array(z.string()) }).optional(),
+    /** The routers that lack changes and make no progress: their number, and the first three with the likely cause. */
+    stalled: z
+      .object({ count: z.int(), routers: z.array(z.object({ router: z.string(), reason: z.string() })) })
+      .optional(),
     /** The routers whose health check fails: their number, and the first three. */
     unhealthy: unhealthyRoutersSchema.optional(),
     /** The routers whose program has lost its config: their number, and the first three with the config types. */

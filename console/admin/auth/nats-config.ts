@@ -31,7 +31,7 @@ export function tlsLines(folder: string, further: readonly string[] = []): reado
     `key_file: ${at(fileNames.privateKey)}`,
     `ca_file: ${at(fileNames.authority)}`,
     ...further,
-    'timeout: 5',
+    'timeout: 15',
   ];
   return ['tls {', ...lines.map((line) => `  ${line}`), '}'];
 }

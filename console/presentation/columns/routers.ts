@@ -40,6 +40,7 @@ export function routerState(router: RouterView): Cell {
 export function routerSync(router: RouterView): Cell {
   if (router.inSync) return stateCell('ok', 'in sync');
   if (router.contents === 'differs') return stateCell('bad', 'differs');
+  if (router.stalled !== undefined) return stateCell('warn', 'stalled');
   if (router.stuck === true) return stateCell('warn', 'stuck');
   if (router.contents === 'checking') return stateCell('info', 'checking', 'dim');
   if (router.position === null) return stateCell('info', 'empty', 'dim');

@@ -115,11 +115,19 @@ const routerTroubles = {
   ],
 } as const;
 
+function troubleOf({ online, contents, stuck, stalled }: RouterView): readonly [string, string] {
+  if (stalled !== undefined)
+    return [
+      `The router makes no progress: ${stalled}.`,
+      'Read its log, and check the bandwidth and the MTU of its link.',
+    ];
+  return routerTroubles[online ? (contents ?? (stuck === true ? 'stuck' : 'behind')) : 'offline'];
+}
+
 /** Why a router does not have the newest model, and what to do. */
 function troubleLines({ width, keyOf }: Viewport, { processes }: Facts, view: RouterView): readonly Spans[] {
   if (view.online && view.inSync) return [];
-  const [sentence, advice] =
-    routerTroubles[view.online ? (view.contents ?? (view.stuck === true ? 'stuck' : 'behind')) : 'offline'];
+  const [sentence, advice] = troubleOf(view);
   const isStopped = findProcess(processes, view.id)?.isRunning === false;
   const remedy = isStopped ? `Start it: ${commandHint(keyOf('palette'), `start ${view.id}`)}` : advice;
   return [...sentenceLines(glyphs.warn, sentence, width, 'warn'), ...remedyLines(remedy, width), []];

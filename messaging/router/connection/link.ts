@@ -19,14 +19,16 @@ import { entityChangeEventSchema } from '../../schemas/events.js';
 import type { ModelChange } from '../../schemas/model.js';
 import { type RouterDirect, routerDirectSchema, type SyncRequest } from '../../schemas/router.js';
 import { keepaliveAddressee, type RouterVerb, subjectsOf } from '../../subjects.js';
+import { parseOrUndefined } from '../../util/atomic-file.js';
 import { compiled } from '../../util/compiled-schema.js';
 import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
 import { Broadcasts } from '../sync/broadcasts.js';
 import type { WireChange } from '../sync/change.js';
-import { answerBytes, nextAnswerBytes } from './answer-size.js';
 import { CheckSchedule } from './check-schedule.js';
+import { Download } from './download.js';
 import type { Outgoing } from './heartbeat-filter.js';
+import { LinkQuality } from './link-quality.js';
 
 export interface LinkOptions {
   readonly cluster: string;
@@ -44,6 +46,8 @@ export interface LinkHandlers {
   /** Called once the subscriptions are active, so that messages published from now on are received. */
   connected(server: string): void;
   disconnected(): void;
+  /** Called when the link has become congested. */
+  congested?(): void;
   /** An attempt to connect failed; the link tries again. */
   unreachable(error: Error): void;
   change(change: WireChange): void;
@@ -60,12 +64,15 @@ export interface LinkHandlers {
 /** The position for the trial request of a router without a model. Controllers refuse it, which is an answer too. */
 const nowhere: Position = { timeline: { id: 'none', epoch: 1 }, indexType: 'raft', index: 0 };
 
-/** TCP, the server's greeting, TLS and the login take about half this many round trips. */
-const probeRoundTrips = 10;
+/** A trial connection has its own time limit, and needs no checks. */
+const never = () => new Promise<void>(() => {});
+const decoder = new TextDecoder();
 
 export class RouterLink {
   /** Whether the router's key has the scope `own`. */
   readonly hasOwnKey: boolean;
+  readonly quality: LinkQuality;
+  readonly download: Download;
   readonly #options: LinkOptions;
   readonly #subjects;
   #connection: NatsConnection | null = null;
@@ -74,10 +81,7 @@ export class RouterLink {
   #closed = false;
   #cancelWait: () => void = () => {};
   #attempt = 0;
-  #answerBytes: number = answerBytes.first;
   #connectTimeoutMs: number = limits.connectTimeoutMs;
-  /** Duration of the first round trip on the present connection. */
-  #roundTripMs = 0;
   #isDirected = false;
   /** The subscription to the events of all entities, or to the broadcasts for directed routers. */
   #changes: Subscription | undefined;
@@ -89,6 +93,8 @@ export class RouterLink {
     this.hasOwnKey = isOwnScopeKey(options.connection);
     this.#subjects = subjectsOf(options.cluster);
     this.#broadcasts = new Broadcasts(options.router);
+    this.download = new Download((body, controller) => this.#sendSync(body, controller), options.clock);
+    this.quality = new LinkQuality(options.clock, () => options.handlers.congested?.());
     this.#checks = new CheckSchedule(options.clock);
   }
 
@@ -138,44 +144,37 @@ export class RouterLink {
     controller?: string,
   ): Promise<z.output<Schema> | null> {
     const subject = this.#subjectOf(verb, controller);
-    const connection = this.#connection;
-    if (connection === null) return null;
-    try {
-      const message = await (verb === 'sync'
-        ? this.#answerToSync(connection, subject, this.#isDirected ? { ...body, controller } : body, timeoutMs)
-        : this.#answerTo(connection, subject, JSON.stringify(body), timeoutMs));
-      if (message === null) return null;
-      const parsed = compiled(schema).safeParse(parseJson(message));
-      if (parsed.success) return parsed.data;
-      this.#options.handlers.undecodable(subject);
-    } catch {
-      // No responders, a timeout and a lost connection are all handled alike: the caller retries.
-    }
+    return this.#decode(subject, await this.#answerTo(subject, body, timeoutMs), schema);
+  }
+
+  /** Like {@link request}, for the model or its changes. */
+  async sync<Schema extends z.ZodType>(
+    body: SyncRequest,
+    schema: Schema,
+    controller?: string,
+  ): Promise<z.output<Schema> | null> {
+    return this.#decode(this.#subjectOf('sync', controller), await this.download.fetch(body, controller), schema);
+  }
+
+  #sendSync(body: SyncRequest, controller: string | undefined): Promise<Uint8Array | null> {
+    const addressed = this.#isDirected ? { ...body, controller } : body;
+    return this.#answerTo(this.#subjectOf('sync', controller), addressed, limits.syncTimeoutMs);
+  }
+
+  #decode<Schema extends z.ZodType>(subject: string, data: Uint8Array | null, schema: Schema): z.output<Schema> | null {
+    if (data === null) return null;
+    const parsed = compiled(schema).safeParse(parseOrUndefined(decoder.decode(data)));
+    if (parsed.success) return parsed.data;
+    this.#options.handlers.undecodable(subject);
     return null;
   }
 
-  async #answerToSync(
-    connection: NatsConnection,
-    subject: string,
-    body: object,
-    timeoutMs: number,
-  ): Promise<Msg | null> {
-    const { clock } = this.#options;
-    const [bytesMax, sentAtMs] = [this.#answerBytes, clock.now()];
-    const message = await this.#answerTo(connection, subject, JSON.stringify({ ...body, bytesMax }), timeoutMs);
-    this.#answerBytes = nextAnswerBytes(
-      bytesMax,
-      message && { bytes: message.data.length, tookMs: clock.now() - sentAtMs },
-    );
-    return message;
-  }
-
-  /** Returns a function that says whether one large message has been arriving since this call, and is still incomplete. */
+  /** Returns a function that says whether the link is congested, or one large message has been arriving since this call. */
   watchTransfer(): () => boolean {
     const connection = this.#connection;
     if (connection === null) return () => false;
     const [hasArrived, { inMsgs }] = [arrivalsOn(connection), connection.stats()];
-    return () => hasArrived() && connection.stats().inMsgs === inMsgs;
+    return () => this.quality.state === 'congested' || (hasArrived() && connection.stats().inMsgs === inMsgs);
   }
 
   /**
@@ -184,9 +183,10 @@ export class RouterLink {
    * in order, so any answer that the server had already sent has arrived by then. Without this, thousands of routers on
    * one busy machine would discard their answers and ask again.
    */
-  async #answerTo(connection: NatsConnection, subject: string, body: string, timeoutMs: number): Promise<Msg | null> {
+  async #answerTo(subject: string, body: object, timeoutMs: number): Promise<Uint8Array | null> {
+    const connection = this.#connection;
+    if (connection === null) return null;
     let cancel = (): void => undefined;
-    const answer = connection.request(subject, body, { timeout: timeoutMs + limits.lateAnswerMaxMs });
     const tooLate = new Promise<null>((resolve) => {
       cancel = this.#options.clock.after(timeoutMs, () => {
         const giveUp = (): void => void setImmediate(() => resolve(null));
@@ -195,11 +195,13 @@ export class RouterLink {
       });
     });
     try {
-      return await Promise.race([answer, tooLate]);
+      const answer = connection.request(subject, JSON.stringify(body), { timeout: timeoutMs + limits.lateAnswerMaxMs });
+      return (await Promise.race([answer, tooLate]))?.data ?? null;
+    } catch {
+      // No responders, a timeout and a lost connection are all handled alike: the caller retries.
+      return null;
     } finally {
       cancel();
-      // The caller has given up, so ignore the outcome.
-      answer.catch(() => undefined);
     }
   }
 
@@ -218,18 +220,25 @@ export class RouterLink {
    * Whether a controller answers over a new connection. The existing connection proves nothing, because it survives
    * many changes of firewalls, routes and name resolution. Any answer counts, even a refusal.
    */
-  async probe(position: Position | null): Promise<boolean> {
+  probe(position: Position | null): Promise<boolean> {
+    return this.quality.succeeds(async (timeoutMs) => {
+      const hasContact = await this.#tryNewConnection(position, timeoutMs);
+      // The check shows whether the link is congested.
+      if (!hasContact) this.#checks.checkNow();
+      return hasContact;
+    });
+  }
+
+  async #tryNewConnection(position: Position | null, timeout: number): Promise<boolean> {
     const { router, servers } = this.#options;
     const subject = this.#subjectOf('sync');
     const want = { what: 'changes', after: position ?? nowhere } as const;
-    const timeout = Math.max(
-      limits.probeTimeoutMs,
-      Math.min(limits.slowConnectTimeoutMs, probeRoundTrips * this.#roundTripMs),
-    );
-    const body = JSON.stringify({ v: protocolVersion, router, want, bytesMax: 1 } satisfies SyncRequest);
+    const body = JSON.stringify({ v: protocolVersion, router, want, bytesMax: 1, piece: {} } satisfies SyncRequest);
     for (const list of servers()) {
       if (this.#closed) break;
-      const connection = await this.#open({ servers: list, connectTimeoutMs: timeout }).catch(() => null);
+      const connection = await this.#open({ servers: list, connectTimeoutMs: timeout, untilNextCheck: never }).catch(
+        () => null,
+      );
       if (connection === null) continue;
       const answer = await connection.request(subject, body, { timeout }).catch(() => null);
       await connection.close().catch(() => {});
@@ -252,7 +261,7 @@ export class RouterLink {
       const connection = await this.#open({
         servers: this.#serversInUse,
         connectTimeoutMs: this.#options.connection.connectTimeoutMs ?? this.#connectTimeoutMs,
-        receivingMaxMs: limits.lateAnswerMaxMs,
+        slowLink: this.quality.forWatchdog,
         untilNextCheck: () => this.#checks.pause(),
         patienceMs: () => limits.provenEveryMs,
         // Report only outages of an established connection here. The `catch` below reports a failed initial attempt.
@@ -281,7 +290,7 @@ export class RouterLink {
   async #up(connection: NatsConnection): Promise<void> {
     const sentAtMs = this.#options.clock.now();
     await connection.flush().catch(() => {});
-    this.#roundTripMs = this.#options.clock.now() - sentAtMs;
+    this.quality.connected(this.#options.clock.now() - sentAtMs);
     if (connection !== this.#connection || connection.isClosed()) return;
     this.#isUp = true;
     this.#options.handlers.connected(connection.getServer());
@@ -300,6 +309,7 @@ export class RouterLink {
       if (connection !== this.#connection) return;
       if (status.type === NatsEvents.Disconnect) {
         this.#down();
+        this.#cancelWait();
         this.#cancelWait = this.#options.clock.after(limits.reconnectPatienceMs, () =>
           this.#replaceIfOutdated(connection),
         );
@@ -318,8 +328,13 @@ export class RouterLink {
     const servers = this.#options.servers().flat();
     const isOutdated =
       servers.length !== this.#serversInUse.length || servers.some((server) => !this.#serversInUse.includes(server));
-    if (isOutdated && !this.#isUp && !this.#closed && connection === this.#connection)
-      void connection.close().catch(() => {});
+    const replace = (): void => {
+      if (!this.#isUp && !this.#closed && connection === this.#connection) void connection.close().catch(() => {});
+    };
+    if (isOutdated) replace();
+    // The library also keeps its first time limit, which is too short if the link has become slower.
+    else if (this.#connectTimeoutMs < limits.slowConnectTimeoutMs)
+      this.#cancelWait = this.#options.clock.after(limits.slowConnectTimeoutMs, replace);
   }
 
   /**

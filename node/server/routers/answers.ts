@@ -17,6 +17,7 @@ import { isOtherCluster } from './objections.js';
 import { SharedChanges } from './shared-changes.js';
 import { SharedDifference } from './shared-difference.js';
 import { SharedModel, type Wanted } from './shared-model.js';
+import { SplitAnswers } from './split-answers.js';
 import { SyncPacer } from './sync-pacer.js';
 
 export interface RouterAnswersOptions
@@ -41,6 +42,7 @@ export class RouterAnswers {
   readonly #changes: SharedChanges;
   readonly #difference: SharedDifference;
   readonly #pacer: SyncPacer;
+  readonly #split: SplitAnswers;
   #answering: Subscription[] = [];
   #waiting = 0;
   #stopped = false;
@@ -49,6 +51,7 @@ export class RouterAnswers {
     this.#options = options;
     this.#messages = options.messages;
     const { model, nodeId, now, sharedModelLimits } = options;
+    this.#split = new SplitAnswers(nodeId);
     this.#pacer = new SyncPacer(options.connection, now);
     this.#model = new SharedModel({
       reader: model,
@@ -147,13 +150,8 @@ export class RouterAnswers {
 
   async #syncAnswer(message: Msg): Promise<Uint8Array> {
     this.#messages.checkLimit(message);
-    const {
-      router,
-      clusterId,
-      history,
-      want,
-      bytesMax = Infinity,
-    } = validate(syncRequestSchema, parseJson(message), 'invalid-request', 'the request');
+    const request = validate(syncRequestSchema, parseJson(message), 'invalid-request', 'the request');
+    const { router, clusterId, history } = request;
     this.#messages.checkSender(message, router);
     // Events carry no cluster id, so an event with a higher epoch also makes the routers of another cluster with this
     // name request the model. Reject those routers.
@@ -167,6 +165,12 @@ export class RouterAnswers {
       throw QuorateError.fromWire(disabled);
     }
     await refuseLostMark(this.#options, history);
+    const piece = this.#split.further(request);
+    if (piece !== undefined) return this.#pacer.paced(() => piece);
+    return this.#split.fit(await this.#wholeAnswer(message, request), request);
+  }
+
+  async #wholeAnswer(message: Msg, { router, history, want, bytesMax = Infinity }: SyncRequest): Promise<Uint8Array> {
     // After a loss, two histories have the same positions, and a restore can make the marks of both known.
     if (want.what === 'model' && want.from && history && this.#options.model.descendsFrom?.(history) === false)
       want.from = undefined;

@@ -54,6 +54,8 @@ export const serviceLimits = {
    */
   deltaEntitiesMax: 1_000,
   deltaChecksMax: 1_000_000,
+  /** A change up to this size is sent again to a router that greets without it. */
+  reminderBytesMax: 2_048,
   /** Number of messages to directed routers in one turn of the event loop. */
   directedSliceMessages: 250,
   /** After this many bytes to directed routers, the leader waits until the NATS server has read them. */

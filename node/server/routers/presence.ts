@@ -35,6 +35,7 @@ import {
   withShortReasons,
 } from './router-record.js';
 import type { EndedSession, Report } from './sessions.js';
+import type { Sign } from './stall-watch.js';
 
 export interface PresenceOptions {
   readonly heartbeatMs: number;
@@ -73,6 +74,9 @@ const overdueHeartbeats = 1.3;
  * session sends only hellos, and older versions send them up to 15 s apart.
  */
 const holdingKnownMs = 20_000;
+
+/** Further time for a router with a slow link, which may have to reconnect before its next heartbeat gets through. */
+const slowLinkGraceMs = 60_000;
 
 /** Number of heartbeats that prove that a process is alive. A single one may have been in flight when it exited. */
 const heardToLive = 2;
@@ -159,6 +163,7 @@ export class Presence {
     });
     seen.online = refused === null;
     this.#model = model;
+    this.#watchProgress(seen, hello, this.#lifted(seen).position, nowMs);
     this.#changed(seen);
   }
 
@@ -233,6 +238,8 @@ export class Presence {
     Object.assign(seen, {
       online: !isLeaving,
       left: isLeaving,
+      link: heartbeat.link,
+      isLoading: heartbeat.loadedBytes !== undefined,
       keepaliveMs: intervalMs > this.#options.heartbeatMs ? intervalMs : undefined,
       refused: null,
       incarnation: heartbeat.incarnation,
@@ -256,11 +263,24 @@ export class Presence {
       isOverdue: false,
     });
     this.#model = standing.model;
+    this.#watchProgress(seen, heartbeat, position, nowMs);
     this.#changed(seen);
-    if (isLeaving) return null;
+    // A router that is loading knows what it lacks, and on a full link the changes are still on their way.
+    if (isLeaving || seen.isLoading || seen.link === 'congested') return null;
     if (isBehind(position, expected.model) && !this.#isComingOver(seen, expected.model, nowMs))
       return 'the model has changed';
     return isBehind(heartbeat.endpoints, expected.endpoints) ? 'the list of controllers has changed' : null;
+  }
+
+  #watchProgress(seen: Seen, sign: Sign, reached: Position | null, nowMs: number): void {
+    const lacksChanges = seen.online && this.#model !== null && (reached === null || isBehind(reached, this.#model));
+    // The position of a directed router stands still while it skips the changes of others.
+    seen.stall.observe(lacksChanges ? { ...sign, position: reached } : sign, lacksChanges, this.#listeningAt(nowMs));
+  }
+
+  /** The online routers that make no progress, with the likely cause. */
+  stalled(): { readonly router: string; readonly reason: string }[] {
+    return [...this.#troubled].flatMap(({ id, stall: { cause } }) => (cause ? { router: id, reason: cause } : []));
   }
 
   /**
@@ -306,7 +326,8 @@ export class Presence {
     for (const seen of this.#routers.values()) {
       const silentMs = this.#listenedMs - Math.max(seen.silentSince, this.#silenceCountsFrom);
       seen.isOverdue ||= !this.#isInTime(seen);
-      if (!seen.online || silentMs <= (seen.keepaliveMs ?? heartbeatMs) * heartbeatsMissedMax) continue;
+      const allowedMs = (seen.keepaliveMs ?? heartbeatMs) * heartbeatsMissedMax;
+      if (!seen.online || silentMs <= allowedMs + (seen.link === undefined ? 0 : slowLinkGraceMs)) continue;
       seen.online = false;
       this.#changed(seen);
     }
@@ -513,6 +534,7 @@ export class Presence {
         ...(seen.kept?.[0] && { kept: [...seen.kept] }),
         lastContactMs: Math.max(0, Math.round(nowMs - seen.heardAt)),
         ...(seen.keepaliveMs !== undefined && { keepaliveMs: seen.keepaliveMs }),
+        ...(seen.online && seen.stall.cause !== undefined && { stalled: seen.stall.cause }),
         connectedTo: seen.controller,
         scope: seen.scope,
         ...(seen.directed && { directed: true }),
@@ -572,6 +594,7 @@ export class Presence {
     sessions.observe({ online, incarnation, refused, ...this.#lifted(seen) }, this.#model, this.#listenedMs);
     const isTroubled =
       sessions.isPending ||
+      seen.stall.cause !== undefined ||
       needsRetry(applied) ||
       Boolean(applied?.notServing?.length) ||
       applied?.health?.healthy === false;

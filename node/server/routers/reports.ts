@@ -84,7 +84,9 @@ export class RouterReports {
       types?.length ? { router: id, types } : [],
     );
     const drifted = all.flatMap(({ id, applied: { drift: files } }) => (files?.length ? { router: id, files } : []));
+    const stalled = this.#options.presence.stalled();
     return {
+      ...(stalled.length > 0 && { stalled: summaryOf(stalled) }),
       ...(rejecting > 0 && { rejecting }),
       ...(stuck.length > 0 && { stuck: summaryOf(stuck) }),
       ...(unhealthy && { unhealthy }),

@@ -3,9 +3,10 @@ import type { WireError } from '../../../messaging/errors.js';
 import type { HistoryMark, KeptModel } from '../../../messaging/history-mark.js';
 import { comparable, type IndexType, type Position } from '../../../messaging/position.js';
 import { type Applied, reasonCharactersMax, stuckAfterMs } from '../../../messaging/schemas/rollout.js';
-import type { RouterView } from '../../../messaging/schemas/router.js';
+import type { Heartbeat, RouterView } from '../../../messaging/schemas/router.js';
 import type { ContentsReport } from './expected-contents.js';
 import { Sessions } from './sessions.js';
+import { StallWatch } from './stall-watch.js';
 
 export interface Seen {
   readonly id: string;
@@ -69,6 +70,10 @@ export interface Seen {
   /** Incarnation of the later of two processes with this id. It is refused while the first process is online. */
   twin: number | null;
   readonly sessions: Sessions;
+  readonly stall: StallWatch;
+  link?: Heartbeat['link'];
+  /** Whether the router is still fetching what its program should apply. */
+  isLoading: boolean;
 }
 
 /** Number of routers in each state: online and up to date, online and behind, refused, and away. */
@@ -137,6 +142,8 @@ export function newRecord(id: string, heardAt: number, silentSince: number): See
     before: null,
     twin: null,
     sessions: new Sessions(),
+    stall: new StallWatch(),
+    isLoading: false,
   };
 }
 
@@ -170,8 +177,9 @@ export function reportedModelOf({
   return { id, position, history, kept, scope, generation, isInherited: first?.timeline.id === position.timeline.id };
 }
 
-export function isStuck({ sessions, keepaliveMs = 0 }: Seen, listenedMs: number): boolean {
-  return sessions.pendingMs(listenedMs) > stuckAfterMs + keepaliveMs;
+/** A program is not to blame for a change that has not reached it. */
+export function isStuck({ sessions, keepaliveMs = 0, isLoading, link }: Seen, listenedMs: number): boolean {
+  return !isLoading && link !== 'congested' && sessions.pendingMs(listenedMs) > stuckAfterMs + keepaliveMs;
 }
 
 export function modelSyncOf(

@@ -223,3 +223,25 @@ test('no request for a part is answered with anything outside that part', async 
       /secret|other|refused/,
     );
 });
+
+test('a router that greets without a large change gets it only once', async (t) => {
+  const { cluster, first, write, agree } = await fleetOf(t, 1);
+  first.wire.loses = () => true;
+  write('router0', 'x'.repeat(10_000));
+  await eventually(() => first.wire.received.length > 0, { what: 'the lost message' });
+  first.wire.loses = () => false;
+  await agree();
+  await cluster.flush();
+  t.deepEqual([first.wire.received.length, first.client.counters.changesFetched], [1, 1]);
+});
+
+test('a deleted router is not handed the changes that it missed before', async (t) => {
+  const { cluster, first, write, agree } = await fleetOf(t, 1);
+  first.wire.loses = () => true;
+  write('router0', 'secret');
+  cluster.delete('router', 'router0');
+  await eventually(() => first.wire.received.length > 0, { what: 'the lost message' });
+  first.wire.loses = () => false;
+  await agree();
+  t.false(first.changes.includes('updated router0'));
+});

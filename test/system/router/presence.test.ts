@@ -352,3 +352,37 @@ test('a router with a longer interval is offline after three of them, and a rest
   listenUntil(30_500);
   t.is(presence.online, 0);
 });
+
+const loading = { position: null, protocolVersion: 10 };
+const stalls: readonly (readonly [string, (second: number) => Partial<Heartbeat>, RegExp])[] = [
+  ['is idle', () => ({}), /^$/],
+  ['loads slowly', (second) => ({ ...loading, loadedBytes: second }), /^$/],
+  ['catches up slowly', (second) => ({ position: at(Math.floor(second / 30)) }), /^$/],
+  ['begins its load again and again', (second) => ({ ...loading, loadedBytes: second % 5 }), /breaks off/],
+  ['never gets a missing change', () => ({ ...loading, position: at(9) }), /drops large packets/],
+  ['has a full link', () => ({ ...loading, link: 'congested' }), /link is full/],
+  ['runs an older release', () => ({ position: null }), /before 0.5.0/],
+  ['restarts', (incarnation) => ({ ...loading, incarnation }), /keeps restarting/],
+  ['gets unreadable answers', (badReplies) => ({ ...loading, counters: { badReplies } }), /cannot read/],
+];
+for (const [what, beatAt, cause] of stalls)
+  test(`the finding about progress for a router that ${what}`, (t) => {
+    const presence = new Presence(options);
+    for (let nowMs = 0; nowMs <= 70_000; nowMs += 500) {
+      presence.listened(nowMs);
+      presence.heartbeat(beat('r1', beatAt(Math.floor(nowMs / 1000))), standing, nowMs);
+      if (nowMs === 60_000) t.deepEqual(presence.stalled(), []);
+    }
+    t.regex(presence.stalled()[0]?.reason ?? '', cause);
+    presence.heartbeat(beat('r1', { incarnation: 99 }), standing, 70_000);
+    t.deepEqual(presence.stalled(), []);
+  });
+
+test('a router whose link is full has a further minute before it is offline', (t) => {
+  const presence = new Presence(options);
+  presence.heartbeat(beat('r1', { link: 'congested' }), standing, 0);
+  for (let nowMs = 0; nowMs <= 63_000; nowMs += 500) presence.listened(nowMs);
+  t.is(presence.online, 1);
+  presence.listened(63_500);
+  t.is(presence.online, 0);
+});

@@ -5,7 +5,9 @@ import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import test from 'ava';
 import { makeAuthority, makeServerCertificate } from '../../../console/admin/auth/certificate.js';
-import { connectRouter } from '../../../messaging/index.js';
+import { connectRouter, openConnection } from '../../../messaging/index.js';
+import { realClock } from '../../../messaging/router/clock.js';
+import { RouterLink } from '../../../messaging/router/connection/link.js';
 import { startCluster } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';
 import { reservePort } from '../../support/ports.js';
@@ -61,39 +63,56 @@ await eventually(() => create('configType', 'web.v1', { schema: {} }), { what: '
 await Promise.all(Array.from({ length: 250 }, (_, at) => create('service', `s${at}`)));
 await create('policy', 'all', { type: 'Dial', routerRoles: ['#all'], serviceRoles: ['#all'] });
 
-const routers = [
-  { id: 'plain', scope: 'own', servers: [plain] },
-  {
-    id: 'encrypted',
-    scope: 'own',
-    servers: [`wss://${await slowLinkTo(webPort)}`],
-    credentials: { tls: { caFile: written(authority.certificate) } },
-  },
-] as const;
+const options = {
+  id: 'encrypted',
+  scope: 'own',
+  servers: [`wss://${await slowLinkTo(webPort)}`],
+  credentials: { tls: { caFile: written(authority.certificate) } },
+} as const;
 
 test.after.always(() => cluster.end().then(() => nats.stop()));
 
-for (const options of routers)
-  test(`a router loads its part and keeps a large config over a slow link: ${options.id}`, async (t) => {
-    t.timeout(300_000);
-    const { id } = options;
-    await create('config', id, { type: 'web.v1', data: { text: '' } });
-    await create('router', id, { configs: [id] });
-    const router = await connectRouter({ ...options, cluster: cluster.name, dataDirectory: temporaryDirectory(id) });
-    t.teardown(() => router.close());
-    const lengths: unknown[] = [];
-    router.onConfig<{ text: string }>('web.v1', { apply: (data) => void lengths.push(data?.text.length) });
-    await router.whenLive(120_000);
-    t.is(router.model.size, 254);
-    await eventually(() => lengths.length > 0, { what: 'the first config', timeoutMs: 120_000 });
-    const phases: string[] = [];
-    router.on('phase', (phase) => phases.push(phase));
-    // This one message takes 15 s, which is longer than a ping may otherwise take.
-    const patch = { spec: { data: { text: 'x'.repeat(60_000) } } };
-    const { position } = await cluster.api.request('model.update', { kind: 'config', id, patch });
-    const counts = async () =>
-      (await cluster.api.request('routers.rollout', { position, routers: [id], lost: 'any' })).counts;
-    await eventually(async () => (await counts()).pending === 0, { what: 'the report', timeoutMs: 120_000 });
-    t.like(await counts(), { applied: 1 });
-    t.deepEqual([lengths, phases.includes('disconnected')], [[0, 60_000], false]);
+test('a router loads its part and keeps a large config over a slow WebSocket', async (t) => {
+  t.timeout(300_000);
+  const { id } = options;
+  await create('config', id, { type: 'web.v1', data: { text: '' } });
+  await create('router', id, { configs: [id] });
+  const router = await connectRouter({ ...options, cluster: cluster.name, dataDirectory: temporaryDirectory(id) });
+  t.teardown(() => router.close());
+  const lengths: unknown[] = [];
+  router.onConfig<{ text: string }>('web.v1', { apply: (data) => void lengths.push(data?.text.length) });
+  await router.whenLive(120_000);
+  t.is(router.model.size, 254);
+  await eventually(() => lengths.length > 0, { what: 'the first config', timeoutMs: 120_000 });
+  const phases: string[] = [];
+  router.on('phase', (phase) => phases.push(phase));
+  // This one message takes 15 s, which is longer than a ping may otherwise take.
+  const patch = { spec: { data: { text: 'x'.repeat(60_000) } } };
+  const { position } = await cluster.api.request('model.update', { kind: 'config', id, patch });
+  const counts = async () =>
+    (await cluster.api.request('routers.rollout', { position, routers: [id], lost: 'any' })).counts;
+  await eventually(async () => (await counts()).pending === 0, { what: 'the report', timeoutMs: 120_000 });
+  t.like(await counts(), { applied: 1 });
+  t.deepEqual([lengths, phases.includes('disconnected')], [[0, 60_000], false]);
+});
+
+test('a trial connection succeeds although a round trip takes more than a second', async (t) => {
+  t.timeout(120_000);
+  const link = new RouterLink({
+    cluster: cluster.name,
+    router: 'trial',
+    connection: {},
+    servers: () => [[plain]],
+    clock: realClock,
+    handlers: {} as never,
   });
+  link.quality.connected(2 * delayMs);
+  t.true(await link.probe(null));
+});
+
+test("an operator's connection survives its first check on such a link", async (t) => {
+  t.timeout(120_000);
+  const connection = await openConnection({ servers: [plain], name: 'far', connectTimeoutMs: 30_000 });
+  t.teardown(() => connection.close());
+  await t.notThrowsAsync(connection.flush().then(() => connection.flush()));
+});

@@ -38,7 +38,9 @@ export function troubledFirstIfLong<Row>(
 export function routerTrouble(router: RouterView): Trouble {
   if (router.refused !== null || router.contents === 'differs') return 'bad';
   if (isRejecting(router) || isUnhealthy(router) || isNotServing(router)) return 'bad';
-  return !router.online || router.stuck === true || hasDrifted(router) ? 'warn' : undefined;
+  return !router.online || router.stuck === true || router.stalled !== undefined || hasDrifted(router)
+    ? 'warn'
+    : undefined;
 }
 
 /** The trouble of the machine itself, without that of its controller and its backups. */

@@ -58,7 +58,8 @@ export class DirectedDelivery {
   arrived(router: string, broadcasts?: Heartbeat['broadcasts']): void {
     this.#isTestDue ||= broadcasts === 'untested';
     this.#isUsed = true;
-    if (this.#options.isLeader()) this.#sender.remind(router);
+    // The router usually fetches that change too, and a second copy of a large one would block a slow link.
+    if (this.#options.isLeader()) this.#sender.remind(router, limits.reminderBytesMax);
     this.changed();
   }
 
@@ -140,6 +141,9 @@ export class DirectedDelivery {
     const { position } = log;
     checkReachable(after, position);
     if (after.index < log.floorOf(router)) throw new QuorateError('snapshot-required');
+    // The part of a deleted router is empty, and it may not read what the part held before.
+    const isDeleted = this.#options.model.entity('router', router) === undefined;
+    if (isDeleted && log.reach(router, after).index < position.index) throw new QuorateError('snapshot-required');
     const { text, more } = this.#encoder.take(log.after(router, after.index), bytesMax);
     const history = this.#options.model.historyAt(position.index);
     const head = { v: protocolVersion, what: 'changes', controller: this.#options.nodeId, position, history, more };

@@ -25,7 +25,7 @@ interface Batch {
 export class PartSender {
   readonly #options: SenderOptions;
   readonly #batches: Batch[] = [];
-  readonly #reminded = new Set<string>();
+  readonly #reminded = new Map<string, number>();
   #unconfirmedBytes = 0;
 
   constructor(options: SenderOptions) {
@@ -53,15 +53,16 @@ export class PartSender {
   /**
    * Has the newest change of a router's part sent again, unless the router has confirmed it. The router then applies
    * it, notices a gap, or drops it as a duplicate.
+   * @param bytesMax a larger change is not sent
    */
-  remind(router: string): void {
-    this.#reminded.add(router);
+  remind(router: string, bytesMax = Infinity): void {
+    this.#reminded.set(router, Math.max(bytesMax, this.#reminded.get(router) ?? 0));
   }
 
   /** Sends what is queued, in slices, and no faster than the NATS server reads it. */
   async flush({ log }: Tracked): Promise<void> {
     const { connection, isLeader } = this.#options;
-    for (const router of this.#reminded) this.#queueNewest(log, router);
+    for (const [router, bytesMax] of this.#reminded) this.#queueNewest(log, router, bytesMax);
     this.#reminded.clear();
     let count = 0;
     for (const [subject, text] of this.#messages(this.#batches.splice(0))) {
@@ -91,13 +92,14 @@ export class PartSender {
     }
   }
 
-  #queueNewest(log: PartLog, router: string): void {
+  #queueNewest(log: PartLog, router: string, bytesMax: number): void {
     const held = this.#options.presence.recipient(router)?.position;
     const last = log.lastBefore(router, Infinity);
     // A router without a model on this timeline fetches its part anyway.
     const isBehind = held != null && comparable(held, log.position) && held.index < last;
     if (!isBehind || !this.#receives(router) || this.#openBatch().steps.has(router)) return;
-    for (const linked of log.after(router, last - 1)) this.#queue(router, linked);
+    for (const linked of log.after(router, last - 1))
+      if (this.#options.encoder.take([linked]).text.length <= bytesMax) this.#queue(router, linked);
   }
 
   #receives(router: string): boolean {

@@ -1,0 +1,27 @@
+/** A piece of an answer that is too large for a router's link: one line of JSON, followed by the bytes of the piece. */
+import * as z from 'zod';
+import { identifierSchema } from './identifiers.js';
+import { parseOrUndefined } from './util/atomic-file.js';
+
+const headSchema = z.object({
+  /** Id of the whole answer. */
+  pieceOf: z.string(),
+  controller: identifierSchema,
+  offset: z.int().min(0),
+  total: z.int().min(1),
+});
+export type Piece = z.infer<typeof headSchema> & { readonly bytes: Uint8Array };
+
+const opening = Buffer.from('{"pieceOf":');
+
+export function encodePiece({ pieceOf, bytes, ...head }: Piece): Uint8Array {
+  return Buffer.concat([Buffer.from(`${JSON.stringify({ pieceOf, ...head })}\n`), bytes]);
+}
+
+/** Undefined if the message is not a piece. */
+export function decodePiece(data: Uint8Array): Piece | undefined {
+  if (!opening.equals(data.subarray(0, opening.length))) return undefined;
+  const start = data.indexOf(0x0a) + 1;
+  const head = headSchema.safeParse(parseOrUndefined(Buffer.from(data.subarray(0, start)).toString())).data;
+  return head === undefined || start === data.length ? undefined : { ...head, bytes: data.subarray(start) };
+}
