@@ -12,6 +12,7 @@ const defaultPort = 4222;
 
 /** Keeps the order of the list, but moves servers on this machine to the front. */
 export function ownFirst(servers: readonly string[]): readonly string[] {
+  if (servers.length < 2) return servers;
   const own = ownAddresses();
   const isOwn = (server: string): boolean => own.has(hostOf(server));
   return [...servers.filter(isOwn), ...servers.filter((server) => !isOwn(server))];

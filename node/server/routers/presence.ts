@@ -24,10 +24,12 @@ import {
   isBehind,
   isStuck,
   keptUp,
+  lacksNothing,
   modelSyncOf,
   newRecord,
   type ReportedModel,
   type RouterStates,
+  repeatsRecord,
   reportedModelOf,
   type Seen,
   type Standing,
@@ -218,7 +220,7 @@ export class Presence {
   heartbeat(heartbeat: Heartbeat, standing: Standing, nowMs: number): string | null {
     if (this.isTwin(heartbeat)) return twinSentence;
     const seen = this.#hear(heartbeat.router, nowMs, true);
-    if (seen === null) return null;
+    if (seen === null || repeatsRecord(seen, heartbeat, standing)) return null;
     const { before } = seen;
     if (before?.incarnation === heartbeat.incarnation && seen.incarnation !== heartbeat.incarnation) {
       before.heard += 1;
@@ -265,6 +267,7 @@ export class Presence {
     this.#model = standing.model;
     this.#watchProgress(seen, heartbeat, position, nowMs);
     this.#changed(seen);
+    if (lacksNothing(seen, position, standing)) seen.settledBy = heartbeat;
     // A router that is loading knows what it lacks, and on a full link the changes are still on their way.
     if (isLeaving || seen.isLoading || seen.link === 'congested') return null;
     if (isBehind(position, expected.model) && !this.#isComingOver(seen, expected.model, nowMs))
@@ -590,6 +593,7 @@ export class Presence {
   }
 
   #changed(seen: Seen): void {
+    seen.settledBy = undefined;
     const { online, incarnation, refused, applied, sessions } = seen;
     sessions.observe({ online, incarnation, refused, ...this.#lifted(seen) }, this.#model, this.#listenedMs);
     const isTroubled =

@@ -1,7 +1,7 @@
 /** What a controller has recorded about one router, and the states that follow from that record. Pure. */
 import type { WireError } from '../../../messaging/errors.js';
 import type { HistoryMark, KeptModel } from '../../../messaging/history-mark.js';
-import { comparable, type IndexType, type Position } from '../../../messaging/position.js';
+import { comparable, type IndexType, isSamePosition, type Position } from '../../../messaging/position.js';
 import { type Applied, reasonCharactersMax, stuckAfterMs } from '../../../messaging/schemas/rollout.js';
 import type { Heartbeat, RouterView } from '../../../messaging/schemas/router.js';
 import type { ContentsReport } from './expected-contents.js';
@@ -71,6 +71,8 @@ export interface Seen {
   twin: number | null;
   readonly sessions: Sessions;
   readonly stall: StallWatch;
+  /** The last heartbeat, if it showed that the router lacks nothing, and the record has not changed since. */
+  settledBy: Heartbeat | undefined;
   link?: Heartbeat['link'];
   /** Whether the router is still fetching what its program should apply. */
   isLoading: boolean;
@@ -144,6 +146,7 @@ export function newRecord(id: string, heardAt: number, silentSince: number): See
     sessions: new Sessions(),
     stall: new StallWatch(),
     isLoading: false,
+    settledBy: undefined,
   };
 }
 
@@ -194,6 +197,23 @@ export function modelSyncOf(
   // A router on another timeline has a different model, whatever its index.
   if (model !== null && !comparable(claim.position, model)) return { inSync: false };
   return { inSync: (seen.follows && !seen.isOverdue) || !isBehind(reached, model) };
+}
+
+export function lacksNothing(seen: Seen, reached: Position | null, { model, endpoints }: Standing): boolean {
+  const isCurrent = reached !== null && !isBehind(reached, model) && !isBehind(seen.endpoints, endpoints);
+  return seen.online && isCurrent && !seen.sessions.isPending && !seen.kept?.length;
+}
+
+/** Whether a keepalive stands for a heartbeat that would leave the record as it is. Most messages of a fleet do. */
+export function repeatsRecord({ settledBy, isOverdue, expected }: Seen, heartbeat: Heartbeat, now: Standing): boolean {
+  const isSame = (one: Position | null, other: Position | null) =>
+    one !== null && other !== null && isSamePosition(one, other);
+  return (
+    settledBy === heartbeat &&
+    !isOverdue &&
+    isSame(expected.model, now.model) &&
+    isSame(expected.endpoints, now.endpoints)
+  );
 }
 
 export function stateOf(seen: Seen, { inSync }: Pick<RouterView, 'inSync'>): keyof RouterStates {

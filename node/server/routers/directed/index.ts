@@ -21,6 +21,7 @@ import { checkReachable } from '../shared-changes.js';
 import { fitsMessage, StepEncoder } from './encoder.js';
 import type { ChangeSet, PartLog } from './part-log.js';
 import { PartSender } from './sender.js';
+import { TestPacer } from './test-pacer.js';
 import { PartTracker } from './tracker.js';
 
 export interface DirectedOptions
@@ -36,7 +37,7 @@ export class DirectedDelivery {
   #isUsed = false;
   /** Whether this controller has sent every change since it last reminded all routers. */
   #isSending = false;
-  #isTestDue = false;
+  readonly #tests = new TestPacer();
   #transition: { readonly log: PartLog; readonly record: TransitionRecord | undefined } | undefined;
 
   constructor(options: DirectedOptions) {
@@ -56,7 +57,7 @@ export class DirectedDelivery {
 
   /** Call this when a directed router has connected, or is heard again. Changes may not have been sent to it. */
   arrived(router: string, broadcasts?: Heartbeat['broadcasts']): void {
-    this.#isTestDue ||= broadcasts === 'untested';
+    if (broadcasts === 'untested') this.#tests.arrived();
     this.#isUsed = true;
     // The router usually fetches that change too, and a second copy of a large one would block a slow link.
     if (this.#options.isLeader()) this.#sender.remind(router, limits.reminderBytesMax);
@@ -87,7 +88,7 @@ export class DirectedDelivery {
     const leads = this.#options.isLeader();
     if (leads && !this.#isSending) this.#remindAll();
     this.#isSending = leads;
-    if (leads && this.#isTestDue) this.#test();
+    if (leads) this.#test();
     this.changed();
   }
 
@@ -207,10 +208,9 @@ export class DirectedDelivery {
   #test(): void {
     const { connection, subjects, model, presence } = this.#options;
     const position = model.position();
-    const online = [...presence.directed()].filter((each) => each.online);
-    if (position === null || online.length < limits.broadcastRoutersMin) return;
-    this.#isTestDue = false;
-    if (online.every((each) => each.hearsAll)) return;
+    const online = () => [...presence.directed()].filter((each) => each.online);
+    if (position === null || !this.#tests.isDue(() => online().length)) return;
+    if (online().every((each) => each.hearsAll)) return;
     const test: Broadcast = { v: protocolVersion, position, except: [] };
     connection.publish(subjects.routerBroadcast(), JSON.stringify(test));
   }
