@@ -1,22 +1,24 @@
 /** Opens the data that each release left on disk. `open.sh` has the checks. */
+import { readdirSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
+import { pollUntil } from '../../../messaging/util/poll.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { runProcess } from '../../support/process.js';
-import { eventually } from '../../support/wait.js';
 
-const script = path.join(checkoutRoot, 'test', 'project', 'released', 'open.sh');
+const folder = path.join(checkoutRoot, 'test', 'project', 'released');
+const releases = readdirSync(folder).filter((name) => /^\d+\.\d+\.\d+$/.test(name));
+const portInUse = 2;
 
-test('data of every release still opens: voters, an unfinished join, a standalone controller, a router, keys, exports', async (t) => {
-  t.timeout(900_000);
-  // The stored files name a fixed port, so wait while it is in use, for example by another run of this test.
-  const { code, stdout, stderr } = await eventually(
-    async () => {
-      const finished = await runProcess('bash', [script, checkoutRoot], { timeoutMs: 800_000 });
-      return finished.code !== 2 && finished;
-    },
-    { what: 'port 24222 to be free', timeoutMs: 850_000, intervalMs: 2_000 },
-  );
-  t.is(code, 0, stdout + stderr);
-  t.log(stdout.trimEnd().split('\n').length, 'checks');
-});
+for (const release of releases)
+  test.serial(`the data of release ${release} still opens`, async (t) => {
+    t.timeout(1_300_000);
+    const args = [path.join(folder, 'open.sh'), checkoutRoot, path.join(folder, release, 'stored.tar.gz')];
+    // The stored files name a fixed port, so wait while it is in use, for example by another run of this test.
+    const open = async () => {
+      const finished = await runProcess('bash', args, { timeoutMs: 900_000 });
+      return finished.code === portInUse ? undefined : finished;
+    };
+    const finished = await pollUntil(open, { timeoutMs: 300_000, everyMs: 2_000 });
+    t.is(finished?.code, 0, finished ? finished.stdout + finished.stderr : 'port 24222 stays in use');
+  });
