@@ -47,6 +47,7 @@ export type NatsEvents = (typeof NatsEvents)[keyof typeof NatsEvents];
 
 /** Default of {@link ConnectionOptions.provenEveryMs}. */
 const provenEveryMs = 1_000;
+const connectTimeoutMs = 5_000;
 const reconnectWaitMs = 100;
 const reconnectJitterMs = 100;
 /**
@@ -119,6 +120,8 @@ async function connectAs(options: ConnectionOptions): Promise<NatsConnection> {
 async function connectWithin(options: ConnectionOptions, waitMs: number): Promise<NatsConnection> {
   const natsOptions = toNatsOptions(options);
   const goesOn = untilRefused();
+  // A longer wait must also help on a slow link, where one attempt takes long.
+  const attemptMs = options.connectTimeoutMs ?? Math.max(connectTimeoutMs, waitMs / 2);
   // Attempts that begin later than this could not finish in time.
   const lastAttemptAt = performance.now() + waitMs * 0.95;
   let isConnected = false;
@@ -131,7 +134,7 @@ async function connectWithin(options: ConnectionOptions, waitMs: number): Promis
     {
       ...natsOptions,
       // Share the time among the servers, so that one that hangs leaves time for the others.
-      timeout: Math.min(natsOptions.timeout ?? waitMs, Math.ceil(waitMs / options.servers.length)),
+      timeout: Math.min(attemptMs, Math.ceil(waitMs / options.servers.length)),
       waitOnFirstConnect: (failure) => {
         reason = failure.error;
         return performance.now() < lastAttemptAt && goesOn(failure);
@@ -208,7 +211,7 @@ export function toNatsOptions(options: ConnectionOptions): NatsOptions {
     token: options.tokenFile === undefined ? options.token : undefined,
     authenticator: authenticatorOf(options),
     tls: tls === undefined ? undefined : tlsOptions(tls),
-    timeout: options.connectTimeoutMs ?? 5_000,
+    timeout: options.connectTimeoutMs ?? connectTimeoutMs,
     maxReconnectAttempts: -1,
     noEcho: options.noEcho === true,
     reconnectTimeWait: reconnectWaitMs,

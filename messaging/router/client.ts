@@ -31,6 +31,7 @@ import type { RouterClient, RouterCounters, RouterEvents, RouterLog, RouterOptio
 import { type RouterClock, realClock } from './clock.js';
 import type { ConfigHandler } from './config/config-handler.js';
 import { AuthorityKeeper } from './connection/authority-keeper.js';
+import { backoffMs } from './connection/backoff.js';
 import { ContactWatch } from './connection/contact.js';
 import { HeartbeatFilter } from './connection/heartbeat-filter.js';
 import { RouterLink } from './connection/link.js';
@@ -138,6 +139,8 @@ class NatsRouterClient implements RouterClient {
   /** When a controller last confirmed the model, in milliseconds since 1970. */
   #liveAt: number | null = null;
   #isStale = true;
+  /** When the router last had a session, or connected. */
+  #acceptedAtMs: number;
   /** Whether the program of a directed router has read its position since the last heartbeat, and may be waiting. */
   #isPositionWatched = false;
   #state: RouterState;
@@ -147,6 +150,7 @@ class NatsRouterClient implements RouterClient {
     this.id = options.id;
     this.#clock = options.clock ?? realClock;
     this.#wantedKeepaliveMs = options.keepaliveMs ?? 0;
+    this.#acceptedAtMs = this.#clock.now();
     this.#log = options.log ?? (() => {});
     this.#authority = new AuthorityKeeper(options, this.#clock, this.#log);
     this.#emitter = new Emitter((error) => {
@@ -264,6 +268,7 @@ class NatsRouterClient implements RouterClient {
       router: options.id,
       open,
       connection: options.credentials ?? {},
+      keepaliveMs: options.keepaliveMs,
       servers: () =>
         serverListsOf(
           {
@@ -289,11 +294,16 @@ class NatsRouterClient implements RouterClient {
         change: (change) => {
           if ('put' in change && change.reportAfterMs !== undefined) this.#reporter.hold(change.reportAfterMs);
           this.#dispatch({ input: 'change', change });
+          this.#wake();
         },
         broadcastsHeard: (position) => this.#dispatch({ input: 'broadcasts-heard', position }),
-        endpoints: (list) => this.#dispatch({ input: 'endpoints', list }),
+        endpoints: (list) => {
+          this.#dispatch({ input: 'endpoints', list });
+          this.#wake();
+        },
         direct: (direct) => {
           this.#onDirect(direct);
+          this.#wake();
           this.#reporter.hurry();
         },
         undecodable: () => this.#count('undecodable'),
@@ -474,6 +484,7 @@ class NatsRouterClient implements RouterClient {
   }
 
   #reduce(input: RouterInput | DiskInput): readonly RouterEffect[] {
+    if (this.#state.session !== null || input.input === 'connected') this.#acceptedAtMs = this.#clock.now();
     const { state, effects } = reduce(this.#state, input, this.#clock.now());
     this.#state = state;
     return effects;
@@ -504,7 +515,7 @@ class NatsRouterClient implements RouterClient {
         this.#sendHeartbeat(effect);
         return;
       case 'timer':
-        this.#startTimer(effect.timer, effect.minMs + (effect.maxMs - effect.minMs) * this.#clock.random());
+        this.#startTimer(effect.timer, this.#drawWait(effect));
         return;
       case 'save-endpoints':
         this.#file.write(effect.list);
@@ -619,6 +630,26 @@ class NatsRouterClient implements RouterClient {
     );
     if (reply !== null) this.#giveUpModel(disputeInAnswer(this.#state, reply));
     this.#dispatch({ input: 'sync-answered', request, outcome: reply ?? { what: 'failed' } });
+  }
+
+  #drawWait({ timer, minMs, maxMs }: RouterEffect & { readonly effect: 'timer' }): number {
+    const { session, hello } = this.#state;
+    const isRetry = session === null && (timer === 'alert' || (timer === 'hello' && hello.due === 'later'));
+    const outage = {
+      lastedMs: isRetry ? this.#clock.now() - this.#acceptedAtMs : 0,
+      isRefused: hello.refusal !== null,
+      keepaliveMs: this.#wantedKeepaliveMs,
+    };
+    return minMs + (maxMs - minMs) * this.#clock.random() + backoffMs(maxMs, outage) - maxMs;
+  }
+
+  /** Ends a long wait for the controllers, because a message shows that they are back. */
+  #wake(): void {
+    if (this.#wantedKeepaliveMs === 0 || this.phase !== 'greeting') return;
+    this.#dispatch({
+      input: 'direct',
+      direct: { v: protocolVersion, what: 'hello-again', reason: 'a message arrived' },
+    });
   }
 
   #startTimer(name: RouterTimer, drawnMs: number): void {

@@ -13,7 +13,7 @@ import { makeDirectory } from '../../../messaging/util/make-directory.js';
 import { pollUntil } from '../../../messaging/util/poll.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
-import { obtainCreds } from './key-request.js';
+import { obtainCreds, overRouterLink } from './key-request.js';
 import { configuredRouter, routerConfig, routerFilesIn } from './router-config.js';
 import type { EnrolmentToken } from './token.js';
 
@@ -43,7 +43,7 @@ export async function enrol(token: EnrolmentToken, directory: string, now: numbe
   const tls = { caFile: `${files.authority}.next`, handshakeFirst: token.tlsFirst };
   write(tls.caFile, token.authority);
   try {
-    const own = { servers: token.servers, tls, name: `quorate enrol ${token.router}` };
+    const own = { ...overRouterLink, servers: token.servers, tls, name: `quorate enrol ${token.router}` };
     const publicKey =
       token.jwt === undefined
         ? await enrolSeed(token, { ...own, nkeySeedFile: files.seed }, now)

@@ -12,6 +12,7 @@ import { readSeed } from '../../../messaging/nats/credential-files.js';
 import { formatCreds, parseCreds, writeSecretFile } from '../../../messaging/nats/creds.js';
 import { createKeyPair, publicKeyOf, signText } from '../../../messaging/nats/nkeys.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
+import { routerLimits } from '../../../messaging/router/limits.js';
 import { type EnrolmentRequest, enrolmentReplySchema, provenText } from '../../../messaging/schemas/enrolment.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { retryWhile } from '../../../messaging/util/poll.js';
@@ -31,7 +32,15 @@ export interface KeyExchange {
 /** Total time to wait for an answer. It is long enough for an election, and for many routers that enrol at once. */
 const answerMaxMs = 15_000;
 const attemptMaxMs = 2_000;
+/** An attempt gets the time of this many round trips as well, for a slow link and a lost packet. */
+const attemptRoundTrips = 5;
 const retryAfterMs = 500;
+
+/** Connection options with which a command on a router works over any link that the router itself can use. */
+export const overRouterLink = {
+  connectTimeoutMs: routerLimits.slowConnectTimeoutMs,
+  patienceMs: () => routerLimits.provenEveryMs,
+} as const satisfies Partial<ConnectionOptions>;
 
 /**
  * Obtains creds for a new key, and returns the new public key. It is safe to repeat after an interruption, because the
@@ -69,8 +78,9 @@ export async function obtainCreds({ cluster, router, connection, seed, own }: Ke
 }
 
 async function requestJwt(connection: NatsConnection, subject: string, request: EnrolmentRequest): Promise<string> {
+  const timeout = attemptMaxMs + attemptRoundTrips * (await connection.rtt().catch(() => 0));
   const attempt = async (): Promise<string> => {
-    const answer = await connection.request(subject, JSON.stringify(request), { timeout: attemptMaxMs });
+    const answer = await connection.request(subject, JSON.stringify(request), { timeout });
     const reply = validate(enrolmentReplySchema, answer.json(), 'internal', 'the answer is not understood');
     if (!reply.ok) throw QuorateError.fromWire(reply.error);
     return reply.jwt ?? '';

@@ -7,12 +7,13 @@ const margin = 1.2;
 
 export class CheckSchedule {
   readonly #clock: Pick<RouterClock, 'now' | 'after'>;
-  #intervalMs: number = limits.provenEveryMs;
+  #intervalMs: number;
   #pause: { readonly sinceMs: number; readonly end: () => void; readonly cancel: () => void } | undefined;
   #isClosed = false;
 
-  constructor(clock: Pick<RouterClock, 'now' | 'after'>) {
+  constructor(clock: Pick<RouterClock, 'now' | 'after'>, intervalMs = 0) {
     this.#clock = clock;
+    this.#intervalMs = Math.max(limits.provenEveryMs, intervalMs);
   }
 
   /** Resolves when the next check is due. */

@@ -25,6 +25,7 @@ import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
 import { Broadcasts } from '../sync/broadcasts.js';
 import type { WireChange } from '../sync/change.js';
+import { backoffMs } from './backoff.js';
 import { CheckSchedule } from './check-schedule.js';
 import { Download } from './download.js';
 import type { Outgoing } from './heartbeat-filter.js';
@@ -38,6 +39,8 @@ export interface LinkOptions {
   readonly open?: typeof openConnection;
   /** The servers to try now: see `serverListsOf`. */
   readonly servers: () => readonly (readonly string[])[];
+  /** The interval of keepalives that the router asks for. */
+  readonly keepaliveMs?: number;
   readonly clock: RouterClock;
   readonly handlers: LinkHandlers;
 }
@@ -66,6 +69,8 @@ const nowhere: Position = { timeline: { id: 'none', epoch: 1 }, indexType: 'raft
 
 /** A trial connection has its own time limit, and needs no checks. */
 const never = () => new Promise<void>(() => {});
+const libraryAttemptsMax = 3;
+const silenceCauses = 'the link may be down, or may drop large packets because its MTU is set too high';
 const decoder = new TextDecoder();
 
 export class RouterLink {
@@ -81,6 +86,7 @@ export class RouterLink {
   #closed = false;
   #cancelWait: () => void = () => {};
   #attempt = 0;
+  #firstAttemptAtMs = 0;
   #connectTimeoutMs: number = limits.connectTimeoutMs;
   #isDirected = false;
   /** The subscription to the events of all entities, or to the broadcasts for directed routers. */
@@ -95,7 +101,7 @@ export class RouterLink {
     this.#broadcasts = new Broadcasts(options.router);
     this.download = new Download((body, controller) => this.#sendSync(body, controller), options.clock);
     this.quality = new LinkQuality(options.clock, () => options.handlers.congested?.());
-    this.#checks = new CheckSchedule(options.clock);
+    this.#checks = new CheckSchedule(options.clock, options.keepaliveMs);
   }
 
   get hearsBroadcasts(): boolean {
@@ -254,8 +260,9 @@ export class RouterLink {
   }
 
   async #connect(): Promise<void> {
-    const { handlers, clock, servers } = this.#options;
+    const { handlers, clock, servers, keepaliveMs = 0 } = this.#options;
     const [lists, beganAtMs] = [servers(), clock.now()];
+    if (this.#attempt === 0) this.#firstAttemptAtMs = beganAtMs;
     this.#serversInUse = lists[this.#attempt % lists.length] ?? [];
     try {
       const connection = await this.#open({
@@ -277,10 +284,14 @@ export class RouterLink {
       await this.#up(connection);
     } catch (error) {
       if (this.#closed) return;
-      handlers.unreachable(toQuorateError(error));
+      const failure = toQuorateError(error);
       const hasTimedOut = clock.now() - beganAtMs >= limits.connectTimeoutMs;
+      const isSilent = hasTimedOut && this.#attempt > 0 && failure.code === 'nats-unreachable';
+      handlers.unreachable(isSilent ? new Error(`${failure.message}; ${silenceCauses}`) : failure);
       this.#connectTimeoutMs = hasTimedOut ? limits.slowConnectTimeoutMs : limits.connectTimeoutMs;
-      const waitMs = Math.min(limits.connectWaitMaxMs, limits.connectWaitMinMs * 2 ** Math.min(this.#attempt, 16));
+      const usualMs = Math.min(limits.connectWaitMaxMs, limits.connectWaitMinMs * 2 ** Math.min(this.#attempt, 16));
+      const lastedMs = clock.now() - this.#firstAttemptAtMs;
+      const waitMs = backoffMs(usualMs, { lastedMs, isRefused: failure.code === 'nats-refused', keepaliveMs });
       this.#attempt += 1;
       this.#cancelWait = clock.after(waitMs * (0.5 + clock.random() / 2), () => void this.#connect());
     }
@@ -332,9 +343,8 @@ export class RouterLink {
       if (!this.#isUp && !this.#closed && connection === this.#connection) void connection.close().catch(() => {});
     };
     if (isOutdated) replace();
-    // The library also keeps its first time limit, which is too short if the link has become slower.
-    else if (this.#connectTimeoutMs < limits.slowConnectTimeoutMs)
-      this.#cancelWait = this.#options.clock.after(limits.slowConnectTimeoutMs, replace);
+    // The library also keeps its first time limit, which is too short if the link has become slower, and never backs off.
+    else this.#cancelWait = this.#options.clock.after(libraryAttemptsMax * this.#connectTimeoutMs, replace);
   }
 
   /**

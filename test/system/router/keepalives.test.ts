@@ -3,6 +3,7 @@ import test, { type ExecutionContext } from 'ava';
 import { type Heartbeat, heartbeatSchema } from '../../../messaging/index.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { supportedVersions } from '../../../messaging/protocol.js';
+import { realClock } from '../../../messaging/router/clock.js';
 import { CheckSchedule } from '../../../messaging/router/connection/check-schedule.js';
 import { HeartbeatFilter } from '../../../messaging/router/connection/heartbeat-filter.js';
 import { keepaliveAddressee, subjectsOf } from '../../../messaging/subjects.js';
@@ -140,4 +141,24 @@ test('a metered router reports a change, and answers a rollout, without waiting 
   cluster.controller('n1').service?.reports.prompt(['r1'], 'heartbeat');
   await eventually(() => sent.join().includes('current,whole'), { what: 'the answer' });
   t.false(sent.includes('keepalive'));
+});
+
+test('a metered router rarely asks for controllers that stay away, and greets them when it hears of them', async (t) => {
+  const { cluster } = await observed(t);
+  // Each wait moves the clock on by an hour, and the long ones never end.
+  let [skippedMs, isDown, longWaits] = [0, false, 0];
+  const after = (ms: number, work: () => void) => {
+    if (isDown) skippedMs += 3_600_000;
+    if (isDown && ms > 250_000 && ms <= 300_000) longWaits += 1;
+    return realClock.after(ms, work);
+  };
+  const clock = { ...realClock, now: () => realClock.now() + skippedMs, after };
+  const { client } = await liveRouter(t, cluster, { keepaliveMs: 300_000, modelAgeMaxMs: 4_000, clock });
+  await Promise.all(['n1', 'n2', 'n3'].map((id) => cluster.kill(id)));
+  isDown = true;
+  await eventually(() => longWaits > 0 && client.phase === 'greeting', { what: 'a long wait' });
+  isDown = false;
+  await cluster.add('n1');
+  cluster.elect('n1');
+  await t.notThrowsAsync(client.whenLive());
 });

@@ -3,8 +3,10 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import test from 'ava';
 import * as z from 'zod';
+import { QuorateError } from '../../../messaging/errors.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { realClock } from '../../../messaging/router/clock.js';
+import { backoffMs } from '../../../messaging/router/connection/backoff.js';
 import { RouterLink } from '../../../messaging/router/connection/link.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { startNatsServer } from '../../support/nats.js';
@@ -75,4 +77,40 @@ test('a request that is not answered in time returns null', async (t) => {
   t.true(performance.now() - beganAt < 30_000);
   await Promise.all([link.close(), silent.close()]);
   await nats.kill();
+});
+
+test('attempts are spaced out only in a long outage of a metered or refused router', (t) => {
+  const hourMs = 3_600_000;
+  const rows = [
+    [hourMs, false, 0, 5_000],
+    [hourMs, true, 0, 20_000],
+    [30_000, true, 60_000, 5_000],
+    [300_000, false, 60_000, 30_000],
+    [hourMs, false, 60_000, 60_000],
+    [hourMs, true, 60_000, 240_000],
+  ] as const;
+  for (const [lastedMs, isRefused, keepaliveMs, expectedMs] of rows)
+    t.is(backoffMs(5_000, { lastedMs, isRefused, keepaliveMs }), expectedMs);
+});
+
+test('a metered router with a revoked key connects a few hundred times a day', async (t) => {
+  const dayOver = Promise.withResolvers<void>();
+  let [nowMs, attempts] = [0, 0];
+  const after = (ms: number, work: () => void) => {
+    nowMs += ms;
+    setImmediate(nowMs < 86_400_000 ? work : dayOver.resolve);
+    return nothing;
+  };
+  new RouterLink({
+    cluster: clusterName,
+    router: 'r1',
+    connection: {},
+    keepaliveMs: 60_000,
+    open: () => Promise.reject(new QuorateError('nats-refused', 'revoked')),
+    servers: () => [['nats://127.0.0.1']],
+    clock: { ...realClock, now: () => nowMs, after },
+    handlers: { unreachable: () => attempts++ } as never,
+  }).start();
+  await dayOver.promise;
+  t.true(attempts > 360 && attempts < 900, `${attempts} attempts`);
 });

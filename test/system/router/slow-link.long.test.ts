@@ -5,19 +5,24 @@ import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import test from 'ava';
 import { makeAuthority, makeServerCertificate } from '../../../console/admin/auth/certificate.js';
+import { decodeToken, encodeToken } from '../../../console/admin/auth/token.js';
 import { connectRouter, openConnection } from '../../../messaging/index.js';
 import { realClock } from '../../../messaging/router/clock.js';
 import { RouterLink } from '../../../messaging/router/connection/link.js';
+import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';
+import { hasLoopbackHosts } from '../../support/operator-mode.js';
 import { reservePort } from '../../support/ports.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
+import { enrol, tokenFor, world } from '../security/operator-world.js';
 
 const [bytesPerMs, delayMs, packetBytes] = [4, 600, 1_400];
 
 function carry(from: Socket, to: Socket): void {
-  let freeAtMs = 0;
+  // Stands for the round trip in which TCP connects.
+  let freeAtMs = performance.now() + 2 * delayMs;
   const packets: Buffer[] = [];
   from.on('error', () => {}).on('close', () => to.destroy());
   from.on('data', (data: Buffer) => {
@@ -115,4 +120,13 @@ test("an operator's connection survives its first check on such a link", async (
   const connection = await openConnection({ servers: [plain], name: 'far', connectTimeoutMs: 30_000 });
   t.teardown(() => connection.close());
   await t.notThrowsAsync(connection.flush().then(() => connection.flush()));
+});
+
+(hasLoopbackHosts ? test : test.skip)('a router enrols and replaces its key over such a link', async (t) => {
+  t.timeout(300_000);
+  const [url = ''] = (await world()).urls;
+  const servers = [`tls://${await slowLinkTo(Number(new URL(url).port))}`];
+  const { code, stderr, config } = await enrol(encodeToken({ ...decodeToken(await tokenFor('far')), servers }));
+  t.is(code, 0, stderr);
+  t.like(await callQuorate(['router', 'rotate', '--config', config]), { code: 0 });
 });

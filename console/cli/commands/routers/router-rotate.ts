@@ -5,7 +5,7 @@ import { openConnection } from '../../../../messaging/nats/connection.js';
 import { readCreds } from '../../../../messaging/nats/credential-files.js';
 import { parseCreds, userClaimsOf } from '../../../../messaging/nats/creds.js';
 import { subjectsOf } from '../../../../messaging/subjects.js';
-import { obtainCreds } from '../../../admin/auth/key-request.js';
+import { obtainCreds, overRouterLink } from '../../../admin/auth/key-request.js';
 import { connectionSettings, yesSetting } from '../../config/common.js';
 import { defineCommand } from '../command.js';
 import { connectionOptions } from '../session.js';
@@ -25,7 +25,7 @@ export const routerRotateCommand = defineCommand({
       });
     const creds = readCreds(credsFile);
     const router = toIdentifier(userClaimsOf(creds)?.name ?? '');
-    const own = { ...connectionOptions(given), credsFile, name: `quorate rotate ${router}` };
+    const own = { ...connectionOptions(given), ...overRouterLink, credsFile, name: `quorate rotate ${router}` };
     const connection = await openConnection({ ...own, inbox: subjectsOf(cluster).inbox('router', router) });
     try {
       const exchange = { cluster, router, connection, seed: parseCreds(creds)?.seed ?? '', own };
