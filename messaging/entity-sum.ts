@@ -13,6 +13,10 @@ export function termOf(entity: Entity): bigint {
   return BigInt(`0x${hash('sha256', hashedText(entity))}`);
 }
 
+export function sumOf(entities: readonly Entity[]): bigint {
+  return entities.reduce((sum, entity) => sum + termOf(entity), 0n);
+}
+
 /** Formats a sum for the wire, as 64 hexadecimal digits. */
 export function formatSum(sum: bigint): string {
   return BigInt.asUintN(256, sum).toString(16).padStart(64, '0');

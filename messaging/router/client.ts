@@ -287,7 +287,10 @@ class NatsRouterClient implements RouterClient {
           const alarm = scopeAlarmOf(options);
           if (alarm !== null) this.#raise(alarm);
         },
-        disconnected: () => this.#dispatch({ input: 'disconnected' }),
+        disconnected: () => {
+          this.#link.download.disconnected();
+          this.#dispatch({ input: 'disconnected' });
+        },
         congested: () => this.#sendWholeHeartbeat(),
         unreachable: (error) =>
           this.#log('warn', error.message, { code: 'router.nats.unreachable' satisfies RouterLogCodeName }),
@@ -621,6 +624,8 @@ class NatsRouterClient implements RouterClient {
       router: this.id,
       clusterId: (this.#state.endpoints ?? this.#state.origin)?.clusterId,
       history: this.#state.follow.history,
+      // A router that asks for rare keepalives is on a metered link.
+      encoding: this.#wantedKeepaliveMs > 0 || this.#link.quality.state !== undefined ? 'br' : undefined,
       want,
     };
     const reply = await this.#link.sync(

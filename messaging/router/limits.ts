@@ -8,9 +8,7 @@ export const routerLimits = {
   bufferedBytesMax: 16 * 1024 * 1024,
   /** Maximum number of entities in a model. A larger answer is treated as an error of the controller. */
   modelEntitiesMax: 2_000_000,
-  /**
-   * Number of failed attempts at one page after which the router fetches the model from the start, from any controller.
-   */
+  /** Number of failed attempts at one page after which the router asks any controller to continue the load. */
   pageAttemptsMax: 3,
   /**
    * Number of answers from an older timeline after which the router assumes that the event that named a newer one was

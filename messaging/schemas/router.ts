@@ -207,6 +207,10 @@ export function understandKeepalives(controllers: readonly Pick<Endpoint, 'proto
   return controllers.every(({ protocol }) => protocol.max >= keepalivesSince);
 }
 
+/** The number and the checksum of the entities in the pages that a router has received. */
+const receivedPagesSchema = z.object({ entities: z.int().min(1), entitiesSum: z.string().regex(/^[0-9a-f]{64}$/) });
+export type ReceivedPages = z.infer<typeof receivedPagesSchema>;
+
 /**
  * Requests missing data: either the changes after a position, or the model in pages. Any controller may answer the
  * request for the first page. Later pages are requested from the same controller
@@ -221,6 +225,8 @@ export const syncRequestSchema = z.object({
   bytesMax: z.int().min(1).optional(),
   /** Present if the router takes a larger answer in pieces. For a further piece: the answer's id, and the bytes that it has. */
   piece: z.object({ of: z.string().max(64).optional(), offset: z.int().min(0).optional() }).optional(),
+  /** With `piece`: `br` if the router takes an answer that is compressed with Brotli. Other values are ignored. */
+  encoding: z.string().max(16).optional(),
   want: z.discriminatedUnion('what', [
     z.object({ what: z.literal('changes'), after: positionSchema }),
     z.object({
@@ -243,6 +249,8 @@ export const syncRequestSchema = z.object({
        * timeline exactly at this position, the answer may be a `difference`.
        */
       from: positionSchema.optional(),
+      /** For the first page, what the router has from a load that broke off. See `resumed` in the answer. */
+      resume: receivedPagesSchema.optional(),
     }),
   ]),
 });
@@ -274,6 +282,8 @@ export const syncReplySchema = z.discriminatedUnion('what', [
     entities: z.array(entitySchema),
     /** Cursor for requesting the next page. Null on the last page. */
     cursor: z.string().nullable(),
+    /** True if the model at `position` begins with the entities of `want.resume`, and this page follows them. */
+    resumed: z.boolean().optional(),
   }),
   z.object({
     v: messageVersionSchema,

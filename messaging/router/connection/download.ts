@@ -1,9 +1,9 @@
 /** Fetches the answers to sync requests in sizes that suit the link. A partly received answer survives a reconnect. */
-import { decodePiece, type Piece } from '../../answer-piece.js';
+import { decodePiece, decompress, type Piece } from '../../answer-piece.js';
 import type { SyncRequest } from '../../schemas/router.js';
 import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
-import { answerBytes, nextAnswerBytes } from './answer-size.js';
+import { answerBytes, measuredForMs, nextAnswerBytes, showsBandwidth } from './answer-size.js';
 
 /** Resolves to null if no answer arrives. */
 export type Send = (request: SyncRequest, controller: string | undefined) => Promise<Uint8Array | null>;
@@ -12,6 +12,9 @@ export class Download {
   readonly #send: Send;
   readonly #clock: Pick<RouterClock, 'now'>;
   #bytesMax: number = answerBytes.first;
+  #measuredAtMs = 0;
+  /** Whether the last large answer took so long that compression is worth its CPU time. */
+  #isSlow = false;
   #fetches = 0;
   /** The request that is being answered, and the beginning of its answer. */
   #key = '';
@@ -35,19 +38,31 @@ export class Download {
     this.#received = undefined;
   }
 
+  /** The server may have closed the connection because the link was full, so the next answer is a small one. */
+  disconnected(): void {
+    this.#fetches += 1;
+    this.#bytesMax = answerBytes.min;
+  }
+
   /** Resolves to null if the answer is incomplete, or if a later call has taken over. */
-  async fetch(request: SyncRequest, controller?: string): Promise<Uint8Array | null> {
+  async fetch({ encoding: wanted, ...request }: SyncRequest, controller?: string): Promise<Uint8Array | null> {
     const [key, fetch] = [JSON.stringify(request), ++this.#fetches];
     if (key !== this.#key) [this.#key, this.#received] = [key, undefined];
-    if (request.want.what === 'changes' || request.want.cursor === null) this.#pageBytes = 0;
+    const { want } = request;
+    if (want.what === 'changes' || (want.cursor === null && want.resume === undefined)) this.#pageBytes = 0;
+    if (this.#clock.now() - this.#measuredAtMs > measuredForMs)
+      this.#bytesMax = Math.min(this.#bytesMax, answerBytes.first);
     for (;;) {
       const [held, bytesMax, sentAtMs] = [this.#received, this.#bytesMax, this.#clock.now()];
       const piece = { of: held?.pieceOf, offset: held?.bytes.length };
       // The controller that has the rest may be gone.
       const holder = this.#failures < limits.pageAttemptsMax ? held?.controller : undefined;
-      const data = await this.#send({ ...request, bytesMax, piece }, holder ?? controller);
+      const encoding = this.#isSlow ? 'br' : wanted;
+      const data = await this.#send({ ...request, bytesMax, piece, encoding }, holder ?? controller);
       if (fetch !== this.#fetches) return null;
       this.#bytesMax = nextAnswerBytes(bytesMax, data && { bytes: data.length, tookMs: this.#clock.now() - sentAtMs });
+      if (data !== null && showsBandwidth(data.length))
+        [this.#measuredAtMs, this.#isSlow] = [this.#clock.now(), this.#bytesMax < answerBytes.max];
       this.#failures = data === null ? this.#failures + 1 : 0;
       const answer = data && this.#take(data);
       if (answer === undefined) continue;
@@ -64,7 +79,7 @@ export class Download {
     const before = held?.pieceOf === piece.pieceOf ? held.bytes : new Uint8Array();
     if (piece.offset !== before.length) return null;
     const bytes = Buffer.concat([before, piece.bytes]);
-    if (bytes.length >= piece.total) return bytes;
+    if (bytes.length >= piece.total) return piece.encoding === undefined ? bytes : decompress(bytes);
     this.#received = { ...piece, bytes };
     return undefined;
   }

@@ -10,6 +10,7 @@
  * have been applied.
  */
 
+import { formatSum, sumOf } from '../../entity-sum.js';
 import { continues, type HistoryMark } from '../../history-mark.js';
 import {
   comparable,
@@ -22,7 +23,7 @@ import {
 } from '../../position.js';
 import type { PartReply } from '../../schemas/directed.js';
 import type { Entity } from '../../schemas/model.js';
-import type { SyncReply, SyncRequest } from '../../schemas/router.js';
+import type { ReceivedPages, SyncReply, SyncRequest } from '../../schemas/router.js';
 import { routerLimits as limits } from '../limits.js';
 import { type Change, toChange, type WireChange } from './change.js';
 import { type ChangeBuffer, noChanges } from './change-buffer.js';
@@ -64,6 +65,8 @@ interface ModelSync extends Asking {
   readonly what: 'model';
   /** Null until the first page has arrived. */
   readonly pages: Pages | null;
+  /** The pages of a load that broke off. They are used only if a controller confirms that its model begins with them. */
+  readonly earlier?: Pick<Pages, 'received' | 'count'> & { readonly resume: ReceivedPages };
   /** Number of answers in a row whose timeline is older than that of the target. */
   readonly olderReplies: number;
   /** The lowest acceptable position of the model, which is the position of the change that triggered the request. */
@@ -262,13 +265,17 @@ export function setDirected(
   if (follow.mode.name === 'whole') return follow;
   const { router } = follow.mode;
   const mode: FollowMode = directed ? { name: 'directed', router } : filtered(router, entities);
-  const sync = follow.sync?.what === 'model' ? { ...follow.sync, pages: null } : follow.sync;
+  const sync = follow.sync?.what === 'model' ? withoutCursor(follow.sync) : follow.sync;
   return resume({ ...follow, mode, sync, buffer: noChanges }, out);
 }
 
 /** After a disconnect, no request is outstanding any more. */
 export function pause(follow: Follow): Follow {
-  return follow.sync === null ? follow : { ...follow, sync: { ...follow.sync, request: null } };
+  const { sync } = follow;
+  if (sync === null) return follow;
+  // A request that has just failed was lost with the connection, so it does not count against the controller.
+  const attempt = sync.request === null ? Math.max(0, sync.attempt - 1) : sync.attempt;
+  return { ...follow, sync: { ...sync, request: null, attempt } };
 }
 
 export function onSyncTimer(follow: Follow, out: FollowEffects): Follow {
@@ -350,8 +357,10 @@ function onPage(follow: Follow, sync: ModelSync, reply: SyncReply & { what: 'mod
     if (older === 'than-target') return onOlderReply(follow, sync, out);
     if (older === 'than-held' || isTooEarly(sync, reply.position)) return retry(follow, sync, 0, out);
   }
-  const received = [...(sync.pages?.received ?? []), reply.entities];
-  const count = (sync.pages?.count ?? 0) + reply.entities.length;
+  const before = reply.resumed === true ? sync.earlier : sync.pages;
+  if (before === undefined) return badReply(follow, sync, out);
+  const received = [...(before?.received ?? []), reply.entities];
+  const count = (before?.count ?? 0) + reply.entities.length;
   if (count > limits.modelEntitiesMax || (reply.cursor !== null && reply.cursor === sync.pages?.cursor))
     return badReply(follow, sync, out);
   if (reply.cursor !== null) {
@@ -362,7 +371,7 @@ function onPage(follow: Follow, sync: ModelSync, reply: SyncReply & { what: 'mod
       received,
       count,
     };
-    return ask(follow, { ...sync, attempt: 0, olderReplies: 0, pages }, out);
+    return ask(follow, { ...sync, attempt: 0, olderReplies: 0, pages, earlier: undefined }, out);
   }
   return catchUp(take({ ...raise(follow, reply.position), sync: null }, received.flat(), reply, out), out);
 }
@@ -542,12 +551,20 @@ function takeUpTo(follow: Follow, position: Position, out: FollowEffects): Follo
 }
 
 /**
- * Replaces the current request with a request for the model. If the model was already being fetched, starts again from
- * the first page after a backoff.
+ * Replaces the current request with a request for the model. If the model was already being fetched, asks any
+ * controller for a new load after a backoff.
  */
 function beginModel(follow: Follow, sync: Sync, out: FollowEffects, atLeast: Position | null = null): Follow {
   if (sync.what === 'changes') return ask(follow, newModelSync(0, atLeast), out);
-  return retry(follow, { ...sync, pages: null }, 0, out);
+  return retry(follow, withoutCursor(sync), 0, out);
+}
+
+/** Gives up the controller's load, but keeps the pages for the next one. */
+function withoutCursor(sync: ModelSync): ModelSync {
+  if (sync.pages === null || sync.pages.count === 0) return { ...sync, pages: null };
+  const { received, count } = sync.pages;
+  const resume = { entities: count, entitiesSum: formatSum(sumOf(received.flat())) };
+  return { ...sync, pages: null, earlier: { received, count, resume } };
 }
 
 function newModelSync(attempt: number, atLeast: Position | null): ModelSync {
@@ -569,6 +586,7 @@ function ask(follow: Follow, sync: Sync, out: FollowEffects): Follow {
         cursor: sync.pages?.cursor ?? null,
         ...(follow.mode.name === 'whole' ? {} : { scope: 'own' as const, configs: true }),
         ...(sync.atLeast === null ? {} : { atLeast: sync.atLeast }),
+        ...(sync.earlier && { resume: sync.earlier.resume }),
         ...(held !== null && mayContinue(held, follow.target, sync) ? { from: held } : {}),
       },
       controller: sync.pages?.controller ?? null,
@@ -591,11 +609,12 @@ function retry(follow: Follow, sync: Sync, floorMs: number, out: FollowEffects):
   if (sync.what === 'changes') return { ...follow, sync: { ...sync, request: null, attempt } };
   // A controller that names a time to retry still has the pages, and starting again would add to its load.
   const lost = sync.pages !== null && floorMs === 0 && attempt >= limits.pageAttemptsMax;
-  return { ...follow, sync: { ...sync, request: null, attempt, pages: lost ? null : sync.pages } };
+  return { ...follow, sync: { ...(lost ? withoutCursor(sync) : sync), request: null, attempt } };
 }
 
 function badReply(follow: Follow, sync: Sync, out: FollowEffects): Follow {
-  return beginModel(counted(follow, 'badReplies', out), sync, out);
+  const emptied = sync.what === 'model' ? { ...sync, pages: null, earlier: undefined } : sync;
+  return beginModel(counted(follow, 'badReplies', out), emptied, out);
 }
 
 function counted(follow: Follow, counter: FollowCounter, out: FollowEffects): Follow {

@@ -51,7 +51,7 @@ export class RouterAnswers {
     this.#options = options;
     this.#messages = options.messages;
     const { model, nodeId, now, sharedModelLimits } = options;
-    this.#split = new SplitAnswers(nodeId);
+    this.#split = new SplitAnswers(nodeId, now);
     this.#pacer = new SyncPacer(options.connection, now);
     this.#model = new SharedModel({
       reader: model,
@@ -167,7 +167,7 @@ export class RouterAnswers {
     await refuseLostMark(this.#options, history);
     const piece = this.#split.further(request);
     if (piece !== undefined) return this.#pacer.paced(() => piece);
-    return this.#split.fit(await this.#wholeAnswer(message, request), request);
+    return this.#split.first(request, (bytesMax) => this.#wholeAnswer(message, { ...request, bytesMax }));
   }
 
   async #wholeAnswer(message: Msg, { router, history, want, bytesMax = Infinity }: SyncRequest): Promise<Uint8Array> {
@@ -187,7 +187,14 @@ export class RouterAnswers {
     }
     const own = want.scope === 'own' ? router : undefined;
     return this.#whileWaiting(() =>
-      this.#page(want.cursor, { router, own, configs: want.configs, atLeast: want.atLeast, bytesMax }),
+      this.#page(want.cursor, {
+        router,
+        own,
+        configs: want.configs,
+        atLeast: want.atLeast,
+        resume: want.resume,
+        bytesMax,
+      }),
     );
   }
 
@@ -202,14 +209,14 @@ export class RouterAnswers {
       throw new QuorateError('invalid-request', "this subject serves only the router's own part of the model", {
         remedy: 'Request the scope `own`.',
       });
-    const { cursor, from } = want;
+    const { cursor, from, resume } = want;
     const difference = from === undefined || cursor !== null ? null : await directed.differenceFrom(router, from);
     if (difference !== null) {
       counters.changesAnswers += 1;
       return this.#pacer.paced(() => difference);
     }
     const atLeast = cursor === null ? await directed.position() : undefined;
-    return this.#page(cursor, { router, own: router, configs: true, isConfined: true, atLeast, bytesMax });
+    return this.#page(cursor, { router, own: router, configs: true, isConfined: true, atLeast, resume, bytesMax });
   }
 
   async #page(cursor: string | null, wanted: Wanted): Promise<Uint8Array> {

@@ -5,7 +5,7 @@ import type { ModelGraph } from '../../../messaging/model/graph.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { ModelReport, ModelSum, RouterView } from '../../../messaging/schemas/router.js';
 import { SizedCache } from '../../../messaging/util/sized-cache.js';
-import { type Layer, layersOf } from './layers.js';
+import { type Layer, layersOf, perLayer } from './layers.js';
 import { serviceLimits as limits } from './limits.js';
 import { mayPredateConfigs, pythonHashOf } from './older-hashes.js';
 import { inSlices } from './slices.js';
@@ -67,13 +67,4 @@ async function hashOf(sorted: Layer, textOf: (entity: Entity) => string): Promis
   const hash = new EntityHash();
   await inSlices(sorted, (entity) => hash.addText(textOf(entity)));
   return hash.digest();
-}
-
-function perLayer<Value>(make: (layer: Layer) => Value): (layer: Layer) => Value {
-  const known = new WeakMap<Layer, Value>();
-  return (layer) => {
-    const value = known.get(layer) ?? make(layer);
-    known.set(layer, value);
-    return value;
-  };
 }

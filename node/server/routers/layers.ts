@@ -83,3 +83,13 @@ function cacheOf(graph: ModelGraph): SizedCache<string, Found> {
   caches.set(graph, { revision: graph.policyRevision, cache });
   return cache;
 }
+
+/** Computes a value once for each layer. */
+export function perLayer<Value>(make: (layer: Layer) => Value): (layer: Layer) => Value {
+  const known = new WeakMap<Layer, Value>();
+  return (layer) => {
+    const value = known.get(layer) ?? make(layer);
+    known.set(layer, value);
+    return value;
+  };
+}

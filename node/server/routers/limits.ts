@@ -71,6 +71,8 @@ export const serviceLimits = {
   syncWaitingMax: 20_000,
   /** Bytes of models and changes to send per second, so that they do not delay the controllers' other messages. */
   syncBytesPerSecondMax: 64 * 1024 * 1024,
+  /** Bytes of answers to compress per second. Further answers are sent uncompressed, which bounds the CPU time. */
+  compressedBytesPerSecondMax: 2 * 1024 * 1024,
   /** Syncs wait while this many bytes of their answers have not reached the NATS server. */
   syncUnsentBytesMax: 4 * 1024 * 1024,
   /** A sync that has waited this long is refused, well before its router gives up. */

@@ -7,6 +7,7 @@ import { randomUUID } from 'node:crypto';
 import { QuorateError } from '../../../messaging/errors.js';
 import { comparable, type Position } from '../../../messaging/position.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
+import type { ReceivedPages } from '../../../messaging/schemas/router.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { type Paced, unpaced } from '../limits/answers.js';
 import { layersOf } from './layers.js';
@@ -15,6 +16,7 @@ import { type Contents, type Load, type LoadLimits, Loads } from './loads.js';
 import { advanceCopy, copyModel, type ModelCopy, type ReadGraph } from './model-copy.js';
 import type { RouterModelReader } from './model-reader.js';
 import { PageBodies } from './page-bodies.js';
+import { beginWith, inPageOrder } from './page-order.js';
 
 export interface SharedModelOptions {
   readonly reader: RouterModelReader;
@@ -38,6 +40,8 @@ export interface Wanted {
   readonly isConfined?: boolean;
   /** The earliest position that the router can use. */
   readonly atLeast?: Position;
+  /** What the router has from a load that broke off. */
+  readonly resume?: ReceivedPages;
   /** The preferred size of the page. */
   readonly bytesMax?: number;
 }
@@ -90,8 +94,11 @@ export class SharedModel {
     const count = load.layers.reduce((sum, { length }) => sum + length, 0);
     if (cursor !== null && !(/^\d+$/.test(first) && Number(first) < count))
       throw new QuorateError('invalid-request', 'the model has no such page');
-    if (Number(first) > load.reached) [load.reached, load.reachedAt] = [Number(first), now()];
-    return paced(() => this.#encode(load, Number(first), wanted));
+    const { resume } = wanted;
+    const isResumed = cursor === null && resume !== undefined && (await beginWith(load.layers, resume));
+    const start = isResumed ? resume.entities : Number(first);
+    if (start > load.reached) [load.reached, load.reachedAt] = [start, now()];
+    return paced(() => this.#encode(load, start, wanted, isResumed || undefined));
   }
 
   /** Drops abandoned loads, and releases everything else after the last one. */
@@ -102,7 +109,7 @@ export class SharedModel {
       this.#copy = this.#whole = this.#bodies = null;
   }
 
-  #encode(load: Load, first: number, { bytesMax = Infinity }: Wanted): Uint8Array {
+  #encode(load: Load, first: number, { bytesMax = Infinity }: Wanted, resumed: true | undefined): Uint8Array {
     const { id, position, history, layers } = load;
     const { replyBytesMax, pagePieceBytes } = this.#limits;
     this.#bodies ??= new PageBodies(Math.min(replyBytesMax, pagePieceBytes));
@@ -113,7 +120,7 @@ export class SharedModel {
       });
     load.isOver = next === null;
     const [cursor, { controller }] = [next === null ? null : `${id}/${next}`, this.#options];
-    const head = JSON.stringify({ v: protocolVersion, what: 'model', controller, position, history, cursor });
+    const head = JSON.stringify({ v: protocolVersion, what: 'model', controller, position, history, cursor, resumed });
     return Buffer.concat([Buffer.from(`${head.slice(0, -1)},"entities":[`), ...body, Buffer.from(']}')]);
   }
 
@@ -130,7 +137,8 @@ export class SharedModel {
     const live = await Promise.resolve(this.#options.readGraph?.(take));
     if (live !== undefined) this.#copy = null;
     const contents = live ?? (await this.#copyQueue.run(async () => take(await this.#copyFor(atLeast))));
-    const load = { ...contents, id: randomUUID(), router, own, reached: 0, reachedAt: now(), isOver: false };
+    const layers = await Promise.all(contents.layers.map(inPageOrder));
+    const load = { ...contents, layers, id: randomUUID(), router, own, reached: 0, reachedAt: now(), isOver: false };
     await this.#loads.offer(load);
     return load;
   }

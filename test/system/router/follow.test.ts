@@ -183,7 +183,7 @@ test('a page at a different position restarts the fetch of the model', (t) => {
   t.deepEqual(router.took().slice(-2), ['wait', 'ask page one of any']);
 });
 
-test('after repeated failures on one page, the router restarts the fetch from any controller', (t) => {
+test('after repeated failures on one page, the router asks any controller for a new load', (t) => {
   const router = new Router();
   router.welcome(at(20));
   router.reply(page(20, '20/1', first, 'n3')).took();
