@@ -56,6 +56,10 @@ export const serviceLimits = {
   deltaChecksMax: 1_000_000,
   /** A change up to this size is sent again to a router that greets without it. */
   reminderBytesMax: 2_048,
+  /** What is pushed to a directed router on a slow or metered link. Further changes are announced at this interval. */
+  slowPushBytesPerSecond: 1024,
+  slowPushBurstBytes: 8 * 1024,
+  announceEveryMs: 1_000,
   /** Number of messages to directed routers in one turn of the event loop. */
   directedSliceMessages: 250,
   /** After this many bytes to directed routers, the leader waits until the NATS server has read them. */

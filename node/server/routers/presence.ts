@@ -59,7 +59,7 @@ export interface Transition {
 
 /** What directed delivery needs to know about a router. */
 export type Recipient = Readonly<
-  Pick<Seen, 'id' | 'online' | 'recalled' | 'refused' | 'directed' | 'hearsAll' | 'position'>
+  Pick<Seen, 'id' | 'online' | 'recalled' | 'refused' | 'directed' | 'hearsAll' | 'position' | 'link' | 'keepaliveMs'>
 >;
 
 /** `position` is the one that the router has reported, even if it is directed. */

@@ -94,7 +94,7 @@ class NatsRouterService implements RouterService {
       routersMax: limits.routersMax,
       reach: (router, held) => this.#directed.reach(router, held),
     });
-    this.#directed = new DirectedDelivery({ ...options, presence: this.#presence });
+    this.#directed = new DirectedDelivery({ ...options, now: this.#now, presence: this.#presence });
     const shared = { ...options, now: this.#now, counters: this.#counters, directed: this.#directed };
     this.reports = new RouterReports({
       ...shared,

@@ -23,7 +23,7 @@ interface Site {
   readonly changes: string[];
 }
 
-async function siteOf(t: ExecutionContext, cluster: FakeCluster, id: string): Promise<Site> {
+async function siteOf(t: ExecutionContext, cluster: FakeCluster, id: string, keepaliveMs?: number): Promise<Site> {
   const wire: Site['wire'] = { received: [], loses: () => false };
   const open: typeof openConnection = async (options) => {
     const connection = await openConnection(options);
@@ -38,7 +38,7 @@ async function siteOf(t: ExecutionContext, cluster: FakeCluster, id: string): Pr
     return connection;
   };
   const where = { cluster: clusterName, servers: [cluster.url], dataDirectory: temporaryDirectory(id) };
-  const client = await connectRouterWith(open, { ...where, id, scope: 'own', saveModel: false });
+  const client = await connectRouterWith(open, { ...where, id, scope: 'own', saveModel: false, keepaliveMs });
   t.teardown(() => client.close());
   await client.whenLive();
   const changes: string[] = [];
@@ -244,4 +244,19 @@ test('a deleted router is not handed the changes that it missed before', async (
   first.wire.loses = () => false;
   await agree();
   t.false(first.changes.includes('updated router0'));
+});
+
+test('a router on a metered link fetches large changes itself, and gets each of them once', async (t) => {
+  const cluster = await clusterFor(t, { heartbeatMs: 50, heartbeatsMissedMax: 1_000 });
+  const write = (data: string) => cluster.put('config', 'large', 'large', { type: 'site', data });
+  write('');
+  cluster.put('router', 'r1', 'r1', { configs: ['large'] });
+  const { client, changes } = await siteOf(t, cluster, 'r1', 300_000);
+  const view = () => cluster.controller(cluster.leader ?? '').service?.routers()[0];
+  await eventually(() => view()?.keepaliveMs !== undefined, { what: 'the leader to know the interval' });
+  for (const count of [1, 2]) {
+    write(`${count}`.repeat(20_000));
+    await eventually(() => changes.length === count, { what: 'the change to arrive' });
+  }
+  t.like(client.counters, { events: 0, changesFetched: 2, gaps: 2, resyncs: 1 });
 });

@@ -27,6 +27,7 @@ import { PartTracker } from './tracker.js';
 export interface DirectedOptions
   extends Pick<RouterServiceOptions, 'connection' | 'subjects' | 'nodeId' | 'model' | 'isLeader' | 'log'> {
   readonly presence: Pick<Presence, 'recipient' | 'directed'>;
+  readonly now: () => number;
 }
 
 export class DirectedDelivery {

@@ -2,18 +2,21 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { comparable } from '../../../../messaging/position.js';
 import { protocolVersion } from '../../../../messaging/protocol.js';
-import { digestOfRouter } from '../../../../messaging/schemas/directed.js';
+import { digestOfRouter, type PartChange } from '../../../../messaging/schemas/directed.js';
 import type { RouterServiceOptions } from '../contract.js';
+import { refusalByModel } from '../hello.js';
 import { serviceLimits as limits } from '../limits.js';
 import type { Presence } from '../presence.js';
 import { planBroadcast } from './broadcast.js';
 import type { StepEncoder } from './encoder.js';
 import type { LinkedStep, PartLog } from './part-log.js';
+import { PushLimit } from './push-limit.js';
 import type { Addressed, Tracked } from './tracker.js';
 
-export interface SenderOptions extends Pick<RouterServiceOptions, 'connection' | 'subjects' | 'isLeader'> {
+export interface SenderOptions extends Pick<RouterServiceOptions, 'connection' | 'subjects' | 'isLeader' | 'model'> {
   readonly presence: Pick<Presence, 'recipient'>;
   readonly encoder: StepEncoder;
+  readonly now: () => number;
 }
 
 /** The steps for single routers, followed by one broadcast or none. */
@@ -26,10 +29,12 @@ export class PartSender {
   readonly #options: SenderOptions;
   readonly #batches: Batch[] = [];
   readonly #reminded = new Map<string, number>();
+  readonly #pushLimit: PushLimit;
   #unconfirmedBytes = 0;
 
   constructor(options: SenderOptions) {
     this.#options = options;
+    this.#pushLimit = new PushLimit(options.now);
   }
 
   /** Queues the steps of one change. A router that the change disables gets it as its last one. */
@@ -80,16 +85,33 @@ export class PartSender {
 
   *#messages(batches: readonly Batch[]): Generator<readonly [subject: string, text: string]> {
     const { subjects, encoder } = this.#options;
+    const message = (router: string, changes: string) =>
+      [subjects.routerDirect(router), `{"v":${protocolVersion},"what":"part","changes":[${changes}]}`] as const;
     for (const { steps, broadcast } of batches) {
       for (const [router, all] of steps) {
         for (let rest = all; rest.length > 0; ) {
           const { text, through } = encoder.take(rest);
-          yield [subjects.routerDirect(router), `{"v":${protocolVersion},"what":"part","changes":[${text}]}`];
+          if (!this.#mayPush(router, text, all)) break;
+          yield message(router, text);
           rest = rest.filter(({ step }) => step.position.index > through);
         }
       }
       if (broadcast !== undefined) yield [subjects.routerBroadcast(), broadcast];
     }
+    for (const [router, position] of this.#pushLimit.due()) {
+      // A change that follows its own index is never applied: it is either old, or shows a gap.
+      const announcement: PartChange = { position, previousIndex: position.index, put: [], removed: [] };
+      if (this.#receives(router)) yield message(router, JSON.stringify(announcement));
+    }
+  }
+
+  #mayPush(router: string, text: string, queued: readonly LinkedStep[]): boolean {
+    const { presence, model } = this.#options;
+    const [recipient, newest] = [presence.recipient(router), queued.at(-1)];
+    if (newest === undefined || (recipient?.link ?? recipient?.keepaliveMs) === undefined) return true;
+    // A router that has just been disabled could not fetch its last changes.
+    if (refusalByModel(router, model) !== null) return true;
+    return this.#pushLimit.admits(router, Buffer.byteLength(text), newest.step.position);
   }
 
   #queueNewest(log: PartLog, router: string, bytesMax: number): void {
