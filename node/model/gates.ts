@@ -98,8 +98,10 @@ function refuse(code: string, message: string): GateRaise {
 }
 
 function gateNotUnderstood(gate: string, version: number, protocol: VersionRange): UnappliableEntry {
+  const lack =
+    version > protocol.max ? `understands versions up to ${protocol.max}` : 'runs a build without that feature';
   return new UnappliableEntry(
     'newer',
-    `the cluster uses the feature ${gate} of protocol version ${version}; this controller understands versions up to ${protocol.max}`,
+    `the cluster uses the feature ${gate} of protocol version ${version}; this controller ${lack}`,
   );
 }

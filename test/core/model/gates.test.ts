@@ -111,6 +111,7 @@ test('a controller stops before an entry that raises a gate which it does not su
     const batch = [normal(3, { type: 'noop' }), normal(4, command ?? raise)];
     const error = t.throws(() => applyBatch(store, batch, protocol), { instanceOf: UnappliableEntry });
     t.is(error?.code, 'newer-command');
+    t.regex(error?.message ?? '', command === commands[1] ? /a build without that feature/ : /versions up to/);
     t.is(modelHash(store), before, 'nothing of the batch was written');
   }
 });
