@@ -51,7 +51,7 @@ export function judgeReports(reports: JudgedReports, nowMs = 0, previous?: Judge
   if (counts.rejected > 0) return judged('retrying');
   if (unhealthy !== undefined) return judged('unhealthy');
   if (counts.pending > 0) return judged('pending');
-  const reached = counts.applied + counts.received + (counts.superseded ?? 0);
+  const reached = counts.applied + counts.received + (counts.superseded ?? 0) + (counts.disabled ?? 0);
   return judged(reached === 0 && counts.offline > 0 ? 'unconfirmed' : 'confirmed');
 }
 

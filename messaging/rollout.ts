@@ -82,6 +82,7 @@ export function outcomeText({
   lost = [],
 }: Omit<ReportSummary, 'position'>): string {
   const causes = lost.map(lossOf);
+  const away = counts.offline - (counts.disabled ?? 0);
   const parts = [
     part(counts.applied, 'applied', ''),
     part(counts.stopped ?? 0, 'stopped serving', ''),
@@ -90,7 +91,8 @@ export function outcomeText({
     part(counts.rejected, 'rejected', reasonsText(rejections, counts.rejected)),
     part(counts.lost ?? 0, 'lost', causes.length === 0 ? '' : reasonsText(causes, counts.lost ?? 0)),
     part(counts.pending, 'pending', namesText(pending, counts.pending)),
-    part(counts.offline, 'offline', namesText(offline, counts.offline)),
+    part(counts.disabled ?? 0, 'disabled', ''),
+    part(away, 'offline', namesText(offline.slice(0, away), away)),
     part(counts.unconcerned ?? 0, 'not concerned', ''),
   ].flat();
   return parts.length === 0 ? 'no routers' : parts.join(', ');

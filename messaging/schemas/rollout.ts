@@ -133,6 +133,11 @@ export const rolloutSchema = z.object({
     /** Number of offline routers. Includes refused routers, and routers in the model that have never connected. */
     offline: z.int(),
     /**
+     * How many of the offline routers were online until this change disabled them, and have been refused since. They
+     * come last in the list `offline`. Absent if there are none.
+     */
+    disabled: z.int().optional(),
+    /**
      * Number of routers that received a later version of an entity, and did not try this one or do not say whether they
      * did. Absent if there are none.
      */

@@ -91,7 +91,7 @@ export function evidenceOf(
   const offline = new Set(rollout.offline);
   const current = isOpen ? (plan.stages[rollout.stage - 1] ?? []) : [];
   const [failed, open] = [untestedOf(excused), untestedOf(current.filter((id) => !offline.has(id)))];
-  const hasGap = withdrawnAmong(current, stage).length > 0 || (isOpen && formerHolders(stage).length > 0);
+  const hasGap = absentAmong(current, stage).length > 0 || (isOpen && formerHolders(stage).length > 0);
   if (failed.length === 0 && open.length === 0 && !hasGap) return { type: 'tested' };
   const later = laterChanges(stage);
   if (usersOf(failed, later).flat().length > 0) return { type: 'refuted' };
@@ -102,6 +102,12 @@ export function evidenceOf(
   );
   const bakesFirst = latest.some((id) => testers.has(id) || excused.includes(id));
   return chooseAmong(usersOf([...open, ...orphaned], later), stage, reports, bakesFirst);
+}
+
+/** The routers that cannot test their stage: they were withdrawn, or already offline when it began. */
+function absentAmong(ids: readonly string[], stage: PlannedStage): readonly string[] {
+  const offline = new Set(stage.rollout.offline);
+  return [...withdrawnAmong(ids, stage), ...ids.filter((id) => offline.has(id))];
 }
 
 type LaterStages = readonly (readonly RouterChange[])[];
@@ -149,7 +155,7 @@ function testsBy(
 /** The first stage must test something, even if the change has no config data. */
 function withoutAnyTest(stage: PlannedStage, hasWitness: boolean, reports: Reports): Evidence {
   // The rollout itself has disabled the routers of this stage.
-  if (!hasWitness && withdrawnAmong(stage.plan.stages[0] ?? [], stage).length === 0) return { type: 'exhausted' };
+  if (!hasWitness && absentAmong(stage.plan.stages[0] ?? [], stage).length === 0) return { type: 'exhausted' };
   const later = laterChanges(stage);
   const withData = later.map((changes) => changes.filter(({ configs }) => configs.length > 0));
   const wanted = withData.flat().length > 0 || hasWitness ? withData : later;

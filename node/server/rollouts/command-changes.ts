@@ -100,6 +100,11 @@ export class CommandChanges {
     return routers;
   }
 
+  /** Whether it was this command that disabled the router. */
+  hasDisabled({ id, disabling }: Pick<Progress, 'id' | 'disabling'>): boolean {
+    return hasReached(disabling?.position ?? null, this.first) && this.#written.has(entityKey({ kind: 'router', id }));
+  }
+
   /** Whether the command gave the router new data of a type that it ignores. */
   isIgnoredBy({ id, applied }: Pick<Progress, 'id' | 'applied'>): boolean {
     if (applied?.ignoresOtherTypes !== true) return false;

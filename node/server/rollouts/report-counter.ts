@@ -23,7 +23,7 @@ import { CommandChanges, type RouterVerdict, stateAt } from './command-changes.j
 type Params = ApiParsedParams<'routers.rollout'>;
 type Outcome =
   | RouterVerdict
-  | { readonly state: 'offline' }
+  | { readonly state: 'offline' | 'disabled' }
   | { readonly state: 'lost'; readonly cause: LostRouter['cause'] };
 
 /** Number of journal searches whose results are cached for clients that poll. */
@@ -57,6 +57,7 @@ export class ReportCounter {
     const [pending, offline] = [idsOf('pending'), [...idsOf('offline'), ...absent]];
     const rejected = outcomes.filter((each) => each.state === 'rejected');
     const lost = outcomes.filter((each) => each.state === 'lost').map(({ id, cause }) => ({ router: id, cause }));
+    const disabled = idsOf('disabled');
     const superseded = idsOf('superseded').length;
     const online = routers.filter(({ presence }) => presence === 'online');
     const unhealthy = unhealthyOf(online, rolloutListedMax);
@@ -68,7 +69,8 @@ export class ReportCounter {
         received: idsOf('received').length,
         rejected: rejected.length,
         pending: pending.length,
-        offline: offline.length,
+        offline: offline.length + disabled.length,
+        ...(disabled.length > 0 && { disabled: disabled.length }),
         ...(superseded > 0 && { superseded }),
         ...(lost.length > 0 && { lost: lost.length }),
         ...(unconcerned.size > 0 && { unconcerned: unconcerned.size }),
@@ -78,7 +80,7 @@ export class ReportCounter {
         .slice(0, rolloutListedMax)
         .map(({ id, rejection, final }) => ({ router: id, ...described(this.#model, rejection), final })),
       pending: pending.slice(0, rolloutListedMax),
-      offline: offline.slice(0, rolloutListedMax),
+      offline: [...offline, ...disabled].slice(0, rolloutListedMax),
       ...(params.lost && { lost: lost.slice(0, rolloutListedMax) }),
       ...(unhealthy && { unhealthy }),
       ...(params.list && listOf(params.list === 'online' ? online.map(({ id }) => id) : [...unconcerned])),
@@ -153,6 +155,7 @@ function outcomeOf(
 ): Outcome {
   const isOffline = router.presence === 'offline';
   if (command === null) return isOffline ? { state: 'offline' } : verdictOnModel(router, target);
+  if (isOffline && command.hasDisabled(router)) return { state: router.disabling?.isTold ? 'disabled' : 'pending' };
   const reported: Outcome = isOffline ? { state: 'offline' } : command.verdictOf(router);
   const present: Outcome =
     reported.state === 'applied' && command.isIgnoredBy(router) ? { state: 'received' } : reported;

@@ -93,7 +93,7 @@ export async function reportsOfStage(
 }
 
 /** The routers outside the plan that refer to a changed config. They get its new data with the last stage. */
-function newcomersIn({ rollout, plan, model }: Stage): ReadonlySet<string> {
+export function newcomersIn({ rollout, plan, model }: Omit<Stage, 'watch'>): ReadonlySet<string> {
   if (rollout.stage < plan.stages.length) return new Set();
   const planned = new Set(plan.stages.flat());
   const users = plan.writes

@@ -132,6 +132,8 @@ export class StageWatch {
       progress: { state, bakeLeftMs, routers: judged, ...(excused.length > 0 && { excused: [...excused] }) },
       unheard,
     });
+    // All canaries were offline before the change, and others can take their place.
+    if (verdict === 'unconfirmed' && evidence === 'untested') return result('baking');
     if (verdict === 'confirmed' && evidence === 'refuted') return result('failed');
     if (verdict !== 'confirmed' || evidence === 'untested' || bakeLeftMs > 0) {
       this.#heardAtEnd = undefined;

@@ -36,7 +36,9 @@ import type { EventPublisher } from '../publish/events.js';
 import { earlyWith, withCanaries } from './canaries.js';
 import { type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './next-step.js';
 import type { PolicyGuard } from './policy-guard.js';
+import { RollCall } from './roll-call.js';
 import { type JudgeContext, StageJudge } from './stage-judge.js';
+import { newcomersIn } from './stage-reports.js';
 import { commandOf, type StageWriteParts, StageWrites } from './stage-writes.js';
 
 /** What a request needs of the running controller. */
@@ -62,6 +64,7 @@ export class StagedRollouts {
   readonly #storage: { readonly model: ModelStore };
   readonly #clock: Clock;
   readonly #judge: StageJudge;
+  readonly #rollCall = new RollCall();
   #plan: { readonly id: string; readonly plan: RolloutPlan } | undefined;
   /** Requests that change the rollout run one at a time, so that a retry does not compete with its first attempt. */
   readonly #queue = new SerialQueue();
@@ -137,6 +140,8 @@ export class StagedRollouts {
         const kept = rollout.drive && { ...rollout.drive, untilStage: undefined };
         rollout = await this.#update(leading, rollout, { drivers, drive: drive ?? kept });
       }
+      const isLeftToLeader = drive !== undefined && rollout.drive !== undefined && rollout.stage === 0;
+      if (isLeftToLeader && this.#awaitsRollCall(leading, rollout, { type: 'write', stage })) return rollout;
       return stage < rollout.stage ? rollout : this.#writeThrough(leading, rollout, stage);
     });
   }
@@ -182,6 +187,10 @@ export class StagedRollouts {
       const judged = await this.#judged(leading, rollout, true);
       const step = nextStep(rollout, judged);
       if (step.type === 'wait') return judged;
+      if (this.#awaitsRollCall(leading, rollout, step)) {
+        this.#judge.keepWatching();
+        return judged && { ...judged, progress: { ...judged.progress, state: 'baking' } };
+      }
       await this.#take(leading, rollout, step).catch((error: unknown) => {
         const now = this.#named(id);
         if (!isRefusedWrite(error) || now.state !== 'running' || now.written === now.stage) throw error;
@@ -189,6 +198,19 @@ export class StagedRollouts {
       });
     }
     return null;
+  }
+
+  #awaitsRollCall({ reports, replica }: LeaderContext, rollout: StagedRollout, step: RolloutStep): boolean {
+    const key = [rollout.id, rollout.revision, replica.leadership().term].join(' ');
+    return !this.#rollCall.isComplete(key, this.#routersAddedBy(step, rollout), reports);
+  }
+
+  #routersAddedBy(step: RolloutStep, rollout: StagedRollout): readonly string[] {
+    if (step.type === 'add-canaries') return step.canaries.routers;
+    if (step.type !== 'write' || step.stage <= rollout.stage) return [];
+    const plan = this.#planOf(rollout);
+    const newcomers = newcomersIn({ rollout: { ...rollout, stage: step.stage }, plan, model: this.#storage.model });
+    return [...plan.stages.slice(rollout.stage, step.stage).flat(), ...newcomers];
   }
 
   async #take(leading: LeaderContext, rollout: StagedRollout, step: RolloutStep): Promise<StagedRollout> {

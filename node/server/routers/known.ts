@@ -17,6 +17,7 @@ const knownRoutersSchema = z.object({
       heardAt: z.number(),
       directed: z.boolean().optional(),
       keepaliveMs: z.number().optional(),
+      offline: z.boolean().optional(),
     }),
   ),
 });

@@ -80,11 +80,14 @@ const holdingKnownMs = 20_000;
 /** Further time for a router with a slow link, which may have to reconnect before its next heartbeat gets through. */
 const slowLinkGraceMs = 60_000;
 
+/** A stalled router stays a finding for this long after its last message, because a bad link also takes it offline. */
+const stallKnownMs = 300_000;
+
 /** Number of heartbeats that prove that a process is alive. A single one may have been in flight when it exited. */
 const heardToLive = 2;
 
 /** How far one router has got in receiving and applying changes. */
-export interface Progress extends Pick<RouterView, 'id' | 'position' | 'applied'> {
+export interface Progress extends Pick<RouterView, 'id' | 'position' | 'applied' | 'keepaliveMs'> {
   readonly ended: readonly EndedSession[];
   /** For a directed router, moves the report of an ended session over the changes that did not concern it. */
   readonly lift?: (report: Report) => Report;
@@ -92,6 +95,8 @@ export interface Progress extends Pick<RouterView, 'id' | 'position' | 'applied'
   readonly heardAt: number;
   /** `unheard`: the router is known from before this controller started, and its first heartbeat is not due yet. */
   readonly presence: 'online' | 'offline' | 'unheard';
+  /** Present if the router was online when it was disabled, and has come for its refusal (`isTold`) or still may. */
+  readonly disabling?: { readonly position: Position; readonly isTold: boolean } | undefined;
 }
 
 /** A router that has not switched to a new timeline after this many heartbeat intervals is notified again. */
@@ -115,6 +120,7 @@ export class Presence {
   /** The position of the controller's model that the caller passed in last. */
   #model: Position | null = null;
   #generations = 0;
+  #storedChanges = 0;
 
   constructor(options: PresenceOptions) {
     this.#options = options;
@@ -122,6 +128,11 @@ export class Presence {
 
   get known(): number {
     return this.#routers.size;
+  }
+
+  /** Rises when a router with a long interval comes or goes, which the next start should know. */
+  get storedChanges(): number {
+    return this.#storedChanges;
   }
 
   get online(): number {
@@ -164,6 +175,8 @@ export class Presence {
       told: refused === null ? { model, atMs: nowMs } : null,
     });
     seen.online = refused === null;
+    if (seen.online) seen.disabling = undefined;
+    else if (seen.disabling !== undefined) seen.disabling.isTold = true;
     this.#model = model;
     this.#watchProgress(seen, hello, this.#lifted(seen).position, nowMs);
     this.#changed(seen);
@@ -187,10 +200,12 @@ export class Presence {
     if (seen !== null && !seen.online) Object.assign(seen, { version: hello.version, refused: refusal });
   }
 
-  /** Marks the router as refused, whatever it sends, until it is accepted again. */
-  refuse(router: string, refusal: WireError): void {
+  /** Marks the router as refused, whatever it sends, until it is accepted again. `position` is that of the cause. */
+  refuse(router: string, refusal: WireError, position: Position | null = null): void {
     const seen = this.#routers.get(router);
     if (seen === undefined) return;
+    if (position !== null)
+      seen.disabling = this.mayBeOnline(router) ? { position, atMs: this.#listenedMs, isTold: false } : undefined;
     Object.assign(seen, { online: false, refused: refusal });
     this.#changed(seen);
   }
@@ -281,9 +296,16 @@ export class Presence {
     seen.stall.observe(lacksChanges ? { ...sign, position: reached } : sign, lacksChanges, this.#listeningAt(nowMs));
   }
 
-  /** The online routers that make no progress, with the likely cause. */
+  /** The routers that make no progress, with the likely cause. */
   stalled(): { readonly router: string; readonly reason: string }[] {
-    return [...this.#troubled].flatMap(({ id, stall: { cause } }) => (cause ? { router: id, reason: cause } : []));
+    return [...this.#troubled].flatMap((seen) => {
+      const reason = this.#stallOf(seen);
+      return reason === undefined ? [] : { router: seen.id, reason };
+    });
+  }
+
+  #stallOf({ online, refused, silentSince, stall }: Seen): string | undefined {
+    return online || (refused === null && this.#listenedMs - silentSince <= stallKnownMs) ? stall.cause : undefined;
   }
 
   /**
@@ -321,19 +343,66 @@ export class Presence {
    */
   listened(untilMs: number, model = this.#model): void {
     this.#model = model;
-    const { heartbeatMs, heartbeatsMissedMax } = this.#options;
+    const { heartbeatMs } = this.#options;
     const sinceMs = this.#listenedUntil === null ? 0 : untilMs - this.#listenedUntil;
     this.#listenedMs = this.#listeningAt(untilMs);
     this.#listenedUntil = Math.max(untilMs, this.#listenedUntil ?? untilMs);
     if (sinceMs > heartbeatMs * 2) this.listenAgain();
     for (const seen of this.#routers.values()) {
-      const silentMs = this.#listenedMs - Math.max(seen.silentSince, this.#silenceCountsFrom);
       seen.isOverdue ||= !this.#isInTime(seen);
-      const allowedMs = (seen.keepaliveMs ?? heartbeatMs) * heartbeatsMissedMax;
-      if (!seen.online || silentMs <= allowedMs + (seen.link === undefined ? 0 : slowLinkGraceMs)) continue;
+      if (!seen.online) continue;
+      if (seen.keepaliveMs !== undefined && model !== null) this.#expectReport(seen, model);
+      if (!this.#isGone(seen)) continue;
       seen.online = false;
       this.#changed(seen);
     }
+  }
+
+  /** Holds a router with a long interval to the usual one until it answers. `sent`: the caller has sent the request. */
+  ask(router: string, request: 'sent' | 'due'): void {
+    const seen = this.#routers.get(router);
+    if (seen?.keepaliveMs === undefined) return;
+    if (request === 'sent') seen.probe.expect(this.#listenedMs);
+    else seen.probe.ask(this.#listenedMs);
+  }
+
+  /** The routers that the caller must now ask for a heartbeat. */
+  *takeDueProbes(): Generator<string> {
+    for (const seen of this.#routers.values())
+      if (seen.probe.takeDue(this.#listenedMs, this.#options.heartbeatMs) && this.mayBeOnline(seen.id)) yield seen.id;
+  }
+
+  /** A router reports a change within the usual interval, however long its own is. */
+  #expectReport(seen: Seen, model: Position): void {
+    const { position } = this.#lifted(seen, { position: seen.position });
+    const lackedMs = seen.probe.lackedMs(position, model, this.#listenedMs);
+    if (lackedMs <= this.#options.heartbeatMs * overdueHeartbeats) return;
+    seen.isOverdue = true;
+    // A router that was heard after the newest change has shown that it lives.
+    if (isBehind(seen.expected.model, model)) seen.probe.expect(this.#listenedMs - lackedMs);
+  }
+
+  #isGone({ silentSince, keepaliveMs, link, probe: { open } }: Seen): boolean {
+    const { heartbeatMs, heartbeatsMissedMax } = this.#options;
+    const silentMs = this.#listenedMs - Math.max(silentSince, this.#silenceCountsFrom);
+    const graceMs = link === undefined ? 0 : slowLinkGraceMs;
+    if (silentMs > (keepaliveMs ?? heartbeatMs) * heartbeatsMissedMax + graceMs) return true;
+    if (open === undefined) return false;
+    const unansweredMs = Math.min(silentMs, this.#listenedMs - open.sinceMs);
+    return unansweredMs > this.#answerMs + (open.mayBeQueued ? slowLinkGraceMs : graceMs);
+  }
+
+  /** The time in which a live router answers a request. */
+  get #answerMs(): number {
+    return this.#options.heartbeatMs * this.#options.heartbeatsMissedMax;
+  }
+
+  #presenceOf(seen: Seen): Progress['presence'] {
+    if (seen.online) return 'online';
+    if (!seen.recalled || seen.storedOffline === true) return 'offline';
+    const mayAnswer =
+      seen.keepaliveMs === undefined ? this.#isInTime(seen) : this.#listenedMs - seen.silentSince <= this.#answerMs;
+    return mayAnswer ? 'unheard' : 'offline';
   }
 
   /** Whether the router's next message is not overdue. For an unknown router, the time counts from this member's start. */
@@ -346,7 +415,10 @@ export class Presence {
   awaitHeartbeat(router: string, nowMs: number): void {
     const seen = this.#routers.get(router);
     if (seen === undefined) this.recall([{ id: router, version: '', heardAt: 0 }], nowMs, 0);
-    else seen.silentSince = this.#listeningAt(nowMs);
+    else {
+      seen.silentSince = this.#listeningAt(nowMs);
+      if (seen.recalled) seen.storedOffline = undefined;
+    }
   }
 
   /** Returns the transitions that the leader has to publish. Call `published` for each of them afterwards. */
@@ -424,11 +496,11 @@ export class Presence {
     for (const seen of this.#sortedIds()
       .filter(isWanted)
       .flatMap((id) => this.#routers.get(id) ?? [])) {
-      const { id, heardAt } = seen;
+      const { id, heardAt, keepaliveMs, disabling } = seen;
       const { position, applied } = this.#lifted(seen);
       const { ended } = seen.sessions;
       const claim = reportedModelOf(seen);
-      const presence = seen.online ? 'online' : seen.recalled && this.#isInTime(seen) ? 'unheard' : 'offline';
+      const presence = this.#presenceOf(seen);
       const contents = claim === null ? undefined : contentsOf?.(claim);
       // A router with a mark is checked only if the model lacks that change.
       const differs = contents === 'differs' || (contents === 'checking' && seen.history !== undefined);
@@ -439,6 +511,8 @@ export class Presence {
         heardAt,
         position: differs ? null : position,
         ended,
+        ...(keepaliveMs !== undefined && { keepaliveMs }),
+        ...(disabling && (disabling.isTold || this.#listenedMs - disabling.atMs <= this.#answerMs) && { disabling }),
         ...(seen.directed && { lift: (report) => this.#lifted(seen, report) }),
       };
     }
@@ -447,7 +521,7 @@ export class Presence {
   /** False only if this member has listened long enough to know that the router is not online. */
   mayBeOnline(router: string): boolean {
     const seen = this.#routers.get(router);
-    return seen?.online === true || (this.#isInTime(seen) && (seen === undefined || seen.recalled));
+    return seen === undefined ? this.#isInTime(seen) : this.#presenceOf(seen) !== 'offline';
   }
 
   /** Number of online routers in each state of applying the model. */
@@ -467,7 +541,7 @@ export class Presence {
 
   /** Adds the routers that were known before this controller started. They count as away until they send a message. */
   recall(known: readonly KnownRouter[], nowMs: number, now: number): void {
-    for (const { id, version, heardAt, directed = false, keepaliveMs } of known) {
+    for (const { id, version, heardAt, directed = false, keepaliveMs, offline } of known) {
       if (this.#routers.has(id)) continue;
       const seen = this.#hear(id, nowMs, false);
       if (seen !== null)
@@ -476,8 +550,10 @@ export class Presence {
           version,
           directed,
           keepaliveMs,
+          storedOffline: offline,
           heardAt: nowMs - Math.max(0, now - heardAt),
         });
+      this.ask(id, 'sent');
     }
   }
 
@@ -490,7 +566,7 @@ export class Presence {
         id,
         version,
         ...(directed && { directed }),
-        ...(keepaliveMs !== undefined && { keepaliveMs }),
+        ...(keepaliveMs !== undefined && { keepaliveMs, offline: !this.mayBeOnline(id) }),
         heardAt: Math.round(now - (nowMs - heardAt)),
       }));
   }
@@ -537,7 +613,7 @@ export class Presence {
         ...(seen.kept?.[0] && { kept: [...seen.kept] }),
         lastContactMs: Math.max(0, Math.round(nowMs - seen.heardAt)),
         ...(seen.keepaliveMs !== undefined && { keepaliveMs: seen.keepaliveMs }),
-        ...(seen.online && seen.stall.cause !== undefined && { stalled: seen.stall.cause }),
+        ...(this.#stallOf(seen) !== undefined && { stalled: seen.stall.cause }),
         connectedTo: seen.controller,
         scope: seen.scope,
         ...(seen.directed && { directed: true }),
@@ -559,6 +635,7 @@ export class Presence {
     if (known !== undefined) {
       if (known.recalled) Object.assign(known, { recalled: false, published: byHeartbeat ? true : null });
       known.heardAt = nowMs;
+      known.probe.answered();
       known.silentSince = this.#listeningAt(nowMs);
       return known;
     }
@@ -598,12 +675,14 @@ export class Presence {
     sessions.observe({ online, incarnation, refused, ...this.#lifted(seen) }, this.#model, this.#listenedMs);
     const isTroubled =
       sessions.isPending ||
-      seen.stall.cause !== undefined ||
       needsRetry(applied) ||
       Boolean(applied?.notServing?.length) ||
       applied?.health?.healthy === false;
-    if (online && isTroubled) this.#troubled.add(seen);
+    if ((online && isTroubled) || seen.stall.cause !== undefined) this.#troubled.add(seen);
     else this.#troubled.delete(seen);
+    const storedOffline = seen.keepaliveMs === undefined ? undefined : !online;
+    if (storedOffline !== seen.storedOffline) this.#storedChanges += 1;
+    seen.storedOffline = storedOffline;
     this.#compare(seen);
   }
 
@@ -621,8 +700,8 @@ export class Presence {
     for (const seen of this.#routers.values()) {
       if (!seen.online && seen.published !== true && (oldest === null || seen.heardAt < oldest.heardAt)) oldest = seen;
     }
-    if (oldest !== null) this.#ids = null;
-    return oldest !== null && this.#routers.delete(oldest.id);
+    if (oldest !== null) this.forget(oldest.id);
+    return oldest !== null;
   }
 }
 

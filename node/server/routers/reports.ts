@@ -66,7 +66,7 @@ export class RouterReports {
     return (await this.#options.directed?.untouchedBy(changes)) ?? new Set();
   }
 
-  get presence(): Pick<Presence, 'online' | 'mayBeOnline'> {
+  get presence(): Pick<Presence, 'online' | 'mayBeOnline' | 'ask'> {
     return this.#options.presence;
   }
 
@@ -118,6 +118,7 @@ export class RouterReports {
       if (nowMs - atMs >= promptEveryMs) this.#promptedAtMs.delete(router);
     for (const router of routers.filter((each) => !this.#promptedAtMs.has(each)).slice(0, promptsAtOnceMax)) {
       this.#promptedAtMs.set(router, nowMs);
+      this.#options.presence.ask(router, 'sent');
       if (position !== null && this.#options.presence.protocolOf(router) >= promptedHeartbeatSince)
         this.#options.tell(router, { v: protocolVersion, what: 'current', position, prompt: true });
       else this.#options.nudge(router, 'an operator is waiting for the report of this router');

@@ -5,6 +5,7 @@ import { comparable, type IndexType, isSamePosition, type Position } from '../..
 import { type Applied, reasonCharactersMax, stuckAfterMs } from '../../../messaging/schemas/rollout.js';
 import type { Heartbeat, RouterView } from '../../../messaging/schemas/router.js';
 import type { ContentsReport } from './expected-contents.js';
+import { Probe } from './probe.js';
 import { Sessions } from './sessions.js';
 import { StallWatch } from './stall-watch.js';
 
@@ -71,6 +72,11 @@ export interface Seen {
   twin: number | null;
   readonly sessions: Sessions;
   readonly stall: StallWatch;
+  readonly probe: Probe;
+  /** Whether a router with a long interval is on record as offline for the next start; undefined for other routers. */
+  storedOffline?: boolean | undefined;
+  /** Present if the router was online when it was disabled. `atMs` is on the listening clock. */
+  disabling?: { readonly position: Position; readonly atMs: number; isTold: boolean } | undefined;
   /** The last heartbeat, if it showed that the router lacks nothing, and the record has not changed since. */
   settledBy: Heartbeat | undefined;
   link?: Heartbeat['link'];
@@ -145,6 +151,7 @@ export function newRecord(id: string, heardAt: number, silentSince: number): See
     twin: null,
     sessions: new Sessions(),
     stall: new StallWatch(),
+    probe: new Probe(),
     isLoading: false,
     settledBy: undefined,
   };

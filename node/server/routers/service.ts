@@ -81,7 +81,7 @@ class NatsRouterService implements RouterService {
   #asking: { readonly atMs: number } | null = null;
   #stopped = false;
   /** Number of known routers when they were last written to disk, and the time of that write. */
-  #written = { count: 0, atMs: 0 };
+  #written = { count: 0, changes: 0, atMs: 0 };
 
   constructor(options: RouterServiceOptions) {
     this.#options = options;
@@ -195,7 +195,7 @@ class NatsRouterService implements RouterService {
       // version, gets the refusal with its next hello.
       const isNews = refusal === null ? was?.code === 'hello-refused' : was === null;
       if (!isNews) continue;
-      if (refusal !== null) this.#presence.refuse(entity.id, refusal);
+      if (refusal !== null) this.#presence.refuse(entity.id, refusal, this.#options.model.position());
       if (this.#options.isLeader()) this.#nudge(entity.id, refusal?.message ?? 'the router is enabled again');
     }
   }
@@ -376,27 +376,29 @@ class NatsRouterService implements RouterService {
     for (const { id, keepaliveMs } of recent)
       if (keepaliveMs !== undefined) this.#tell(id, { v: protocolVersion, what: 'heartbeat-again' });
     for (const { id } of this.#presence.directed()) this.#directed.arrived(id);
-    this.#written = { count: this.#presence.known, atMs: this.#now() };
+    this.#written = { count: this.#presence.known, changes: this.#presence.storedChanges, atMs: this.#now() };
   }
 
   #writeKnown(): void {
     const { known } = this.#options;
     if (known === undefined || this.#presence.known + this.#written.count === 0) return;
     known.write(this.#presence.lastHeard(this.#now(), Date.now(), limits.knownWrittenMax));
-    this.#written = { count: this.#presence.known, atMs: this.#now() };
+    this.#written = { count: this.#presence.known, changes: this.#presence.storedChanges, atMs: this.#now() };
   }
 
   // ---- periodic work, and duties of the leader
 
   #tick(): void {
     if (this.#stopped) return;
-    const isNew = this.#presence.known !== this.#written.count;
+    const isNew =
+      this.#presence.known !== this.#written.count || this.#presence.storedChanges !== this.#written.changes;
     if (this.#now() - this.#written.atMs > (isNew ? limits.knownWriteSoonMs : limits.knownWriteEveryMs))
       this.#writeKnown();
     this.#answers.serve(this.#options.serves());
     // Without a connection, no heartbeats can arrive, and events would be sent late.
     if (!this.#isConnected) return;
     this.#listen();
+    for (const id of this.#presence.takeDueProbes()) this.#tell(id, { v: protocolVersion, what: 'heartbeat-again' });
     this.#directed.tick();
     if (this.#options.isLeader()) {
       this.#publishTransitions();

@@ -337,7 +337,7 @@ test('a router that connects with an existing model is not in sync until its con
   t.like(presence.states(compared), { 'in-sync': 1, behind: 2 });
 });
 
-test('a router with a longer interval is offline after three of them, and a restarted member waits for one', (t) => {
+test('a router with a longer interval is offline after three of them, and a restarted member waits only for an answer', (t) => {
   const [presence, restarted] = [new Presence(options), new Presence(options)];
   let nowMs = 0;
   const listenUntil = (untilMs: number): void => {
@@ -345,8 +345,10 @@ test('a router with a longer interval is offline after three of them, and a rest
   };
   presence.heartbeat(beat('r1', { keepaliveMs: 10_000 }), standing, 0);
   restarted.recall(presence.lastHeard(0, 0, 1), 0, 0);
-  listenUntil(12_000);
+  listenUntil(3_000);
   t.true(restarted.mayBeOnline('r1'));
+  listenUntil(3_500);
+  t.false(restarted.mayBeOnline('r1'));
   listenUntil(30_000);
   t.deepEqual([presence.online, restarted.mayBeOnline('r1')], [1, false]);
   listenUntil(30_500);
@@ -357,6 +359,11 @@ const loading = { position: null, protocolVersion: 10 };
 const stalls: readonly (readonly [string, (second: number) => Partial<Heartbeat>, RegExp])[] = [
   ['is idle', () => ({}), /^$/],
   ['loads slowly', (second) => ({ ...loading, loadedBytes: second }), /^$/],
+  [
+    'loads again after a restart of its controller',
+    (second) => ({ ...loading, link: 'congested', loadedBytes: second || 999 }),
+    /^$/,
+  ],
   ['catches up slowly', (second) => ({ position: at(Math.floor(second / 30)) }), /^$/],
   ['begins its load again and again', (second) => ({ ...loading, loadedBytes: second % 5 }), /breaks off/],
   ['never gets a missing change', () => ({ ...loading, position: at(9) }), /drops large packets/],
@@ -385,4 +392,65 @@ test('a router whose link is full has a further minute before it is offline', (t
   t.is(presence.online, 1);
   presence.listened(63_500);
   t.is(presence.online, 0);
+});
+
+/** A router with a long interval. `listen` returns how often it was asked for a heartbeat. */
+function metered() {
+  const presence = new Presence(options);
+  presence.heartbeat(beat('r1', { keepaliveMs: 300_000 }), standing, 0);
+  let nowMs = 0;
+  const listen = (untilMs: number, model = at(10)): number => {
+    let asked = 0;
+    for (; nowMs <= untilMs; nowMs += 500) {
+      presence.listened(nowMs, model);
+      asked += [...presence.takeDueProbes()].length;
+    }
+    return asked;
+  };
+  return { presence, listen };
+}
+
+test('a router with a long interval that ignores a change is behind, then offline, also after a restart', (t) => {
+  const { presence, listen } = metered();
+  t.is(listen(10_000), 0);
+  t.is(listen(12_000, at(11)), 1);
+  t.like(presence.view({ ...standing, model: at(11) }, 0), [{ online: true, inSync: false }]);
+  const { storedChanges } = presence;
+  listen(74_000, at(11));
+  t.deepEqual([presence.online, presence.storedChanges], [0, storedChanges + 1]);
+  const restarted = new Presence(options);
+  restarted.recall(presence.lastHeard(0, 0, 1), 0, 0);
+  t.like([...restarted.progress(standing)], [{ presence: 'offline' }]);
+});
+
+test('a router with a long interval that is asked stays online only if it answers', (t) => {
+  for (const answers of [true, false]) {
+    const { presence, listen } = metered();
+    presence.ask('r1', 'due');
+    t.is(listen(1_000), 2);
+    if (answers) presence.heartbeat(beat('r1', { keepaliveMs: 300_000 }), standing, 1_000);
+    listen(3_500);
+    t.is(presence.mayBeOnline('r1'), answers);
+    t.is(listen(9_000), 0);
+  }
+});
+
+test('a disabled router is awaited only as long as a live one needs to answer', (t) => {
+  const { presence, listen } = metered();
+  presence.refuse('r1', new QuorateError('hello-refused').toWire(), at(11));
+  t.like([...presence.progress(standing)], [{ disabling: { isTold: false } }]);
+  listen(3_500);
+  t.like([...presence.progress(standing)], [{ disabling: undefined }]);
+});
+
+test('a router that only repeats its hello stays a finding while it is offline in between', (t) => {
+  const presence = new Presence(options);
+  for (let nowMs = 0; nowMs <= 430_000; nowMs += 500) {
+    presence.listened(nowMs);
+    if (nowMs <= 120_000 && nowMs % 30_000 === 0) presence.hello(hello('r1'), null, nowMs, at(10));
+    if (nowMs !== 140_000) continue;
+    t.is(presence.online, 0);
+    t.regex(presence.stalled()[0]?.reason ?? '', /large packets/);
+  }
+  t.deepEqual(presence.stalled(), []);
 });

@@ -13,7 +13,10 @@ import { followsUndo } from '../data/rollout.js';
 import type { State } from '../state.js';
 
 /** Only a staged rollout has lost routers, routers that are `waiting` for their stage, and an undo. */
-export type RolloutState = Exclude<keyof ReportSummary['counts'], 'unconcerned' | 'stopped'> | 'waiting' | 'undone';
+export type RolloutState =
+  | Exclude<keyof ReportSummary['counts'], 'unconcerned' | 'stopped' | 'disabled'>
+  | 'waiting'
+  | 'undone';
 
 /** Routers that need attention come first. */
 const order: readonly RolloutState[] = [
