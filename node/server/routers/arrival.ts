@@ -11,7 +11,7 @@ import { type ContentsReport, ExpectedContents } from './expected-contents.js';
 import { serviceLimits as limits } from './limits.js';
 import { advanceCopy, copyModel, type ModelCopy } from './model-copy.js';
 import type { RouterModelReader } from './model-reader.js';
-import type { RouterSummary } from './presence.js';
+import type { RouterSummary } from './router-views.js';
 import { filterRouters } from './slices.js';
 
 export interface ArrivalOptions {

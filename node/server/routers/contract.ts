@@ -14,9 +14,9 @@ import type { KnownRouters } from './known.js';
 import type { ReadGraph } from './model-copy.js';
 import type { RouterModelReader } from './model-reader.js';
 import type { Objection } from './objections.js';
-import type { RouterSummary } from './presence.js';
 import type { RouterReports } from './reports.js';
 import type { ReportedModel, RouterStates, Standing } from './router-record.js';
+import type { RouterSummary } from './router-views.js';
 import type { SharedModelOptions } from './shared-model.js';
 
 type Unstamped<Event> = Omit<Event, 'v' | 'event_src_id' | 'timestamp' | 'event_id'> & { readonly event_id?: string };

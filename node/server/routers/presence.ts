@@ -4,26 +4,25 @@
  * publishes the differences, and followers learn the published state from the leader's events. A new leader therefore
  * publishes only real changes.
  *
- * A router's silence is measured on the *listening clock*, which advances only while this member can receive
- * heartbeats. It stops while the process is stalled, the connection is lost or messages wait in queues, because missing
- * heartbeats then prove nothing about the routers. This module is pure: the caller passes in the time.
+ * `liveness.ts` judges silence, `record-updates.ts` takes in what a message says, and `router-views.ts` shapes a record
+ * for its readers. This module is pure: the caller passes in the time.
  */
 
 import type { WireError } from '../../../messaging/errors.js';
-import { comparable, type Position } from '../../../messaging/position.js';
+import type { Position } from '../../../messaging/position.js';
 import { type ApplyState, applyStateOf, needsRetry } from '../../../messaging/rollout.js';
 import type { Applied } from '../../../messaging/schemas/rollout.js';
 import type { Heartbeat, HelloRequest, RouterView } from '../../../messaging/schemas/router.js';
 import { lifted } from './directed/lifted.js';
 import type { ContentsReport } from './expected-contents.js';
-import { grantedIntervalMs } from './hello.js';
 import type { KnownRouter } from './known.js';
+import { Liveness, type LivenessOptions } from './liveness.js';
 import type { Holding } from './objections.js';
+import { reasonForHello, recordHeartbeat, recordHello } from './record-updates.js';
 import {
   awaySentence,
   isBehind,
   isStuck,
-  keptUp,
   lacksNothing,
   modelSyncOf,
   newRecord,
@@ -34,17 +33,12 @@ import {
   type Seen,
   type Standing,
   stateOf,
-  withShortReasons,
 } from './router-record.js';
-import type { EndedSession, Report } from './sessions.js';
+import { type Progress, progressOf, type Recipient, type RouterSummary, viewOf } from './router-views.js';
+import type { Report } from './sessions.js';
 import type { Sign } from './stall-watch.js';
 
-export interface PresenceOptions {
-  readonly heartbeatMs: number;
-  /** Number of missed heartbeats after which a router counts as away. */
-  readonly heartbeatsMissedMax: number;
-  /** Grace period for routers to reconnect after this controller itself was disconnected. */
-  readonly reconnectGraceMs: number;
+export interface PresenceOptions extends LivenessOptions {
   /** Maximum number of tracked routers. The offline router that has been silent longest is evicted first. */
   readonly routersMax: number;
   /** The furthest position at which the part of a directed router is the same as at `held`. */
@@ -57,50 +51,14 @@ export interface Transition {
   readonly message: string;
 }
 
-/** What directed delivery needs to know about a router. */
-export type Recipient = Readonly<
-  Pick<Seen, 'id' | 'online' | 'recalled' | 'refused' | 'directed' | 'hearsAll' | 'position' | 'link' | 'keepaliveMs'>
->;
-
-/** `position` is the one that the router has reported, even if it is directed. */
-export type RouterSummary = Pick<
-  RouterView,
-  'id' | 'online' | 'position' | 'refused' | 'lastContactMs' | 'scope' | 'directed' | 'protocolVersion'
->;
-
-/** A heartbeat is overdue after this many intervals. The margin allows for the 10% jitter that routers add. */
-const overdueHeartbeats = 1.3;
-
 /**
  * How long the model that a router reported is still taken into account if the router is not online. A router without a
  * session sends only hellos, and older versions send them up to 15 s apart.
  */
 const holdingKnownMs = 20_000;
 
-/** Further time for a router with a slow link, which may have to reconnect before its next heartbeat gets through. */
-const slowLinkGraceMs = 60_000;
-
-/** A stalled router stays a finding for this long after its last message, because a bad link also takes it offline. */
-const stallKnownMs = 300_000;
-
 /** Number of heartbeats that prove that a process is alive. A single one may have been in flight when it exited. */
 const heardToLive = 2;
-
-/** How far one router has got in receiving and applying changes. */
-export interface Progress extends Pick<RouterView, 'id' | 'position' | 'applied' | 'keepaliveMs'> {
-  readonly ended: readonly EndedSession[];
-  /** For a directed router, moves the report of an ended session over the changes that did not concern it. */
-  readonly lift?: (report: Report) => Report;
-  /** Time of the router's last message, on a monotonic clock. */
-  readonly heardAt: number;
-  /** `unheard`: the router is known from before this controller started, and its first heartbeat is not due yet. */
-  readonly presence: 'online' | 'offline' | 'unheard';
-  /** Present if the router was online when it was disabled, and has come for its refusal (`isTold`) or still may. */
-  readonly disabling?: { readonly position: Position; readonly isTold: boolean } | undefined;
-}
-
-/** A router that has not switched to a new timeline after this many heartbeat intervals is notified again. */
-const heartbeatsToComeOver = 6;
 
 export class Presence {
   readonly #options: PresenceOptions;
@@ -111,12 +69,7 @@ export class Presence {
   readonly #differing = new Set<Seen>();
   /** Routers that report a problem or are pending, so that a status need not read every record. */
   readonly #troubled = new Set<Seen>();
-  /** The listening clock: the total time during which this member could receive messages. */
-  #listenedMs = 0;
-  /** All messages that were sent to this member before this time have been processed. */
-  #listenedUntil: number | null = null;
-  /** Time on the listening clock from which the silence of routers is counted. */
-  #silenceCountsFrom = 0;
+  readonly #liveness: Liveness;
   /** The position of the controller's model that the caller passed in last. */
   #model: Position | null = null;
   #generations = 0;
@@ -124,6 +77,7 @@ export class Presence {
 
   constructor(options: PresenceOptions) {
     this.#options = options;
+    this.#liveness = new Liveness(options);
   }
 
   get known(): number {
@@ -156,27 +110,7 @@ export class Presence {
     const seen = this.#hear(hello.router, nowMs, false);
     if (seen === null) return;
     this.#noteModel(seen, hello);
-    if (seen.online && seen.incarnation !== hello.incarnation)
-      seen.before = { incarnation: seen.incarnation, heard: 0 };
-    Object.assign(seen, {
-      incarnation: hello.incarnation,
-      version: hello.version,
-      endpoints: hello.endpoints === undefined ? seen.endpoints : hello.endpoints,
-      clusterId: hello.clusterId ?? null,
-      succeeds: hello.succeeds,
-      entities: hello.entities ?? null,
-      indexTypes: hello.indexTypes,
-      ...(hello.directed === true && { scope: 'own' }),
-      directed: hello.directed === true,
-      hearsAll: hello.broadcasts === 'heard',
-      applied: withShortReasons(hello.applied),
-      refused,
-      left: false,
-      told: refused === null ? { model, atMs: nowMs } : null,
-    });
-    seen.online = refused === null;
-    if (seen.online) seen.disabling = undefined;
-    else if (seen.disabling !== undefined) seen.disabling.isTold = true;
+    recordHello(seen, hello, refused, model, nowMs);
     this.#model = model;
     this.#watchProgress(seen, hello, this.#lifted(seen).position, nowMs);
     this.#changed(seen);
@@ -205,7 +139,9 @@ export class Presence {
     const seen = this.#routers.get(router);
     if (seen === undefined) return;
     if (position !== null)
-      seen.disabling = this.mayBeOnline(router) ? { position, atMs: this.#listenedMs, isTold: false } : undefined;
+      seen.disabling = this.mayBeOnline(router)
+        ? { position, atMs: this.#liveness.listenedMs, isTold: false }
+        : undefined;
     Object.assign(seen, { online: false, refused: refusal });
     this.#changed(seen);
   }
@@ -248,74 +184,32 @@ export class Presence {
     if (heartbeat.incarnation < seen.incarnation) return null;
     this.#noteModel(seen, heartbeat);
     const { expected } = seen;
-    const isLeaving = heartbeat.leaving === true;
     seen.directed = heartbeat.directed === true;
     const { position } = this.#lifted(seen, { position: heartbeat.position });
-    const intervalMs = grantedIntervalMs(this.#options.heartbeatMs, heartbeat.keepaliveMs);
-    Object.assign(seen, {
-      online: !isLeaving,
-      left: isLeaving,
-      link: heartbeat.link,
-      isLoading: heartbeat.loadedBytes !== undefined,
-      keepaliveMs: intervalMs > this.#options.heartbeatMs ? intervalMs : undefined,
-      refused: null,
-      incarnation: heartbeat.incarnation,
-      version: heartbeat.version,
-      protocolVersion: heartbeat.protocolVersion,
-      controller: heartbeat.controller,
-      scope: heartbeat.scope ?? 'whole',
-      hearsAll: heartbeat.broadcasts === 'heard',
-      endpoints: heartbeat.endpoints,
-      clusterId: heartbeat.clusterId ?? null,
-      succeeds: heartbeat.succeeds ?? seen.succeeds,
-      entities: heartbeat.entities ?? null,
-      counters: heartbeat.counters,
-      indexTypes: heartbeat.indexTypes ?? seen.indexTypes,
-      // A router that is reloading has no position, and its report describes the model that it is giving up.
-      report: heartbeat.position === null ? null : (heartbeat.sum ?? heartbeat.report ?? seen.report),
-      applied: withShortReasons(heartbeat.applied),
-      expected: standing,
-      follows:
-        (!seen.isOverdue && keptUp(position, expected.model, standing.model)) || !isBehind(position, standing.model),
-      isOverdue: false,
-    });
+    recordHeartbeat(seen, heartbeat, position, standing, this.#options.heartbeatMs);
     this.#model = standing.model;
     this.#watchProgress(seen, heartbeat, position, nowMs);
     this.#changed(seen);
     if (lacksNothing(seen, position, standing)) seen.settledBy = heartbeat;
-    // A router that is loading knows what it lacks, and on a full link the changes are still on their way.
-    if (isLeaving || seen.isLoading || seen.link === 'congested') return null;
-    if (isBehind(position, expected.model) && !this.#isComingOver(seen, expected.model, nowMs))
-      return 'the model has changed';
-    return isBehind(heartbeat.endpoints, expected.endpoints) ? 'the list of controllers has changed' : null;
+    return reasonForHello(seen, position, expected, nowMs, this.#options.heartbeatMs);
   }
 
   #watchProgress(seen: Seen, sign: Sign, reached: Position | null, nowMs: number): void {
     const lacksChanges = seen.online && this.#model !== null && (reached === null || isBehind(reached, this.#model));
     // The position of a directed router stands still while it skips the changes of others.
-    seen.stall.observe(lacksChanges ? { ...sign, position: reached } : sign, lacksChanges, this.#listeningAt(nowMs));
+    seen.stall.observe(
+      lacksChanges ? { ...sign, position: reached } : sign,
+      lacksChanges,
+      this.#liveness.listeningAt(nowMs),
+    );
   }
 
   /** The routers that make no progress, with the likely cause. */
   stalled(): { readonly router: string; readonly reason: string }[] {
     return [...this.#troubled].flatMap((seen) => {
-      const reason = this.#stallOf(seen);
+      const reason = this.#liveness.stallOf(seen);
       return reason === undefined ? [] : { router: seen.id, reason };
     });
-  }
-
-  #stallOf({ online, refused, silentSince, stall }: Seen): string | undefined {
-    return online || (refused === null && this.#listenedMs - silentSince <= stallKnownMs) ? stall.cause : undefined;
-  }
-
-  /**
-   * Whether the router has been notified of the model's current timeline and is still loading the whole model. This can
-   * take a while when thousands of routers load it.
-   */
-  #isComingOver({ told, position }: Seen, model: Position | null, nowMs: number): boolean {
-    if (told === null || told.model === null || model === null || position === null) return false;
-    const isOfAnother = !comparable(position, model) && comparable(told.model, model);
-    return isOfAnother && nowMs - told.atMs < this.#options.heartbeatMs * heartbeatsToComeOver;
   }
 
   /** Records that a leader, possibly this member, has published the router's online state. */
@@ -333,7 +227,7 @@ export class Presence {
    * may have been disconnected too.
    */
   listenAgain(): void {
-    this.#silenceCountsFrom = this.#listenedMs + this.#options.reconnectGraceMs;
+    this.#liveness.listenAgain();
   }
 
   /**
@@ -343,16 +237,13 @@ export class Presence {
    */
   listened(untilMs: number, model = this.#model): void {
     this.#model = model;
-    const { heartbeatMs } = this.#options;
-    const sinceMs = this.#listenedUntil === null ? 0 : untilMs - this.#listenedUntil;
-    this.#listenedMs = this.#listeningAt(untilMs);
-    this.#listenedUntil = Math.max(untilMs, this.#listenedUntil ?? untilMs);
-    if (sinceMs > heartbeatMs * 2) this.listenAgain();
+    this.#liveness.advance(untilMs);
     for (const seen of this.#routers.values()) {
-      seen.isOverdue ||= !this.#isInTime(seen);
+      seen.isOverdue ||= !this.#liveness.isInTime(seen);
       if (!seen.online) continue;
-      if (seen.keepaliveMs !== undefined && model !== null) this.#expectReport(seen, model);
-      if (!this.#isGone(seen)) continue;
+      if (seen.keepaliveMs !== undefined && model !== null)
+        this.#liveness.expectReport(seen, this.#lifted(seen, { position: seen.position }).position, model);
+      if (!this.#liveness.isGone(seen)) continue;
       seen.online = false;
       this.#changed(seen);
     }
@@ -362,53 +253,15 @@ export class Presence {
   ask(router: string, request: 'sent' | 'due'): void {
     const seen = this.#routers.get(router);
     if (seen?.keepaliveMs === undefined) return;
-    if (request === 'sent') seen.probe.expect(this.#listenedMs);
-    else seen.probe.ask(this.#listenedMs);
+    if (request === 'sent') seen.probe.expect(this.#liveness.listenedMs);
+    else seen.probe.ask(this.#liveness.listenedMs);
   }
 
   /** The routers that the caller must now ask for a heartbeat. */
   *takeDueProbes(): Generator<string> {
     for (const seen of this.#routers.values())
-      if (seen.probe.takeDue(this.#listenedMs, this.#options.heartbeatMs) && this.mayBeOnline(seen.id)) yield seen.id;
-  }
-
-  /** A router reports a change within the usual interval, however long its own is. */
-  #expectReport(seen: Seen, model: Position): void {
-    const { position } = this.#lifted(seen, { position: seen.position });
-    const lackedMs = seen.probe.lackedMs(position, model, this.#listenedMs);
-    if (lackedMs <= this.#options.heartbeatMs * overdueHeartbeats) return;
-    seen.isOverdue = true;
-    // A router that was heard after the newest change has shown that it lives.
-    if (isBehind(seen.expected.model, model)) seen.probe.expect(this.#listenedMs - lackedMs);
-  }
-
-  #isGone({ silentSince, keepaliveMs, link, probe: { open } }: Seen): boolean {
-    const { heartbeatMs, heartbeatsMissedMax } = this.#options;
-    const silentMs = this.#listenedMs - Math.max(silentSince, this.#silenceCountsFrom);
-    const graceMs = link === undefined ? 0 : slowLinkGraceMs;
-    if (silentMs > (keepaliveMs ?? heartbeatMs) * heartbeatsMissedMax + graceMs) return true;
-    if (open === undefined) return false;
-    const unansweredMs = Math.min(silentMs, this.#listenedMs - open.sinceMs);
-    return unansweredMs > this.#answerMs + (open.mayBeQueued ? slowLinkGraceMs : graceMs);
-  }
-
-  /** The time in which a live router answers a request. */
-  get #answerMs(): number {
-    return this.#options.heartbeatMs * this.#options.heartbeatsMissedMax;
-  }
-
-  #presenceOf(seen: Seen): Progress['presence'] {
-    if (seen.online) return 'online';
-    if (!seen.recalled || seen.storedOffline === true) return 'offline';
-    const mayAnswer =
-      seen.keepaliveMs === undefined ? this.#isInTime(seen) : this.#listenedMs - seen.silentSince <= this.#answerMs;
-    return mayAnswer ? 'unheard' : 'offline';
-  }
-
-  /** Whether the router's next message is not overdue. For an unknown router, the time counts from this member's start. */
-  #isInTime(seen: Seen | undefined): boolean {
-    const intervalMs = seen?.keepaliveMs ?? this.#options.heartbeatMs;
-    return this.#listenedMs - (seen?.silentSince ?? 0) <= intervalMs * overdueHeartbeats;
+      if (seen.probe.takeDue(this.#liveness.listenedMs, this.#options.heartbeatMs) && this.mayBeOnline(seen.id))
+        yield seen.id;
   }
 
   /** Records a keepalive that stands for an unknown heartbeat. It shows that the router lives, but not in which state. */
@@ -416,7 +269,7 @@ export class Presence {
     const seen = this.#routers.get(router);
     if (seen === undefined) this.recall([{ id: router, version: '', heardAt: 0 }], nowMs, 0);
     else {
-      seen.silentSince = this.#listeningAt(nowMs);
+      seen.silentSince = this.#liveness.listeningAt(nowMs);
       if (seen.recalled) seen.storedOffline = undefined;
     }
   }
@@ -484,44 +337,23 @@ export class Presence {
   ): Generator<{ readonly id: string; readonly applied: Applied; readonly stuck: boolean }> {
     for (const seen of among === 'all' ? this.#routers.values() : this.#troubled) {
       const { id, online, applied } = seen;
-      if (online && applied !== undefined) yield { id, applied, stuck: isStuck(seen, this.#listenedMs) };
+      if (online && applied !== undefined) yield { id, applied, stuck: isStuck(seen, this.#liveness.listenedMs) };
     }
   }
 
-  /**
-   * Yields the progress of all known routers, ordered by id. A router whose contents differ from the model is given no
-   * position, so that it does not count as having reached any change.
-   */
-  *progress({ contentsOf }: Standing, isWanted: (id: string) => boolean = () => true): Generator<Progress> {
+  /** Yields the progress of all known routers, ordered by id. */
+  *progress(standing: Standing, isWanted: (id: string) => boolean = () => true): Generator<Progress> {
     for (const seen of this.#sortedIds()
       .filter(isWanted)
       .flatMap((id) => this.#routers.get(id) ?? [])) {
-      const { id, heardAt, keepaliveMs, disabling } = seen;
-      const { position, applied } = this.#lifted(seen);
-      const { ended } = seen.sessions;
-      const claim = reportedModelOf(seen);
-      const presence = this.#presenceOf(seen);
-      const contents = claim === null ? undefined : contentsOf?.(claim);
-      // A router with a mark is checked only if the model lacks that change.
-      const differs = contents === 'differs' || (contents === 'checking' && seen.history !== undefined);
-      yield {
-        id,
-        presence,
-        applied,
-        heardAt,
-        position: differs ? null : position,
-        ended,
-        ...(keepaliveMs !== undefined && { keepaliveMs }),
-        ...(disabling && (disabling.isTold || this.#listenedMs - disabling.atMs <= this.#answerMs) && { disabling }),
-        ...(seen.directed && { lift: (report) => this.#lifted(seen, report) }),
-      };
+      yield progressOf(seen, standing, this.#liveness, (report) => this.#lifted(seen, report));
     }
   }
 
   /** False only if this member has listened long enough to know that the router is not online. */
   mayBeOnline(router: string): boolean {
     const seen = this.#routers.get(router);
-    return seen === undefined ? this.#isInTime(seen) : this.#presenceOf(seen) !== 'offline';
+    return seen === undefined ? this.#liveness.isInTime(seen) : this.#liveness.presenceOf(seen) !== 'offline';
   }
 
   /** Number of online routers in each state of applying the model. */
@@ -602,25 +434,9 @@ export class Presence {
     return ids
       .slice(from, from + limit)
       .flatMap((id) => this.#routers.get(id) ?? [])
-      .map((seen) => ({
-        id: seen.id,
-        online: seen.online,
-        version: seen.version,
-        protocolVersion: seen.protocolVersion,
-        ...this.#lifted(seen),
-        endpointsIndex: seen.endpoints?.index ?? 0,
-        ...this.#syncOf(seen, standing),
-        ...(seen.kept?.[0] && { kept: [...seen.kept] }),
-        lastContactMs: Math.max(0, Math.round(nowMs - seen.heardAt)),
-        ...(seen.keepaliveMs !== undefined && { keepaliveMs: seen.keepaliveMs }),
-        ...(this.#stallOf(seen) !== undefined && { stalled: seen.stall.cause }),
-        connectedTo: seen.controller,
-        scope: seen.scope,
-        ...(seen.directed && { directed: true }),
-        indexTypes: seen.indexTypes === null ? null : [...seen.indexTypes],
-        refused: seen.refused,
-        counters: { ...seen.counters },
-      }));
+      .map((seen) =>
+        viewOf(seen, this.#lifted(seen), this.#syncOf(seen, standing), this.#liveness.stallOf(seen), nowMs),
+      );
   }
 
   /**
@@ -636,21 +452,15 @@ export class Presence {
       if (known.recalled) Object.assign(known, { recalled: false, published: byHeartbeat ? true : null });
       known.heardAt = nowMs;
       known.probe.answered();
-      known.silentSince = this.#listeningAt(nowMs);
+      known.silentSince = this.#liveness.listeningAt(nowMs);
       return known;
     }
     if (this.#routers.size >= this.#options.routersMax && !this.#forgetOne()) return null;
-    const seen = newRecord(id, nowMs, this.#listeningAt(nowMs));
+    const seen = newRecord(id, nowMs, this.#liveness.listeningAt(nowMs));
     if (byHeartbeat) seen.published = true;
     this.#routers.set(id, seen);
     this.#ids = null;
     return seen;
-  }
-
-  /** Converts `nowMs` to the listening clock. `nowMs` must not be earlier than the last call of `listened`. */
-  #listeningAt(nowMs: number): number {
-    const sinceMs = this.#listenedUntil === null ? 0 : nowMs - this.#listenedUntil;
-    return this.#listenedMs + Math.min(Math.max(0, sinceMs), this.#options.heartbeatMs / 2);
   }
 
   #sortedIds(): readonly string[] {
@@ -666,13 +476,13 @@ export class Presence {
 
   #syncOf(seen: Seen, standing: Standing): Pick<RouterView, 'inSync' | 'contents' | 'stuck'> {
     const sync = modelSyncOf(seen, this.#lifted(seen, { position: seen.position }).position, standing);
-    return isStuck(seen, this.#listenedMs) ? { ...sync, inSync: false, stuck: true } : sync;
+    return isStuck(seen, this.#liveness.listenedMs) ? { ...sync, inSync: false, stuck: true } : sync;
   }
 
   #changed(seen: Seen): void {
     seen.settledBy = undefined;
     const { online, incarnation, refused, applied, sessions } = seen;
-    sessions.observe({ online, incarnation, refused, ...this.#lifted(seen) }, this.#model, this.#listenedMs);
+    sessions.observe({ online, incarnation, refused, ...this.#lifted(seen) }, this.#model, this.#liveness.listenedMs);
     const isTroubled =
       sessions.isPending ||
       needsRetry(applied) ||

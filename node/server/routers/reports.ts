@@ -15,8 +15,9 @@ import { formatCount } from '../../../messaging/util/words.js';
 import type { ChangeSet } from './directed/part-log.js';
 import { serviceLimits as limits } from './limits.js';
 import type { RouterModelReader } from './model-reader.js';
-import type { Presence, Progress } from './presence.js';
+import type { Presence } from './presence.js';
 import type { Standing } from './router-record.js';
+import type { Progress } from './router-views.js';
 
 export interface RouterReportsOptions {
   readonly presence: Presence;

@@ -40,9 +40,10 @@ import { serviceLimits as limits } from './limits.js';
 import { checkEndpoints } from './mark-check.js';
 import { kindOfHello, RouterMessages } from './messages.js';
 import { type Objection, objectionOf } from './objections.js';
-import { Presence, type RouterSummary } from './presence.js';
+import { Presence } from './presence.js';
 import { RouterReports } from './reports.js';
 import type { ReportedModel, RouterStates, Standing } from './router-record.js';
+import type { RouterSummary } from './router-views.js';
 
 export function createRouterService(options: RouterServiceOptions): RouterService {
   return new NatsRouterService(options);
