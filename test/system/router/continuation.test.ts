@@ -1,10 +1,9 @@
 /** Routers continue across a migration and a restore without fetching the model again. Real processes. */
 import test, { type ExecutionContext } from 'ava';
 import { entitiesSha256 } from '../../../messaging/entity-hash.js';
-import { featureGateNames } from '../../../messaging/feature-gates.js';
-import { connectRouter, type Position, type RouterChange, type RouterClient } from '../../../messaging/index.js';
-import type { Msg } from '../../../messaging/nats/connection.js';
-import type { EntityChangeEvent } from '../../../messaging/schemas/events.js';
+import type { Position, RouterChange, RouterClient } from '../../../messaging/index.js';
+import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
+import { connectRouterWith } from '../../../messaging/router/client.js';
 import { syncReplySchema } from '../../../messaging/schemas/router.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { differenceEntitiesMax } from '../../../node/model/transition.js';
@@ -27,9 +26,21 @@ const create = (cluster: TestCluster, kind: string, id: string, spec = {}) =>
 const tag = (cluster: TestCluster, id: string, colour: string) =>
   cluster.api.request('model.update', { kind: 'service', id, patch: { tags: { colour } } });
 
-async function routerOn(t: ExecutionContext, cluster: TestCluster, id: string, scope: 'whole' | 'own' = 'whole') {
+async function routerOn(
+  t: ExecutionContext,
+  cluster: TestCluster,
+  id: string,
+  scope: 'whole' | 'own' = 'whole',
+  open = openConnection,
+) {
   const dataDirectory = temporaryDirectory(id);
-  const client = await connectRouter({ cluster: cluster.name, id, servers: [cluster.natsUrl], dataDirectory, scope });
+  const client = await connectRouterWith(open, {
+    cluster: cluster.name,
+    id,
+    servers: [cluster.natsUrl],
+    dataDirectory,
+    scope,
+  });
   t.teardown(() => client.close());
   await client.whenLive(patienceMs);
   const changes: RouterChange[] = [];
@@ -83,28 +94,28 @@ test('a migration and a rollback emit no changes; a router that is behind, or se
   t.like(client.counters, { resyncs: 1, continuations: 2 });
 });
 
+/** Turns `right` into `wrong` in events. A forged event would put the router ahead, which the leader may notice. */
+const openGarbling: typeof openConnection = async (options) => {
+  const connection = await openConnection(options);
+  const subscribe: NatsConnection['subscribe'] = connection.subscribe.bind(connection);
+  connection.subscribe = (subject, given) => {
+    if (!subject.includes('entityChange')) return subscribe(subject, given);
+    return subscribe(subject, {
+      callback: (error, message) => {
+        if (error === null) message.data.set(Buffer.from(message.string().replaceAll('"right"', '"wrong"')));
+        given?.callback?.(error, message);
+      },
+    });
+  };
+  return connection;
+};
+
 test('a router whose model was wrong before a migration is reloaded, and the migration succeeds', async (t) => {
   const cluster = await clusterFor(t, true);
-  await cluster.waitUntil((all) => all.get('n1')?.gates.length === featureGateNames.length, 'the log to be at rest');
-  const published = new Promise<Msg>((resolve) =>
-    cluster.connection.subscribe(subjectsOf(cluster.name).event('entityChange.>'), {
-      max: 1,
-      callback: (_error, message) => resolve(message),
-    }),
-  );
-  await cluster.connection.flush();
-  const { entity, position } = await create(cluster, 'service', 'a');
-  const { client } = await routerOn(t, cluster, 'edge');
-  const index = position.index + 1;
-  const common = { v: 1, namespace: 'entityChange', event_src_id: 'n1', timestamp: new Date(0).toISOString() };
-  const event = { ...common, event_id: 'x', eventId: 'x', eventType: 'created', entityType: 'services', metadata: {} };
-  const states = { initialState: null, finalState: { ...entity, id: 'wrong', name: 'wrong' } };
-  const { history } = (await published).json<EntityChangeEvent>();
-  const place = { position: { ...position, index }, previousIndex: position.index, history: { ...history, index } };
-  const subject = subjectsOf(cluster.name).event('entityChange.created');
-  cluster.connection.publish(subject, JSON.stringify({ ...event, ...states, ...place }));
-  await eventually(() => client.model.position?.index === index, { what: 'the wrong event' });
-  t.is((await create(cluster, 'service', 'right')).position.index, index);
+  await create(cluster, 'service', 'a');
+  const { client, changes } = await routerOn(t, cluster, 'edge', 'whole', openGarbling);
+  await create(cluster, 'service', 'right');
+  await eventually(() => inWords(changes).includes('created wrong'), { what: 'the wrong event' });
   await cluster.run({ workflow: 'migrate' }, patienceMs);
   t.is(heldBy(client), entitiesSha256(await cluster.modelOf('n1')));
   t.like(client.counters, { resyncs: 2, continuations: 1 });

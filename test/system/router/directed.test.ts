@@ -77,6 +77,20 @@ async function fleetOf(t: ExecutionContext, count: number, options?: FakeCluster
   return { cluster, sites, first, second, write, agree, settle, views };
 }
 
+/**
+ * Returns the result of the first round in which none of the routers sends a hello. The leader asks for one if heartbeats
+ * are delayed, and then rightly sends the newest unconfirmed change again.
+ */
+async function withoutHellos<T>(sites: readonly Site[], round: () => Promise<T>): Promise<T> {
+  const hellos = () => sites.map(({ client }) => client.counters.hellos).join();
+  for (let attempt = 0; attempt < 10; attempt += 1) {
+    const before = hellos();
+    const result = await round();
+    if (hellos() === before) return result;
+  }
+  throw new Error('the routers sent a hello in every round');
+}
+
 test('a change reaches only the router that it concerns, and the others stay in sync without any work', async (t) => {
   const { cluster, first, second, write, agree, views } = await fleetOf(t, 2);
   write('router0');
@@ -120,18 +134,23 @@ test('a change for all routers is published once, and hides no lost change of a 
     return sites.map(({ wire }) => wire.received.splice(0).join()).every((each) => each === subjects.routerBroadcast());
   };
   await eventually(isPublishedOnce, { what: 'the leader to know who receives broadcasts' });
-  for (const id of routerIds) write(id);
-  await settle();
-  t.true(await isPublishedOnce());
-  await settle();
-  first.wire.loses = (subject) => subject !== subjects.routerBroadcast();
-  write('router0');
-  write('shared');
-  await eventually(() => first.wire.received.includes(subjects.routerBroadcast()), { what: 'the broadcast' });
-  first.wire.loses = () => false;
-  await agree();
-  t.deepEqual(first.changes, ['updated router0', 'updated shared']);
-  t.deepEqual(second.wire.received, [subjects.routerBroadcast()]);
+  const confirmOwnChanges = (): Promise<void> => {
+    for (const id of routerIds) write(id);
+    return settle();
+  };
+  t.true(await withoutHellos(sites, () => confirmOwnChanges().then(isPublishedOnce)));
+  const received = await withoutHellos([second], async () => {
+    await confirmOwnChanges();
+    first.wire.loses = (subject) => subject !== subjects.routerBroadcast();
+    write('router0');
+    write('shared');
+    await eventually(() => first.wire.received.includes(subjects.routerBroadcast()), { what: 'the broadcast' });
+    first.wire.loses = () => false;
+    await agree();
+    t.deepEqual(first.changes, ['updated router0', 'updated shared']);
+    return [...second.wire.received];
+  });
+  t.deepEqual(received, [subjects.routerBroadcast()]);
   t.deepEqual(stranger.changes, []);
 });
 
