@@ -14,6 +14,9 @@ export function stageText(stage: number, stages: number): string {
   return `stage ${Math.max(1, stage)} of ${stages}`;
 }
 
+/** Routers with long keepalive intervals must answer before they get a change. */
+export const rollCallText = 'checking that the routers of the first stage are online';
+
 /** `1 applied, 1 offline (edge-9); baking, 42 s left` */
 export function progressText(progress: StageProgress, isDriven = true): string {
   const counts = outcomeText(progress.routers) + (progress.excused ? `, ${excusedText(progress.excused)}` : '');

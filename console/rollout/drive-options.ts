@@ -3,6 +3,7 @@ import type { StagedRollout, StageProgress } from '../../messaging/schemas/stage
 import type { ReportPolling } from './poll-reports.js';
 
 export type DriveEvent =
+  | { readonly type: 'roll-call' }
   | { readonly type: 'stage'; readonly rollout: StagedRollout }
   | { readonly type: 'progress' | 'passed'; readonly rollout: StagedRollout; readonly progress: StageProgress }
   | { readonly type: 'canaries'; readonly routers: readonly string[] }

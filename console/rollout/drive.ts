@@ -62,7 +62,7 @@ export async function followLeader(
   const isOver = (now: StagedRollout): boolean => !isUnfinished(now) || (isPaused(now) && now.stage >= untilStage);
   let known: StagedRollout = { ...begun, passed: begun.stage - 1, drive: undefined };
   // The leader may still be finding out which routers of the first stage are alive.
-  if (begun.stage > 0) onEvent?.({ type: 'stage', rollout: begun });
+  onEvent?.(begun.stage === 0 ? { type: 'roll-call' } : { type: 'stage', rollout: begun });
   while (!isOver(known)) {
     // The pauses start short again after each step, and when the bake time is over.
     let wasBaking = false;

@@ -180,7 +180,7 @@ function routerFields(facts: Facts, routers: RouterData, view: RouterView): read
       name: 'List of controllers',
       value: view.endpointsIndex === 0 ? 'not reported' : `at index ${formatCount(view.endpointsIndex)}`,
     },
-    { name: 'Version', value: `${view.version}, protocol ${view.protocolVersion ?? 'not agreed'}` },
+    { name: 'Version', value: `${view.version || 'not reported'}, protocol ${view.protocolVersion ?? 'not agreed'}` },
     { name: 'Hello answered by', value: view.connectedTo ?? '-' },
     { name: 'Last contact', value: volatile(`${formatAge(since)} ago`) },
     ...(view.keepaliveMs === undefined ? [] : [{ name: 'Keepalive', value: `every ${formatAge(view.keepaliveMs)}` }]),

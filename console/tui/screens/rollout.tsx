@@ -14,7 +14,7 @@ import {
   type StagedRollout,
 } from '../../../messaging/schemas/stages.js';
 import { formatCount, formatTime, plural } from '../../presentation/format.js';
-import { causeText, stageStateText, stageText } from '../../presentation/stages.js';
+import { causeText, rollCallText, stageStateText, stageText } from '../../presentation/stages.js';
 import { glyphs } from '../../presentation/tones.js';
 import { outcomeRows } from '../state/layout.js';
 import { type RolloutState, rolloutLevels } from '../state/lists/rollout-rows.js';
@@ -124,6 +124,7 @@ function stateSpans({ rollout, driven, progress }: RolloutView): Spans {
   const excused = progress?.excused ? `; ${excusedText(progress.excused)}` : '';
   if (isPaused(rollout))
     return line('info', `Paused: the stage has passed${excused}. The palette can continue or abort it.`);
+  if (rollout.stage === 0) return line('info', rollCallText);
   return line('info', progress === null ? 'writing' : stageStateText(progress) + excused);
 }
 
@@ -145,6 +146,7 @@ const fills: readonly (readonly [RolloutState, string])[] = [
   ['rejected', '▒'],
   ['lost', '×'],
   ['pending', '░'],
+  ['disabled', '/'],
   ['offline', '·'],
 ];
 
@@ -178,5 +180,6 @@ function countSpans(rollout: ReportSummary, hasLegend: boolean, isUndo: boolean)
 }
 
 function countsOf({ counts }: ReportSummary): Readonly<Record<RolloutState, number>> {
-  return { ...counts, superseded: counts.superseded ?? 0, lost: counts.lost ?? 0, waiting: 0, undone: 0 };
+  const { superseded = 0, lost = 0, disabled = 0 } = counts;
+  return { ...counts, superseded, lost, disabled, offline: counts.offline - disabled, waiting: 0, undone: 0 };
 }

@@ -68,7 +68,7 @@ test('a canary that died before the change is replaced', async (t) => {
   const { quorate, kill } = await startFleet(t);
   await kill('a');
   const { stdout } = await quorate(rollOut);
-  t.regex(stdout, /stage 1 of 2: a.*adding b.*2 applied, 1 offline \(a\).*is complete/s);
+  t.regex(stdout, /checking that the routers.*stage 1 of 2: a.*adding b.*2 applied, 1 offline \(a\).*is complete/s);
 });
 
 test('a dead router does not fail a later stage, and a live one that is disabled is not called offline', async (t) => {

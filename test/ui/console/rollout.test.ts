@@ -44,6 +44,13 @@ test("a rollout lists each router's state, worst first, and a router that does n
   t.false(statesOf(following(rejectingState(), later)).some((row) => /applied|received/u.test(row)));
 });
 
+test('a router that the change disabled is neither listed nor counted as offline', (t) => {
+  const counts = { ...rollout.counts, offline: 2, disabled: 1 };
+  const state = following(rejectingState(), { ...rollout, counts, offline: ['edge-9', 'edge-4'] });
+  t.deepEqual(statesOf(state).slice(2, 4), ['edge-9 offline', 'edge-4 disabled']);
+  t.regex(frameOf(state), /1 disabled .* 1 offline/u);
+});
+
 test('routers beyond those that the leader names are not shown as having applied the change', (t) => {
   const [, , , , rejecting] = fleet;
   const rejected = rejecting?.applied?.rejected.map((each) => ({ ...each, position: at(18_150) })) ?? [];

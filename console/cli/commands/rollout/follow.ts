@@ -7,7 +7,14 @@ import { namesText, outcomeText } from '../../../../messaging/rollout.js';
 import type { ReportSummary } from '../../../../messaging/schemas/rollout.js';
 import { earlyRouters, isPaused, type StagedRollout } from '../../../../messaging/schemas/stages.js';
 import { plural } from '../../../presentation/format.js';
-import { causeText, progressText, sparedText, stageText, undoneText } from '../../../presentation/stages.js';
+import {
+  causeText,
+  progressText,
+  rollCallText,
+  sparedText,
+  stageText,
+  undoneText,
+} from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
 import { type DriveEvent, type DriveSettings, driveRollout, stageTimeoutDefaultMs } from '../../../rollout/drive.js';
 import { followWrite } from '../../../rollout/follow-write.js';
@@ -57,6 +64,8 @@ export async function followRollout(
     if (event.type === 'failed') {
       hasFailed = true;
       print(`  ${out.style('bad', '✖')} ${clean(event.reason)}`);
+    } else if (event.type === 'roll-call') {
+      print(`  ${rollCallText}`);
     } else if (event.type === 'stage') {
       const early = new Set(earlyRouters(event.rollout));
       const added = (stages[event.rollout.stage - 1] ?? []).filter((id) => !early.has(id));

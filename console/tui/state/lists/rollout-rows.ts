@@ -13,10 +13,7 @@ import { followsUndo } from '../data/rollout.js';
 import type { State } from '../state.js';
 
 /** Only a staged rollout has lost routers, routers that are `waiting` for their stage, and an undo. */
-export type RolloutState =
-  | Exclude<keyof ReportSummary['counts'], 'unconcerned' | 'stopped' | 'disabled'>
-  | 'waiting'
-  | 'undone';
+export type RolloutState = Exclude<keyof ReportSummary['counts'], 'unconcerned' | 'stopped'> | 'waiting' | 'undone';
 
 /** Routers that need attention come first. */
 const order: readonly RolloutState[] = [
@@ -24,6 +21,7 @@ const order: readonly RolloutState[] = [
   'lost',
   'pending',
   'offline',
+  'disabled',
   'superseded',
   'received',
   'applied',
@@ -33,6 +31,7 @@ const order: readonly RolloutState[] = [
 export const rolloutLevels: Readonly<Record<RolloutState, Level>> = {
   ...applyLevels,
   offline: 'info',
+  disabled: 'info',
   superseded: 'info',
   lost: 'bad',
   waiting: 'info',
@@ -103,13 +102,23 @@ function stagedRows(
   );
 }
 
+/** The leader names the routers that the change disabled after the other offline ones, as far as its list has room. */
+function wasDisabled({ id, refused }: RouterView, { counts, offline }: ReportSummary): boolean {
+  if (counts.disabled === undefined) return false;
+  const away = counts.offline - counts.disabled;
+  if (offline.includes(id)) return offline.indexOf(id) >= away;
+  return away <= offline.length && offline.length < counts.offline && refused !== null;
+}
+
 function rowOf(view: RouterView, rollout: ReportSummary): RolloutRow {
   const { id, applied, position } = view;
   const health = view.online ? applied?.health : undefined;
   const row = (state: RolloutState, detail = health?.reason ?? ''): RolloutRow => ({ id, state, detail, health });
   const named = rollout.rejections.find(({ router }) => router === id);
   if (named !== undefined) return row('rejected', `${named.kind} ${named.name}: ${named.reason}`);
+  if (wasDisabled(view, rollout)) return row('disabled', 'was online until this change');
   if (!view.online) return row('offline', view.refused?.message ?? `last seen at ${formatPosition(position)}`);
+  if (position === null) return row('pending', 'has not received the model yet');
   if (!hasReached(position, rollout.position)) return row('pending', `has received ${formatPosition(position)}`);
   if (applied === undefined) return row('received', 'does not report what it applies');
   if (!hasReached(applied.position, rollout.position)) return row('pending', 'received, and not applied yet');
