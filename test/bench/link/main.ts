@@ -2,7 +2,9 @@
  * `npm run bench link`: one router in a network namespace of its own, behind a shaped link, with TLS. The NATS server has
  * its default `write_deadline`. The router loads its model, and then takes a burst of large configs.
  */
+
 import { execFileSync, spawnSync } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { makeAuthority, makeServerCertificate } from '../../../console/admin/auth/certificate.js';
@@ -38,6 +40,8 @@ if (process.env[insideMark] === undefined) {
 const [near, far] = ['10.213.78.1', '10.213.78.2'];
 const url = `tls://${near}:4222`;
 const configBytes = 60_000;
+/** Compression saves only a quarter of such a text. */
+const randomText = (): string => randomBytes(configBytes).toString('base64').slice(0, configBytes);
 const timeoutMs = 3_600_000;
 const folder = temporaryDirectory('link');
 
@@ -84,7 +88,7 @@ const create = (kind: string, id: string, spec = {}) => api.request('model.creat
 const ids = Array.from({ length: Number(given.configs) }, (_, number) => `t${number}`);
 for (const id of ids) {
   await eventually(() => create('configType', id, { schema: {} }), { what: 'configs to be enabled' });
-  await create('config', id, { type: id, data: { text: 'a'.repeat(configBytes) } });
+  await create('config', id, { type: id, data: { text: randomText() } });
 }
 let { position } = await create('router', 'site', { configs: ids });
 
@@ -114,8 +118,12 @@ async function secondsUntil(what: string, isDone: () => unknown): Promise<number
 
 const loadSeconds = await secondsUntil('the model', () => printed('live') > 0);
 await secondsUntil('the first report', async () => (await counts()).pending === 0);
-const patch = { spec: { data: { text: 'b'.repeat(configBytes) } } };
-for (const id of ids) ({ position } = await api.request('model.update', { kind: 'config', id, patch }));
+for (const id of ids)
+  ({ position } = await api.request('model.update', {
+    kind: 'config',
+    id,
+    patch: { spec: { data: { text: randomText() } } },
+  }));
 const changeSeconds = await secondsUntil('the report', async () => (await counts()).pending === 0);
 const { applied, lost = 0 } = await counts();
 const linkSeconds = (ids.length * configBytes * 8) / Number(given.kbits) / 1_000;
