@@ -4,7 +4,8 @@ import { routerLimits as limits } from '../limits.js';
 /** A wait prolongs an outage by at most this share. */
 const outageShare = 0.1;
 /** A refusal lasts until an operator acts, so a refused router waits for this many intervals. */
-const refusedIntervals = 4;
+const refusedIntervals = 15;
+const refusedWaitMaxMs = 900_000;
 
 export interface Outage {
   readonly lastedMs: number;
@@ -15,6 +16,7 @@ export interface Outage {
 
 /** The wait before the next attempt, which is `usualMs` during a short outage. */
 export function backoffMs(usualMs: number, { lastedMs, isRefused, keepaliveMs }: Outage): number {
-  const longestMs = isRefused ? refusedIntervals * Math.max(keepaliveMs, limits.connectWaitMaxMs) : keepaliveMs;
+  const refusedMs = Math.min(refusedWaitMaxMs, refusedIntervals * Math.max(keepaliveMs, limits.connectWaitMaxMs));
+  const longestMs = isRefused ? refusedMs : keepaliveMs;
   return Math.max(usualMs, Math.min(longestMs, lastedMs * outageShare));
 }

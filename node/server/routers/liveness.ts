@@ -1,7 +1,7 @@
 import type { Position } from '../../../messaging/position.js';
 import { isBehind, type Seen } from './router-record.js';
 
-/** `unheard`: the router is known from before this controller started, and its first heartbeat is not due yet. */
+/** `unheard`: the router was just enabled, or is known from before this controller started, and its first heartbeat is not due yet. */
 export type PresenceState = 'online' | 'offline' | 'unheard';
 
 export interface LivenessOptions {
@@ -84,6 +84,7 @@ export class Liveness {
 
   presenceOf(seen: Seen): PresenceState {
     if (seen.online) return 'online';
+    if (seen.refused !== null && this.#listenedMs - (seen.enabledAtMs ?? -Infinity) <= this.answerMs) return 'unheard';
     if (!seen.recalled || seen.storedOffline === true) return 'offline';
     const mayAnswer =
       seen.keepaliveMs === undefined ? this.isInTime(seen) : this.#listenedMs - seen.silentSince <= this.answerMs;

@@ -134,6 +134,12 @@ export class Presence {
     if (seen !== null && !seen.online) Object.assign(seen, { version: hello.version, refused: refusal });
   }
 
+  /** Gives a router that was refused until now the time to come back. */
+  enabled(router: string): void {
+    const seen = this.#routers.get(router);
+    if (seen !== undefined && !seen.left) seen.enabledAtMs = this.#liveness.listenedMs;
+  }
+
   /** Marks the router as refused, whatever it sends, until it is accepted again. `position` is that of the cause. */
   refuse(router: string, refusal: WireError, position: Position | null = null): void {
     const seen = this.#routers.get(router);
@@ -142,7 +148,7 @@ export class Presence {
       seen.disabling = this.mayBeOnline(router)
         ? { position, atMs: this.#liveness.listenedMs, isTold: false }
         : undefined;
-    Object.assign(seen, { online: false, refused: refusal });
+    Object.assign(seen, { online: false, refused: refusal, enabledAtMs: undefined });
     this.#changed(seen);
   }
 

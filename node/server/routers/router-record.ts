@@ -2,6 +2,7 @@
 import type { WireError } from '../../../messaging/errors.js';
 import type { HistoryMark, KeptModel } from '../../../messaging/history-mark.js';
 import { comparable, type IndexType, isSamePosition, type Position } from '../../../messaging/position.js';
+import { hasReached } from '../../../messaging/rollout.js';
 import { type Applied, reasonCharactersMax, stuckAfterMs } from '../../../messaging/schemas/rollout.js';
 import type { Heartbeat, RouterView } from '../../../messaging/schemas/router.js';
 import type { ContentsReport } from './expected-contents.js';
@@ -77,6 +78,8 @@ export interface Seen {
   storedOffline?: boolean | undefined;
   /** Present if the router was online when it was disabled. `atMs` is on the listening clock. */
   disabling?: { readonly position: Position; readonly atMs: number; isTold: boolean } | undefined;
+  /** When the router was last enabled, on the listening clock. */
+  enabledAtMs?: number;
   /** The last heartbeat, if it showed that the router lacks nothing, and the record has not changed since. */
   settledBy: Heartbeat | undefined;
   link?: Heartbeat['link'];
@@ -188,8 +191,10 @@ export function reportedModelOf({
 }
 
 /** A program is not to blame for a change that has not reached it. */
-export function isStuck({ sessions, keepaliveMs = 0, isLoading, link }: Seen, listenedMs: number): boolean {
-  return !isLoading && link !== 'congested' && sessions.pendingMs(listenedMs) > stuckAfterMs + keepaliveMs;
+export function isStuck(seen: Seen, listenedMs: number): boolean {
+  const { sessions, keepaliveMs = 0, isLoading, link, position, applied } = seen;
+  if (isLoading || link === 'congested' || sessions.pendingMs(listenedMs) <= stuckAfterMs + keepaliveMs) return false;
+  return position !== null && !hasReached(applied?.position ?? null, position);
 }
 
 export function modelSyncOf(

@@ -197,6 +197,7 @@ class NatsRouterService implements RouterService {
       const isNews = refusal === null ? was?.code === 'hello-refused' : was === null;
       if (!isNews) continue;
       if (refusal !== null) this.#presence.refuse(entity.id, refusal, this.#options.model.position());
+      else this.#presence.enabled(entity.id);
       if (this.#options.isLeader()) this.#nudge(entity.id, refusal?.message ?? 'the router is enabled again');
     }
   }

@@ -83,17 +83,17 @@ test('attempts are spaced out only in a long outage of a metered or refused rout
   const hourMs = 3_600_000;
   const rows = [
     [hourMs, false, 0, 5_000],
-    [hourMs, true, 0, 20_000],
+    [hourMs, true, 0, 75_000],
     [30_000, true, 60_000, 5_000],
     [300_000, false, 60_000, 30_000],
     [hourMs, false, 60_000, 60_000],
-    [hourMs, true, 60_000, 240_000],
+    [24 * hourMs, true, 300_000, 900_000],
   ] as const;
   for (const [lastedMs, isRefused, keepaliveMs, expectedMs] of rows)
     t.is(backoffMs(5_000, { lastedMs, isRefused, keepaliveMs }), expectedMs);
 });
 
-test('a metered router with a revoked key connects a few hundred times a day', async (t) => {
+test('a metered router with a revoked key connects fewer than 300 times a day', async (t) => {
   const dayOver = Promise.withResolvers<void>();
   let [nowMs, attempts] = [0, 0];
   const after = (ms: number, work: () => void) => {
@@ -112,5 +112,5 @@ test('a metered router with a revoked key connects a few hundred times a day', a
     handlers: { unreachable: () => attempts++ } as never,
   }).start();
   await dayOver.promise;
-  t.true(attempts > 360 && attempts < 900, `${attempts} attempts`);
+  t.true(attempts > 96 && attempts < 300, `${attempts} attempts`);
 });

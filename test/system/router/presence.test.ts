@@ -454,3 +454,12 @@ test('a router that only repeats its hello stays a finding while it is offline i
   }
   t.deepEqual(presence.stalled(), []);
 });
+
+test('a router that is enabled again is awaited as long as a live one needs to answer', (t) => {
+  const { presence, listen } = metered();
+  presence.refuse('r1', new QuorateError('hello-refused').toWire(), at(11));
+  presence.enabled('r1');
+  t.like([...presence.progress(standing)], [{ presence: 'unheard' }]);
+  listen(3_500);
+  t.like([...presence.progress(standing)], [{ presence: 'offline' }]);
+});

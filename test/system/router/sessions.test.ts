@@ -42,3 +42,9 @@ test('a restart and a silence each end a session, with its last report', (t) => 
     { cause: 'offline', from: at(6), until: at(7), applied: { position: at(6) } },
   ]);
 });
+
+test('a router is not stuck on a change that has not reached it', (t) => {
+  const { beat, view } = tracked();
+  for (let second = 0; second < 62; second += 1) beat(100, 99, { position: at(99) });
+  t.like(view(100), { stuck: undefined, inSync: false });
+});

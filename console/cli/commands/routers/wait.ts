@@ -18,6 +18,8 @@ import { takeBack } from '../model/take-back.js';
 import { ProgressLine } from './wait-progress.js';
 
 export const waitDefaultMs = 60_000;
+/** Outlasts the time that the controllers need to notice the loss of a router on a slow link. */
+const undoWaitDefaultMs = 120_000;
 
 export const waitSettings = {
   wait: setting({
@@ -30,7 +32,7 @@ export const waitSettings = {
     flag: 'wait-timeout',
     placeholder: 'TIME',
     group: 'Options',
-    describe: 'Wait for the routers, and fail after this time',
+    describe: 'Wait for the routers, and fail after this time; --undo-on-reject doubles the default',
     defaultText: formatDuration(waitDefaultMs),
     schema: durationMs(1, 86_400_000).optional(),
   }),
@@ -109,7 +111,7 @@ export async function waitForRouters(
   lostAfter?: Position,
 ): Promise<ReportSummary | undefined> {
   if (!isWaiting(given)) return undefined;
-  const timeoutMs = given.waitTimeoutMs ?? waitDefaultMs;
+  const timeoutMs = given.waitTimeoutMs ?? (given.undoOnReject ? undoWaitDefaultMs : waitDefaultMs);
   const baseline = baselines.get(client);
   baselines.delete(client);
   const following = () =>
