@@ -70,7 +70,11 @@ const verbsOfRegistrar: readonly ApiVerb[] = [
 ];
 
 const allVerbs = Object.keys(apiVerbs) as readonly ApiVerb[];
-export const readOnlyVerbs: readonly ApiVerb[] = allVerbs.filter((verb) => !apiVerbs[verb].changes);
+/** These change only a temporary file of the controller, and reveal nothing that other reads do not. */
+const downloadVerbs: readonly ApiVerb[] = ['snapshot.open', 'snapshot.read'];
+export const readOnlyVerbs: readonly ApiVerb[] = allVerbs.filter(
+  (verb) => !apiVerbs[verb].changes || downloadVerbs.includes(verb),
+);
 
 const asked =
   (verbs: readonly string[]): Side =>

@@ -392,11 +392,11 @@ export function createHandlers(
         return { ...viewOf({ ...found, sizeBytes, manifest, problem: null }), sha256 };
       }),
 
-    'snapshot.open': ({ stale }, { requestId }) =>
+    'snapshot.open': ({ stale }, { requestId, from }) =>
       repeats.once('snapshot.open', requestId, stale, async () => {
         if (state.absence !== 'data-dir-lost') position();
         if (!stale) await readBarrier(replica());
-        return parts.downloads.open(requestId);
+        return parts.downloads.open(requestId, from);
       }),
     'snapshot.read': (params) => () => parts.downloads.read(params),
     'metrics.recent': () => () => parts.recentMetrics.answer(),

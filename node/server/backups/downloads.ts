@@ -19,7 +19,8 @@ const pieceBytes = 192 * 1024;
 export class SnapshotDownloads {
   readonly #context: Context;
   readonly #open = new Map<string, { readonly file: SnapshotFile; cancelExpiry: () => void }>();
-  #writing = 0;
+  /** The client of each download that is open or being written. */
+  readonly #clients = new Map<string, string>();
   #made = 0;
   #stopped = false;
 
@@ -28,18 +29,22 @@ export class SnapshotDownloads {
   }
 
   /** Writes a snapshot for the request with this id. @throws QuorateError `overloaded` */
-  async open(id: string): Promise<ApiResult<'snapshot.open'>> {
-    if (this.#open.size + this.#writing >= downloadsMax)
-      throw new QuorateError('overloaded', `this controller is already sending ${downloadsMax} snapshots`, {
+  async open(id: string, client: string): Promise<ApiResult<'snapshot.open'>> {
+    // One further download is kept for other clients, so that a single key cannot prevent all backups.
+    const reserved = [...this.#clients.values()].includes(client) ? 0 : 1;
+    if (this.#clients.size >= downloadsMax + reserved)
+      throw new QuorateError('overloaded', `this controller is already sending ${this.#clients.size} snapshots`, {
         remedy: 'Try again in a minute, or ask another controller with --node ID.',
         details: { retryAfterMs: 1_000 },
       });
+    if (this.#clients.has(id)) throw new QuorateError('already-exists', 'a download with this request id is open');
     const { storage, dataDirectory } = this.#context;
     this.#made += 1;
-    this.#writing += 1;
+    this.#clients.set(id, client);
     const path = join(dataDirectory, transferFolderName, `download-${this.#made}.snapshot`);
-    const file = await storage.createSnapshot(path).finally(() => {
-      this.#writing -= 1;
+    const file = await storage.createSnapshot(path).catch((error: unknown) => {
+      this.#clients.delete(id);
+      throw error;
     });
     if (this.#stopped) throw new QuorateError('stopping');
     this.#open.set(id, { file, cancelExpiry: this.#expire(id) });
@@ -79,6 +84,7 @@ export class SnapshotDownloads {
   #delete(id: string): void {
     const path = this.#open.get(id)?.file.path;
     this.#open.delete(id);
+    this.#clients.delete(id);
     try {
       if (path !== undefined) rmSync(path, { force: true });
     } catch {

@@ -155,10 +155,10 @@ const asked = { leader: '', any: ' Any member can answer.', node: ' Send it to a
 export const protocolParts: Readonly<Record<string, () => string>> = {
   verbs: () =>
     Object.entries(apiVerbs)
-      .map(([verb, { params, result, summary, to, changes }]) =>
+      .map(([verb, { params, result, summary, to }]) =>
         [
           `### ${verb}`,
-          `${summary}${asked[to]}${changes ? '' : ' Read-only.'}`,
+          `${summary}${asked[to]}${readOnlyVerbs.some((each) => each === verb) ? ' Read-only.' : ''}`,
           titled('Parameters', table(`${verb}.params`, params, 'input')),
           titled('Result', table(`${verb}.result`, result, 'output')),
         ]

@@ -35,7 +35,7 @@ test('a download is deleted after a minute without a read, and each read gives i
       },
     }),
   );
-  const { id } = await downloads.open('a-request');
+  const { id } = await downloads.open('a-request', 'olga');
   pass(downloadIdleMsMax - 1);
   downloads.read({ id, offset: 0 });
   pass(downloadIdleMsMax - 1);

@@ -59,6 +59,7 @@ test.serial('a controller limits concurrent snapshot downloads, and deletes thei
   const once = { node: 'n1', retry: false };
   for (let count = 0; count < downloadsMax; count += 1) await cluster.api.request('snapshot.open', {}, once);
   await t.throwsAsync(cluster.api.request('snapshot.open', {}, once), { code: 'overloaded' });
+  t.is((await save(join(temporaryDirectory('save'), 'other'), '--as', 'other')).code, 0);
   await t.throwsAsync(cluster.api.request('snapshot.read', { id: 'of-another', offset: 0 }, once), {
     code: 'not-found',
   });
