@@ -82,6 +82,10 @@ export const featureGates = {
     since: 10,
     summary: 'The cluster can enforce a rollout policy, and the leader drives rollouts.',
   },
+  'key-confirmation': {
+    since: 10,
+    summary: "A router's old key is revoked only after the router has confirmed that it has saved the new one.",
+  },
   'deleted-routers': {
     since: 10,
     summary: 'A router that is deleted while it is disabled stays refused.',

@@ -25,6 +25,28 @@ export function isCurrent(entry: KeyEntry): boolean {
   return !isRevoked(entry) && entry.replacedAt === undefined && entry.spentAt === undefined;
 }
 
+export const isUnconfirmed = (entry: KeyEntry): boolean =>
+  entry.needsConfirmation === true && entry.confirmedAt === undefined;
+
+/**
+ * Divides the keys that routers have replaced. A key is `kept` if it may be the only one that its router has, because
+ * the router has not confirmed its successor.
+ */
+export function replacedKeysIn(entries: readonly KeyEntry[]): Record<'revocable' | 'kept', readonly KeyEntry[]> {
+  const valid = entries.filter((key) => key.enrolled === true && isValidKey(key));
+  const predecessors = new Set(
+    [...Map.groupBy(valid, holderIdOf).values()].map((held) => {
+      const [newest, previous] = held.toSorted((a, b) => b.serial - a.serial);
+      return newest !== undefined && isUnconfirmed(newest) ? previous : undefined;
+    }),
+  );
+  const replaced = valid.filter((key) => !isCurrent(key));
+  return {
+    revocable: replaced.filter((key) => !predecessors.has(key)),
+    kept: replaced.filter((key) => predecessors.has(key)),
+  };
+}
+
 export type KeyState = 'valid' | 'replaced' | 'spent' | 'expired' | 'revoked';
 
 export function keyStateOf(entry: KeyEntry, now: number): KeyState {

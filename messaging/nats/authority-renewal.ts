@@ -11,7 +11,8 @@ import type { ConnectionOptions } from './options.js';
 
 /** The key of an authority that has been expired for longer than this is no longer trusted with its own renewal. */
 export const renewalGraceMs = 365 * dayMs;
-const answerMaxMs = 2_000;
+/** Long enough for a TLS handshake over a slow link. */
+const answerMaxMs = 8_000;
 
 /** The renewals that this process has learned, by the fingerprint of the certificate in the file, which may be read-only. */
 const learned = new Map<string, X509Certificate>();
@@ -31,15 +32,31 @@ export function withRenewals(text: string): string {
   });
 }
 
-export function isRenewalOf(held: X509Certificate, offered: X509Certificate, now: number): boolean {
+/** Chooses between the texts of two authority files, so that an old token or bundle does not take a renewal back. */
+export function laterAuthority(present: string | null, offered: string): string {
+  try {
+    const [held, given] = [certificatesOf(present ?? ''), certificatesOf(offered)];
+    const isRenewed = (old: X509Certificate): boolean => held.some((each) => isLaterEdition(old, each));
+    return present !== null && given.length > 0 && given.every(isRenewed) ? present : offered;
+  } catch {
+    // A damaged file is replaced.
+    return offered;
+  }
+}
+
+function isLaterEdition(held: X509Certificate, offered: X509Certificate): boolean {
   return (
     offered.ca &&
     offered.subject === held.subject &&
     offered.publicKey.equals(held.publicKey) &&
     offered.verify(held.publicKey) &&
-    Date.parse(offered.validFrom) <= now &&
-    expiryOf(offered) > expiryOf(held) &&
-    now - expiryOf(held) <= renewalGraceMs
+    expiryOf(offered) > expiryOf(held)
+  );
+}
+
+export function isRenewalOf(held: X509Certificate, offered: X509Certificate, now: number): boolean {
+  return (
+    isLaterEdition(held, offered) && Date.parse(offered.validFrom) <= now && now - expiryOf(held) <= renewalGraceMs
   );
 }
 

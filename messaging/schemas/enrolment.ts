@@ -26,6 +26,8 @@ export const enrolmentRequestSchema = z.object({
     .optional(),
   /** The JWT that the router has so far. A cluster that was restored from a backup may not know its key. */
   jwt: z.string().max(2_048).optional(),
+  /** True if the router follows `needsConfirmation` in the answer. */
+  confirms: z.boolean().optional(),
 });
 export type EnrolmentRequest = z.infer<typeof enrolmentRequestSchema>;
 
@@ -39,6 +41,8 @@ export const enrolmentReplySchema = z.discriminatedUnion('ok', [
     ok: z.literal(true),
     /** In operator mode, the router's JWT for the new key. */
     jwt: z.string().optional(),
+    /** If true, the router saves the key, and then repeats the request with this `jwt`. Its old key stays valid until then. */
+    needsConfirmation: z.boolean().optional(),
     /** With static keys, true if an operator must copy the accounts to the NATS servers before they accept the key. */
     byHand: z.boolean().optional(),
   }),

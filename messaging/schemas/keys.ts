@@ -26,6 +26,9 @@ export const keyEntrySchema = z.object({
   scope: z.literal('own').optional(),
   /** Set if the controllers signed the key. */
   enrolled: z.literal(true).optional(),
+  /** Set if the router confirms that it has saved the key. Until `confirmedAt`, its previous key is not revoked. */
+  needsConfirmation: z.literal(true).optional(),
+  confirmedAt: time.optional(),
   /** Increases when an identity is added again after its revocation. A rotation keeps the generation. */
   generation: z.int().min(0),
   /** Orders the keys and tokens of an identity without relying on clocks. */

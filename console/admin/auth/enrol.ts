@@ -1,7 +1,8 @@
 /** The router's side of an enrolment: creates a key pair, submits the public key, and waits until NATS accepts it. */
 
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
+import { laterAuthority, withRenewals } from '../../../messaging/nats/authority-renewal.js';
 import { asRequestError, type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
 import { formatCreds, userClaimsOf, writeSecretFile as write } from '../../../messaging/nats/creds.js';
 import { createKeyPair, publicKeyOf } from '../../../messaging/nats/nkeys.js';
@@ -14,7 +15,7 @@ import { pollUntil } from '../../../messaging/util/poll.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
 import { obtainCreds, overRouterLink } from './key-request.js';
-import { configuredRouter, routerConfig, routerFilesIn } from './router-config.js';
+import { configuredRouter, currentServers, routerConfig, routerFilesIn } from './router-config.js';
 import type { EnrolmentToken } from './token.js';
 
 export interface EnrolledRouter {
@@ -41,14 +42,19 @@ export async function enrol(token: EnrolmentToken, directory: string, now: numbe
   // Write the CA certificate to a temporary file, because a router may be running from this directory and must keep its
   // current CA certificate if the enrolment fails.
   const tls = { caFile: `${files.authority}.next`, handshakeFirst: token.tlsFirst };
-  write(tls.caFile, token.authority);
+  const authority = laterAuthority(
+    existsSync(files.authority) ? readFileSync(files.authority, 'utf8') : null,
+    token.authority,
+  );
+  const servers = await currentServers(token.servers, directory, token.cluster);
+  write(tls.caFile, authority);
   try {
-    const own = { ...overRouterLink, servers: token.servers, tls, name: `quorate enrol ${token.router}` };
+    const own = { ...overRouterLink, servers, tls, name: `quorate enrol ${token.router}` };
     const publicKey =
       token.jwt === undefined
         ? await enrolSeed(token, { ...own, nkeySeedFile: files.seed }, now)
         : await enrolCreds(token, { ...own, credsFile: files.creds }, now);
-    write(files.authority, token.authority);
+    write(files.authority, withRenewals(authority));
     write(files.config, config);
     return { router: token.router, publicKey, configFile: files.config };
   } finally {

@@ -26,6 +26,8 @@ export interface Revoked extends Applied {
 export interface Pushed extends Applied {
   /** The number of keys that routers had replaced and that are now revoked, or why the controllers did not list them. */
   readonly replaced: number | QuorateError;
+  /** The routers whose old key stays valid, because they have not confirmed the new one. */
+  readonly unconfirmed?: readonly string[];
 }
 
 export interface NextKey {

@@ -11,9 +11,15 @@ import {
 import { readSeed } from '../../../messaging/nats/credential-files.js';
 import { formatCreds, parseCreds, writeSecretFile } from '../../../messaging/nats/creds.js';
 import { createKeyPair, publicKeyOf, signText } from '../../../messaging/nats/nkeys.js';
+import { addressOf } from '../../../messaging/nats/server-order.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import { routerLimits } from '../../../messaging/router/limits.js';
-import { type EnrolmentRequest, enrolmentReplySchema, provenText } from '../../../messaging/schemas/enrolment.js';
+import {
+  type EnrolmentReply,
+  type EnrolmentRequest,
+  enrolmentReplySchema,
+  provenText,
+} from '../../../messaging/schemas/enrolment.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { retryWhile } from '../../../messaging/util/poll.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
@@ -38,6 +44,7 @@ const retryAfterMs = 500;
 
 /** Connection options with which a command on a router works over any link that the router itself can use. */
 export const overRouterLink = {
+  inOrder: true,
   connectTimeoutMs: routerLimits.slowConnectTimeoutMs,
   patienceMs: () => routerLimits.provenEveryMs,
 } as const satisfies Partial<ConnectionOptions>;
@@ -54,12 +61,15 @@ export async function obtainCreds({ cluster, router, connection, seed, own }: Ke
   const publicKey = publicKeyOf(next) ?? '';
   const text = provenText(cluster, router, publicKey);
   const proof = { by: publicKeyOf(seed) ?? '', signature: signText(seed, text), possession: signText(next, text) };
-  const jwt = await requestJwt(connection, subjectsOf(cluster).enrolment(router), {
-    v: protocolVersion,
-    publicKey,
-    proof,
-    jwt: existsSync(own.credsFile) ? parseCreds(readTextFile(own.credsFile))?.jwt : undefined,
-  }).catch((error: unknown) => {
+  const submit = () =>
+    requestJwt(connection, subjectsOf(cluster).enrolment(router), {
+      v: protocolVersion,
+      publicKey,
+      proof,
+      confirms: true,
+      jwt: existsSync(own.credsFile) ? parseCreds(readTextFile(own.credsFile))?.jwt : undefined,
+    });
+  const { jwt = '', needsConfirmation } = await submit().catch((error: unknown) => {
     // The key was not recorded, or has since been revoked. Delete the seed, so that the next attempt creates a new key.
     if (error instanceof QuorateError && error.code === 'enrolment-refused') rmSync(seedFile);
     throw error;
@@ -68,22 +78,27 @@ export async function obtainCreds({ cluster, router, connection, seed, own }: Ke
   const trialFile = `${own.credsFile}.next`;
   try {
     writeSecretFile(trialFile, creds);
-    await (await openConnection({ ...own, credsFile: trialFile })).close();
+    const isInUse = (server: string): boolean => addressOf(server) === connection.getServer();
+    const servers = [...new Set([...own.servers.filter(isInUse), ...own.servers])];
+    await (await openConnection({ ...own, servers, credsFile: trialFile })).close();
   } finally {
     rmSync(trialFile, { force: true });
   }
   writeSecretFile(own.credsFile, creds);
   rmSync(seedFile);
+  if (needsConfirmation === true) await submit();
   return publicKey;
 }
 
-async function requestJwt(connection: NatsConnection, subject: string, request: EnrolmentRequest): Promise<string> {
+type Issued = EnrolmentReply & { readonly ok: true };
+
+async function requestJwt(connection: NatsConnection, subject: string, request: EnrolmentRequest): Promise<Issued> {
   const timeout = attemptMaxMs + attemptRoundTrips * (await connection.rtt().catch(() => 0));
-  const attempt = async (): Promise<string> => {
+  const attempt = async (): Promise<Issued> => {
     const answer = await connection.request(subject, JSON.stringify(request), { timeout });
     const reply = validate(enrolmentReplySchema, answer.json(), 'internal', 'the answer is not understood');
     if (!reply.ok) throw QuorateError.fromWire(reply.error);
-    return reply.jwt ?? '';
+    return reply;
   };
   const isTransient = (error: unknown): boolean => {
     const failure = asRequestError(error, 'the new key');

@@ -1,6 +1,8 @@
 /** The files and settings that an enrolment gives to a router. */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { serverListsOf } from '../../../messaging/router/connection/servers.js';
+import { endpointFileName, readEndpointFile } from '../../../messaging/router/disk/endpoint-file.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
 import { toYaml } from '../../model-files/formats/serialize.js';
 import { parseYaml, yamlError } from '../../model-files/yaml/typed-yaml.js';
@@ -49,4 +51,15 @@ export function configuredRouter(path: string): { readonly cluster: unknown; rea
   } catch (error) {
     throw yamlError(error, text, path);
   }
+}
+
+/** The servers that the router in `directory` would try: the configured ones, and those that it has learned since. */
+export async function currentServers(
+  configured: readonly string[],
+  directory: string,
+  cluster: string,
+): Promise<readonly string[]> {
+  const saved = await readEndpointFile(join(directory, endpointFileName), cluster);
+  const list = saved.found === 'list' ? saved.list : null;
+  return serverListsOf({ configured, hasTlsSettings: false, list }, Math.random)[0] ?? configured;
 }

@@ -12,6 +12,8 @@ export interface KeyRequest {
   readonly publicKey: string;
   /** The key that authorises the request: either the key of an enrolment token or the router's current key. */
   readonly by: string;
+  /** Whether the router will confirm that it has saved the key. */
+  readonly confirms?: boolean;
 }
 
 export interface KeyDecision {
@@ -69,8 +71,17 @@ export function decideKey(
     );
   const { role, name, alias, account, scope, generation } = by;
   const inherited = { role, name, alias, account, scope, generation };
+  const confirmation = request.confirms === true && by.kind === 'key' ? ({ needsConfirmation: true } as const) : {};
   return {
-    key: { ...inherited, kind: 'key', enrolled: true, publicKey, serial: nextOrder(held).serial, issuedAt: now },
+    key: {
+      ...inherited,
+      ...confirmation,
+      kind: 'key',
+      enrolled: true,
+      publicKey,
+      serial: nextOrder(held).serial,
+      issuedAt: now,
+    },
     used: by.kind === 'token' ? { ...by, spentAt: now } : { ...by, replacedAt: now },
     patch,
   };

@@ -7,7 +7,7 @@
 import { parseJson } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
 import { isIdentifier, newRequestId } from '../../../messaging/identifiers.js';
-import { entryIdOf, mergeEntries } from '../../../messaging/key-register.js';
+import { entryIdOf, isUnconfirmed, mergeEntries } from '../../../messaging/key-register.js';
 import type { Msg } from '../../../messaging/nats/connection.js';
 import { readSigningSeed } from '../../../messaging/nats/credential-files.js';
 import { isPublicUserKey, isSignedBy, publicKeyOf } from '../../../messaging/nats/nkeys.js';
@@ -19,6 +19,7 @@ import { type EnrolmentReply, enrolmentRequestSchema, provenText } from '../../.
 import { isOwnInbox, subjectPatternsOf, subjectToken } from '../../../messaging/subjects.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import type { RequestContext } from '../../member/callers/requests.js';
+import { isGateRaised } from '../../model/index.js';
 import type { Context } from '../context/index.js';
 import { SenderLimits } from '../limits/senders.js';
 import { decideKey } from './decide.js';
@@ -51,8 +52,8 @@ export function answerEnrolments(context: Context, model: ModelAccess, register:
     // Yield to the event loop between requests.
     await new Promise<void>((resolve) => clock.after(0, resolve));
     try {
-      const jwt = await issue(context, { model, register }, signingKeyFile, router, message);
-      answer(message, { v: protocolVersion, ok: true, jwt });
+      const issued = await issue(context, { model, register }, signingKeyFile, router, message);
+      answer(message, { v: protocolVersion, ok: true, ...issued });
     } catch (error) {
       refuse(message, error);
     }
@@ -77,10 +78,11 @@ async function issue(
   signingKeyFile: string,
   router: string,
   message: Msg,
-): Promise<string> {
+): Promise<{ readonly jwt: string; readonly needsConfirmation?: true }> {
   const {
     publicKey,
     proof,
+    confirms: canConfirm = false,
     jwt: earlierJwt = '',
   } = validate(enrolmentRequestSchema, parseJson(message), 'invalid-request', 'the enrolment');
   if (proof === undefined || !isPublicUserKey(publicKey))
@@ -103,7 +105,8 @@ async function issue(
   const isLost = isEnabled && shown?.name === router && !stored.some((each) => each.publicKey === shown.publicKey);
   const lost = isLost ? [shown] : [];
   const held = mergeEntries(stored, isEnabled || entity === null ? lost : entriesInTags([entity], stored));
-  const { key, used, patch } = decideKey({ router, publicKey, by: proof.by }, held, entity, clock.now());
+  const confirms = canConfirm && isGateRaised(storage.model, 'key-confirmation');
+  const { key, used, patch } = decideKey({ router, publicKey, by: proof.by, confirms }, held, entity, clock.now());
   // Require a signature by the new key too. Public keys are readable in the model, so a router could otherwise claim
   // the key of another identity, which would then be revoked along with the router.
   const text = provenText(cluster, router, publicKey);
@@ -118,7 +121,10 @@ async function issue(
   // If the gate was raised meanwhile, the tags were migrated without this key.
   if (!isEnabled && register.isEnabled && used !== null) await register.record([used, key]);
   if (used !== null) log.info('signed the key of a router', { router, publicKey });
-  return jwt;
+  if (!isUnconfirmed(key)) return { jwt };
+  if (shown?.publicKey !== publicKey) return { jwt, needsConfirmation: true };
+  await register.record([{ ...key, confirmedAt: clock.now() }]);
+  return { jwt };
 }
 
 function refuse(message: Msg, error: unknown): void {

@@ -317,6 +317,7 @@ export const authPushSchema = z.object({
   ...appliedFields,
   /** Number of keys that were revoked because routers had replaced them. Null if the model could not be read. */
   replacedKeys: z.int().nullable(),
+  unconfirmedRouters: z.array(z.string()),
 });
 export const authSetSchema = z.object({ reloadCommand: z.string().nullable() });
 const leafFields = { name: z.string(), host: z.string(), port: z.int(), routers: z.array(z.string()) };

@@ -1,6 +1,6 @@
 /** Keys in operator mode. Each key is recorded in the folder and in the register before it is handed out. */
 import { isRetryable, QuorateError } from '../../../../messaging/errors.js';
-import { heldBy, isCurrent, isRevoked, isValidKey } from '../../../../messaging/key-register.js';
+import { heldBy, isCurrent, isRevoked, isValidKey, replacedKeysIn } from '../../../../messaging/key-register.js';
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
 import type { KeyEntry, KeyHolder } from '../../../../messaging/schemas/keys.js';
 import { pollLast } from '../../../../messaging/util/poll.js';
@@ -183,9 +183,8 @@ async function synchronise(opened: Access, now: number): Promise<Pushed> {
   }
   if (access.registerError === undefined) await recordConnected(access, now);
   const entries = await knownEntries(access);
-  const isReplaced = (key: KeyEntry): boolean => key.enrolled === true && isValidKey(key) && !isCurrent(key);
-  const replaced =
-    entries instanceof QuorateError ? [] : entries.filter(isReplaced).map((key) => ({ ...key, revokedAt: now }));
+  const { revocable, kept } = replacedKeysIn(entries instanceof QuorateError ? [] : entries);
+  const replaced = revocable.map((key) => ({ ...key, revokedAt: now }));
   const { applied } = await push(access, { renewsScopes: true, revokes: () => replaced }, now).catch(
     async (error: unknown) => {
       // At the limit, the servers must still receive the earlier revocations.
@@ -194,5 +193,9 @@ async function synchronise(opened: Access, now: number): Promise<Pushed> {
     },
   );
   if (replaced.length > 0) await clearReplacedTags(access);
-  return { ...applied, replaced: entries instanceof QuorateError ? entries : replaced.length };
+  return {
+    ...applied,
+    replaced: entries instanceof QuorateError ? entries : replaced.length,
+    unconfirmed: kept.map(({ name }) => name),
+  };
 }

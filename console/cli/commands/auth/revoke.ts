@@ -143,10 +143,15 @@ export const authPushCommand = defineFolderCommand({
   ],
   async run({ out }, given) {
     const { keys, access } = await openFolder(out, given, 'revoke');
-    const { replaced, ...applied } = await out.during('Pushing', keys.push(access, Date.now()));
+    const { replaced, unconfirmed = [], ...applied } = await out.during('Pushing', keys.push(access, Date.now()));
     refuseWithoutEffect(access, applied, 'the accounts are not in effect');
     const isUnread = replaced instanceof QuorateError;
-    if (out.json) out.printJson({ ...appliedJson(applied), replacedKeys: isUnread ? null : replaced });
+    if (out.json)
+      out.printJson({
+        ...appliedJson(applied),
+        replacedKeys: isUnread ? null : replaced,
+        unconfirmedRouters: unconfirmed,
+      });
     else
       out.print(
         [
@@ -160,6 +165,10 @@ export const authPushCommand = defineFolderCommand({
               ]
             : []),
           ...(isUnread || replaced === 0 ? [] : [`  revoked: ${plural(replaced, 'key')} that routers have replaced`]),
+          ...unconfirmed.map(
+            (router) =>
+              `  ${pending(out, `the old key of ${router} stays valid, because its rotation has not finished: run \`quorate router rotate\` there again`)}`,
+          ),
         ].join('\n'),
       );
     return isUnread ? 1 : exitCodeOf(access, applied);

@@ -1,4 +1,5 @@
 /** `quorate router rotate`: an enrolled router replaces its own key. */
+import { dirname } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { toIdentifier } from '../../../../messaging/identifiers.js';
 import { openConnection } from '../../../../messaging/nats/connection.js';
@@ -6,7 +7,9 @@ import { readCreds } from '../../../../messaging/nats/credential-files.js';
 import { parseCreds, userClaimsOf } from '../../../../messaging/nats/creds.js';
 import { subjectsOf } from '../../../../messaging/subjects.js';
 import { obtainCreds, overRouterLink } from '../../../admin/auth/key-request.js';
-import { connectionSettings, yesSetting } from '../../config/common.js';
+import { currentServers } from '../../../admin/auth/router-config.js';
+import { connectionSettings, setting, yesSetting } from '../../config/common.js';
+import { path } from '../../config/setting.js';
 import { defineCommand } from '../command.js';
 import { connectionOptions } from '../session.js';
 
@@ -14,8 +17,22 @@ export const routerRotateCommand = defineCommand({
   path: ['router', 'rotate'],
   summary: 'Replace the key of this router',
   description:
-    'Creates a key, has the leader sign it, tests it, and replaces the creds file. A running router uses it from its next connection on, without a restart. The old key can no longer be used to obtain a new one, but NATS accepts it until `quorate auth push` revokes it, because controllers cannot revoke keys. If the command is interrupted, run it again before `quorate auth push`. Needs operator mode.',
-  settings: { ...connectionSettings, yes: yesSetting },
+    'Creates a key, has the leader sign it, tests it, and replaces the creds file. A running router uses it from its next connection on, without a restart. The old key can no longer be used to obtain a new one, but NATS accepts it until `quorate auth push` revokes it, because controllers cannot revoke keys. If the command is interrupted, run it again. Needs operator mode.',
+  settings: {
+    ...connectionSettings,
+    dataDirectory: setting({
+      flag: 'data-dir',
+      env: 'QUORATE_DATA_DIR',
+      key: 'router.dataDir',
+      placeholder: 'DIR',
+      group: 'Options',
+      completes: 'directory',
+      describe: 'Data directory of the router, with the servers that it has learned',
+      defaultText: 'the folder of the creds file',
+      schema: path.optional(),
+    }),
+    yes: yesSetting,
+  },
   examples: [{ comment: 'On the router', line: 'quorate router rotate --config /var/lib/quorate-edge-7/quorate.yaml' }],
   async run({ out }, given) {
     const { cluster, credsFile } = given;
@@ -25,7 +42,9 @@ export const routerRotateCommand = defineCommand({
       });
     const creds = readCreds(credsFile);
     const router = toIdentifier(userClaimsOf(creds)?.name ?? '');
-    const own = { ...connectionOptions(given), ...overRouterLink, credsFile, name: `quorate rotate ${router}` };
+    const configured = connectionOptions(given);
+    const servers = await currentServers(configured.servers, given.dataDirectory ?? dirname(credsFile), cluster);
+    const own = { ...configured, ...overRouterLink, servers, credsFile, name: `quorate rotate ${router}` };
     const connection = await openConnection({ ...own, inbox: subjectsOf(cluster).inbox('router', router) });
     try {
       const exchange = { cluster, router, connection, seed: parseCreds(creds)?.seed ?? '', own };
