@@ -3,10 +3,11 @@
  * can therefore be previewed, interrupted at any point, and repeated.
  */
 
-import { chmodSync, lchownSync, lstatSync, mkdirSync, readFileSync, type Stats } from 'node:fs';
+import { chmodSync, lchownSync, lstatSync, mkdirSync, readFileSync, type Stats, statSync } from 'node:fs';
 import { QuorateError } from '../../messaging/errors.js';
 import { replaceFileSync } from '../../messaging/util/atomic-file.js';
 import { reasonOf } from '../../messaging/util/text-file.js';
+import { runsReplacedProgram } from './programs.js';
 import type { HostFile, Ownership, Service } from './services.js';
 import { idOf, outputOf, run, stopped, unitState } from './system.js';
 
@@ -111,12 +112,16 @@ export function onFiles({ path }: Pick<Ownership, 'path'>, title: string, work: 
   return { key: `path:${path}`, title, isOfPath: true, apply };
 }
 
-function unitChanges({ unit, files }: Service, isChanged: boolean): readonly Change[] {
-  const { isActive, isEnabled, startedAt } = unitState(unit);
+function unitChanges({ unit, files, inputs = [] }: Service, isChanged: boolean): readonly Change[] {
+  const { isActive, isEnabled, startedAt, pid, program } = unitState(unit);
   // A file that changed after the service started also requires a restart. An interrupted installation or the operator
   // may have changed it. Files owned by the service are ignored, because the service rewrites them itself.
   const isNewer = ({ path, owner, isLive }: HostFile): boolean =>
     owner === undefined && isLive !== true && (statOf(path, 'file')?.mtimeMs ?? 0) > startedAt;
+  const isOutdated =
+    files.some(isNewer) ||
+    runsReplacedProgram(pid, program) ||
+    inputs.some((path) => statSync(path).ctimeMs > startedAt);
   const enable = { key: `enable:${unit}`, title: `enable ${unit}`, apply: () => run('systemctl', 'enable', unit) };
   const start = {
     key: `start:${unit}`,
@@ -133,5 +138,5 @@ function unitChanges({ unit, files }: Service, isChanged: boolean): readonly Cha
       run('systemctl', 'restart', unit);
     },
   };
-  return [...(isEnabled ? [] : [enable]), ...(isActive && !isChanged && !files.some(isNewer) ? [] : [start])];
+  return [...(isEnabled ? [] : [enable]), ...(isActive && !isChanged && !isOutdated ? [] : [start])];
 }

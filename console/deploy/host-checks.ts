@@ -1,10 +1,9 @@
 /** The checks that run before an installation. They change nothing on the host. */
 
 import { lookup } from 'node:dns/promises';
-import { accessSync, constants, existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { delimiter, dirname, join } from 'node:path';
 import * as z from 'zod';
 import { fail, ok } from '../../messaging/finding.js';
 import { isLoopback } from '../../messaging/nats/security.js';
@@ -16,8 +15,9 @@ import { program } from '../place.js';
 import type { Bundle } from './bundle.js';
 import * as at from './layout.js';
 import { hostConfigPaths } from './layout.js';
+import { reachFindings } from './programs.js';
 import type { HostFile } from './services.js';
-import { outputOf, systemFolders, unitState } from './system.js';
+import { outputOf, unitState } from './system.js';
 
 /** Checks the prerequisites of all other checks: systemd, root privileges, and programs that a service can run. */
 export function systemFindings(): readonly Finding[] {
@@ -32,31 +32,6 @@ export function systemFindings(): readonly Finding[] {
   if (process.getuid?.() !== 0)
     return [fail('root', 'only root can install or remove a service', 'Run it again with sudo.')];
   return [process.execPath, program].flatMap(reachFindings);
-}
-
-/** Checks that a service can run this file. The units hide home and temporary folders from their services. */
-export function reachFindings(file: string): readonly Finding[] {
-  const remedy = 'Install it for the whole system, below /usr or /opt, and readable by all users.';
-  if (/^\/(root|home|run\/user|tmp|var\/tmp)\//.test(file))
-    return [fail('programs', `a service cannot run ${file}: home and temporary folders are hidden from it`, remedy)];
-  for (let path = file; path !== '/'; path = dirname(path))
-    if ((statSync(path).mode & (path === file ? 0o004 : 0o001)) === 0)
-      return [fail('programs', `a service cannot run ${file}: other users have no access to ${path}`, remedy)];
-  return [];
-}
-
-export function findNatsProgram(env: NodeJS.ProcessEnv): string | null {
-  const folders = [...(env['PATH'] ?? '').split(delimiter).filter((each) => each.startsWith('/')), ...systemFolders];
-  const named = env['NATS_SERVER'];
-  const found = (named ? [named] : folders.map((folder) => join(folder, 'nats-server'))).find((file) => {
-    try {
-      accessSync(file, constants.X_OK);
-      return statSync(file).isFile();
-    } catch {
-      return false;
-    }
-  });
-  return found === undefined ? null : realpathSync(found);
 }
 
 export function natsProgramFindings(file: string | null): readonly Finding[] {

@@ -1,6 +1,7 @@
 /** Describes the services of a host as data: users, folders, files and units. Changes nothing. */
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { laterAuthority } from '../../messaging/nats/authority-renewal.js';
 import { userClaimsOf } from '../../messaging/nats/creds.js';
 import { readTextFile } from '../../messaging/util/text-file.js';
 import { routerConfig } from '../admin/auth/router-config.js';
@@ -11,6 +12,7 @@ import { type AgentInstallation, agentDropIn, agentFolders } from './agent-unit.
 import type { Bundle } from './bundle.js';
 import * as at from './layout.js';
 import { hostConfigPaths } from './layout.js';
+import { nodeProgram } from './programs.js';
 
 export interface Ownership {
   readonly path: string;
@@ -34,6 +36,8 @@ export interface Service {
   /** The folders to create, with parents before their children. */
   readonly folders: readonly Ownership[];
   readonly files: readonly HostFile[];
+  /** Files of other installers. The service is restarted if one was installed after its start. */
+  readonly inputs?: readonly string[];
 }
 
 const configFolder: Ownership = { path: at.configFolder, mode: 0o755 };
@@ -79,14 +83,14 @@ export function natsService({ natsFiles, natsState }: Bundle, natsProgram: strin
 export function controllerService(bundle: Bundle): Service {
   const user = at.users.quorate;
   const config = hostConfigPaths.controller;
-  const unit = unitOf(at.units.controller, [process.execPath, program, 'node', '--config', config]);
+  const unit = unitOf(at.units.controller, [nodeProgram(), program, 'node', '--config', config]);
   return {
     unit: at.units.controller,
     user,
     home: at.dataFolder,
     folders: [configFolder, { path: at.keysFolder, mode: 0o700, owner: user, group: user }, unit.folder],
     files: [
-      { path: at.authorityFile, mode: 0o644, content: () => bundle.authority },
+      { path: at.authorityFile, mode: 0o644, content: (present) => laterAuthority(present, bundle.authority) },
       ...bundle.keyFiles.map(({ name, text }) => ({
         path: join(at.keysFolder, name),
         mode: 0o600,
@@ -113,16 +117,20 @@ function clientFiles({ cluster, servers, clientCreds }: Bundle): readonly HostFi
   ];
 }
 
-export function routerService(token: EnrolmentToken, agent: AgentInstallation | null): Service {
+/** Without a token, the connection settings of the installed router are kept. */
+export function routerService(token: EnrolmentToken | null, agent: AgentInstallation | null): Service {
   const config = hostConfigPaths.router;
-  const unit = unitOf(at.units.router, [process.execPath, program, 'router', '--config', config]);
+  const unit = unitOf(at.units.router, [nodeProgram(), program, 'router', '--config', config]);
   const content = (present: string | null): string =>
-    withSettings(routerConfig(token, at.routerFolder, config, present), config, { 'router.apply': agent?.section });
+    withSettings(token === null ? (present ?? '') : routerConfig(token, at.routerFolder, config, present), config, {
+      'router.apply': agent?.section,
+    });
   const dropIn = { path: join(unit.folder.path, '20-agent.conf'), mode: 0o644, content: () => agentDropIn(agent) };
   // The unit can open only folders that exist. Those that exist belong to other programs, and keep their owner.
   const missing = (agent === null ? [] : agentFolders(agent)).flatMap(missingFolders);
   return {
     unit: at.units.router,
+    inputs: [program],
     user: agent === null ? at.users.quorate : 'root',
     home: at.dataFolder,
     folders: [configFolder, unit.folder, ...missing.map((path) => ({ path, mode: 0o755 }))],

@@ -42,10 +42,14 @@ export interface UnitState {
   readonly invocation: string;
   /** Start of that process, in milliseconds since 1970. */
   readonly startedAt: number;
+  readonly pid: number;
+  /** The program that the unit starts, including the effect of `systemctl edit`. */
+  readonly program: string;
 }
 
 export function unitState(unit: string): UnitState {
-  const properties = '--property=ActiveState,UnitFileState,InvocationID,ExecMainStartTimestampMonotonic';
+  const properties =
+    '--property=ActiveState,UnitFileState,InvocationID,MainPID,ExecStart,ExecMainStartTimestampMonotonic';
   const lines = (outputOf('systemctl', 'show', properties, unit) ?? '').split('\n');
   const value = (name: string): string => lines.find((line) => line.startsWith(`${name}=`))?.split('=')[1] ?? '';
   // `process.hrtime` and systemd's timestamp both use CLOCK_MONOTONIC, so they can be subtracted.
@@ -55,6 +59,8 @@ export function unitState(unit: string): UnitState {
     isActive: value('ActiveState') === 'active',
     isEnabled: value('UnitFileState') === 'enabled',
     invocation: value('InvocationID'),
+    pid: Number(value('MainPID')),
+    program: /^ExecStart=\{ path=([^;]*) ;/m.exec(lines.join('\n'))?.[1] ?? '',
     startedAt: Date.now() - runningMs,
   };
 }

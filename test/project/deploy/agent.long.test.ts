@@ -81,11 +81,11 @@ step('a change is applied, and one with a wrong backend is taken back', async (t
 step('a later installation follows the rules in the config file, and takes root away without them', async (t) => {
   t.timeout(600_000);
   await reader.follow({ heading: '', lines: [{ command: 'echo TOKEN >token', host: null, kind: 'ends' }] });
-  const deploy = 'quorate deploy router --token "$(cat token)"';
+  const deploy = 'quorate deploy router';
   const user = () => host.succeed('stat -c %U /proc/$(systemctl show quorate-router --property MainPID --value)');
   const hidden = await host.run(`sed s,/etc/nginx,/home/web, agent.yaml >home.yaml; ${deploy} --agent home.yaml`);
   t.regex(hidden.stderr, /a service cannot write \/home\/web\/conf\.d\/site\.conf/);
-  await host.succeed(deploy);
+  await host.succeed(`${deploy} --token "$(cat token)"`);
   t.is(await user(), 'root');
   await host.succeed(`sed -i '/^  apply:/,$d' /etc/quorate/router.yaml; ${deploy}`);
   t.is(await user(), 'quorate');

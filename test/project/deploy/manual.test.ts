@@ -224,6 +224,28 @@ chapter('an installation keeps a key that the controller has rotated, and the se
   await sees('quorate status --nats wss://10.0.0.1:8443', /Healthy: 3 of 3/);
 });
 
+chapter('services follow a new package, and links to a new Node and nats-server', async (t) => {
+  const [first, router] = [await host(1), await host(7)];
+  const link = (version: number) =>
+    first.succeed(
+      `set -e; mkdir -m 755 /opt/v${version}; cd /usr/local/bin; cp -pL node nats-server /opt/v${version}; ln -sf /opt/v${version}/* .`,
+    );
+  await link(1);
+  await first.succeed('quorate deploy install ctrl1.bundle');
+  await link(2);
+  await sees('quorate status', /Healthy: 3 of 3/);
+  t.regex(await router.succeed('quorate deploy router 2>&1'), /Nothing needs to change/);
+  await router.succeed('touch -d 1985-10-26 /usr/local/bin/quorate');
+  t.regex(await follow(t, section('Upgrade routers, Node and nats-server')), /restart quorate-router/);
+  const pids = (await shown(first, 'quorate-nats quorate-controller', 'MainPID')).split(/\s+/);
+  t.is(
+    await first.succeed(`readlink ${pids.map((pid) => `/proc/${pid}/exe`).join(' ')}`),
+    '/opt/v2/nats-server\n/opt/v2/node',
+  );
+  await first.succeed('rm -r /opt/v1');
+  await operator.succeed('scp quorate-auth/bundles/ctrl1.bundle root@10.0.0.1:');
+});
+
 chapter('the unit stops cleanly, starts again after SIGKILL, and does not retry invalid settings', async (t) => {
   const [first, unit] = [await host(1), 'quorate-controller'];
   await first.succeed(`systemctl reload quorate-nats && systemctl stop ${unit} quorate-nats`);

@@ -1,13 +1,7 @@
-/** `quorate deploy install` and `quorate deploy router`: make this machine a host of the cluster, or one of its routers. */
-import { existsSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
-import { fail } from '../../../../messaging/finding.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
-import { configuredRouter } from '../../../admin/auth/router-config.js';
-import { agentFindings } from '../../../deploy/agent-unit.js';
 import type { Change } from '../../../deploy/changes.js';
-import * as at from '../../../deploy/layout.js';
-import { hostConfigPaths } from '../../../deploy/layout.js';
+import { findNatsProgram } from '../../../deploy/programs.js';
 import { dryRunSetting, setting, yesSetting } from '../../config/common.js';
 import { durationMs, onOff, path } from '../../config/setting.js';
 import { checkLines, findingLines } from '../../output/operation-lines.js';
@@ -16,11 +10,9 @@ import { done } from '../auth/common.js';
 import { argument, defineCommand } from '../command.js';
 import { nameOfGiven, readGiven } from '../given-file.js';
 import { verboseSetting } from '../operations/verbose.js';
-import { givenToken, tokenSettings } from '../routers/given-token.js';
-import { agentToInstall } from './agent.js';
 import { acceptDowntimeSetting } from './common.js';
 
-const shared = {
+export const installSettings = {
   dryRun: dryRunSetting('Run the checks, list what would change, and change nothing'),
   timeoutMs: setting({
     flag: 'timeout',
@@ -76,7 +68,7 @@ export const deployInstallCommand = defineCommand({
       schema: onOff,
     }),
     acceptsDowntime: acceptDowntimeSetting,
-    ...shared,
+    ...installSettings,
   },
   examples: [
     { comment: 'What would it do?', line: 'quorate deploy install ctrl1.bundle --dry-run' },
@@ -93,7 +85,7 @@ export const deployInstallCommand = defineCommand({
     const host = await installer();
     const report = new Report(out, bundle.id, given);
     report.require(host.systemFindings());
-    const natsProgram = host.findNatsProgram(env);
+    const natsProgram = findNatsProgram(env);
     report.require([
       ...host.natsProgramFindings(natsProgram),
       ...(given.behindNat ? [] : [await host.addressFinding(bundle)]),
@@ -113,68 +105,6 @@ export const deployInstallCommand = defineCommand({
     if (!given.dryRun && given.bundle !== '-') out.note(`${given.bundle} holds private keys: delete it now.`);
   },
 });
-
-export const deployRouterCommand = defineCommand({
-  path: ['deploy', 'router'],
-  summary: 'Enrol this machine as a router, and run the reference router as a service',
-  description: `Run it as root. It does what \`quorate router enrol\` does, in ${at.routerFolder}, then installs and starts quorate-router.service, and waits until the router has the model. It can be run again with the same token.\nIf ${hostConfigPaths.router} has \`router.apply\`, the router is an agent. Its service then runs as root, and may write to the folders of its files.`,
-  settings: {
-    ...tokenSettings,
-    agentFile: setting({
-      flag: 'agent',
-      placeholder: 'FILE',
-      group: 'Options',
-      completes: 'file',
-      describe: 'Install an agent, with the section `router.apply` of this YAML file',
-      schema: path.optional(),
-    }),
-    ...shared,
-  },
-  examples: [
-    { comment: 'On the router, as root', line: 'quorate deploy router --token TOKEN' },
-    {
-      comment: 'An agent that configures another program',
-      line: 'quorate deploy router --token TOKEN --agent agent.yaml',
-    },
-  ],
-  async run({ out, signal }, given) {
-    const token = await givenToken(given);
-    const { enrol } = await import('../../../admin/auth/enrol.js');
-    const host = await installer();
-    const report = new Report(out, token.router, given);
-    report.require([...host.systemFindings(), ...otherRouterFindings(token)]);
-    const agent = await agentToInstall(given.agentFile);
-    report.check(agent === null ? [] : agentFindings(agent));
-    const service = host.routerService(token, agent);
-    const { user } = service;
-    report.apply(host.userChanges(service));
-    // Gives the folder to the service user. This also runs after a failure, because a router that is already running
-    // must be able to read the files that were written.
-    const handOver = (): void => {
-      if (existsSync(at.routerFolder))
-        host.run('chown', '--recursive', '--no-dereference', `${user}:${user}`, at.routerFolder);
-    };
-    if (!given.dryRun) await out.during('Enrolling', enrol(token, at.routerFolder, Date.now())).finally(handOver);
-    report.apply([{ key: 'enrolment', title: `enrol ${token.router} in ${at.routerFolder}`, apply: () => undefined }]);
-    report.apply(host.changesFor([service]));
-    const patience = { timeoutMs: given.timeoutMs, signal };
-    await report.end(() => out.during(`Waiting for ${token.router}`, host.awaitRouter(token.router, patience)));
-  },
-});
-
-function otherRouterFindings(token: { readonly cluster: string; readonly router: string }): readonly Finding[] {
-  const file = hostConfigPaths.router;
-  if (!existsSync(file)) return [];
-  const { cluster, id } = configuredRouter(file);
-  if (cluster === token.cluster && id === token.router) return [];
-  return [
-    fail(
-      'installed',
-      `${file} belongs to another router`,
-      `To reuse this machine, run \`systemctl disable --now quorate-router\`, and move ${file} and ${at.routerFolder} away.`,
-    ),
-  ];
-}
 
 /**
  * Maximum number of changed paths to list one by one. A first installation changes many more, which are summarised in
