@@ -7,10 +7,10 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { effectiveData } from '../../../../messaging/router/config/effective-config.js';
 import { readModelFile } from '../../../../messaging/router/disk/model-file.js';
-import { connectRouter, type RouterOptions } from '../../../../messaging/router/index.js';
+import { connectRouter, type RouterClient, type RouterOptions } from '../../../../messaging/router/index.js';
 import { routerLimits } from '../../../../messaging/router/limits.js';
 import type { ModelView } from '../../../../messaging/router/model-view.js';
-import { pollUntil } from '../../../../messaging/util/poll.js';
+import { type PollClock, pollUntil } from '../../../../messaging/util/poll.js';
 import { previewRule, type RulePreview } from '../../../agent/dry-run.js';
 import type { ApplyRules } from '../../../agent/rule.js';
 import { commandLineOf } from '../../../local/command-line.js';
@@ -20,6 +20,7 @@ import { type CommandContext, usageError } from '../command.js';
 type Model = Pick<ModelView, 'get' | 'position'>;
 
 const connectMaxMs = 15_000;
+const loadMaxMs = 600_000;
 const saveMaxMs = 1_500;
 const pidFileIn = (directory: string): string => join(directory, 'router.pid');
 
@@ -32,6 +33,7 @@ export async function dryRun(
   context: CommandContext,
   rules: ApplyRules | undefined,
   router: RouterOptions,
+  timeoutMs: number | undefined,
 ): Promise<void> {
   if (rules === undefined)
     throw usageError('--dry-run needs the rules of an agent', 'Give --config with a file that has `router.apply`.');
@@ -39,7 +41,7 @@ export async function dryRun(
   const folder = mkdtempSync(join(tmpdir(), 'quorate-dry-run-'));
   const previews: RulePreview[] = [];
   try {
-    const model = await readModel(context, router, folder);
+    const model = await readModel(context, router, folder, timeoutMs);
     for (const [name, rule] of Object.entries(rules)) {
       const recordFolder = join(router.dataDirectory, 'agent', name);
       const about = { name, folder, recordFolder, routerId: router.id, env, signal, log: () => undefined };
@@ -73,8 +75,30 @@ function linesOf({ rule, hasConfig, files }: RulePreview): readonly string[] {
   );
 }
 
+/** Without `timeoutMs`, it gives up early unless the model is being loaded, which takes minutes on a slow link. */
+export async function awaitModel(
+  client: Pick<RouterClient, 'phase'>,
+  { timeoutMs, signal, clock }: { timeoutMs: number | undefined; signal: AbortSignal; clock: PollClock },
+): Promise<void> {
+  const seen = new Set<string>();
+  let progressAtMs = 0;
+  const hasEnded = (): boolean => {
+    const { phase } = client;
+    if (phase === 'syncing' || !seen.has(phase)) progressAtMs = clock.monotonicMs();
+    seen.add(phase);
+    const isStuck = clock.monotonicMs() - progressAtMs >= (timeoutMs ?? connectMaxMs);
+    return signal.aborted || isStuck || phase === 'live' || phase === 'refused';
+  };
+  await pollUntil(hasEnded, { timeoutMs: timeoutMs ?? loadMaxMs, everyMs: 50, clock });
+}
+
 /** A running router keeps its saved model current. Otherwise the controllers are asked first. */
-async function readModel({ out, signal }: CommandContext, router: RouterOptions, folder: string): Promise<Model> {
+async function readModel(
+  { out, signal }: CommandContext,
+  router: RouterOptions,
+  folder: string,
+  timeoutMs: number | undefined,
+): Promise<Model> {
   const { cluster, id, scope = 'whole', dataDirectory: directory } = router;
   const pid = Number(await promises.readFile(pidFileIn(directory), 'utf8').catch(() => undefined));
   const isRunning = pid > 0 && pid !== process.pid && commandLineOf(pid).includes('router');
@@ -82,10 +106,11 @@ async function readModel({ out, signal }: CommandContext, router: RouterOptions,
   if (isRunning) await sleep(routerLimits.saveDelayMs + saveMaxMs, undefined, { signal });
   else {
     const client = await connectRouter({ ...router, dataDirectory: folder, saveModel: false });
-    await pollUntil(() => signal.aborted || ['live', 'refused'].includes(client.phase), {
-      timeoutMs: connectMaxMs,
-      everyMs: 50,
-    });
+    const clock: PollClock = {
+      monotonicMs: () => performance.now(),
+      after: (delayMs, call) => setTimeout(call, delayMs),
+    };
+    await out.during('Loading the model', awaitModel(client, { timeoutMs, signal, clock }));
     const isLive = client.phase === 'live';
     await client.close();
     if (isLive) return client.model;
@@ -101,7 +126,8 @@ async function readModel({ out, signal }: CommandContext, router: RouterOptions,
   });
   if (saved.found !== 'model')
     throw new QuorateError('no-responders', `the router ${id} has neither received nor saved a model`, {
-      remedy: 'Check its state with `quorate routers`, and its connection with `quorate check nats --role router`.',
+      remedy:
+        'Check its state with `quorate routers`, and its connection with `quorate check nats --role router`. On a slow link, give a longer --timeout.',
     });
   if (!isRunning) out.warn('no controller has sent the model, so the saved one is used');
   const { position, entities } = saved.copy;

@@ -75,6 +75,14 @@ export const routerCommand = defineCommand({
     }),
     apply: applySetting,
     dryRun: dryRunSetting("Render and check the agent's files, show how they differ, and change nothing"),
+    timeoutMs: setting({
+      flag: 'timeout',
+      placeholder: 'TIME',
+      group: 'Options',
+      describe: 'With --dry-run: how long to wait for the current model',
+      defaultText: '15s for a controller to answer, and 10m for the model',
+      schema: durationMs(1_000, 86_400_000).optional(),
+    }),
     logFormat: logFormatSetting('router.logFormat'),
     exitWithParent: parentSetting,
     ...connectionSettings,
@@ -105,7 +113,7 @@ export const routerCommand = defineCommand({
       keepaliveMs: given.keepaliveMs,
     };
     const { dryRun, recordPid } = await import('./router-dry-run.js');
-    if (given.dryRun) return dryRun(context, given.apply, options);
+    if (given.dryRun) return dryRun(context, given.apply, options, given.timeoutMs);
     makeDirectory(given.dataDirectory);
     await recordPid(given.dataDirectory);
     await runDaemon(context, given, async (daemon) => {
