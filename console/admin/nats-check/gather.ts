@@ -18,6 +18,7 @@ import { isLoopback } from '../../../messaging/nats/security.js';
 import { type Certificate, probeServer, type TlsGiven } from '../../../messaging/nats/server-probe.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
+import { overRouterLink } from '../auth/key-request.js';
 import type { NatsFacts, Role, RouteFacts, ServerFacts } from './facts.js';
 import { tryLimits } from './limits.js';
 import { principalOf, subjectsTriedOf, type Tried } from './subjects-tried.js';
@@ -105,6 +106,7 @@ function refused(facts: ServerFacts, error: unknown): ServerFacts {
 
 function connectionTo(url: string, options: GatherOptions): ConnectionOptions {
   return {
+    ...(options.role === 'router' ? overRouterLink : {}),
     ...options.connection,
     servers: [url],
     inbox: ownInbox(options),
@@ -161,8 +163,12 @@ async function tryRoutes(entered: readonly Entered[], options: GatherOptions): P
   if (entered.length < 2) return [];
   const token = `check-${Math.random().toString(36).slice(2)}`;
   const candidates = [`${ownInbox(options)}.${token}`, subjectsOf(options.cluster).event(`quorate-check.${token}`)];
+  // A server that has failed meanwhile is reported by the tests that follow.
+  const roundTripMs = Math.max(
+    ...(await Promise.all(entered.map(({ connection }) => connection.rtt().catch(() => 0)))),
+  );
   for (const subject of candidates) {
-    const heard = await exchange(entered, subject, options.timeoutMs);
+    const heard = await exchange(entered, subject, options.timeoutMs, roundTripMs);
     if (heard !== null) return heard;
   }
   return null;
@@ -176,6 +182,7 @@ async function exchange(
   entered: readonly Entered[],
   subject: string,
   timeoutMs: number,
+  roundTripMs: number,
 ): Promise<readonly RouteFacts[] | null> {
   const pairs = entered.flatMap(({ url: from }) =>
     entered.flatMap(({ url: to }) => (from === to ? [] : [{ from, to }])),
@@ -206,8 +213,8 @@ async function exchange(
     for (const { url, connection } of entered)
       connection.publish(subject, JSON.stringify({ from: url, at: performance.now() }));
   };
-  const again = setInterval(send, routeAgainMs);
-  const timer = setTimeout(end, Math.min(timeoutMs, routeWaitMaxMs));
+  const again = setInterval(send, routeAgainMs + roundTripMs);
+  const timer = setTimeout(end, Math.min(timeoutMs, routeWaitMaxMs + roundTrips * roundTripMs));
   send();
   await ended;
   clearInterval(again);

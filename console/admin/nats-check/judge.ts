@@ -33,7 +33,7 @@ export function judgeNats(facts: NatsFacts): readonly Finding[] {
     ...servers.flatMap(payloadFinding),
     ...servers.flatMap((server) => limitFindings(server, facts)),
     ...servers.flatMap((server) => permissionFinding(server, facts)),
-    ...servers.flatMap(roundTripFinding),
+    ...servers.flatMap((server) => roundTripFinding(server, facts)),
     ...servers.flatMap(tlsFinding),
     ...certificateFindings(facts),
   ];
@@ -53,6 +53,12 @@ function connectionFinding({ url, probe, connection }: ServerFacts): Finding {
   const { version, server_name: name, server_id: id } = probe.value.info;
   // A server without a configured name uses its id as its name.
   const server = `nats-server ${version}${name === '' || name === id ? '' : ` (${name})`}`;
+  if (connection?.ok === false && /\btime(out|d out)\b/i.test(connection.reason))
+    return fail(
+      check,
+      `${url}, ${server}, answers, but the login did not finish in time`,
+      'On a slow link, give a longer --timeout.',
+    );
   if (connection?.ok === false)
     return fail(check, `${url}, ${server}, refuses the connection: ${connection.reason}`, connection.remedy);
   return ok(check, `${url} accepts the connection: ${server}`);
@@ -211,9 +217,11 @@ function permissionFinding({ url, connection }: ServerFacts, { role, name }: Nat
   ];
 }
 
-function roundTripFinding({ url, connection }: ServerFacts): readonly Finding[] {
+function roundTripFinding({ url, connection }: ServerFacts, { role }: NatsFacts): readonly Finding[] {
   if (connection === null || !connection.ok) return [];
   const said = `a round trip to ${url} takes ${connection.roundTripMs.toFixed(1)} ms`;
+  // A router takes no part in elections or commits, and adapts its timeouts to its link.
+  if (role === 'router') return [ok('nats-round-trip', said)];
   const remedy = 'Use a closer NATS server, or raise --election-timeout on all controllers.';
   if (connection.roundTripMs > natsRoundTripFailMs)
     return [fail('nats-round-trip', `${said}: too long for the default election timeout`, remedy)];

@@ -129,4 +129,6 @@ test("an operator's connection survives its first check on such a link", async (
   const { code, stderr, config } = await enrol(encodeToken({ ...decodeToken(await tokenFor('far')), servers }));
   t.is(code, 0, stderr);
   t.like(await callQuorate(['router', 'rotate', '--config', config]), { code: 0 });
+  const checked = await callQuorate(['check', 'nats', '--config', config], { timeoutMs: 120_000 });
+  t.is(checked.code, 0, checked.stdout);
 });

@@ -102,6 +102,16 @@ test('correctly configured servers cause no warning or failure', (t) => {
   t.deepEqual(judged({}), []);
 });
 
+test('a slow link is no problem for a router, and a timeout is not called a refusal', (t) => {
+  const over = (connection: ServerFacts['connection']) =>
+    judged({ role: 'router', servers: [server({ connection }), second] });
+  t.deepEqual(over({ ok: true, roundTripMs: 1_200, denied: [], notTried: [], limits }), []);
+  t.regex(
+    over({ ok: false, code: 'nats-unreachable', reason: 'timeout', remedy: '' }).join(),
+    /did not finish in time/,
+  );
+});
+
 test('each problem with a NATS server is reported with a remedy', (t) => {
   const one = (change: Partial<ServerFacts>, info = {}): readonly string[] =>
     judged({ servers: [server(change, info), second] });

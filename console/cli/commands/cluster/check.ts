@@ -94,8 +94,8 @@ export const checkNatsCommand = defineCommand({
     timeoutMs: setting({
       ...clientSettings.timeoutMs,
       describe: 'How long to wait for each server',
-      defaultText: '5s',
-      schema: durationMs(1, 600_000).default(5_000),
+      defaultText: '5s, or 30s for a router',
+      schema: durationMs(1, 600_000).optional(),
     }),
     verbose: verboseSetting(),
   },
@@ -117,9 +117,10 @@ export const checkNatsCommand = defineCommand({
     ]);
     const { role, name } = holderOf(given, (target?.context ?? null) !== null);
     const connection = connectionOptions(given);
+    const { timeoutMs = role === 'router' ? 30_000 : 5_000 } = given;
     const facts = await out.during(
       `Trying ${plural(given.nats.length, 'NATS server')}`,
-      gatherNats({ connection, cluster: given.cluster, role, name, timeoutMs: given.timeoutMs }),
+      gatherNats({ connection, cluster: given.cluster, role, name, timeoutMs }),
     );
     const findings = judgeNats(facts);
     const wrong = findings.filter(({ outcome }) => outcome === 'fail').length;
