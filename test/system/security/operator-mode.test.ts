@@ -21,6 +21,7 @@ import { startNatsServer } from '../../support/nats.js';
 import { hasLoopbackHosts, startFromFolder } from '../../support/operator-mode.js';
 import { reservePort } from '../../support/ports.js';
 import { startQuorate } from '../../support/process.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually, within } from '../../support/wait.js';
 import {
   accepted,
@@ -53,6 +54,20 @@ test('an added key works at once, and a revoked one is cut off on every server',
   writeSecretFile(bob, formatCreds({ jwt: readFileSync(JSON.parse(added.stdout).jwtFile, 'utf8').trim(), seed }));
   t.deepEqual(await trials(bob), accepted, 'a key that was made elsewhere');
   t.regex((await auth('revoke', 'operator', 'nobody')).stderr, /not-found/);
+});
+
+test('a read-only operator saves a snapshot', async (t) => {
+  const { auth, store, urls } = await world();
+  await auth('add', 'operator', 'backup', '--access', 'read-only');
+  const creds = store.credsFile({ role: 'operator', name: 'backup' });
+  const flags = ['--nats', urls.join(), '--cluster', 'demo', '--tls-ca', store.authorityFile, '--creds-file', creds];
+  const { stdout, stderr } = await callQuorate([
+    'snapshot',
+    'save',
+    path.join(temporaryDirectory('save'), 'a'),
+    ...flags,
+  ]);
+  t.regex(stdout, /saved and verified/, stderr);
 });
 
 test('a revocation names a server that is down and reports no success, and that server applies it when it returns', async (t) => {

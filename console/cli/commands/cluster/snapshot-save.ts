@@ -25,7 +25,7 @@ export const snapshotSaveCommand = defineCommand({
   path: ['snapshot', 'save'],
   summary: 'Save a snapshot of the model to a file on this machine',
   description:
-    'The file ends up on the machine where you run this command; `quorate snapshot create` leaves one on a controller instead. A controller writes a new snapshot while it keeps serving, and sends it through NATS. The file gets its name only after it was checked against its checksums on this machine. A snapshot from the leader holds every write that was acknowledged before the command began. With --node, it holds what that controller has applied, and needs no quorum. Needs the credentials of an administrator.',
+    'The file ends up on the machine where you run this command; `quorate snapshot create` leaves one on a controller instead. A controller writes a new snapshot while it keeps serving, and sends it through NATS. The file gets its name only after it was checked against its checksums on this machine. A snapshot from the leader holds every write that was acknowledged before the command began. With --node, it holds what that controller has applied, and needs no quorum. Read-only access is enough.',
   args: {
     file: argument({
       placeholder: 'FILE',
@@ -95,14 +95,17 @@ function fetchInto(
   given: ClientSettings & { readonly node: string | undefined },
 ): Promise<Download> {
   return withSession(context, given, async ({ client, connection }) => {
-    if (await isReadOnly(connection, given))
-      throw new QuorateError('nats-refused', `${given.as} has read-only access, and may not save snapshots`, {
-        remedy: 'Use the credentials of an administrator. With read-only access, `quorate export` saves the entities.',
+    const explain = async (error: unknown): Promise<never> => {
+      if (toQuorateError(error).code !== 'nats-refused' || !(await isReadOnly(connection, given)))
+        return notSaved(error);
+      throw new QuorateError('nats-refused', `the permissions of ${given.as} do not include snapshots`, {
+        remedy: 'Renew the permissions with `quorate auth push`, or use the credentials of an administrator.',
       });
+    };
     const node = await chooseController(client, given.cluster, given.node);
     const options = { node, timeoutMs: wholeFileMaxMs, attemptMs: wholeFileMaxMs, signal: context.signal };
     const opening = client.request('snapshot.open', { stale: given.node !== undefined }, options);
-    const download = { ...(await context.out.during(`Writing a snapshot on ${node}`, opening).catch(notSaved)), node };
+    const download = { ...(await context.out.during(`Writing a snapshot on ${node}`, opening).catch(explain)), node };
     try {
       await receive(file, context, client, download);
       return download;
