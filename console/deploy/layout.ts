@@ -16,6 +16,8 @@ export const clientConfigFile = `${configFolder}/client.yaml`;
 export const clientCredsFile = `${configFolder}/client.creds`;
 /** Holds the earlier files of the host until an upgrade or a renewal has succeeded. See `deploy/ssh/host.sh`. */
 export const savedFolder = '/var/lib/quorate-deploy';
+/** Exists until an upgrade is final or rolled back, and keeps the leader from raising feature gates. */
+export const upgradePendingFile = `${configFolder}/upgrade-pending`;
 export const dataFolder = '/var/lib/quorate';
 export const natsStateFolder = '/var/lib/quorate-nats';
 export const routerFolder = '/var/lib/quorate-router';

@@ -13,7 +13,16 @@ import { recordSchema } from './host-checks.js';
 import { savedFolder } from './layout.js';
 import type { PackageFile } from './package-file.js';
 import type { PlannedHost } from './plan.js';
-import { type Login, runSsh, type SshOptions, type SshResult, type SshSession, sshLine, startSsh } from './ssh.js';
+import {
+  type Login,
+  runSsh,
+  type SshOptions,
+  type SshResult,
+  type SshSession,
+  sshLine,
+  startSsh,
+  withTimeToDiagnose,
+} from './ssh.js';
 
 const factsSchema = z.object({
   installed: recordSchema,
@@ -25,10 +34,29 @@ const factsSchema = z.object({
   isNatsActive: z.boolean(),
   /** True if an earlier command has changed the host, and has not seen it return. */
   isUnfinished: z.boolean(),
+  /** True if the host was upgraded, and the upgrade is not final. */
+  isPending: z.boolean(),
 });
 export type HostFacts = z.infer<typeof factsSchema>;
 
 const stagedSchema = z.object({ protocol: z.object({ min: z.int(), max: z.int() }) });
+
+/** The package that a rollback would leave on the host. */
+const previousSchema = stagedSchema.extend({
+  version: z.string(),
+  /** False if that is the package in use. */
+  isKept: z.boolean(),
+  /** The protocol version that the data needs; null if the data cannot be read. */
+  needs: z.int().nullable(),
+});
+export type Previous = z.infer<typeof previousSchema>;
+
+const stepFailures = {
+  hold_gates: 'the upgrade could not be marked as pending',
+  release_gates: 'the upgrade could not be marked as final',
+  discard_previous: 'the previous package could not be deleted',
+  roll_back: 'the rollback did not succeed',
+} as const;
 
 /** The host releases its lock after 60 s without a heartbeat. */
 const heartbeatMs = 5_000;
@@ -79,6 +107,7 @@ export class RemoteHost {
     const isRefused = code === refusedExitCode;
     const cause = isRefused ? stderr.split('\n').at(-1) : (failure ?? 'ssh did not run the command');
     throw new QuorateError('check-failed', `${host.id} on ${host.address}: ${cause}; nothing was changed`, {
+      details: { isLocked: isRefused && stderr.includes('running') },
       remedy: isRefused
         ? 'Run the same command again when the host is installed, and no other command is changing it.'
         : `${stderr}\nMake \`${sshLine(host, ['true'])}\` work without a password. If the host is lost, replace it first: \`quorate deploy add ADDRESS --replaces ${host.id}\`.`.trim(),
@@ -105,6 +134,24 @@ export class RemoteHost {
     return staged.protocol;
   }
 
+  /** Runs the checks of `install`, and stops nothing. */
+  async check(bundle: string, staged: PackageFile | null): Promise<void> {
+    const result = await this.#run('check', [staged?.sha256 ?? ''], bundle);
+    if (result.failure !== null) throw failed('a check on the host has failed', result);
+  }
+
+  async previous(): Promise<Previous> {
+    const result = await this.#run('inspect', [], '');
+    const previous = answerIn(result.stdout, previousSchema);
+    if (previous === undefined) throw failed(`the previous package of ${this.id} does not run`, result);
+    return previous;
+  }
+
+  async perform(step: keyof typeof stepFailures): Promise<void> {
+    const result = await this.#run(step, [], '');
+    if (result.failure !== null) throw failed(`${this.id} on ${this.planned.address}: ${stepFailures[step]}`, result);
+  }
+
   /** Switches to the staged package, if any, installs the bundle, and restarts the services. */
   async install(bundle: string, staged: PackageFile | null, healthyIncarnation: number | undefined): Promise<void> {
     const result = await this.#run('switch', [String(healthyIncarnation ?? ''), staged?.sha256 ?? ''], bundle);
@@ -112,14 +159,14 @@ export class RemoteHost {
     if (result.failure !== null) throw failed('the installation did not succeed', result);
   }
 
-  /** Deletes the files that were kept for going back. The next command deletes them if this fails. */
+  /** Deletes the files of the earlier bundle. The next command deletes them if this fails. */
   async finish(): Promise<void> {
     if (this.#isLocked) await this.#run('finish', [], '');
   }
 
   async #run(step: string, args: readonly string[], input: Uint8Array | string): Promise<SshResult> {
     if (!this.#isLocked) throw failed('the session that locks the host was lost', await this.#session.ended);
-    return runSsh(this.#login, stepWords(step, this.#options, args), input, this.#options);
+    return runSsh(this.#login, stepWords(step, this.#options, args), input, withTimeToDiagnose(this.#options));
   }
 }
 

@@ -13,6 +13,7 @@ const dataPaths = [
   at.dataFolder,
   at.natsStateFolder,
   at.savedFolder,
+  at.upgradePendingFile,
   at.keysFolder,
   at.natsFolder,
   at.clientCredsFile,

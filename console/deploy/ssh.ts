@@ -1,10 +1,14 @@
 /** Runs commands on a host as root, through the operator's own `ssh`. Every wait has a time limit. */
+
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { QuorateError } from '../../messaging/errors.js';
+import { fail, ok } from '../../messaging/finding.js';
+import type { Finding } from '../../messaging/schemas/operations.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { reasonOf } from '../../messaging/util/text-file.js';
+import { systemFolders } from './system.js';
 
 export interface Login {
   readonly user: string;
@@ -96,6 +100,24 @@ export function runSsh(
   return session.ended;
 }
 
+/** A host gets this long beyond its own time limit to report why a step failed. `deploy/ssh/host.sh` uses less. */
+const diagnosisMs = 30_000;
+
+export const withTimeToDiagnose = (options: SshOptions): SshOptions => ({
+  ...options,
+  timeoutMs: options.timeoutMs + diagnosisMs,
+});
+
+/** The `secure_path` of sudo may lack /usr/local/bin, where npm puts the program. */
+const quorateWords = ['sh', '-c', `PATH=$PATH:${systemFolders.join(':')}; exec "$@"`, 'sh', 'quorate'];
+
+export async function programFinding(host: Login, options: SshOptions): Promise<Finding> {
+  const { failure, stderr } = await runSsh(host, [...quorateWords, '--version'], '', options);
+  if (failure === null) return ok('host-ready', `${host.address} is reachable through ssh, and has Quorate`);
+  const remedy = `Make \`${sshLine(host, ['true'])}\` work without a password, and install Node and Quorate there below /usr or /usr/local.`;
+  return fail('host-ready', `quorate cannot be run on ${host.address}: ${failure}`, `${stderr}\n${remedy}`.trim());
+}
+
 /**
  * Installs the bundle at a path of this machine, and leaves no copy of it on the host. Returns the host's output.
  * @throws QuorateError `operation-failed`
@@ -104,8 +126,8 @@ export async function installThroughSsh(
   host: Login & { readonly bundle: string },
   options: SshOptions,
 ): Promise<string> {
-  const words = ['quorate', 'deploy', 'install', '-'];
-  const { failure, stdout, stderr } = await runSsh(host, words, readFileSync(host.bundle), options);
+  const words = [...quorateWords, 'deploy', 'install', '-', '--timeout', `${Math.ceil(options.timeoutMs / 1_000)}s`];
+  const { failure, stdout, stderr } = await runSsh(host, words, readFileSync(host.bundle), withTimeToDiagnose(options));
   if (failure === null) return `${stderr}\n${stdout}`.trim();
   throw new QuorateError('operation-failed', `the bundle was not installed on ${host.address}: ${failure}`, {
     remedy:

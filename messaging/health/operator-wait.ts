@@ -9,7 +9,7 @@ export function awaitedRestart({ parameters, state, steps }: OperationView): str
 }
 
 /** The ids of the operations that `quorate deploy` drives begin with this. */
-export const deployOperationPrefix = 'deploy-';
+const deployOperationPrefix = 'deploy-';
 
 export const isDrivenByDeploy = ({ id }: OperationView): boolean => id.startsWith(deployOperationPrefix);
 

@@ -1,11 +1,33 @@
 /** Findings about a cluster whose members run different versions: which members are behind, and which features wait for them. */
+
 import { featureGateNames, featureGates, understandsGate } from '../feature-gates.js';
+import type { NodeStatus } from '../schemas/status.js';
 import { inOrder, plural } from '../util/words.js';
 import type { MemberRow } from './members.js';
 import type { Reason } from './reason.js';
 
 export function versionReasons(rows: readonly MemberRow[]): readonly Reason[] {
   const statuses = rows.flatMap((row) => (row.membership === 'none' || row.record === null ? [] : [row.record.status]));
+  return [...mixedReasons(statuses), ...pendingReasons(statuses)];
+}
+
+function pendingReasons(statuses: readonly NodeStatus[]): readonly Reason[] {
+  const pending = statuses.filter(({ upgradePending }) => upgradePending === true).map(({ node }) => node);
+  if (pending.length === 0) return [];
+  return [
+    {
+      code: 'upgrade-pending',
+      level: 'info',
+      sentence: `The upgrade of ${inOrder(pending)} is not final, so no new feature is enabled.`,
+      remedy:
+        'When all hosts are upgraded: `quorate deploy finalize --ssh root`. To go back: `quorate deploy rollback --ssh root`.',
+      node: null,
+      shellOnly: true,
+    },
+  ];
+}
+
+function mixedReasons(statuses: readonly NodeStatus[]): readonly Reason[] {
   const versions = new Set(statuses.map(({ version }) => version));
   const protocols = new Set(statuses.map(({ protocol }) => protocol.max));
   if (versions.size < 2 && protocols.size < 2) return [];

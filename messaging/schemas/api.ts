@@ -729,7 +729,7 @@ export const apiVerbs = {
   },
   'key.report': {
     summary:
-      'Reports the progress of a revocation to the operation that waits for it, and returns its record. The client that started the operation repeats this until the operation ends.',
+      'Reports the progress of a revocation to the operation that waits for it, and returns its record. The client that started the operation repeats this until the operation ends. `quorate deploy` renews its reservation to stop a voter in the same way.',
     to: 'leader',
     changes: true,
     since: 7,

@@ -188,6 +188,8 @@ export const nodeStatusSchema = z.object({
   members: z.array(memberSchema),
   /** Names of raised feature gates; empty for controllers of protocol version 1. */
   gates: z.array(z.string()).default([]),
+  /** True while the upgrade of this host can be rolled back. No feature gate is raised meanwhile. */
+  upgradePending: z.boolean().optional(),
   /** Index of the newest model change that this controller has published as leader. */
   publishedIndex: z.int(),
   /** Numbers of online routers and of all known routers. The leader adds the other fields if any router is affected. */

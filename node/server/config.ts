@@ -68,6 +68,8 @@ export interface ControllerConfig {
   readonly logOutput?: LogOutput;
   /** Protocol versions of this controller; default: those of this build. Tests set fewer to imitate an older build. */
   readonly protocol?: VersionRange;
+  /** Whether the upgrade of this host can still be rolled back. The answer changes without a restart. */
+  readonly isUpgradePending?: () => boolean;
   /** Called after each step of a change between standalone and cluster, so that tests can kill the process there. */
   readonly onModeStep?: (step: ModeChangeStep) => void;
   /** Heartbeat interval of routers. Tests shorten it. */

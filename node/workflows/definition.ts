@@ -82,6 +82,11 @@ export interface Verification {
   readonly run: (work: Work) => Promise<string>;
 }
 
+/** Ends a step because the operator has cancelled or abandoned the operation. */
+export class Cancelled extends Error {
+  override readonly name = 'Cancelled';
+}
+
 /** The context of a running step. */
 export interface Work {
   readonly actions: Actions;

@@ -8,9 +8,10 @@ import { placeAmong } from '../../messaging/health/places.js';
 import { howTo } from '../../messaging/health/remedies.js';
 import type { WorkflowParameters } from '../../messaging/index.js';
 import type { OperationParameters } from '../../messaging/schemas/operations.js';
+import { isReservation, reservationLeaseMs } from '../../messaging/schemas/reservation.js';
 import { formatCount } from '../../messaging/util/words.js';
 import { cluster, member } from './checks/index.js';
-import type { ParametersOf, Step, Verification, Work, Workflow } from './definition.js';
+import { Cancelled, type ParametersOf, type Step, type Verification, type Work, type Workflow } from './definition.js';
 import { type Facts, heardOf, statusFreshMs } from './facts.js';
 import { impactNow } from './impact.js';
 import { appliesAtLeader, catchUpMaxMs } from './join.js';
@@ -42,6 +43,12 @@ function placeOfTarget({ actions, target }: Work) {
   );
 }
 
+/** Renewals are not replicated, so each leader grants a whole lease from the time when it began the step. */
+function hasLeaseExpired({ actions, operation: { id } }: Work, beganAt: number): boolean {
+  const silentMs = Math.min(actions.keyReport(id)?.ageMs ?? Number.POSITIVE_INFINITY, actions.now() - beganAt);
+  return isReservation(id) && silentMs > reservationLeaseMs;
+}
+
 const restart: Step = {
   name: 'restart',
   title: (target, parameters) =>
@@ -52,9 +59,11 @@ const restart: Step = {
     const { target } = work;
     const from = before(work);
     const place = placeOfTarget(work);
+    const beganAt = work.actions.now();
     await waitUntil(work, {
       forMs: restartMaxMs,
       until: () => {
+        if (hasLeaseExpired(work, beganAt)) throw new Cancelled();
         const status = heard(work);
         const hasRestarted = status !== undefined && (from === null || status.incarnation > from.incarnation);
         if (!hasRestarted && isRestartOnly(work.parameters)) return `${target} has not restarted yet`;

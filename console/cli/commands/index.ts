@@ -43,7 +43,12 @@ import { withHostDefault } from './deploy/host-doctor.js';
 import { deployAddCommand, deployRemoveCommand } from './deploy/hosts.js';
 import { deployInstallCommand } from './deploy/install.js';
 import { deployGroup, deployPlanCommand } from './deploy/plan.js';
-import { deployRenewCommand, deployUpgradeCommand } from './deploy/rolling.js';
+import {
+  deployFinalizeCommand,
+  deployRenewCommand,
+  deployRollbackCommand,
+  deployUpgradeCommand,
+} from './deploy/rolling.js';
 import { deployRouterCommand } from './deploy/router.js';
 import { deployUninstallCommand } from './deploy/uninstall.js';
 import { completionCommand } from './help/completion.js';
@@ -162,6 +167,8 @@ export const commands: readonly Command[] = [
   deployAddCommand,
   deployRemoveCommand,
   deployUpgradeCommand,
+  deployFinalizeCommand,
+  deployRollbackCommand,
   deployRenewCommand,
   deployUninstallCommand,
   deployRouterCommand,

@@ -3,11 +3,12 @@
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { natsServersOf } from '../../../messaging/health/nats-servers.js';
-import { deployOperationPrefix, isDrivenByDeploy } from '../../../messaging/health/operator-wait.js';
+import { isDrivenByDeploy } from '../../../messaging/health/operator-wait.js';
 import { inabilityOf } from '../../../messaging/health/voters.js';
 import { newRequestId } from '../../../messaging/identifiers.js';
 import { hostOf } from '../../../messaging/nats/security.js';
 import type { OperationPlan, OperationView } from '../../../messaging/schemas/operations.js';
+import { reservationPrefixes, reservationRenewalMs } from '../../../messaging/schemas/reservation.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { pollLast, retryWhile } from '../../../messaging/util/poll.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
@@ -34,7 +35,7 @@ export interface Members {
   /** Those of `withoutNats` whose server runs, but has no valid certificate. */
   readonly untrusted: readonly string[];
   readonly leader: string | undefined;
-  readonly statuses: ReadonlyMap<string, Pick<NodeStatus, 'incarnation' | 'version' | 'gates'>>;
+  readonly statuses: ReadonlyMap<string, Pick<NodeStatus, 'incarnation' | 'version' | 'gates' | 'upgradePending'>>;
   readonly takesWrites: boolean;
   readonly sentence: string;
 }
@@ -45,7 +46,7 @@ const settleMaxMs = 5_000;
 /** A controller that fails right after its start must not count as healthy. */
 const healthyLooksMin = 3;
 
-async function observeMembers({ client, cluster, hosts }: ClusterSession): Promise<Members> {
+export async function observeMembers({ client, cluster, hosts }: ClusterSession): Promise<Members> {
   const { rows, health, facts } = await readCluster(client, cluster);
   const healthy = rows.filter(
     ({ record, progress, leads }) =>
@@ -95,7 +96,9 @@ export async function abandonedOperation(
   locked: readonly string[],
 ): Promise<string | undefined> {
   const { operations } = await client.request('operation.list', {});
-  const running = operations.find((each) => !isFinished(each) && isDrivenByDeploy(each));
+  const running = operations.find(
+    (each) => !isFinished(each) && isDrivenByDeploy(each) && !each.id.startsWith(reservationPrefixes.host),
+  );
   if (running === undefined || !('node' in running.parameters)) return undefined;
   return locked.includes(String(running.parameters.node)) ? running.id : undefined;
 }
@@ -127,7 +130,10 @@ export async function inOperation(
   restart: () => Promise<void>,
 ): Promise<void> {
   const { client, signal } = session;
-  const id = `${deployOperationPrefix}${newRequestId()}`;
+  const id = `${reservationPrefixes.operator}${newRequestId()}`;
+  const renew = () =>
+    client.request('key.report', { id, report: { state: 'working', sentence: '' } }).catch(() => undefined);
+  const renewal = setInterval(renew, reservationRenewalMs);
   try {
     await retryWhile(
       () => client.request('operation.start', parameters, { requestId: id, signal }),
@@ -141,9 +147,11 @@ export async function inOperation(
     if (ended.state !== 'done') throw failureOf(ended);
   } catch (error) {
     // A waiting operation would block the replacement of the host. After an interruption, however, the host may still
-    // be restarting, and the operation then protects the quorum.
+    // be restarting, and the operation then protects the quorum until its lease ends.
     if (!signal.aborted) await cancelOperation(session, id).catch(() => undefined);
     throw error;
+  } finally {
+    clearInterval(renewal);
   }
 }
 

@@ -38,8 +38,8 @@ export interface RollingRun {
   readonly hosts: readonly RemoteHost[];
   /** Whether the operator has named one host. */
   readonly isNamed: boolean;
-  /** The command that installs the previous version on all hosts. */
-  readonly downgradeCommand: string;
+  /** The command that takes all hosts back. */
+  readonly rollbackCommand: string;
   readonly progress: Progress;
 }
 
@@ -96,6 +96,10 @@ export async function changeAll(run: RollingRun, due: readonly RemoteHost[], bef
   if (target !== null) for (const host of due) await stage(run, host, target, before).catch(stopAt(run, host, due));
   else if (isAuthorityDue(store, Date.now())) progress.warn(renewAuthority(store, Date.now()).notice);
   await prepareKeys(run, due);
+  for (const host of due) {
+    const checking = newBundle(run, host).then((bundle) => host.check(bundle, target));
+    await progress.during(`Checking ${host.id}`, checking).catch(stopAt(run, host, due));
+  }
   let left = due;
   while (left.length > 0) {
     // The leader may have changed, so choose the next host from the present state.
@@ -129,26 +133,28 @@ async function stage({ progress }: RollingRun, host: RemoteHost, target: Package
   progress.done(`version ${target.version} is ready on ${address}`);
 }
 
-function refuseFailed(findings: readonly Finding[]): void {
+export function refuseFailed(findings: readonly Finding[]): void {
   const failed = findings.find(isFailed);
   if (failed !== undefined) throw new QuorateError('check-failed', failed.sentence, { remedy: failed.remedy });
 }
 
-async function changeOne(
-  { store, plan, session, target }: RollingRun,
-  host: RemoteHost,
-  members: Members,
-): Promise<Members> {
-  const status = members.healthy.includes(host.id) ? members.statuses.get(host.id) : undefined;
-  const keepsVersion = target === null || target.version === status?.version;
-  const planned = await planRestart(session, host.id, keepsVersion);
-  refuseFailed([await checkPlan(session, plan), ...planned.findings]);
+async function newBundle({ store, plan }: RollingRun, host: RemoteHost): Promise<string> {
   const bundle = await writeBundle(store, plan, host.planned, Date.now());
   if (bundle === null)
     throw new QuorateError('not-found', `the key of ${host.id} was revoked`, {
       remedy: `Replace the controller: \`quorate deploy add ADDRESS --replaces ${host.id}${folderFlags(store).dir}\`.`,
     });
-  const restart = (): Promise<void> => host.install(readTextFile(bundle), target, status?.incarnation);
+  return readTextFile(bundle);
+}
+
+async function changeOne(run: RollingRun, host: RemoteHost, members: Members): Promise<Members> {
+  const { plan, session, target } = run;
+  const status = members.healthy.includes(host.id) ? members.statuses.get(host.id) : undefined;
+  const keepsVersion = target === null || target.version === status?.version;
+  const planned = await planRestart(session, host.id, keepsVersion);
+  refuseFailed([await checkPlan(session, plan), ...planned.findings]);
+  const bundle = await newBundle(run, host);
+  const restart = (): Promise<void> => host.install(bundle, target, status?.incarnation);
   // The workflow verifies a change of version, unless the cluster supports `restartOnly`. It cannot do that for a member
   // that is down. In both cases, its checks have passed, and the recovery is verified here.
   const isSupported = status !== undefined && (!keepsVersion || 'restartOnly' in planned.parameters);
@@ -158,7 +164,7 @@ async function changeOne(
 
 /** Returns a handler that adds to an error how far the command has come, and how to continue or go back. */
 function stopAt(
-  { session, progress, downgradeCommand, target, hosts }: RollingRun,
+  { session, progress, rollbackCommand, target, hosts }: RollingRun,
   host: RemoteHost,
   left: readonly RemoteHost[],
 ) {
@@ -171,8 +177,10 @@ function stopAt(
       remedy,
       `Done: ${inOrder(finished) || 'no host'}. Not changed: ${inOrder(unchanged) || 'no host'}.`,
       'To continue, correct the cause, and run the same command again.',
-      host.mayBeChanged ? `To go back on ${host.id}: \`${host.goBackLine}\`` : '',
-      target !== null && finished.length > 0 ? `To go back on all hosts: \`${downgradeCommand}\`` : '',
+      target === null && host.mayBeChanged ? `To go back on ${host.id}: \`${host.goBackLine}\`` : '',
+      target !== null && hosts.some((each) => each.mayBeChanged || each.facts.isPending)
+        ? `To go back on all hosts: \`${rollbackCommand}\``
+        : '',
     ];
     throw new QuorateError(
       code === 'check-failed' ? 'check-failed' : 'operation-failed',

@@ -20,6 +20,8 @@ export interface Transport {
 export type PeerVerb =
   /** Asks for events that the sender may have missed. */
   | 'history.read'
+  | 'stop.reserve'
+  | 'stop.release'
   /** Asks for a description of the snapshot for this follower. */
   | 'snapshot.describe'
   /** Asks for a chunk of that snapshot. */

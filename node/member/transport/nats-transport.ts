@@ -3,13 +3,9 @@
  * decoded, that belong to another cluster, or that come from an earlier incarnation of the sender.
  */
 
-import { QuorateError, toQuorateError, validate, wireErrorSchema } from '../../../messaging/errors.js';
-import {
-  asRequestError,
-  type Msg,
-  type NatsConnection,
-  type Subscription,
-} from '../../../messaging/nats/connection.js';
+import { toQuorateError } from '../../../messaging/errors.js';
+import type { Msg, NatsConnection, Subscription } from '../../../messaging/nats/connection.js';
+import { answerOk, answerRefused, requestPeer } from '../../../messaging/nats/peer-request.js';
 import type { Timeline } from '../../../messaging/position.js';
 import { supportedVersions, type VersionRange } from '../../../messaging/protocol.js';
 import {
@@ -46,9 +42,6 @@ export interface NatsTransportOptions {
 
 /** Maximum unsent bytes per lane. Further messages are dropped, and Raft retransmits them. */
 const pendingBytesMax = 16 * 1024 * 1024;
-/** The first byte of a reply between controllers, which marks it as a success or an error. */
-const answerOk = 0;
-const answerRefused = 1;
 
 export class NatsTransport implements Transport {
   readonly #options: NatsTransportOptions;
@@ -132,16 +125,7 @@ export class NatsTransport implements Transport {
 
   async request(to: string, verb: PeerVerb, body: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
     const subject = this.#subjects.peer(to, this.#options.nodeId, verb);
-    let answer: Uint8Array;
-    try {
-      answer = (await this.#options.bulk.request(subject, body, { timeout: timeoutMs })).data;
-    } catch (error) {
-      throw asRequestError(error, `the request ${verb} to ${to}`);
-    }
-    if (answer[0] === answerOk) return answer.subarray(1);
-    throw QuorateError.fromWire(
-      validate(wireErrorSchema, parse(answer.subarray(1)), 'internal', `the answer from ${to} is not valid`),
-    );
+    return requestPeer(this.#options.bulk, subject, body, { what: `the request ${verb} to ${to}`, timeoutMs });
   }
 
   answer(handler: (from: string, verb: string, body: Uint8Array) => Promise<Uint8Array>): void {
@@ -241,12 +225,4 @@ function respond(message: Msg, first: number, body: Uint8Array): void {
   answer[0] = first;
   answer.set(body, 1);
   message.respond(answer);
-}
-
-function parse(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(new TextDecoder().decode(bytes));
-  } catch {
-    return undefined;
-  }
 }

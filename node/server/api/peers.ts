@@ -1,11 +1,14 @@
 /** Handlers for the requests between controllers other than Raft messages. */
+
 import { decode, encode } from '@msgpack/msgpack';
 import type * as z from 'zod';
 import { QuorateError, validate } from '../../../messaging/errors.js';
+import { reservationRequestSchema } from '../../../messaging/schemas/reservation.js';
 import type { SnapshotServer } from '../../member/snapshot-transfer.js';
 import type { PeerVerb } from '../../member/transport/index.js';
 import { prepareSchema, restoreAskSchema, restoreDiscardSchema } from '../../member/transport/peer-messages.js';
 import type { History } from '../history/index.js';
+import type { OperationService } from '../operations/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
 import { type Bootstrapper, promiseAskSchema } from '../start/bootstrap-expect.js';
 import type { Candidate } from '../start/candidate.js';
@@ -20,6 +23,7 @@ export interface PeerParts {
   readonly snapshotServer: SnapshotServer;
   readonly restoreFiles: RestoreFiles;
   readonly history: History;
+  readonly services: { readonly operations: OperationService | undefined };
 }
 
 interface PeerRequest {
@@ -52,7 +56,14 @@ const peerHandlers: Readonly<Record<PeerVerb, PeerHandler>> = {
   'restore.ask': ({ restoreFiles }, { read }) => restoreFiles.ask(read(restoreAskSchema)),
   'restore.discard': ({ restoreFiles }, { read }) => restoreFiles.discard(read(restoreDiscardSchema).sha256),
   'history.read': ({ history }, { body }) => history.answerPeer(body),
+  'stop.reserve': (parts, { from, read }) => operationsOf(parts).reserveStop(read(reservationRequestSchema).id, from),
+  'stop.release': (parts, { from, read }) => operationsOf(parts).releaseStop(read(reservationRequestSchema).id, from),
 };
+
+function operationsOf({ services }: PeerParts): OperationService {
+  if (services.operations === undefined) throw new QuorateError('not-leader');
+  return services.operations;
+}
 
 /** Answers one request of another controller. An unknown verb comes from a newer version. */
 export async function answerPeer(parts: PeerParts, from: string, verb: string, body: Uint8Array): Promise<Uint8Array> {

@@ -30,6 +30,8 @@ export interface GateFacts {
     readonly described: VersionRange | null;
     /** Versions in the member's latest status; null if there is no recent status. */
     readonly said: VersionRange | null;
+    /** True if the member may still be rolled back to its previous version. */
+    readonly isUpgradePending?: boolean;
   }[];
   readonly operationRunning: boolean;
 }
@@ -37,6 +39,7 @@ export interface GateFacts {
 /** The first gate that is not raised and that every member understands. Pure. */
 export function gateToRaise({ raised, members, operationRunning }: GateFacts): FeatureGate | null {
   if (operationRunning || members.length === 0) return null;
+  if (members.some(({ isUpgradePending }) => isUpgradePending === true)) return null;
   const understoodByAll = (gate: FeatureGate): boolean =>
     members.every(({ described, said }) =>
       [described, said].every((range) => range !== null && understandsGate(range, gate)),
@@ -85,21 +88,20 @@ export class GateKeeper {
   }
 
   #facts(): GateFacts {
-    const { storage, clock, nodeId, protocol } = this.#context;
+    const { storage, clock, nodeId, protocol, config } = this.#context;
     const { board } = this.#parts;
     const configuration = storage.model.meta()?.configuration;
     const now = clock.monotonicMs();
     const heard = new Map(
-      board
-        .all()
-        .map(({ status, heardAtMs }) => [status.node, now - heardAtMs <= heardWithinMs ? status.protocol : null]),
+      board.all().map(({ status, heardAtMs }) => [status.node, now - heardAtMs <= heardWithinMs ? status : null]),
     );
     return {
       raised: storage.model.records('gate').map(({ key }) => key),
       members: (configuration === undefined ? [] : membersOf(configuration)).map((id) => ({
         id,
         described: storage.model.record('member', id)?.protocol ?? null,
-        said: id === nodeId ? protocol : (heard.get(id) ?? null),
+        said: id === nodeId ? protocol : (heard.get(id)?.protocol ?? null),
+        isUpgradePending: (id === nodeId ? config.isUpgradePending?.() : heard.get(id)?.upgradePending) === true,
       })),
       operationRunning: storage.model.records('operation').some(({ value }) => isUnderWay(value.operation)),
     };

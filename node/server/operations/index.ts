@@ -1,9 +1,13 @@
 /** Operations on this controller: connects the workflow engine to a running member. */
+
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { awaitedRestart } from '../../../messaging/health/operator-wait.js';
 import type { KeyReport, Operation, OperationPlan, WorkflowParameters } from '../../../messaging/schemas/operations.js';
+import { type ReservationState, reservationPrefixes } from '../../../messaging/schemas/reservation.js';
 import type { RequestContext } from '../../member/callers/requests.js';
 import { readBarrier } from '../../member/callers/requests.js';
 import type { AppliedEntry } from '../../member/replica.js';
+import { isGateRaised } from '../../model/gates.js';
 import { isUnderWay } from '../../model/index.js';
 import { checkFailed } from '../../workflows/engine/plan.js';
 import { OperationEngine, type ResumePlan, workflowOf } from '../../workflows/index.js';
@@ -22,8 +26,8 @@ export class OperationService {
   #refusal = { message: '', atMs: 0 };
   #cancelResume: (() => void) | undefined;
   /**
-   * The latest report from the command that revokes a key. It is not replicated, because the command keeps resending
-   * it.
+   * The latest report from the command that revokes a key or holds a reservation. It is not replicated, because the
+   * command keeps resending it.
    */
   #keyReport: { readonly id: string; readonly report: KeyReport; readonly atMs: number } | undefined;
 
@@ -106,6 +110,32 @@ export class OperationService {
     if (operation?.requestedBy !== from) throw new QuorateError('not-found', `${from} has started no operation ${id}`);
     if (isUnderWay(operation)) this.#keyReport = { id, report, atMs: clock.monotonicMs() };
     return operation;
+  }
+
+  /** Takes or renews the reservation with which the host of `from` may stop its own controller, and no other. */
+  async reserveStop(id: string, from: string): Promise<ReservationState> {
+    const { model } = this.#context.storage;
+    await readBarrier(this.#parts.replica);
+    if (!isGateRaised(model, 'member-restart')) throw new QuorateError('gate-closed');
+    const running = model.record('operation', this.running() ?? '')?.operation;
+    const isShared =
+      running !== undefined && !running.id.startsWith(reservationPrefixes.host) && awaitedRestart(running) === from;
+    const context = { requestId: id, from, origin: null };
+    const operation = isShared
+      ? running
+      : await this.start({ workflow: 'upgrade', node: from, from: null, restartOnly: true }, context);
+    await this.reportKey(operation.id, { state: 'working', sentence: '' }, { ...context, from: operation.requestedBy });
+    if (!isUnderWay(operation) || operation.cancellation !== undefined) return 'ended';
+    if (isShared) return 'shared';
+    return awaitedRestart(operation) === from ? 'held' : 'preparing';
+  }
+
+  /** @throws QuorateError `not-found` unless `from` holds this reservation */
+  async releaseStop(id: string, from: string): Promise<ReservationState> {
+    const context = { requestId: id, from, origin: null };
+    if (isUnderWay(await this.reportKey(id, { state: 'working', sentence: '' }, context)))
+      await this.cancel(id, context);
+    return 'ended';
   }
 
   /** A new leader resumes the operation that the previous leader left. */

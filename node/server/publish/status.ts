@@ -96,6 +96,7 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
     members: isDamaged ? [] : storage.model.records('member').map(({ value }) => value),
     ...(!isDamaged && readLineage(storage)),
     gates: isDamaged ? [] : storage.model.records('gate').map(({ key }) => key),
+    ...(config.isUpgradePending?.() === true && { upgradePending: true }),
     publishedIndex: sources.publishedIndex,
     routers: sources.routers,
     counters: { ...sources.counters },

@@ -9,7 +9,14 @@ import { isAsked, type Operation } from '../../../messaging/schemas/operations.j
 import type { OperationRecord } from '../../model/index.js';
 import type { Actions } from '../actions.js';
 import type { Check } from '../checks/index.js';
-import { progressIntervalMs, type Step, type Verification, type Work, type Workflow } from '../definition.js';
+import {
+  Cancelled,
+  progressIntervalMs,
+  type Step,
+  type Verification,
+  type Work,
+  type Workflow,
+} from '../definition.js';
 import { failed, isPassing } from '../steps/waits.js';
 import { attemptOf } from './control.js';
 import { evaluate } from './plan.js';
@@ -21,10 +28,6 @@ import { finished, type Part, stepOf, stepsOf, withStep } from './record.js';
  */
 class OwnershipLost extends Error {
   override readonly name = 'OwnershipLost';
-}
-/** Ends a step because the operator has cancelled the operation. */
-class Cancelled extends Error {
-  override readonly name = 'Cancelled';
 }
 
 /** Delay before retrying a failed write of the record. Retries continue as long as this controller is the leader. */

@@ -1,5 +1,7 @@
 /** The upgrade of a member waits for the installation, and relies only on the version that the member then reports. */
+
 import test from 'ava';
+import { reservationLeaseMs, reservationPrefixes } from '../../../messaging/schemas/reservation.js';
 import { upgrade } from '../../../node/workflows/upgrade.js';
 import { World } from './world.js';
 
@@ -55,4 +57,18 @@ test('a restart without a new version is not recorded while its gate is closed',
   const operation = await world.run({ ...of('c'), restartOnly: true });
   t.false('restartOnly' in operation.parameters);
   t.is(operation.state, 'failed');
+});
+
+test('a reservation lasts while it is renewed, and is cancelled one lease after its holder has died', async (t) => {
+  const world = new World();
+  const id = `${reservationPrefixes.host}1`;
+  const diesAt = world.clock.now() + 2 * reservationLeaseMs;
+  world.keyReport = () => ({
+    report: { state: 'working', sentence: '' },
+    ageMs: Math.max(0, world.clock.now() - diesAt),
+  });
+  const starting = world.controller('a').engine.start(of('c'), { ...olga, id });
+  await world.clock.until(() => world.store.record('operation', id)?.operation.state === 'cancelled', 'the lease ends');
+  await starting;
+  t.is(Math.round((world.clock.now() - diesAt) / reservationLeaseMs), 1);
 });

@@ -31,6 +31,8 @@ const peerVerbs: readonly PeerVerb[] = [
   'membership.ask',
   'member.return',
   'history.read',
+  'stop.reserve',
+  'stop.release',
 ];
 const verbs = [...Object.keys(apiVerbs), 'no.such', 'model', '__proto__', 'toString'];
 const events = [

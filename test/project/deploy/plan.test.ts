@@ -260,9 +260,12 @@ test('ssh gets the bundle on its standard input, and its failure is reported', a
   const mock = '#!/bin/sh\nread -r input; echo "$input $*" >"$SEEN"; case "$*" in *sudo*) exit 1; esac\n';
   writeFileSync(path.join(folder, 'ssh'), mock, { mode: 0o755 });
   await install('root');
-  t.regex(readFileSync(seen, 'utf8'), /^keys .*ServerAlive.* -l root -- host\.invalid quorate deploy install -\n$/);
+  t.regex(
+    readFileSync(seen, 'utf8'),
+    /^keys .*ServerAlive.* -l root -- host\.invalid sh -c .* quorate deploy install - --timeout 60s\n$/,
+  );
   await t.throwsAsync(install('ubuntu'), { message: /not installed on host\.invalid: ssh failed with exit code 1/ });
-  t.regex(readFileSync(seen, 'utf8'), /host\.invalid sudo -n quorate/);
+  t.regex(readFileSync(seen, 'utf8'), /host\.invalid sudo -n sh -c 'PATH=.*:\/usr\/local\/bin:/);
 });
 
 test('the flags of deploy are parsed like the flags of the same name, because one parser reads all', (t) => {

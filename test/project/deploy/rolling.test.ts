@@ -1,4 +1,5 @@
 /** The decisions of upgrades, renewals and restarts, without hosts. */
+
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -7,15 +8,19 @@ import { makeAuthority } from '../../../console/admin/auth/certificate.js';
 import { addIdentity, createOperatorDeployment } from '../../../console/admin/auth/operator/index.js';
 import { AuthStore } from '../../../console/admin/auth/store.js';
 import { retirementAdvice } from '../../../console/cli/commands/deploy/hosts.js';
+import { certificateFindings } from '../../../console/deploy/bundle-checks.js';
 import { hostOperatorCreds } from '../../../console/deploy/host-operator.js';
 import { readPackageFile } from '../../../console/deploy/package-file.js';
 import { firstPlan } from '../../../console/deploy/plan.js';
 import { quorumFinding } from '../../../console/deploy/quorum-check.js';
 import { type HostFacts, RemoteHost } from '../../../console/deploy/remote-host.js';
 import { hostFinding, inRollingOrder, planFinding } from '../../../console/deploy/rolling/checks.js';
+import { probationProblem } from '../../../console/deploy/rolling/finalize.js';
 import { recordRenewed, renewedHosts } from '../../../console/deploy/rolling/renewal.js';
 import { type Members, recoveryProblem } from '../../../console/deploy/rolling/restart.js';
-import { runSsh } from '../../../console/deploy/ssh.js';
+import { type RollbackFacts, rollbackFinding } from '../../../console/deploy/rolling/rollback.js';
+import { installThroughSsh, runSsh } from '../../../console/deploy/ssh.js';
+import { gateToRaise } from '../../../node/server/leader/gate-keeper.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const dayMs = 86_400_000;
@@ -107,7 +112,16 @@ test('a host must match the folder, and may be down only if it was named or left
   const authority = makeAuthority('c', now).certificate;
   const installed = { cluster: 'c', account: 'A', id: 'ctrl1', madeAt: now };
   const folder = '/usr/lib/node_modules/quorate';
-  const usual = { installed, authority, folder, version: '1', hasNpm: true, isNatsActive: true, isUnfinished: false };
+  const usual = {
+    installed,
+    authority,
+    folder,
+    version: '1',
+    hasNpm: true,
+    isNatsActive: true,
+    isUnfinished: false,
+    isPending: false,
+  };
   const judged = (facts: Partial<HostFacts>, isHealthy = true, isNamed = false): string =>
     hostFinding(
       { planned, facts: { ...usual, ...facts } },
@@ -194,4 +208,58 @@ test("a host keeps its read-only key, and never gets an administrator's key of t
   t.is(await hostOperatorCreds(store, 'a', now), creds);
   await addIdentity(store, { role: 'operator', name: 'root-b', access: 'admin' }, now);
   t.is(await hostOperatorCreds(store, 'b', now), undefined);
+});
+
+test('a rollback needs a host that holds the gates, and a version that can read the data of every host', (t) => {
+  const usual = { id: 'a', version: '1', protocol: { min: 1, max: 9 }, needs: 9, isKept: true, isPending: true };
+  const judged = (...hosts: Partial<RollbackFacts>[]) => rollbackFinding(hosts.map((host) => ({ ...usual, ...host })));
+  t.is(judged({}, { isPending: false }, { needs: null }).outcome, 'ok');
+  t.regex(judged({}, { needs: 10, isKept: false }).sentence, /cannot read the data/);
+  t.regex(judged({ isPending: false }).sentence, /it is final/);
+  t.is(judged().outcome, 'fail');
+});
+
+test('an upgrade becomes final only if all members keep running the same version', (t) => {
+  const usual = { incarnation: 1, version: '2', gates: [] };
+  const withB = (status = {}) => ({
+    statuses: new Map([
+      ['a', usual],
+      ['b', { ...usual, ...status }],
+    ]),
+  });
+  const first = {
+    healthy: [...'ab'],
+    withoutNats: [],
+    untrusted: [],
+    leader: 'a',
+    takesWrites: true,
+    sentence: '',
+    ...withB(),
+  };
+  const problem = (later: Partial<Members>) => probationProblem([...'ab'], first, { ...first, ...later });
+  t.is(problem({ leader: 'b' }), null);
+  t.is(problem({ healthy: ['a'] }), 'b is not healthy');
+  t.is(problem({ withoutNats: ['a'] }), 'the NATS server on the host of a is not usable');
+  t.is(problem(withB({ incarnation: 2 })), 'b has restarted');
+  t.is(problem(withB({ version: '1' })), 'the members run different versions, 1 and 2');
+  t.is(problem({ takesWrites: false }), 'the cluster accepts no writes');
+});
+
+test('no gate is raised while the upgrade of any member is pending', (t) => {
+  const member = { id: 'a', described: { min: 1, max: 2 }, said: { min: 1, max: 2 } };
+  const gate = (isUpgradePending: boolean) =>
+    gateToRaise({ raised: [], operationRunning: false, members: [member, { ...member, id: 'b', isUpgradePending }] });
+  t.deepEqual([gate(true), gate(false)], [null, 'model-import']);
+});
+
+test('a certificate must be valid by the clock of the host', (t) => {
+  const natsFiles = [{ name: 'server.pem', text: makeAuthority('c', now).certificate, secret: false }];
+  t.deepEqual(certificateFindings({ natsFiles }, now), []);
+  for (const days of [-1, 36_500])
+    t.regex(certificateFindings({ natsFiles }, now + days * dayMs)[0]?.sentence ?? '', /the clock of this host/);
+});
+
+test('a host that reaches its own time limit still reports the cause', async (t) => {
+  const options = mockSsh('sleep 0.1; echo the cause >&2; exit 1', 1);
+  await t.throwsAsync(installThroughSsh({ ...planned, bundle: '/dev/null' }, options), { message: /exit code 1/ });
 });

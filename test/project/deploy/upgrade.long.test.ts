@@ -1,5 +1,5 @@
 /**
- * Upgrades three hosts from the packed release 0.3.0 with the commands of docs/guides/deployment.md, through a real sshd,
+ * Upgrades three hosts from the packed release 0.4.0 with the commands of docs/guides/deployment.md, through a real sshd,
  * npm and systemd. A client writes all the time, and routers of the old release stay connected.
  */
 import path from 'node:path';
@@ -15,12 +15,14 @@ import { packRelease, releaseRefused, writeWithDependencies } from '../hosts/pac
 import { sshRefused } from '../hosts/sshd.js';
 import { pack } from '../package/installed.js';
 
-const release = 'f709e193';
+const release = '0180e59e';
 const refused = machinesRefused('systemd') ?? sshRefused() ?? releaseRefused(release);
 const step = scenario(refused === null ? test.serial : (title, run) => test.serial.skip(`${title} (${refused})`, run));
 const packageFile = `quorate-${softwareVersion}.tgz`;
 const upgrade = `quorate deploy upgrade ${packageFile} --ssh root --yes`;
 const stepMaxMs = 600_000;
+/** Each failure takes a minute, so only the last host fails unless the variable is set. */
+const failingPlaces = process.env['QUORATE_TEST_EVERY_HOST'] === undefined ? [2] : [0, 1, 2];
 let machines: Machines;
 let operator: Machine;
 let writer: RunningProcess;
@@ -49,7 +51,7 @@ async function refuses(t: ExecutionContext, line: string, expected: RegExp): Pro
 
 test.after.always(() => machines?.end());
 
-step('release 0.3.0 deploys three hosts and two routers', async (t) => {
+step('release 0.4.0 deploys three hosts and two routers', async (t) => {
   t.timeout(stepMaxMs);
   const old = await packRelease(release);
   machines = await Machines.create(old);
@@ -72,23 +74,32 @@ step('release 0.3.0 deploys three hosts and two routers', async (t) => {
   const words = [...operator.network, process.execPath, program, operator.pathOf('quorate-auth'), '50'];
   writer = await startProcess('nsenter', words, { name: 'writer' });
   await writer.waitForLog('written-1\n', 60_000);
-  t.is(await versionOn('ctrl1'), 'quorate 0.3.0');
+  t.is(await versionOn('ctrl1'), 'quorate 0.4.0');
 });
 
-step('the upgrade stops at a host that does not return, and the printed command takes that host back', async (t) => {
+step('a mistake in the settings of the last NATS server is found before any restart', async (t) => {
   t.timeout(stepMaxMs);
-  const override = '/etc/systemd/system/quorate-controller.service.d/only-old.conf';
-  const onlyOld = 'ExecStartPre=grep -q version.:..0.3.0 /usr/local/lib/node_modules/quorate/package.json';
-  const ids = await dueHosts();
-  for (const id of ids) await (await hostOf(id)).succeed(`printf '[Service]\\n${onlyOld}\\n' >${override}`);
-  const said = await refuses(t, upgrade, /stopped at ctrl\d[\s\S]*Done: no host\. Not changed: ctrl\d and ctrl\d/);
-  t.regex(said, /3\. ctrl\d on .*, the leader\n/);
-  t.is((await Promise.all(ids.map(versionOn))).filter((version) => version === 'quorate 0.3.0').length, 2);
-  await operator.succeed(/To go back on ctrl\d: `(.*)`/.exec(said)?.[1] ?? 'false');
-  await healthy();
-  t.deepEqual(await Promise.all(ids.map(versionOn)), Array(3).fill('quorate 0.3.0'));
-  for (const id of ids) await (await hostOf(id)).succeed(`rm ${override}; systemctl daemon-reload`);
+  const last = await hostOf((await dueHosts()).at(-1) ?? '');
+  await last.succeed('echo "htp: 8222" >/etc/quorate/nats/local.conf');
+  await refuses(t, upgrade, /nats-server refuses[\s\S]*htp[\s\S]*Done: no host\. Not changed: ctrl1, ctrl2 and ctrl3/);
+  await last.succeed(': >/etc/quorate/nats/local.conf');
 });
+
+for (const place of failingPlaces)
+  step(`the upgrade stops at host ${place + 1}, and the printed command takes all hosts back`, async (t) => {
+    t.timeout(stepMaxMs);
+    const override = '/etc/systemd/system/quorate-controller.service.d/only-old.conf';
+    const onlyOld = 'ExecStartPre=grep -q version.:..0.4.0 /usr/local/lib/node_modules/quorate/package.json';
+    const ids = await dueHosts();
+    const failing = await hostOf(ids[place] ?? '');
+    await failing.succeed(`printf '[Service]\\n${onlyOld}\\n' >${override}`);
+    const said = await refuses(t, upgrade, new RegExp(`stopped at ${ids[place]}`));
+    t.regex(said, /3\. ctrl\d on .*, the leader\n/);
+    show(await operator.succeed(`${/To go back on all hosts: `(.*)`/.exec(said)?.[1] ?? 'false'} --yes 2>&1`));
+    await healthy();
+    t.deepEqual(await Promise.all(ids.map(versionOn)), Array(3).fill('quorate 0.4.0'));
+    await failing.succeed(`rm ${override}; systemctl daemon-reload`);
+  });
 
 step('a second upgrade is refused while the first one runs, and is not refused after that one is killed', async (t) => {
   t.timeout(stepMaxMs);
@@ -125,7 +136,19 @@ step('the commands of the manual finish the upgrade, and no write fails or is lo
 
 step('a downgrade is refused before any restart once the new features are enabled', async (t) => {
   t.timeout(stepMaxMs);
-  await operator.sees('quorate status --verbose', /member-restart/);
-  await refuses(t, 'quorate deploy upgrade old.tgz --ssh root --yes', /0\.3\.0 does not support[\s\S]*Done: no host/);
+  await operator.sees('quorate status --verbose', /rollout-policy/);
+  await refuses(t, 'quorate deploy upgrade old.tgz --ssh root --yes', /0\.4\.0 does not support[\s\S]*Done: no host/);
+  await refuses(t, 'quorate deploy rollback --ssh root --yes', /it is final/);
   t.deepEqual(await dueHosts(), []);
+});
+
+step('of two hosts that are uninstalled at the same moment, one is refused', async (t) => {
+  t.timeout(stepMaxMs);
+  const results = await Promise.all(
+    ['ctrl1', 'ctrl2'].map(async (id) => (await hostOf(id)).run('quorate deploy uninstall --yes')),
+  );
+  t.deepEqual(results.map(({ code }) => code).sort(), [0, 1]);
+  t.regex(show(results.map(({ stderr }) => stderr).join('')), /would cost the cluster its quorum/);
+  t.regex(await operator.succeed('quorate operations --json'), /deploy-host-/);
+  await operator.succeed('quorate model create service --name after-uninstall');
 });

@@ -74,6 +74,8 @@ test('docs/reference/protocol.md lists every verb that controllers send to each 
     'member.return': true,
     'recovery.claim': true,
     'history.read': true,
+    'stop.reserve': true,
+    'stop.release': true,
     'membership.ask': true,
   };
   const section = protocol.split('### Requests between controllers')[1]?.split('\n## ')[0] ?? '';

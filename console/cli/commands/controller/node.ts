@@ -1,11 +1,13 @@
 /** `quorate node`: runs a controller. */
 
+import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { withoutUserInfo } from '../../../../messaging/nats/security.js';
 import { spokenVersions } from '../../../../messaging/protocol.js';
+import { upgradePendingFile } from '../../../deploy/layout.js';
 import { deployedPlace } from '../../../deploy/own-place.js';
 import {
   connectionSettings,
@@ -318,6 +320,8 @@ export const nodeCommand = defineCommand({
         insecure: given.insecure,
         requestsPerSecondMax: given.requestsPerSecond,
         protocol: spokenVersions(context.env),
+        // systemd sets the variable for the deployed controller, and for no other controller on its host.
+        isUpgradePending: () => context.env['CONFIGURATION_DIRECTORY'] !== undefined && existsSync(upgradePendingFile),
         advertise: given.advertise ?? nats.servers,
         bootstrap: given.bootstrap,
         bootstrapExpect: given.bootstrapExpect,

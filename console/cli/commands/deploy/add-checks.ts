@@ -21,7 +21,12 @@ const needsCandidate = ({ check }: Finding): boolean => check.startsWith('candid
 /** Asks the cluster. --dry-run and --no-wait also work without one, and then warn that nothing was checked. */
 export async function clusterFindings(
   context: CommandContext,
-  given: ClientSettings & { readonly dryRun: boolean; readonly noWait: boolean },
+  given: ClientSettings & {
+    readonly dryRun: boolean;
+    readonly noWait: boolean;
+    readonly sshUser: string | undefined;
+    readonly hostTimeoutMs: number;
+  },
   store: AuthStore,
   host: PlannedHost,
 ): Promise<readonly Finding[]> {
@@ -37,7 +42,11 @@ export async function clusterFindings(
       }
       if (isMember) return [];
       const { findings } = await client.request('operation.plan', workflowOf(host), { signal: context.signal });
-      return findings.filter((finding) => !needsCandidate(finding));
+      const ofCluster = findings.filter((finding) => !needsCandidate(finding));
+      if (given.sshUser === undefined || ofCluster.some(({ outcome }) => outcome === 'fail')) return ofCluster;
+      const { programFinding } = await import('../../../deploy/ssh.js');
+      const login = { user: given.sshUser, address: host.address };
+      return [...ofCluster, await programFinding(login, { ...context, timeoutMs: given.hostTimeoutMs })];
     });
   } catch (error) {
     const { code, message } = toQuorateError(error);

@@ -1,16 +1,18 @@
-import { warn } from '../../../../messaging/finding.js';
+import { toQuorateError } from '../../../../messaging/errors.js';
+import { fail, warn } from '../../../../messaging/finding.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { pollLast } from '../../../../messaging/util/poll.js';
 import { readCluster } from '../../../admin/cluster-view.js';
 import type { Change } from '../../../deploy/changes.js';
 import { hostConfigPaths, units } from '../../../deploy/layout.js';
 import { answeredFinding, unansweredFinding } from '../../../deploy/quorum-check.js';
+import { HostReservation } from '../../../deploy/reservation.js';
 import { unitState } from '../../../deploy/system.js';
 import { clientSettings } from '../../config/common.js';
 import { loadConfigFile } from '../../config/file.js';
 import { resolveSettings } from '../../config/resolve.js';
 import type { CommandContext } from '../command.js';
-import { type ClientSettings, withSession } from '../session.js';
+import { type ClientSettings, type Session, withSession } from '../session.js';
 
 /** A voter that answers late on a busy machine gets this long before it counts as down. */
 const patienceMs = 3_000;
@@ -22,6 +24,74 @@ export function asHostController(id: string): ClientSettings & { readonly speaks
   return { ...settings, timeoutMs: 5_000, speaksAs: 'controller' };
 }
 
+const stoppedBy = (changes: readonly Change[]): readonly string[] =>
+  changes.flatMap(({ stops }) => (stops !== undefined && unitState(stops).isActive ? [stops] : []));
+
+export interface Stop {
+  readonly id: string;
+  readonly changes: readonly Change[];
+  readonly acceptsDowntime: boolean;
+  readonly dryRun: boolean;
+  /** How long to wait for another operation to end. */
+  readonly timeoutMs: number;
+}
+
+/** Reserves the right to stop this host's voter, checks the quorum, and calls `work` with the findings and the changes. */
+export async function withReservation(
+  context: CommandContext,
+  { id, changes, acceptsDowntime, dryRun, timeoutMs }: Stop,
+  work: (findings: readonly Finding[], changes: readonly Change[]) => Promise<void>,
+): Promise<void> {
+  const quorum = () => quorumFindings(context, id, changes, acceptsDowntime);
+  const before = unitState(units.controller);
+  if (dryRun || !before.isActive || stoppedBy(changes).length === 0) return work(await quorum(), changes);
+  const given = asHostController(id);
+  let isConnected = false;
+  const reserved = async (session: Session): Promise<void> => {
+    isConnected = true;
+    const reservation = new HostReservation({ ...session, cluster: given.cluster, node: id, signal: context.signal });
+    const guarded = changes.map((change) => ({
+      ...change,
+      apply(): void {
+        if (change.stops !== undefined && unitState(units.controller).isActive) reservation.refuseExpired();
+        change.apply();
+      },
+    }));
+    try {
+      const taking = context.out.during(
+        `Reserving the right to stop ${id}`,
+        reservation.take(acceptsDowntime ? 0 : timeoutMs),
+      );
+      const refusals = await taking.then(
+        () => [],
+        (error: unknown) => [refusalFinding(error, id, acceptsDowntime)],
+      );
+      context.signal.throwIfAborted();
+      await work([...(await quorum()), ...refusals], guarded);
+    } finally {
+      const { isActive, invocation } = unitState(units.controller);
+      const voter = invocation === before.invocation ? 'unchanged' : 'restarted';
+      await reservation.release(isActive ? voter : 'stopped').catch(() => undefined);
+    }
+  };
+  // Prefer the servers of other hosts, because the changes may stop this one.
+  for (const nats of [given.nats.slice(1), given.nats].filter(({ length }) => length > 0)) {
+    try {
+      return await withSession(context, { ...given, nats }, reserved);
+    } catch (error) {
+      if (isConnected) throw error;
+    }
+  }
+  return work(await quorum(), changes);
+}
+
+function refusalFinding(error: unknown, id: string, acceptsDowntime: boolean): Finding {
+  const { message, remedy } = toQuorateError(error);
+  const sentence = `the cluster did not grant the right to stop ${id}: ${message}`;
+  if (acceptsDowntime) return warn('stop-reserved', sentence, 'Writes may stop.');
+  return fail('stop-reserved', sentence, `${remedy} To continue although writes may stop, give --accept-downtime.`);
+}
+
 /** Returns no finding if the changes stop nothing that is running. */
 export async function quorumFindings(
   context: CommandContext,
@@ -29,7 +99,7 @@ export async function quorumFindings(
   changes: readonly Change[],
   acceptsDowntime: boolean,
 ): Promise<readonly Finding[]> {
-  const stopped = changes.flatMap(({ stops }) => (stops !== undefined && unitState(stops).isActive ? [stops] : []));
+  const stopped = stoppedBy(changes);
   if (stopped.length === 0) return [];
   const finding = await askCluster(context, id, stopped.includes(units.nats)).catch((error: unknown) =>
     unansweredFinding(error, {

@@ -92,16 +92,21 @@ export const deployInstallCommand = defineCommand({
       host.occupancyFinding(bundle, host.readOccupancy(), given.newKeys),
       ...(await host.portFindings(bundle)),
     ]);
+    const { certificateFindings, natsConfigFindings } = await import('../../../deploy/bundle-checks.js');
+    report.require([...certificateFindings(bundle, Date.now()), ...natsConfigFindings(bundle, natsProgram ?? '')]);
     const nats = host.natsService(bundle, natsProgram ?? '');
     // Write the installation record first, so that a rerun recognises an interrupted installation as its own.
     const first = { ...nats, files: [host.recordOf(bundle), ...nats.files] };
     const changes = host.changesFor([first, host.controllerService(bundle)]);
     // Replacing all keys cannot avoid an interruption, because hosts with different keys do not reach each other.
     const replacesKeys = given.newKeys && host.readRecord()?.account !== bundle.account;
-    report.check(await host.quorumFindings(context, bundle.id, changes, given.acceptsDowntime || replacesKeys));
-    report.apply(changes);
-    const patience = { timeoutMs: given.timeoutMs, signal };
-    await report.end(() => out.during(`Waiting for ${bundle.id}`, host.awaitController(bundle, patience)));
+    const stop = { ...given, id: bundle.id, changes, acceptsDowntime: given.acceptsDowntime || replacesKeys };
+    await host.withReservation(context, stop, async (findings, reserved) => {
+      report.check(findings);
+      report.apply(reserved);
+      const patience = { timeoutMs: given.timeoutMs, signal };
+      await report.end(() => out.during(`Waiting for ${bundle.id}`, host.awaitController(bundle, patience)));
+    });
     if (!given.dryRun && given.bundle !== '-') out.note(`${given.bundle} holds private keys: delete it now.`);
   },
 });

@@ -1,12 +1,12 @@
+import { toQuorateError } from '../../../../messaging/errors.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { refuseUnwritable } from '../../../../messaging/util/new-folder.js';
 import { inOrder, plural } from '../../../../messaging/util/words.js';
 import { accessTo } from '../../../admin/auth/access.js';
-import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import type { PackageFile } from '../../../deploy/package-file.js';
 import { plannedHost, readHostsPlan } from '../../../deploy/plan.js';
-import { RemoteHost } from '../../../deploy/remote-host.js';
+import type { RemoteHost } from '../../../deploy/remote-host.js';
 import { inRollingOrder } from '../../../deploy/rolling/checks.js';
 import { abandonedOperation, cancelOperation, readMembers } from '../../../deploy/rolling/restart.js';
 import {
@@ -17,27 +17,35 @@ import {
   isDue,
   isFailed,
   manualProcedure,
-  type Progress,
   type RollingRun,
 } from '../../../deploy/rolling/run.js';
 import { confirm } from '../../output/confirm.js';
 import { done, openStore } from '../auth/common.js';
-import { type CommandContext, followUp, inTarget } from '../command.js';
-import { type ClientSettings, originOf, withSession } from '../session.js';
+import { type CommandContext, inTarget } from '../command.js';
+import { withSession } from '../session.js';
 import { detourOf, refuseOtherCluster, requireChecks } from './common.js';
+import { concludeUpgrade, confirmAndFinalize, type Finality, finalPurpose } from './finalize-flow.js';
+import { commandTo, type Given, lockHost, progressOn } from './rolling-common.js';
 
-interface Given extends ClientSettings {
-  readonly sshUser: string;
-  readonly only: string | undefined;
-  readonly hostTimeoutMs: number;
-  readonly directory: string;
-  readonly dryRun: boolean;
-  readonly yes: boolean;
-  readonly verbose: boolean;
+export function changeHosts(
+  context: CommandContext,
+  given: Given & Finality,
+  target: PackageFile | null,
+): Promise<void> {
+  return withHosts(context, given, target, (run, planChecked) => checkAndChange(context, given, run, planChecked));
 }
 
-export async function changeHosts(context: CommandContext, given: Given, target: PackageFile | null): Promise<void> {
-  const { out, env, signal } = context;
+export function finalizeHosts(context: CommandContext, given: Given & Finality): Promise<void> {
+  return withHosts(context, given, null, (run) => confirmAndFinalize(context, given, run));
+}
+
+async function withHosts(
+  context: CommandContext,
+  given: Given,
+  target: PackageFile | null,
+  work: (run: RollingRun, planChecked: Finding) => Promise<void>,
+): Promise<void> {
+  const { out, signal } = context;
   const store = openStore(given.directory);
   const plan = readHostsPlan(store);
   const chosen = given.only === undefined ? plan.hosts : [plannedHost(plan, given.only)];
@@ -45,6 +53,7 @@ export async function changeHosts(context: CommandContext, given: Given, target:
   refuseOtherCluster(context, given, store);
   const timeoutMs = given.hostTimeoutMs;
   const hosts: RemoteHost[] = [];
+  const rollbackCommand = commandTo('rollback', context, given, store);
   let hasAnswered = false;
   try {
     await withSession(context, given, async ({ client, connection }) => {
@@ -54,10 +63,7 @@ export async function changeHosts(context: CommandContext, given: Given, target:
       if (!given.dryRun) await refuseReadOnly(connection, given);
       if (isFailed(current)) requireChecks(out, [current], given.verbose);
       // Every command locks the hosts in the same order, so one of two simultaneous commands gets all of them.
-      for (const host of chosen) {
-        const locking = RemoteHost.lock({ ...host, user: given.sshUser }, originOf(), { env, signal, timeoutMs });
-        hosts.push(await out.during(`Logging in to ${host.address}`, locking));
-      }
+      for (const host of chosen) hosts.push(await lockHost(context, given, host));
       const run: RollingRun = {
         store,
         keyAccess: () => ({ ...accessTo(store, detourOf(given, store)), tlsFirst: given.tlsFirst }),
@@ -66,34 +72,25 @@ export async function changeHosts(context: CommandContext, given: Given, target:
         target,
         hosts,
         isNamed: given.only !== undefined,
-        downgradeCommand: followUp(
-          context,
-          `deploy upgrade OLD_PACKAGE --ssh ${given.sshUser}${folderFlags(store).dir}`,
-        ),
+        rollbackCommand,
         progress: progressOn(context),
       };
-      await checkAndChange(context, given, run, current);
+      await work(run, current);
     });
   } catch (error) {
     if (!hasAnswered) out.note(`If the cluster is down or its certificates have expired, ${manualProcedure}`);
+    const mayBePending = !hasAnswered || hosts.some((host) => host.mayBeChanged || host.facts.isPending);
+    if (target !== null && mayBePending && !toQuorateError(error).remedy.includes(rollbackCommand))
+      out.note(`To go back from an upgrade that is not final: \`${rollbackCommand}\``);
     throw error;
   } finally {
     for (const host of hosts) host.unlock();
   }
 }
 
-function progressOn({ out }: CommandContext): Progress {
-  return {
-    note: (line) => out.note(line),
-    warn: (line) => out.warn(line),
-    done: (step, detail) => out.note(`  ${done(out, step)}${detail === undefined ? '' : `. ${detail}`}`),
-    during: (activity, work) => out.during(activity, work),
-  };
-}
-
 async function checkAndChange(
   context: CommandContext,
-  given: Given,
+  given: Given & Finality,
   run: RollingRun,
   planChecked: Finding,
 ): Promise<void> {
@@ -126,16 +123,22 @@ async function checkAndChange(
     due.length === 0 ? 'No host needs to change.' : [`\nTo ${purpose}, in this order:`, ...lines, ''].join('\n');
   if (!given.dryRun) {
     out.note(preview);
-    if (due.length > 0) await confirm(out, { action, word: given.cluster, purpose, yes: given.yes, signal });
+    const finalizes = target !== null && given.noFinalize !== true && hosts.some(({ facts }) => facts.isPending);
+    if (due.length > 0 || finalizes)
+      await confirm(out, {
+        action,
+        word: given.cluster,
+        purpose: due.length > 0 ? purpose : finalPurpose(context),
+        yes: given.yes,
+        signal,
+      });
     if (abandoned !== undefined) await cancelOperation(session, abandoned);
     await changeAll(run, due, members);
   }
+  const finality = target === null || given.dryRun ? {} : { final: await concludeUpgrade(context, given, run) };
   const outcome = target === null ? 'New bundles are installed' : `Version ${target.version} runs`;
-  if (out.json) out.printJson({ version: target?.version ?? null, dryRun: given.dryRun, findings, hosts: order });
+  if (out.json)
+    out.printJson({ version: target?.version ?? null, dryRun: given.dryRun, findings, hosts: order, ...finality });
   else if (given.dryRun) out.print(`${preview}\nNothing was changed (--dry-run).`);
   else out.print(done(out, `${outcome} on ${inOrder(idsOf(hosts))}${inTarget(context)}`));
-  if (target !== null && !given.dryRun && given.only === undefined && due.length > 0)
-    out.note(
-      `To give the existing keys the permissions of this version: quorate auth push${folderFlags(run.store).dir}`,
-    );
 }

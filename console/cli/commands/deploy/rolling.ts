@@ -1,7 +1,7 @@
-/** `quorate deploy upgrade` and `quorate deploy renew`: change all hosts through ssh, one at a time. */
+/** `quorate deploy upgrade`, `finalize`, `rollback` and `renew`: change all hosts through ssh, one at a time. */
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
-import { path, text } from '../../config/setting.js';
+import { durationMs, onOff, path, text } from '../../config/setting.js';
 import { folderSetting } from '../auth/common.js';
 import { defineFolderCommand } from '../auth/folder-command.js';
 import { always, argument } from '../command.js';
@@ -34,13 +34,22 @@ const settings = {
   ...clientSettings,
 } as const;
 
+const probationSetting = setting({
+  flag: 'probation',
+  placeholder: 'TIME',
+  group: 'Options',
+  describe: 'How long the new version must stay healthy and commit writes before the upgrade becomes final',
+  defaultText: '30s',
+  schema: durationMs(1_000, 86_400_000).default(30_000),
+});
+
 const procedure =
   'It checks the cluster and all hosts first, and asks once. It then restarts one host at a time, the leader last, and verifies the health of the cluster after each. It stops at the first host that does not return, and says how to go back. If it is interrupted, run it again: it skips the hosts that are done.';
 
 export const deployUpgradeCommand = defineFolderCommand({
   path: ['deploy', 'upgrade'],
   summary: 'Upgrade all hosts to a package, one at a time, through ssh',
-  description: `Installs the package with npm on each host, together with a new bundle. ${procedure}`,
+  description: `Installs the package with npm on each host, together with a new bundle. ${procedure}\nIt ends with \`quorate deploy finalize\`. Until then, \`quorate deploy rollback\` takes all hosts back.`,
   changes: always,
   args: {
     file: argument({
@@ -51,7 +60,16 @@ export const deployUpgradeCommand = defineFolderCommand({
       schema: path,
     }),
   },
-  settings,
+  settings: {
+    ...settings,
+    probationMs: probationSetting,
+    noFinalize: setting({
+      flag: 'no-finalize',
+      group: 'Options',
+      describe: 'Keep the way back open, and new features disabled, until you run `quorate deploy finalize`',
+      schema: onOff,
+    }),
+  },
   examples: [
     { comment: 'Run the checks', line: 'quorate deploy upgrade quorate-0.5.0.tgz --ssh root --dry-run' },
     { comment: 'Upgrade all hosts', line: 'quorate deploy upgrade quorate-0.5.0.tgz --ssh root' },
@@ -59,6 +77,34 @@ export const deployUpgradeCommand = defineFolderCommand({
   async run(context, given) {
     const { readPackageFile } = await import('../../../deploy/package-file.js');
     await (await import('./rolling-flow.js')).changeHosts(context, given, readPackageFile(given.file));
+  },
+});
+
+const { only: _only, ...allHostsSettings } = settings;
+
+export const deployFinalizeCommand = defineFolderCommand({
+  path: ['deploy', 'finalize'],
+  summary: 'Make an upgrade final, which enables its features',
+  description:
+    'Verifies that all members run the same version, stay healthy and commit writes. It then enables the new features, deletes the previous packages, and does what `quorate auth push` does. It restarts nothing, and cannot be undone. If it is interrupted, run it again.',
+  changes: always,
+  settings: { ...allHostsSettings, dryRun: dryRunSetting(), probationMs: probationSetting },
+  examples: [{ comment: 'After an upgrade with --no-finalize', line: 'quorate deploy finalize --ssh root' }],
+  async run(context, given) {
+    await (await import('./rolling-flow.js')).finalizeHosts(context, { ...given, only: undefined });
+  },
+});
+
+export const deployRollbackCommand = defineFolderCommand({
+  path: ['deploy', 'rollback'],
+  summary: 'Take all hosts back from an upgrade that is not final',
+  description:
+    'Restarts one host at a time with the package that it has kept, and keeps all data. It needs only ssh, and no quorum. It refuses a version that cannot read the data. If a host is unreachable, it takes the others back, and the exit code is 1. If it is interrupted, run it again.',
+  changes: always,
+  settings: { ...settings, dryRun: dryRunSetting() },
+  examples: [{ comment: 'After an upgrade has failed', line: 'quorate deploy rollback --ssh root' }],
+  async run(context, given) {
+    await (await import('./rollback-flow.js')).rollBackHosts(context, given);
   },
 });
 

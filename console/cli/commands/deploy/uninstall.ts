@@ -11,6 +11,8 @@ import { verboseSetting } from '../operations/verbose.js';
 import { acceptDowntimeSetting } from './common.js';
 import { installer, Report } from './install.js';
 
+const otherOperationMaxMs = 60_000;
+
 export const deployUninstallCommand = defineCommand({
   path: ['deploy', 'uninstall'],
   summary: 'Remove the controller and the NATS server from this host, and keep their data',
@@ -45,13 +47,13 @@ export const deployUninstallCommand = defineCommand({
     const report = new Report(out, id, given);
     report.require(host.systemFindings());
     const changes = (await import('../../../deploy/removal.js')).removalChanges(deletesData);
-    const quorum = () => host.quorumFindings(context, id, changes, given.acceptsDowntime);
+    const quorum = await host.quorumFindings(context, id, changes, given.acceptsDowntime);
     const loss = warn(
       'what-is-lost',
       `the keys of ${id} will be deleted, and so will its log, model and backups in ${at.dataFolder}`,
       'If no other controller holds the model, first run `quorate snapshot save FILE` on your machine.',
     );
-    report.check([...(await quorum()), ...(deletesData ? [loss] : [])]);
+    report.check([...quorum, ...(deletesData ? [loss] : [])]);
     if (!given.dryRun && changes.length > 0) {
       refuseUnnamed({ ...given, yes: yes && deletesData }, 'delete the data of a controller', id);
       const purpose = `uninstall ${id}, and ${deletesData ? 'delete' : 'keep'} its data`;
@@ -63,10 +65,15 @@ export const deployUninstallCommand = defineCommand({
         inScript: deletesData ? namedInScript(id) : '--yes',
         signal,
       });
-      // Another voter may have failed while the question was open.
-      if (!yes) report.require((await quorum()).filter(({ outcome }) => outcome === 'fail'));
     }
-    report.apply(changes);
+    await host.withReservation(
+      context,
+      { ...given, id, changes, timeoutMs: otherOperationMaxMs },
+      async (findings, reserved) => {
+        report.require(findings.filter(({ outcome }) => outcome === 'fail'));
+        report.apply(reserved);
+      },
+    );
     const kept = `its data stays in ${at.dataFolder}, and its keys in ${at.configFolder}`;
     await report.end(async () =>
       ok('uninstalled', `${id} is uninstalled; ${deletesData ? `its keys and ${at.dataFolder} are deleted` : kept}`),

@@ -1,0 +1,149 @@
+/** What `quorate deploy rollback` checks, asks and prints. */
+import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
+import { fail, warn } from '../../../../messaging/finding.js';
+import type { Finding } from '../../../../messaging/schemas/operations.js';
+import { inOrder, plural } from '../../../../messaging/util/words.js';
+import { inOperatorMode } from '../../../admin/auth/deployment.js';
+import { type PlannedHost, plannedHost, readHostsPlan } from '../../../deploy/plan.js';
+import type { RemoteHost } from '../../../deploy/remote-host.js';
+import { staleFolderRemedy } from '../../../deploy/rolling/checks.js';
+import {
+  areServing,
+  clusterPatienceMs,
+  type Rollback,
+  type RollbackFacts,
+  rollBack,
+  rollbackFinding,
+} from '../../../deploy/rolling/rollback.js';
+import { idsOf } from '../../../deploy/rolling/run.js';
+import { confirm } from '../../output/confirm.js';
+import { done, openStore } from '../auth/common.js';
+import { type CommandContext, inTarget } from '../command.js';
+import { withSession } from '../session.js';
+import { refuseOtherCluster, requireChecks } from './common.js';
+import { type Given, lockHost, progressOn, withAdvice } from './rolling-common.js';
+
+const answerMaxMs = 5_000;
+
+interface Reached {
+  readonly hosts: RemoteHost[];
+  readonly facts: RollbackFacts[];
+  readonly findings: Finding[];
+}
+
+export async function rollBackHosts(context: CommandContext, given: Given): Promise<void> {
+  const store = openStore(given.directory);
+  const plan = readHostsPlan(store);
+  const chosen = given.only === undefined ? plan.hosts : [plannedHost(plan, given.only)];
+  refuseOtherCluster(context, given, store);
+  const { account } = inOperatorMode(store.read(), 'a rollback').trust;
+  const reached: Reached = { hosts: [], facts: [], findings: [] };
+  const { signal } = context;
+  const run: Rollback = {
+    hosts: reached.hosts,
+    signal,
+    progress: progressOn(context),
+    withCluster: (work) =>
+      withSession(context, { ...given, timeoutMs: Math.min(given.timeoutMs, answerMaxMs) }, ({ client }) =>
+        work({ client, cluster: given.cluster, hosts: plan.hosts, signal, timeoutMs: clusterPatienceMs }),
+      ),
+  };
+  try {
+    for (const planned of chosen) await reach(context, given, { ...planned, account }, reached);
+    await checkAndRollBack(
+      context,
+      given,
+      run,
+      reached,
+      idsOf(chosen).filter((id) => !idsOf(reached.facts).includes(id)),
+    );
+  } finally {
+    for (const host of reached.hosts) host.unlock();
+  }
+}
+
+async function reach(
+  context: CommandContext,
+  given: Given,
+  planned: PlannedHost & { account: string },
+  { hosts, facts, findings }: Reached,
+): Promise<void> {
+  try {
+    const host = await lockHost(context, given, planned);
+    hosts.push(host);
+    const { installed, isPending } = host.facts;
+    if (installed.account === planned.account && installed.id === planned.id)
+      facts.push({ id: host.id, isPending, ...(await host.previous()) });
+    else
+      findings.push(
+        fail('host-ready', `${planned.address} is not the host of ${planned.id} of this deployment`, staleFolderRemedy),
+      );
+  } catch (error) {
+    const { message, details, remedy } = toQuorateError(error);
+    if (context.signal.aborted || details?.['isLocked'] === true) throw error;
+    findings.push(
+      warn(
+        'host-ready',
+        `${message.replace('; nothing was changed', '')}; it is left out, and if it is down, writes may stop while the others restart`,
+        remedy,
+      ),
+    );
+  }
+}
+
+async function checkAndRollBack(
+  context: CommandContext,
+  given: Given,
+  run: Rollback,
+  reached: Reached,
+  unreached: readonly string[],
+): Promise<void> {
+  const { out, signal } = context;
+  const findings = [...reached.findings, rollbackFinding(reached.facts)];
+  requireChecks(out, findings, given.verbose);
+  const due = reached.facts.filter(({ isPending, isKept }) => isPending || isKept);
+  const ids = idsOf(due);
+  const preview = reached.facts
+    .map(({ id, version }) => `  ${id} ${ids.includes(id) ? 'returns to' : 'stays at'} version ${version}`)
+    .join('\n');
+  if (!given.dryRun) {
+    out.note(preview);
+    const purpose = `take ${plural(due.length, 'host')} back${inTarget(context)}`;
+    await confirm(out, { action: 'roll back', word: given.cluster, purpose, yes: given.yes, signal });
+    const after = await rollBack(
+      run,
+      run.hosts.filter(({ id }) => ids.includes(id)),
+    ).catch((error: unknown) => {
+      throw withAdvice(
+        error,
+        '',
+        'Correct the cause, and run the same command again. To take another host back first, give --node ID.',
+      );
+    });
+    const unknown = [...(after?.statuses ?? [])].flatMap(([id, { upgradePending }]) =>
+      upgradePending === true && given.only === undefined ? id : [],
+    );
+    const missed = [...new Set([...unreached, ...unknown])];
+    const outcome = `the previous package runs on ${inOrder(ids)}`;
+    if (missed.length > 0)
+      throw new QuorateError('operation-failed', `${outcome}, but ${inOrder(missed)} could not be taken back`, {
+        remedy:
+          'Both versions work side by side. Run the same command again when the plan lists every host, and ssh reaches it.',
+        details: { done: ids, unchanged: missed },
+      });
+    if (!areServing(ids, after))
+      throw new QuorateError('timeout', `${outcome}, but the cluster was not seen to recover`, {
+        remedy: 'Check `quorate status`.',
+      });
+  }
+  if (out.json)
+    out.printJson({ dryRun: given.dryRun, findings, hosts: due.map(({ id, version }) => ({ id, version })) });
+  else if (given.dryRun) out.print(`${preview}\nNothing was changed (--dry-run).`);
+  else
+    out.print(
+      done(
+        out,
+        `Version ${inOrder([...new Set(due.map(({ version }) => version))])} runs again on ${inOrder(ids)}${inTarget(context)}`,
+      ),
+    );
+}

@@ -1,0 +1,55 @@
+/** What the commands that change hosts through ssh have in common. */
+import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
+import { folderFlags } from '../../../admin/auth/folder-flags.js';
+import type { AuthStore } from '../../../admin/auth/store.js';
+import type { PlannedHost } from '../../../deploy/plan.js';
+import { RemoteHost } from '../../../deploy/remote-host.js';
+import type { Progress } from '../../../deploy/rolling/run.js';
+import { done } from '../auth/common.js';
+import { type CommandContext, followUp } from '../command.js';
+import { type ClientSettings, originOf } from '../session.js';
+
+export interface Given extends ClientSettings {
+  readonly sshUser: string;
+  readonly only: string | undefined;
+  readonly hostTimeoutMs: number;
+  readonly directory: string;
+  readonly dryRun: boolean;
+  readonly yes: boolean;
+  readonly verbose: boolean;
+}
+
+export function progressOn({ out }: CommandContext): Progress {
+  return {
+    note: (line) => out.note(line),
+    warn: (line) => out.warn(line),
+    done: (step, detail) => out.note(`  ${done(out, step)}${detail === undefined ? '' : `. ${detail}`}`),
+    during: (activity, work) => out.during(activity, work),
+  };
+}
+
+export function lockHost({ out, env, signal }: CommandContext, given: Given, host: PlannedHost): Promise<RemoteHost> {
+  const locking = RemoteHost.lock({ ...host, user: given.sshUser }, originOf(), {
+    env,
+    signal,
+    timeoutMs: given.hostTimeoutMs,
+  });
+  return out.during(`Logging in to ${host.address}`, locking);
+}
+
+export function commandTo(
+  verb: 'finalize' | 'rollback',
+  context: CommandContext,
+  given: Given,
+  store: AuthStore,
+): string {
+  return followUp(context, `deploy ${verb} --ssh ${given.sshUser}${folderFlags(store).dir}`);
+}
+
+export function withAdvice(error: unknown, prefix: string, advice: string): QuorateError {
+  const { code, message, remedy } = toQuorateError(error);
+  return new QuorateError(code === 'check-failed' ? 'check-failed' : 'operation-failed', `${prefix}${message}`, {
+    remedy: `${remedy}\n${advice}`.trim(),
+    cause: error,
+  });
+}

@@ -1,0 +1,35 @@
+/** A request to a controller, made with the key of a controller. */
+
+import { QuorateError, validate, wireErrorSchema } from '../errors.js';
+import type { NatsConnection } from './connection.js';
+import { asRequestError } from './connection.js';
+
+/** The first byte of a reply between controllers, which marks it as a success or an error. */
+export const answerOk = 0;
+export const answerRefused = 1;
+
+export async function requestPeer(
+  connection: Pick<NatsConnection, 'request'>,
+  subject: string,
+  body: Uint8Array,
+  { what, timeoutMs }: { readonly what: string; readonly timeoutMs: number },
+): Promise<Uint8Array> {
+  let answer: Uint8Array;
+  try {
+    answer = (await connection.request(subject, body, { timeout: timeoutMs })).data;
+  } catch (error) {
+    throw asRequestError(error, what);
+  }
+  if (answer[0] === answerOk) return answer.subarray(1);
+  throw QuorateError.fromWire(
+    validate(wireErrorSchema, parse(answer.subarray(1)), 'internal', `the answer to ${what} is not valid`),
+  );
+}
+
+function parse(bytes: Uint8Array): unknown {
+  try {
+    return JSON.parse(new TextDecoder().decode(bytes));
+  } catch {
+    return undefined;
+  }
+}

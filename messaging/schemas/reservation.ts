@@ -1,0 +1,22 @@
+/**
+ * A reservation is the right to stop one voter. It is an `upgrade` operation, so it excludes every other operation. It
+ * is marked only by its id, so that controllers of earlier releases can store and run it.
+ */
+import * as z from 'zod';
+import { requestIdSchema } from '../identifiers.js';
+
+/** The beginnings of the ids, by where the holder runs. */
+export const reservationPrefixes = { operator: 'deploy-ssh-', host: 'deploy-host-' } as const;
+
+export const isReservation = (id: string): boolean =>
+  Object.values(reservationPrefixes).some((prefix) => id.startsWith(prefix));
+
+/** The leader cancels a reservation that has not been renewed for this long. */
+export const reservationLeaseMs = 30_000;
+export const reservationRenewalMs = 2_000;
+
+export const reservationRequestSchema = z.object({ id: requestIdSchema.startsWith(reservationPrefixes.host) });
+
+/** `shared` means that an operator's operation already waits for the restart of this voter. */
+export const reservationStateSchema = z.enum(['preparing', 'held', 'shared', 'ended']);
+export type ReservationState = z.infer<typeof reservationStateSchema>;
