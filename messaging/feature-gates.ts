@@ -90,6 +90,10 @@ export const featureGates = {
     since: 10,
     summary: 'A router that is deleted while it is disabled stays refused.',
   },
+  'host-register': {
+    since: 10,
+    summary: 'The controllers replicate a register of the hosts and leaf nodes.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

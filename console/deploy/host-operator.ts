@@ -1,18 +1,10 @@
 /** The read-only operator as which root on a host looks at the cluster. Each host has its own, which is revoked with it. */
 import { existsSync } from 'node:fs';
 import { readTextFile } from '../../messaging/util/text-file.js';
-import { type Deployment, identityOf, wasRevoked } from '../admin/auth/deployment.js';
+import { wasRevoked } from '../admin/auth/deployment.js';
 import { operatorMode } from '../admin/auth/keys.js';
 import type { AuthStore } from '../admin/auth/store.js';
-
-export const hostOperatorOf = (id: string) =>
-  ({ role: 'operator', name: `root-${id.slice(-59)}`, access: 'read-only' }) as const;
-
-/** False also if an administrator has the same name, because such a key must never reach a host. */
-export function hasHostOperator(deployment: Deployment, id: string): boolean {
-  const { role, name, access } = hostOperatorOf(id);
-  return identityOf(deployment, role, name)?.access === access;
-}
+import { hasHostOperator, hostOperatorOf } from './plan.js';
 
 /** Returns the creds, which are issued on first use. Undefined if the key was revoked, or is not in this folder. */
 export async function hostOperatorCreds(store: AuthStore, id: string, now: number): Promise<string | undefined> {

@@ -1,97 +1,14 @@
-/**
- * The plan of a deployment, which records where its controllers run. It is a file in the folder of `quorate auth`, next
- * to the keys. All files for the hosts can be regenerated from the plan and the keys.
- */
-
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
-import * as z from 'zod';
-import { QuorateError, validate } from '../../messaging/errors.js';
-import { nodeIdSchema } from '../../messaging/identifiers.js';
+import { QuorateError } from '../../messaging/errors.js';
 import { shellOperands, shellOption } from '../../messaging/util/shell-word.js';
-import { readTextFile, reasonOf } from '../../messaging/util/text-file.js';
 import type { Deployment } from '../admin/auth/deployment.js';
-import { FolderError, folderFlags } from '../admin/auth/folder-flags.js';
-import type { AuthStore } from '../admin/auth/store.js';
+import { FolderError } from '../admin/auth/folder-flags.js';
+import { type HostsPlan, type PlannedHost, stayingHosts } from '../admin/auth/plan-file.js';
 
-const hostSchema = z.object({
-  id: nodeIdSchema,
-  address: z.string(),
-  /** True for a host of the first plan. Later hosts are joined by a workflow. */
-  founder: z.boolean(),
-  /** Id of the controller that this host's controller is to replace. */
-  replaces: nodeIdSchema.optional(),
-});
-export type PlannedHost = z.infer<typeof hostSchema>;
-
-const hostsPlanSchema = z.object({
-  platform: z.literal('systemd'),
-  /** Number of hosts in the first plan. */
-  founders: z.int().min(1),
-  hosts: z.array(hostSchema),
-  /** Ids of removed hosts, which are never reused. */
-  retired: z.array(nodeIdSchema),
-});
-export type HostsPlan = z.infer<typeof hostsPlanSchema>;
-
-const kubernetesPlanSchema = z.object({
-  platform: z.literal('kubernetes'),
-  namespace: z.string(),
-  image: z.string(),
-  natsImage: z.string(),
-  replicas: z.int().min(1),
-  /** Names under which the NATS servers are reached from outside the Kubernetes cluster. */
-  externalHosts: z.array(z.string()),
-});
-export type KubernetesPlan = z.infer<typeof kubernetesPlanSchema>;
-
-const planSchema = z.discriminatedUnion('platform', [hostsPlanSchema, kubernetesPlanSchema]);
-export type Plan = z.infer<typeof planSchema>;
-
-export const votersMax = 9;
-
-const fileOf = (store: AuthStore): string => join(store.directory, 'plan.json');
-
-/** Reads the plan, or returns null if the folder has none. @throws QuorateError `invalid-config` */
-export function readPlan(store: AuthStore): Plan | null {
-  const file = fileOf(store);
-  if (!existsSync(file)) return null;
-  const text = readTextFile(file);
-  try {
-    return validate(planSchema, JSON.parse(text), 'invalid-config', file);
-  } catch (error) {
-    if (error instanceof QuorateError) throw error;
-    throw new QuorateError('invalid-config', `${file} cannot be read: ${reasonOf(error)}`, {
-      remedy: 'Restore the folder from its backup.',
-    });
-  }
-}
-
-export function writePlan(store: AuthStore, plan: Plan): void {
-  store.write(fileOf(store), `${JSON.stringify(plan, null, 2)}\n`);
-}
-
-/** @throws QuorateError `invalid-config` if the folder has no plan for hosts. */
-export function readHostsPlan(store: AuthStore): HostsPlan {
-  const plan = readPlan(store);
-  if (plan?.platform === 'systemd') return plan;
-  if (plan === null)
-    throw new QuorateError('invalid-config', `${store.directory} holds no plan of a deployment`, {
-      remedy: 'Name the folder that `quorate deploy plan` made with --dir.',
-    });
-  throw new QuorateError('invalid-config', `${store.directory} holds a plan for Kubernetes, which has no hosts`, {
-    remedy: `Change the number of controllers with \`quorate deploy plan --replicas N${folderFlags(store).dir}\`.`,
-  });
-}
+export * from '../admin/auth/plan-file.js';
 
 export function firstPlan(addresses: readonly string[]): HostsPlan {
   const hosts = addresses.map((address, at) => ({ id: `ctrl${at + 1}`, address, founder: true }));
   return { platform: 'systemd', founders: hosts.length, hosts, retired: [] };
-}
-
-/** Returns the hosts of the plan, except those that are being replaced. */
-export function stayingHosts({ hosts }: HostsPlan): readonly PlannedHost[] {
-  return hosts.filter(({ id }) => !hosts.some(({ replaces }) => replaces === id));
 }
 
 /** Whether the host is to replace another host that is still in the plan. */

@@ -1,6 +1,5 @@
 /** Generates the keys and the bundles for the hosts of a plan. */
-import { existsSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync } from 'node:fs';
 import { readTextFile } from '../../messaging/util/text-file.js';
 import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../admin/auth/deployment.js';
 import { addIdentity, controllerFiles, natsHostFiles, setHosts } from '../admin/auth/operator/index.js';
@@ -8,9 +7,7 @@ import type { AuthStore } from '../admin/auth/store.js';
 import { encodeBundle } from './bundle.js';
 import { hostOperatorCreds } from './host-operator.js';
 import { natsFolder, natsLocalFile, natsStateFolder } from './layout.js';
-import { type HostsPlan, type PlannedHost, stayingHosts, writePlan } from './plan.js';
-
-export const bundleFileOf = (store: AuthStore, id: string): string => join(store.directory, 'bundles', `${id}.bundle`);
+import { bundleFileOf, type HostsPlan, type PlannedHost, stayingHosts, writePlan } from './plan.js';
 
 /** Records the hosts of the plan as the NATS servers of the deployment. */
 export async function adoptHosts(store: AuthStore, plan: HostsPlan, now: number): Promise<void> {
@@ -18,11 +15,10 @@ export async function adoptHosts(store: AuthStore, plan: HostsPlan, now: number)
   await setHosts(store, addresses, now);
 }
 
-/** Stores the plan, adopts its hosts, and deletes the bundles of former hosts. */
+/** Stores the plan, and adopts its hosts. */
 export async function adoptPlan(store: AuthStore, plan: HostsPlan, now: number): Promise<void> {
   writePlan(store, plan);
   await adoptHosts(store, plan, now);
-  for (const id of plan.retired) rmSync(bundleFileOf(store, id), { force: true });
 }
 
 /** Creates the key of a controller, unless it has one. Returns false if its key was revoked, which a plan never undoes. */

@@ -4,7 +4,7 @@
  * implementation takes 10 to 20 ms for each operation, so one enrolment would block the leader for half an election
  * timeout.
  */
-import { createHmac, createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
+import { createHash, createHmac, createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
 import { nkeys } from 'nats';
 
 export interface KeyPair {
@@ -28,6 +28,24 @@ export function deriveSeed(seed: string, purpose: string): string {
   const bytes = fromBase32(seed);
   const key = createHmac('sha256', bytes.subarray(2, 34)).update(purpose).digest();
   return withChecksum([...bytes.subarray(0, 2), ...key]);
+}
+
+/** Like `deriveSeed`, but the result is a user's key, whatever the kind of `seed`. */
+export function deriveUserKey(seed: string, purpose: string): KeyPair {
+  const key = fromBase32(deriveSeed(seed, purpose)).subarray(2, 34);
+  const derived = withChecksum([...fromBase32('SUAAAAAA').subarray(0, 2), ...key]);
+  return { publicKey: derivePublicKey(derived), seed: derived };
+}
+
+/** Encodes a JWT without the library, which always takes the issue time from this machine's clock. */
+export function signJwt(seed: string, claims: object): string {
+  const jti = createHash('sha256').update(JSON.stringify(claims)).digest('hex');
+  const parts = [
+    { typ: 'JWT', alg: 'ed25519-nkey' },
+    { ...claims, jti },
+  ];
+  const text = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
+  return `${text}.${signText(seed, text)}`;
 }
 
 /** Returns the public key for a seed, or null if the text is not a seed. */

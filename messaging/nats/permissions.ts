@@ -64,6 +64,8 @@ const verbsOfRegistrar: readonly ApiVerb[] = [
   'key.try',
   'key.list',
   'key.record',
+  'host.list',
+  'host.record',
   'key.start',
   'key.report',
   'operation.plan',

@@ -9,12 +9,12 @@ import type { ConnectionOptions } from './options.js';
 import { addressOf } from './server-order.js';
 import { probeServer } from './server-probe.js';
 
-const answerMaxMs = 3_000;
-
 export interface Inspection {
   readonly status: NatsServerStatus;
   /** The addresses that the server announces for its NATS cluster. */
   readonly peers: readonly string[];
+  /** Changes when the server restarts. */
+  readonly id?: string;
 }
 
 interface Trust {
@@ -25,10 +25,12 @@ interface Trust {
 
 export class ServerInspector {
   readonly #files: ConnectionOptions['tls'];
+  readonly #answerMaxMs: number;
   #trust: Trust | undefined;
   #reading: Promise<void> | undefined;
 
-  constructor(files: ConnectionOptions['tls']) {
+  constructor(files: ConnectionOptions['tls'], answerMaxMs = 3_000) {
+    this.#answerMaxMs = answerMaxMs;
     this.#files = files;
   }
 
@@ -44,7 +46,7 @@ export class ServerInspector {
       handshakeFirst: this.#files.handshakeFirst,
       secureContext: this.#trust?.secureContext,
     };
-    const probe = await probeServer(server, given, answerMaxMs).catch(() => null);
+    const probe = await probeServer(server, given, this.#answerMaxMs).catch(() => null);
     if (probe === null) return { status: { address, state: 'down' }, peers: [] };
     const { info, tls } = probe;
     // Servers announce IP addresses, for which clients check the name that they were configured with.
@@ -56,7 +58,7 @@ export class ServerInspector {
       state: isTrusted ? 'up' : 'untrusted',
       ...expiriesIn(tls?.chain ?? [], this.#trust?.authorities ?? []),
     };
-    return { status, peers: info.connect_urls };
+    return { status, peers: info.connect_urls, id: info.server_id };
   }
 
   async #readFiles(): Promise<void> {

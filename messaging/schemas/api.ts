@@ -11,6 +11,7 @@ import { messageVersionSchema } from '../protocol.js';
 import { logLevels } from '../util/log-line.js';
 import { changeCountSchema, changeNameSchema, pastChangeSchema, undoPlanSchema } from './changes.js';
 import { historyPageSchema, historyParamsSchema } from './history.js';
+import { hostRegisterSchema } from './hosts.js';
 import { keyEntrySchema, keyHolderSchema, keyPageMax } from './keys.js';
 import {
   entityDraftSchema,
@@ -716,6 +717,23 @@ export const apiVerbs = {
     changes: true,
     since: 9,
     params: z.object({ entries: z.array(keyEntrySchema).min(1).max(keyPageMax) }),
+    result: none,
+  },
+  'host.list': {
+    summary: 'Returns the register of hosts and leaf nodes.',
+    to: 'leader',
+    changes: false,
+    since: 10,
+    params: none,
+    result: hostRegisterSchema,
+  },
+  'host.record': {
+    summary:
+      'Merges entries into the register of hosts, and makes the leader test the NATS servers again. Only the registrar may send it.',
+    to: 'leader',
+    changes: true,
+    since: 10,
+    params: hostRegisterSchema,
     result: none,
   },
   'key.start': {

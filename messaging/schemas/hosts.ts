@@ -1,5 +1,6 @@
 /** The parts of a controller's status that describe its machine and the NATS servers. */
 import * as z from 'zod';
+import { identifierSchema } from '../identifiers.js';
 import { orNewer } from './newer.js';
 
 export const hostStatusSchema = z.object({
@@ -33,3 +34,36 @@ export const natsServerStatusSchema = z.object({
   authorityExpiresAt: z.number().optional(),
 });
 export type NatsServerStatus = z.infer<typeof natsServerStatusSchema>;
+
+const hostNameSchema = z.string().regex(/^[\w:][\w.:-]{0,252}$/);
+
+/** An entry of the register of hosts. */
+export const hostEntrySchema = z.object({
+  /** A `host` of `quorate deploy` is named by its controller's id, and a NATS `server` that was set up by hand by its address. */
+  kind: z.enum(['host', 'server', 'leaf']),
+  name: z.union([identifierSchema, hostNameSchema]),
+  /** An entry replaces one with a lower revision. */
+  revision: z.int().min(0),
+  /** Absent after a removal. A leaf node is removed by revoking its link instead. */
+  address: hostNameSchema.optional(),
+  /** Id of the controller that the controller of this host is to replace. */
+  replaces: identifierSchema.optional(),
+  leaf: z
+    .object({
+      port: z.int().min(1).max(65_535),
+      routers: z.array(identifierSchema),
+      folder: z.string().optional(),
+      stateFolder: z.string().optional(),
+    })
+    .optional(),
+  /** The latest expiry of a certificate that is known to be installed, in milliseconds since 1970. */
+  certificateExpiresAt: z.int().min(0).max(8.64e15).optional(),
+});
+export type HostEntry = z.infer<typeof hostEntrySchema>;
+
+export const hostRegisterSchema = z.object({
+  entries: z.array(hostEntrySchema),
+  /** The highest revocation level that a key folder has pushed; 0 before the first. */
+  revocationLevel: z.int().min(0),
+});
+export type HostRegister = z.infer<typeof hostRegisterSchema>;

@@ -40,7 +40,7 @@ import { recordChange } from './history.js';
 import { invariant } from './invariant.js';
 import { expiredRows, journalIndexesMax, journalSlice } from './journal.js';
 import { trimJournal, trimSliceBytes } from './journal-trim.js';
-import { markKeysRestored, migrateKeyTags, recordKeys, recordRegistrarWrite } from './keys.js';
+import { markKeysRestored, migrateKeyTags, recordHosts, recordKeys, recordRegistrarWrite } from './keys.js';
 import { putOperation } from './operations.js';
 import { judgeRestore, pausesWrites } from './restore.js';
 import { putRollout, rolloutConflict, unfinishedRollout } from './rollout.js';
@@ -208,6 +208,9 @@ class Batch {
       case 'policy.put':
         putPolicy(this.store, command.change);
         this.policy = undefined;
+        return { type: 'nothing', index: this.index };
+      case 'host.record':
+        recordHosts(this.store, command);
         return { type: 'nothing', index: this.index };
       case 'key.record':
         return recordKeys(this.store, command)

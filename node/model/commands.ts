@@ -20,6 +20,7 @@ import { usesConfigs } from '../../messaging/kinds/config.js';
 import type { Spec } from '../../messaging/kinds/index.js';
 import type { Timeline } from '../../messaging/position.js';
 import { supportedVersions } from '../../messaging/protocol.js';
+import type { HostRegister } from '../../messaging/schemas/hosts.js';
 import type { KeyEntry } from '../../messaging/schemas/keys.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import type { Operation } from '../../messaging/schemas/operations.js';
@@ -178,6 +179,13 @@ export interface KeyRecordCommand {
   readonly uses: string | null;
 }
 
+/** Merges into the register of hosts of a NATS account. Needs the gate `host-register`. */
+export interface HostRecordCommand {
+  readonly type: 'host.record';
+  readonly account: string;
+  readonly added: HostRegister;
+}
+
 /** Has no effect; used as a barrier. */
 export interface NoopCommand {
   readonly type: 'noop';
@@ -197,6 +205,7 @@ export type Command =
   | GateRaiseCommand
   | RestoreCommand
   | KeyRecordCommand
+  | HostRecordCommand
   | NoopCommand;
 
 /** The entity that a command changes, and the fields of its spec that the command sets. */
@@ -299,6 +308,8 @@ function layOut(command: Command): unknown[] {
       return [featureGates['rollout-policy'].since, 'policy.put', command.change];
     case 'key.record':
       return [featureGates['key-register'].since, 'key.record', command.entries, command.uses];
+    case 'host.record':
+      return [featureGates['host-register'].since, 'host.record', command.account, command.added];
     case 'member.describe':
       return [1, 'member.describe', command.member];
     case 'timeline.begin':
@@ -393,6 +404,8 @@ function takeUp(type: string, fields: unknown[]): Command | undefined {
       return as<PolicyPutCommand>({ type, change: first });
     case 'key.record':
       return as<KeyRecordCommand>({ type, entries: first, uses: at });
+    case 'host.record':
+      return as<HostRecordCommand>({ type, account: first, added: at });
     case 'member.describe':
       return as<MemberDescribeCommand>({ type, member: first });
     case 'timeline.begin':

@@ -1,4 +1,6 @@
 /** The state machine's side of the register of keys. `messaging/key-register.ts` has the rules for merging entries. */
+
+import { mergeHostRegisters, noHosts } from '../../messaging/host-register.js';
 import {
   asRestored,
   changedEntries,
@@ -10,7 +12,7 @@ import {
 import { entriesInTags, revokedTag, tokenTag } from '../../messaging/revocation.js';
 import type { KeyEntry, KeyHolder } from '../../messaging/schemas/keys.js';
 import type { Entity } from '../../messaging/schemas/model.js';
-import type { EntityCommand, KeyRecordCommand } from './commands.js';
+import type { EntityCommand, HostRecordCommand, KeyRecordCommand } from './commands.js';
 import { everyEntity } from './every-entity.js';
 import { isGateRaised } from './gates.js';
 import type { ModelStore } from './store.js';
@@ -37,6 +39,10 @@ export function recordKeys(store: ModelStore, { entries, uses }: KeyRecordComman
   if (used !== undefined && !isCurrent(used)) return false;
   merge(store, entries);
   return true;
+}
+
+export function recordHosts(store: ModelStore, { account, added }: HostRecordCommand): void {
+  store.putRecord('hosts', account, mergeHostRegisters(store.record('hosts', account) ?? noHosts, added));
 }
 
 /** Takes over the keys in the tags of routers. This happens once, when the gate `key-register` is raised. */

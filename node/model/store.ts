@@ -13,6 +13,7 @@
 import type { HistoryMark } from '../../messaging/history-mark.js';
 import type { Entity, EntityPatch, IndexType, Member, Operation, Position, Timeline } from '../../messaging/index.js';
 import type { EntityReference } from '../../messaging/kinds/kind.js';
+import type { HostRegister } from '../../messaging/schemas/hosts.js';
 import type { KeyEntry } from '../../messaging/schemas/keys.js';
 import type { PolicyChange, RolloutPolicy } from '../../messaging/schemas/rollout-policy.js';
 import type { EntityDifference } from '../../messaging/schemas/router.js';
@@ -215,6 +216,8 @@ export interface RecordTypes {
   readonly operation: OperationRecord;
   /** The register of keys, keyed by `entryIdOf`. */
   readonly key: KeyEntry;
+  /** Keyed by the NATS account, which changes when all keys are replaced. */
+  readonly hosts: HostRegister;
   /** Keyed by the gate's name. */
   readonly gate: GateRecord;
   /** Keyed by the id of an earlier cluster whose routers an operator has adopted into this cluster. */

@@ -31,6 +31,7 @@ import { createLog, type Log } from './log/index.js';
 import { LogLevels } from './log/levels.js';
 import { type ConnectionName, connectionNames, Observer } from './observe/index.js';
 import { returnHome } from './start/preferred-nats-server.js';
+import { openWhenAccepted } from './start/refused-key.js';
 import { decideStartMode, type StartMode } from './start/start-mode.js';
 import { HostWatch } from './watch/host.js';
 
@@ -266,13 +267,10 @@ async function connectAll(
     const patienceMs = (): number => (purpose === 'service' ? routersOnline() * patiencePerRouterMs : 0);
     const onConnectFailure = ({ message, remedy }: QuorateError): void =>
       log.warn('nats-waiting', 'still trying to reach NATS', { connection: purpose, error: message, remedy });
-    const connection = await openConnection({
-      ...options,
-      waitForServer: true,
-      provenEveryMs,
-      patienceMs,
-      onConnectFailure,
-    });
+    const persistent = { ...options, waitForServer: true, provenEveryMs, patienceMs, onConnectFailure };
+    const connection = await (config.place?.platform === undefined
+      ? openConnection(persistent)
+      : openWhenAccepted(persistent));
     observer.connected(purpose, true);
     return connection;
   };

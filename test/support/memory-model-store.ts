@@ -35,6 +35,7 @@ export class MemoryModelStore implements ModelStore {
     member: new Map(),
     operation: new Map(),
     key: new Map(),
+    hosts: new Map(),
     gate: new Map(),
     predecessor: new Map(),
     transition: new Map(),

@@ -25,6 +25,8 @@ export interface Access {
   readonly registerError?: QuorateError;
   /** The revocations that the NATS servers had when the command began, if it read them. */
   readonly serverRevocations?: Revocations;
+  /** The revocation level that the cluster had recorded when the folder was merged with its register. */
+  readonly recordedLevel?: number | undefined;
   readonly warn?: (sentence: string) => void;
 }
 

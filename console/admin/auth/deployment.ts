@@ -7,6 +7,7 @@ import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../../messaging/identifiers.js';
 import { operatorAccesses, type Principal } from '../../../messaging/nats/permissions.js';
+import { hostEntrySchema } from '../../../messaging/schemas/hosts.js';
 import { keyEntrySchema, publicKeySchema as keySchema } from '../../../messaging/schemas/keys.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { FolderError, notInFolder, routerHasKey } from './folder-flags.js';
@@ -108,6 +109,8 @@ export const deploymentSchema = z.object({
   leaves: z.array(leafSchema).optional(),
   /** A copy of the controllers' register, and the entries that have not reached it yet. Read it with `entriesOf`. */
   register: z.array(keyEntrySchema).optional(),
+  /** The same for the register of hosts. */
+  hostRegister: z.array(hostEntrySchema).optional(),
 });
 export type Deployment = z.infer<typeof deploymentSchema>;
 export type OperatorDeployment = Deployment & { readonly trust: Trust };

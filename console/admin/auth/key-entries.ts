@@ -73,9 +73,7 @@ export function withEntries(deployment: Deployment, added: readonly KeyEntry[], 
       before.get(id),
     ),
   );
-  const leaves = deployment.leaves?.flatMap((leaf) =>
-    leafWith(validOf(holderIdOf({ role: 'leaf', name: leaf.name })), leaf),
-  );
+  const leaves = deployment.leaves && withLinks(deployment.leaves, register);
   const listed = new Set(deployment.revoked.map(({ publicKey }) => publicKey));
   const revoked = [...byHolder.values()].flatMap(revocationOf).filter(({ publicKey }) => !listed.has(publicKey));
   return { ...deployment, identities, leaves, revoked: [...deployment.revoked, ...revoked], register };
@@ -92,9 +90,16 @@ function identityWith(valid: readonly KeyEntry[], before: Identity | undefined):
   return [{ role, name, access, publicKey, previousKey, createdAt: before?.createdAt ?? issuedAt }];
 }
 
-function leafWith(valid: readonly KeyEntry[], leaf: Leaf): readonly Leaf[] {
-  const [linkKey, ...previousKeys] = valid.map(({ publicKey }) => publicKey);
-  return linkKey === undefined ? [] : [{ ...leaf, linkKey, previousKeys }];
+/** Gives each leaf node the valid keys of its link, and drops one that has none. */
+export function withLinks(
+  leaves: readonly Omit<Leaf, 'linkKey' | 'previousKeys'>[],
+  entries: readonly KeyEntry[],
+): Leaf[] {
+  const links = entries.filter((each) => each.role === 'leaf' && isValidKey(each)).sort((a, b) => b.serial - a.serial);
+  return leaves.flatMap((leaf) => {
+    const [linkKey, ...previousKeys] = links.filter(({ name }) => name === leaf.name).map(({ publicKey }) => publicKey);
+    return linkKey === undefined ? [] : [{ ...leaf, linkKey, previousKeys }];
+  });
 }
 
 function revocationOf(keys: readonly KeyEntry[]): readonly Revocation[] {

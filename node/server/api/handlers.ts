@@ -39,6 +39,7 @@ import { planUndo, runUndo } from '../changes/undo.js';
 import type { Context } from '../context/index.js';
 import { ControllerKey } from '../enrolment/controller-key.js';
 import type { KeyRegister } from '../enrolment/register.js';
+import type { ServerAudit } from '../enrolment/server-audit.js';
 import { ServerTrials } from '../enrolment/server-trials.js';
 import type { History } from '../history/index.js';
 import { pastRejections } from '../history/past-rejections.js';
@@ -71,6 +72,7 @@ export interface HandlerParts {
   readonly stagedRollouts: StagedRollouts;
   readonly restoreFiles: RestoreFiles;
   readonly recovery: Recovery;
+  readonly serverAudit: ServerAudit;
   readonly keyRegister: KeyRegister;
   readonly history: History;
   readonly recentMetrics: RecentMetrics;
@@ -344,10 +346,15 @@ export function createHandlers(
     'key.try': (keys) => serverTrials.run(keys),
     'key.list': (params) => parts.keyRegister.list(params),
     'key.record': ({ entries }, { from }) => {
-      if (from === 'registrar') return parts.keyRegister.record(entries);
-      throw new QuorateError('invalid-request', 'only the registrar may change the register of keys', {
-        remedy: 'Run `quorate auth push` with the key folder, which delivers its records.',
-      });
+      requireRegistrar(from, 'keys');
+      return parts.keyRegister.record(entries);
+    },
+    'host.list': () => parts.keyRegister.listHosts(),
+    'host.record': async (added, { from }) => {
+      requireRegistrar(from, 'hosts');
+      await parts.keyRegister.recordHosts(added);
+      parts.serverAudit.repeat();
+      return {};
     },
     'key.start': async (parameters, context) => inWords(await operations().start(parameters, context)),
     'key.report': async ({ id, report }, context) => inWords(await operations().reportKey(id, report, context)),
@@ -529,4 +536,11 @@ export function pageReading(
     }
     return { entities: entities.slice(0, limit), position: begun, more: more || isCut };
   };
+}
+
+function requireRegistrar(from: string, register: 'keys' | 'hosts'): void {
+  if (from !== 'registrar')
+    throw new QuorateError('invalid-request', `only the registrar may change the register of ${register}`, {
+      remedy: 'Run `quorate auth push` with the key folder, which delivers its records.',
+    });
 }

@@ -44,7 +44,11 @@ export interface ControllerOptions {
   /** Address of the HTTP server for health and metrics. */
   readonly httpAddress: string | null;
   /** Reports on the machine and the NATS servers. */
-  readonly hostWatch?: { status(): Pick<NodeStatus, 'host' | 'natsServers'>; look(members: Member[]): Promise<void> };
+  readonly hostWatch?: {
+    status(): Pick<NodeStatus, 'host' | 'natsServers'>;
+    look(members: Member[]): Promise<void>;
+    usableServers(): readonly UsableServer[];
+  };
   /** Called after a fatal error, to end the process. */
   readonly onFatal: (error: unknown) => void;
 }
@@ -124,4 +128,11 @@ export function createContext(options: ControllerOptions): Context {
     events,
     alarms: new Alarms(clock, () => signals.emit('statusChanged'), { log, events }),
   };
+}
+
+/** A NATS server that answers. Its `id` changes when it restarts. */
+export interface UsableServer {
+  readonly url: string;
+  readonly id: string | undefined;
+  readonly certificateExpiresAt: number | undefined;
 }

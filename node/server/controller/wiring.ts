@@ -5,8 +5,10 @@ import { ApiServer } from '../api/index.js';
 import { SnapshotDownloads } from '../backups/downloads.js';
 import { ScheduledBackups } from '../backups/schedule.js';
 import type { Context } from '../context/index.js';
+import { auditSources } from '../enrolment/audit-sources.js';
 import { answerEnrolments } from '../enrolment/index.js';
 import { KeyRegister } from '../enrolment/register.js';
+import { ServerAudit } from '../enrolment/server-audit.js';
 import { History } from '../history/index.js';
 import { RecentMetrics } from '../history/recent-metrics.js';
 import { Probation, prioritiesOf } from '../leader/preference.js';
@@ -47,6 +49,8 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
   const backups = config.backup && new ScheduledBackups(context, config.backup);
   const downloads = new SnapshotDownloads(context);
   const keyRegister = new KeyRegister(context, { replica });
+  const serverAudit = new ServerAudit(context, auditSources(context, keyRegister));
+  if (config.nats.credsFile !== undefined) board.onStatus(() => void serverAudit.look());
   const api = new ApiServer(context, (from) => keyRegister.refuseRevoked(from));
   const services = new Services(context, { watches, replica, snapshotServer, restoreFiles, api });
   const stagedRollouts = new StagedRollouts(context);
@@ -73,6 +77,7 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
     bootstrapper,
     recovery,
     keyRegister,
+    serverAudit,
   };
   log.describe(() => ({ term: replica.member?.core.term }));
   informMember(context, parts);

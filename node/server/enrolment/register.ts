@@ -1,15 +1,18 @@
-/** A controller's access to the register of keys. */
+/** A controller's access to the registers of keys and hosts. */
 import { QuorateError } from '../../../messaging/errors.js';
+import type { FeatureGate } from '../../../messaging/feature-gates.js';
+import { changedHosts, noHosts } from '../../../messaging/host-register.js';
 import { isInAccount, isValidKey } from '../../../messaging/key-register.js';
 import { readCreds } from '../../../messaging/nats/credential-files.js';
 import { userClaimsOf } from '../../../messaging/nats/creds.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
+import type { HostRegister } from '../../../messaging/schemas/hosts.js';
 import type { KeyEntry, KeyHolder } from '../../../messaging/schemas/keys.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { unlessPaused } from '../../member/callers/pause.js';
 import { propose, readBarrier, refusalOf } from '../../member/callers/requests.js';
 import type { Replica } from '../../member/replica.js';
-import { isGateRaised, keyEntries } from '../../model/index.js';
+import { type Command, isGateRaised, keyEntries } from '../../model/index.js';
 import type { Context } from '../context/index.js';
 import type { LocalReplica } from '../replica/local-replica.js';
 
@@ -33,7 +36,8 @@ export class KeyRegister {
 
   /** The NATS account in which this controller runs. */
   account(): string {
-    return userClaimsOf(readCreds(this.#context.config.nats.credsFile ?? ''))?.nats.issuer_account ?? '';
+    const { credsFile } = this.#context.config.nats;
+    return credsFile === undefined ? '' : (userClaimsOf(readCreds(credsFile))?.nats.issuer_account ?? '');
   }
 
   /** The entries of an identity in this controller's account. */
@@ -51,11 +55,7 @@ export class KeyRegister {
 
   /** Commits the entries. See `KeyRecordCommand` for `uses`. */
   async record(entries: readonly KeyEntry[], uses: string | null = null): Promise<ApiResult<'key.record'>> {
-    const replica = this.#replica();
-    if (!this.isEnabled) throw new QuorateError('gate-closed');
-    const proposer = unlessPaused(replica, this.#context.storage.model);
-    const { outcome } = await propose(proposer, { type: 'key.record', entries, uses });
-    if (outcome.type === 'refused') throw refusalOf(outcome);
+    await this.#commit('key-register', { type: 'key.record', entries, uses });
     this.#admitted.clear();
     return {};
   }
@@ -79,6 +79,32 @@ export class KeyRegister {
         });
     }
     this.#admitted.add(name);
+  }
+
+  hosts(): HostRegister {
+    return this.#context.storage.model.record('hosts', this.account()) ?? noHosts;
+  }
+
+  async listHosts(): Promise<HostRegister> {
+    await readBarrier(this.#replica());
+    if (!isGateRaised(this.#context.storage.model, 'host-register')) throw new QuorateError('gate-closed');
+    return this.hosts();
+  }
+
+  /** Commits only what the register of hosts lacks. */
+  async recordHosts({ entries, revocationLevel }: HostRegister): Promise<void> {
+    const held = this.hosts();
+    const added = { entries: changedHosts(held.entries, entries), revocationLevel };
+    if (added.entries.length > 0 || revocationLevel > held.revocationLevel)
+      await this.#commit('host-register', { type: 'host.record', account: this.account(), added });
+  }
+
+  async #commit(gate: FeatureGate, command: Command): Promise<void> {
+    const { model } = this.#context.storage;
+    const replica = this.#replica();
+    if (!isGateRaised(model, gate)) throw new QuorateError('gate-closed');
+    const { outcome } = await propose(unlessPaused(replica, model), command);
+    if (outcome.type === 'refused') throw refusalOf(outcome);
   }
 
   #replica(): Replica {

@@ -33,6 +33,7 @@ const runningMax: Readonly<Record<Exclude<ReadVerb, 'status.get'> | 'snapshot.re
   'members.list': 512,
   'key.get': 512,
   'key.list': 32,
+  'host.list': 32,
   'rollout.get': 32,
   'snapshot.list': 32,
   'model.hash': 32,

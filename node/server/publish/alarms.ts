@@ -33,6 +33,8 @@ export const alarmCodes = [
   'nats-max-payload',
   'nats-subscriptions',
   'credentials-expire',
+  'revocations-missing',
+  'leaf-certificate-expires',
   'unknown-operation',
   'sender-mismatch',
   'backup-failed',

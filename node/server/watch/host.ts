@@ -2,14 +2,16 @@
 import { statfs } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { serversOfMembers } from '../../../messaging/health/places.js';
-import type { NatsConnection } from '../../../messaging/nats/connection.js';
+import { connect, type NatsConnection, toNatsOptions } from '../../../messaging/nats/connection.js';
 import { type Inspection, ServerInspector } from '../../../messaging/nats/server-inspector.js';
 import { addressOf, ownFirst } from '../../../messaging/nats/server-order.js';
 import type { NatsServerStatus, Place } from '../../../messaging/schemas/hosts.js';
 import type { Member, NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Clock } from '../../member/clock.js';
 import type { ControllerConfig } from '../config.js';
+import type { UsableServer } from '../context/index.js';
 import { type KnownServers, NatsServerList } from './nats-servers.js';
+import { StandingProbes } from './standing-probes.js';
 
 /** The servers are also probed as soon as NATS announces a change. */
 const lookEveryMs = 5_000;
@@ -22,6 +24,10 @@ export class HostWatch {
   readonly #place: Place;
   readonly #configured: readonly string[];
   readonly #list: NatsServerList;
+  readonly #probes: StandingProbes;
+  /** What the last look found at each address. */
+  #seen = new Map<string, { readonly url: string; readonly id: string | undefined }>();
+  #usable: readonly UsableServer[] = [];
   #servers: NatsServerStatus[] | undefined;
   #freeBytes: number | undefined;
   #last = { atMs: Number.NEGATIVE_INFINITY, known: '' };
@@ -35,19 +41,37 @@ export class HostWatch {
     this.#place = config.place ?? { name: hostname() };
     this.#configured = ownFirst(config.nats.servers);
     const inspector = new ServerInspector(config.nats.tls);
+    const login = { ...config.nats, name: `quorate ${config.cluster} ${config.nodeId} watch` };
+    this.#probes = new StandingProbes({
+      clock,
+      inspect: (server) => inspector.inspect(server),
+      connect: async (server) => connect({ ...toNatsOptions({ ...login, servers: [server] }), reconnect: false }),
+    });
+    // Only `quorate auth` in operator mode reads the closed connections. Another account may limit the open ones.
+    const staysConnected = config.routerSigningKeyFile !== undefined;
     this.#list = new NatsServerList(async (server) => {
       const { info } = connection;
       // The connection itself says everything about a server that has neither TLS nor peers.
       const isPlain =
         info !== undefined && info.cluster === undefined && info.tls_required !== true && info.tls_available !== true;
       const connected = this.#connected();
-      return isPlain && connected?.status.address === addressOf(server) ? connected : inspector.inspect(server);
+      if (isPlain && connected?.status.address === addressOf(server)) return connected;
+      const found = await (staysConnected
+        ? this.#probes.inspect(server, connected?.peers ?? [])
+        : inspector.inspect(server));
+      this.#seen.set(addressOf(server), { url: server, id: found.id });
+      return found;
     });
     void this.#followConnection();
+    void connection.closed().then(() => this.#probes.keepOnly([]));
   }
 
   status(): Pick<NodeStatus, 'host' | 'natsServers'> {
     return { host: { ...this.#place, freeBytes: this.#freeBytes }, natsServers: this.#servers };
+  }
+
+  usableServers(): readonly UsableServer[] {
+    return this.#usable;
   }
 
   /** Probes the servers and the disk if that is due. Call it about once a second. Never rejects. */
@@ -61,7 +85,13 @@ export class HostWatch {
     this.#isLooking = true;
     const disk = await statfs(this.#config.dataDirectory).catch(() => undefined);
     this.#freeBytes = disk && disk.bavail * disk.bsize;
+    this.#seen = new Map();
     this.#servers = await this.#list.look(known, now.atMs);
+    this.#usable = this.#servers.flatMap(({ address, state, certificateExpiresAt }) => {
+      const seen = this.#seen.get(address);
+      return seen === undefined || state === 'down' ? [] : { ...seen, certificateExpiresAt };
+    });
+    this.#probes.keepOnly(this.#connection.isClosed() ? [] : [...this.#seen.keys()]);
     this.#isLooking = false;
   }
 

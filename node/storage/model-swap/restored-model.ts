@@ -8,6 +8,7 @@ import { constants, copyFileSync, mkdirSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { FeatureGate } from '../../../messaging/feature-gates.js';
+import { mergeHostRegisters } from '../../../messaging/host-register.js';
 import { entryIdOf } from '../../../messaging/key-register.js';
 import { withoutNext } from '../../../messaging/kinds/config.js';
 import type { KeyEntry } from '../../../messaging/schemas/keys.js';
@@ -105,13 +106,14 @@ function rewrite(path: string, { meta, records, replaces }: RestoredModel): void
     const ranges = historyRowsOf(database);
     const heldKeys = records.filter(({ bucket }) => bucket === 'key').map(({ value }): KeyEntry => JSON.parse(value));
     const keys = mayUse('key-register') ? restoredKeys(database, heldKeys) : [];
+    const hosts = mayUse('host-register') ? restoredHosts(database, records) : [];
     // A cluster keeps its own rollout policy. One that never had any takes that of the snapshot.
     const takesPolicy = mayUse('rollout-policy') && !records.some(({ bucket }) => bucket === 'policyChanges');
     const policy = takesPolicy ? policyRowsOf(database) : [];
     database.exec('DELETE FROM journal; DELETE FROM records; DELETE FROM meta; DROP TABLE IF EXISTS manifest');
     database.prepare('INSERT INTO meta (id, body) VALUES (1, ?)').run(JSON.stringify(meta));
     const insert = database.prepare('INSERT OR REPLACE INTO records (bucket, key, value) VALUES (?, ?, ?)');
-    for (const { bucket, key, value } of [...records, ...policy])
+    for (const { bucket, key, value } of [...records, ...policy, ...hosts])
       if (!rolloutBuckets.includes(bucket)) insert.run(bucket, key, value);
     mergeHistoryRows(database, ranges);
     for (const entry of keys) insert.run('key', entryIdOf(entry), JSON.stringify(entry));
@@ -146,4 +148,13 @@ function mergeHistoryRows(database: Connection, rows: readonly RecordRow[]): voi
      ON CONFLICT DO UPDATE SET value = excluded.value WHERE excluded.value ->> '$.through' > value ->> '$.through'`,
   );
   for (const row of rows) merge.run(row);
+}
+
+/** Merges the snapshot's registers of hosts into those among the cluster's `records`. */
+function restoredHosts(snapshot: Connection, records: readonly RecordRow[]): readonly RecordRow[] {
+  const saved = snapshot.prepare<[], RecordRow>("SELECT bucket, key, value FROM records WHERE bucket = 'hosts'").all();
+  return saved.map((row) => {
+    const held = records.find(({ bucket, key }) => bucket === row.bucket && key === row.key) ?? row;
+    return { ...row, value: JSON.stringify(mergeHostRegisters(JSON.parse(held.value), JSON.parse(row.value))) };
+  });
 }

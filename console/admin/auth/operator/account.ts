@@ -1,9 +1,8 @@
 /** The JWT of the account in which a cluster runs: its signing keys with their permissions, and the revoked keys. */
 
-import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Account, ClaimsData, SigningKey } from '@nats-io/jwt';
-import { publicKeyOf, signText } from '../../../../messaging/nats/nkeys.js';
+import { publicKeyOf, signJwt } from '../../../../messaging/nats/nkeys.js';
 import { type Speaker, templateOf } from '../../../../messaging/nats/permissions.js';
 import { mergeRevocations, type Revocations } from './revocations.js';
 import { speakers } from './signing-keys.js';
@@ -44,7 +43,6 @@ export function scopeOf(cluster: string, speaker: Speaker, key: string): Signing
 /** The issue time of a JWT in the files for a server. It never replaces a JWT that was pushed. */
 export const beforeAnyPush = 1;
 
-/** Encodes the JWT without the library, which always takes the issue time from this machine's clock. */
 export function signAccount(
   account: { readonly name: string; readonly publicKey: string },
   { signingKeys, revocations, issuedAt }: AccountState,
@@ -53,13 +51,7 @@ export function signAccount(
   const limits = { ...unlimited, wildcards: true, disallow_bearer: true };
   const nats = { limits, signing_keys: signingKeys, revocations, type: 'account', version: 2 };
   const claims = { name: account.name, sub: account.publicKey, iss: publicKeyOf(operatorSeed), iat: issuedAt, nats };
-  const jti = createHash('sha256').update(JSON.stringify(claims)).digest('hex');
-  const parts = [
-    { typ: 'JWT', alg: 'ed25519-nkey' },
-    { ...claims, jti },
-  ];
-  const text = parts.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
-  return `${text}.${signText(operatorSeed, text)}`;
+  return signJwt(operatorSeed, claims);
 }
 
 /** Does not verify the signature. @throws Error if the JWT is damaged */

@@ -14,6 +14,8 @@ import {
   type Trust,
 } from '../deployment.js';
 import { plainHost } from '../host.js';
+import { withServers } from '../host-entries.js';
+import { readPlan } from '../plan-file.js';
 import type { AuthStore } from '../store.js';
 import { accountName, beforeAnyPush, clientConnections, scopeOf, signAccount } from './account.js';
 import { addIdentity } from './identities.js';
@@ -117,10 +119,10 @@ async function createSystemUser(store: AuthStore, { systemAccount }: Pick<Trust,
  * @throws QuorateError `invalid-config`
  */
 export function setHosts(store: AuthStore, hosts: readonly string[], now: number): Promise<Deployment> {
-  return store.change(now, (held) => ({
-    ...inOperatorMode(held, 'changing the list of hosts'),
-    hosts: checkedHosts(hosts),
-  }));
+  return store.change(now, (held) => {
+    const [deployment, wanted] = [inOperatorMode(held, 'changing the list of hosts'), checkedHosts(hosts)];
+    return readPlan(store) === null ? withServers(deployment, wanted, now) : { ...deployment, hosts: wanted };
+  });
 }
 
 function checkedHosts(hosts: readonly string[]): string[] {

@@ -6,6 +6,7 @@
  */
 export { createOperatorDeployment, type NewOperatorDeployment, setHosts } from './create.js';
 export { addLeafPort, hostFolder, renewCertificates } from './host-folders.js';
+export { deliverHosts, previewPlan } from './host-register.js';
 export { addIdentity, controllerFiles, signIdentity } from './identities.js';
 export { createLeaf, knownLeaf, leafFolder, leafOf } from './leaf.js';
 export { operatorKeys, revokeAllBut } from './manager.js';

@@ -6,6 +6,7 @@
 import { join } from 'node:path';
 import { encodeUser } from '@nats-io/jwt';
 import { QuorateError } from '../../../../messaging/errors.js';
+import { leafServerName } from '../../../../messaging/host-register.js';
 import { formatCreds } from '../../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
 import { linkPermissionsOf, type Permissions } from '../../../../messaging/nats/permissions.js';
@@ -14,8 +15,10 @@ import { type Deployment, inOperatorMode, type Leaf, type OperatorDeployment } f
 import { notInFolder } from '../folder-flags.js';
 import { hostAndPort } from '../host.js';
 import { withEntries } from '../key-entries.js';
+import { withInstalledCertificate, withPresentCertificates } from '../leaf-certificates.js';
 import { fileNames, limitLines, tlsLines } from '../nats-config.js';
 import type { AuthStore } from '../store.js';
+import { deliverHosts } from './host-register.js';
 import { recordKey } from './identities.js';
 import { deliver, deliverNewKey } from './register.js';
 import {
@@ -28,7 +31,7 @@ import {
   writeFiles,
 } from './server-files.js';
 import { signingSeed } from './signing-keys.js';
-import { leafServerName, pushInbox, updateSubject } from './system.js';
+import { pushInbox, updateSubject } from './system.js';
 
 /**
  * The number of routers is limited because the link's JWT must fit into one line of the NATS protocol. See
@@ -76,6 +79,7 @@ export async function createLeaf(access: Access, given: NewLeaf, now: number): P
   const system = await linkCreds(name, trust.systemAccount, signingSeed(store, 'system'), hearing);
   await deliver(access, now, await recordKey(store, { role: 'system', name }, system.publicKey, now));
   await deliverNewKey(access, await recordKey(store, { role: 'leaf', name }, link.publicKey, now), now);
+  await store.change(now, (held) => withPresentCertificates(store, held));
   writeFiles(store, leafFolder(store, name), [
     { name: fileNames.server, text: leafConfiguration(forNewServer(store, deployment), given), secret: false },
     { name: linkFile, text: link.text, secret: true },
@@ -84,9 +88,14 @@ export async function createLeaf(access: Access, given: NewLeaf, now: number): P
   ]);
   const changed = await store.change(now, (held) => {
     const others = (held.leaves ?? []).filter((each) => each.name !== name);
-    const leaf = { ...given, linkKey: link.publicKey, previousKeys: [], createdAt: now };
-    return withEntries({ ...held, leaves: [...others, leaf] }, []);
+    // The time is the revision of the leaf node's entry, so it must rise even if this clock is behind.
+    const recorded = held.hostRegister?.find((each) => each.kind === 'leaf' && each.name === name);
+    const createdAt = Math.max(now, (recorded?.revision ?? 0) + 1);
+    const leaf = { ...given, linkKey: link.publicKey, previousKeys: [], createdAt };
+    const base = leafOf(deployment, name) === undefined ? withInstalledCertificate(store, held, leaf) : held;
+    return withEntries({ ...base, leaves: [...others, leaf] }, []);
   });
+  await deliverHosts(access);
   return knownLeaf(changed, name);
 }
 

@@ -14,6 +14,7 @@ import { type AccountState, mergeAccounts, readAccount } from './account.js';
 import { unknownKeys } from './connected-keys.js';
 import { createOperatorDeployment } from './create.js';
 import { renewCertificates } from './host-folders.js';
+import { exchangeHosts } from './host-register.js';
 import { addIdentity, keyWasRevoked, recordIdentity, recordKey, writeKeyFile } from './identities.js';
 import { push } from './push.js';
 import {
@@ -65,7 +66,7 @@ async function open(folder: Access, purpose: Purpose, now: number): Promise<Acce
       ? { ...folder, registerError: remote }
       : { ...folder, deployment: withEntries(deployment, remote) };
   }
-  const access = { ...folder, registerError: await exchange(folder, now) };
+  const access = await exchangeHosts({ ...folder, registerError: await exchange(folder, now) }, now);
   if (purpose === 'revoke') return { ...access, deployment: store.read() };
   const accounts = access.registerError?.code === 'nats-unreachable' ? [] : await accountsOnServers(access);
   await catchUp(access, accounts, now);
@@ -180,6 +181,7 @@ async function synchronise(opened: Access, now: number): Promise<Pushed> {
     await push(access, { renewsScopes: true }, now);
     const isFinal = (error: QuorateError | undefined): boolean => error === undefined || !isRetryable(error);
     access = { ...opened, registerError: await pollLast(() => exchange(opened, now), isFinal, returnPoll) };
+    access = await exchangeHosts(access, now);
   }
   if (access.registerError === undefined) await recordConnected(access, now);
   const entries = await knownEntries(access);

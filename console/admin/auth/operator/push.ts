@@ -14,6 +14,7 @@ import { type Deployment, inOperatorMode, trustOf } from '../deployment.js';
 import type { Applied, ServerEffect } from '../effect.js';
 import { entriesOf, withEntries } from '../key-entries.js';
 import { accountName, includesAll, mergeAccounts, readAccount, signAccount, withPresentScopes } from './account.js';
+import { deliverHosts } from './host-register.js';
 import { withOwnScopeRole } from './own-scope.js';
 import { deliver } from './register.js';
 import { type Lookup, type Resolvers, withResolvers } from './resolvers.js';
@@ -24,9 +25,10 @@ import {
   refuseOverLimit,
   revocationsOf,
   untilExpiry,
+  withLevel,
 } from './revocations.js';
 import { testServers } from './server-tests.js';
-import { signingSeed } from './signing-keys.js';
+import { signingSeed, witnessKey } from './signing-keys.js';
 
 export interface Push {
   /** Returns the entries that record the revocation. If it throws, nothing is changed. */
@@ -76,6 +78,7 @@ export function push(
     const servers = await testServers({ access, keys, resolvers, leaves, stored: stored?.servers ?? [] });
     // Another push may have arrived during the tests.
     const isStable = stored !== null && (await settle(round)) !== null;
+    if (undelivered === undefined) await deliverHosts(access);
     const warning = limitWarning(readAccount(trustOf(access.store.read()).accountJwt).revocations);
     if (warning !== null) access.warn?.(warning);
     return { applied: appliedOf(access, isStable, servers), undelivered };
@@ -106,19 +109,27 @@ interface Round {
 }
 
 /** Reads, merges and sends until every server that answers has all revocations. Returns null if that was not observed. */
-async function settle({ access: { store }, resolvers, seed, wanted, probe, now }: Round): Promise<Lookup | null> {
+async function settle({
+  access: { store, recordedLevel },
+  resolvers,
+  seed,
+  wanted,
+  probe,
+  now,
+}: Round): Promise<Lookup | null> {
   for (let round = 0; round < roundsMax; round += 1) {
     if (round > 1) await sleep(Math.random() * roundsApartMaxMs);
     const found = await resolvers.lookUp();
     if (found === null) return null;
     const held = inOperatorMode(store.read(), 'a push');
     const known = mergeAccounts([readAccount(held.trust.accountJwt), ...resolvers.seen()]);
+    const revocations = mergeRevocations([known.revocations, revocationsOf(entriesOf(held)), probe], found.time);
     const state = {
       signingKeys:
         wanted.renewsScopes === true
           ? withOwnScopeRole(store, held.cluster, withPresentScopes(held.cluster, known.signingKeys))
           : known.signingKeys,
-      revocations: mergeRevocations([known.revocations, revocationsOf(entriesOf(held)), probe], found.time),
+      revocations: withLevel(known.revocations, revocations, witnessKey(store), recordedLevel),
       // A server that was not read may hold later revocations. Its JWT must then stay the newer one.
       issuedAt: Math.max(
         known.issuedAt + 1,

@@ -16,6 +16,9 @@ const expiryBase = 200_000_000_000;
 /** A revocation is kept for this long after the key has expired, for a server whose clock is behind. */
 const keptAfterExpiryMs = 5 * 60_000;
 
+/** A time up to this one, in 1973, is a revocation level. */
+const levelMax = 100_000_000;
+
 export const revocationsMax = 10_000;
 /** Further revocations that only `quorate auth revoke` may use. At about 10,900, the JWT exceeds a message of 1 MB. */
 export const revocationsReserve = 500;
@@ -50,7 +53,7 @@ export function refusedIn(revocations: Revocations, entries: readonly KeyEntry[]
 }
 
 const countOf = (revocations: Revocations): number =>
-  Object.values(revocations).filter((until) => !expires(until)).length;
+  Object.values(revocations).filter((until) => until > levelMax && !expires(until)).length;
 const remedy = 'Give the cluster a new deployment: docs/guides/security.md, "Replacing all keys".';
 
 /** @throws QuorateError `too-large` */
@@ -67,4 +70,14 @@ export function limitWarning(revocations: Revocations): string | null {
   const count = countOf(revocations);
   if (count < revocationsWarnAt) return null;
   return `${formatCount(count)} keys are revoked. At the limit of ${formatCount(revocationsMax)}, keys can no longer be rotated, and only ${revocationsReserve} more can be revoked. ${remedy}`;
+}
+
+/**
+ * Sets the revocation level of `after`, which contains `before`. The level rises with each further revoked key.
+ * @param recorded the cluster's level, if `after` has all revocations of its register
+ */
+export function withLevel(before: Revocations, after: Revocations, witness: string, recorded = 0): Revocations {
+  const raised = (before[witness] ?? 0) + countOf(after) - countOf(before);
+  const level = Math.max(countOf(after), raised, recorded);
+  return level === 0 ? after : { ...after, [witness]: level };
 }

@@ -11,8 +11,8 @@ import { entriesOf } from '../key-entries.js';
 import { fileNames, limitLines, tlsLines } from '../nats-config.js';
 import type { AuthStore } from '../store.js';
 import { accountName, beforeAnyPush, readAccount, signAccount } from './account.js';
-import { mergeRevocations, revocationsOf } from './revocations.js';
-import { signingSeed } from './signing-keys.js';
+import { mergeRevocations, revocationsOf, withLevel } from './revocations.js';
+import { signingSeed, witnessKey } from './signing-keys.js';
 
 export interface FileText {
   readonly name: string;
@@ -94,7 +94,11 @@ export function forNewServer(store: AuthStore, deployment: OperatorDeployment): 
   const keys = entriesOf(deployment).filter(({ kind }) => kind === 'key');
   const state = {
     ...known,
-    revocations: mergeRevocations([known.revocations, revocationsOf(keys)]),
+    revocations: withLevel(
+      known.revocations,
+      mergeRevocations([known.revocations, revocationsOf(keys)]),
+      witnessKey(store),
+    ),
     issuedAt: beforeAnyPush,
   };
   const accountJwt = signAccount(

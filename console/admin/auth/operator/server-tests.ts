@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError } from '../../../../messaging/errors.js';
+import { leafServerName } from '../../../../messaging/host-register.js';
 import { type TrialKeys, tryRevocation } from '../../../../messaging/nats/revocation-trial.js';
 import { addressOf } from '../../../../messaging/nats/server-order.js';
 import { pollLast } from '../../../../messaging/util/poll.js';
@@ -11,7 +12,6 @@ import { awayAttemptsMin, leafLabel, type ServerEffect } from '../effect.js';
 import { plainHost } from '../host.js';
 import { leafOf } from './leaf.js';
 import type { Resolvers } from './resolvers.js';
-import { leafServerName } from './system.js';
 
 interface Pushed {
   readonly access: Access;

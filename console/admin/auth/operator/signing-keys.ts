@@ -4,6 +4,7 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { createKeyPair, publicKeyOf } from '../../../../messaging/nats/nkeys.js';
 import { ownScopeSigningSeed } from '../../../../messaging/nats/own-scope.js';
 import type { Speaker } from '../../../../messaging/nats/permissions.js';
+import { witnessOf } from '../../../../messaging/nats/revocation-level.js';
 import { readTextFile } from '../../../../messaging/util/text-file.js';
 import type { AuthStore } from '../store.js';
 
@@ -39,3 +40,5 @@ export function signingSeed(store: AuthStore, name: SigningKeyName): string {
   if (/^S[AO]/.test(seed) && publicKeyOf(seed) !== null) return seed;
   throw new QuorateError('invalid-config', `there is no signing key in ${signingKeyFile(store, name)}`, { remedy });
 }
+
+export const witnessKey = (store: AuthStore): string => witnessOf(signingSeed(store, 'router')).publicKey;

@@ -13,10 +13,6 @@ const answersApartMs = 400;
 /** How long to wait for servers that the folder does not list, such as that of a former host. */
 const extraAnswerMs = 25;
 
-export function leafServerName(leaf: string): string {
-  return `leaf-${leaf}`;
-}
-
 /** The prefix of the subjects on which servers answer. */
 export function pushInbox(cluster: string): string {
   return subjectsOf(cluster).inbox(registrar.role, registrar.name);

@@ -6,7 +6,9 @@ import { serverDays } from '../../../admin/auth/certificate.js';
 import { type Deployment, isOperatorMode } from '../../../admin/auth/deployment.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { hostSchema } from '../../../admin/auth/host.js';
+import { withServers } from '../../../admin/auth/host-entries.js';
 import { operatorMode } from '../../../admin/auth/keys.js';
+import { withPresentCertificates } from '../../../admin/auth/leaf-certificates.js';
 import { fileNames } from '../../../admin/auth/nats-config.js';
 import { reload } from '../../../admin/auth/reload.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
@@ -56,8 +58,10 @@ export const authCertificateCommand = defineFolderCommand({
     const now = Date.now();
     const notice = given.authority ? renewAuthority(store, now).notice : authorityWarning(store, now);
     const deployment = await store.change(now, (held) => {
+      if (isOperatorMode(held))
+        return withServers(withPresentCertificates(store, held), given.hosts ?? held.hosts, now);
       const changed = { ...held, hosts: given.hosts ?? held.hosts };
-      if (!isOperatorMode(changed)) store.renewCertificate(changed, now);
+      store.renewCertificate(changed, now);
       return changed;
     });
     const files = [fileNames.certificate, fileNames.privateKey, ...(given.authority ? [fileNames.authority] : [])];

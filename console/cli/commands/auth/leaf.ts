@@ -10,6 +10,7 @@ import { appliedJson } from '../../../admin/auth/effect.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { hostSchema } from '../../../admin/auth/host.js';
 import { operatorMode } from '../../../admin/auth/keys.js';
+import { withInstalledCertificate } from '../../../admin/auth/leaf-certificates.js';
 import { fileNames } from '../../../admin/auth/nats-config.js';
 import { readPlan, stayingHosts } from '../../../deploy/plan.js';
 import { setting, yesSetting } from '../../config/common.js';
@@ -91,7 +92,8 @@ export const authLeafCommand = defineFolderCommand({
     dropOld: setting({
       flag: 'drop-old',
       group: 'Options',
-      describe: 'Create nothing, but revoke the earlier links of this leaf node',
+      describe:
+        'Create nothing, but revoke the earlier links of this leaf node, and record that its new certificate is installed',
       schema: onOff,
     }),
     yes: yesSetting,
@@ -155,8 +157,12 @@ function howToOpenPort({ store }: Access): string {
 
 async function dropOldLinks(out: Output, access: Access, name: string): Promise<ExitCode> {
   const { knownLeaf, revokeAllBut } = await operatorMode();
-  const { linkKey } = knownLeaf(access.deployment, name);
-  const applied = await out.during('Revoking', revokeAllBut(access, { role: 'leaf', name }, [linkKey], Date.now()));
+  const leaf = knownLeaf(access.deployment, name);
+  await access.store.change(Date.now(), (held) => withInstalledCertificate(access.store, held, leaf));
+  const applied = await out.during(
+    'Revoking',
+    revokeAllBut(access, { role: 'leaf', name }, [leaf.linkKey], Date.now()),
+  );
   const outcome = {
     done: `the earlier links of leaf node ${name} are revoked`,
     pending: `earlier links of leaf node ${name} may still work on servers that lack the change`,

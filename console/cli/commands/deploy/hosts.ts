@@ -11,11 +11,13 @@ import { serversOf } from '../../../admin/auth/deployment.js';
 import { isConfirmed, testedSentence } from '../../../admin/auth/effect.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { hostSchema } from '../../../admin/auth/host.js';
-import { openKeys, revokeKeys } from '../../../admin/auth/keys.js';
+import { openKeys, operatorMode, revokeKeys } from '../../../admin/auth/keys.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
-import { hasHostOperator, hostOperatorOf } from '../../../deploy/host-operator.js';
 import {
+  bundleFileOf,
   type HostsPlan,
+  hasHostOperator,
+  hostOperatorOf,
   type PlannedHost,
   plannedHost,
   readHostsPlan,
@@ -45,6 +47,7 @@ import {
   sshUserSchema,
   warnOfAuthority,
 } from './common.js';
+import { currentPlan } from './current-plan.js';
 
 const shared = {
   directory: folderSetting,
@@ -116,7 +119,7 @@ export const deployAddCommand = defineFolderCommand({
     const { out } = context;
     const store = openStore(given.directory);
     refuseUnwritable(store.directory, '--dir');
-    const { plan, host } = withHost(readHostsPlan(store), given, store.read());
+    const { plan, host } = withHost(await currentPlan(given, store), given, store.read());
     refuseUnreachable(plan.hosts.map(({ address }) => address));
     if (given.noWait && given.sshUser !== undefined)
       throw usageError('--ssh and --no-wait contradict each other', 'Give one of them.');
@@ -125,7 +128,7 @@ export const deployAddCommand = defineFolderCommand({
     const findings = await clusterFindings(context, given, store, host);
     requireChecks(out, findings, given.verbose);
     warnOfAuthority(out, store);
-    const { adoptPlan, bundleFileOf, writeBundle } = await bundles();
+    const { adoptPlan, writeBundle } = await bundles();
     const bundle = bundleFileOf(store, host.id);
     // Merge with the register twice: the bundle needs all revocations, and its keys are recorded before it is installed.
     const folder = { ...accessTo(store, detourOf(given, store)), tlsFirst: given.tlsFirst };
@@ -180,7 +183,7 @@ async function join(
   if (!(await memberIds(context, given)).includes(host.id)) {
     if (given.sshUser !== undefined) {
       const { installThroughSsh } = await import('../../../deploy/ssh.js');
-      const bundle = (await bundles()).bundleFileOf(store, host.id);
+      const bundle = bundleFileOf(store, host.id);
       const options = { ...context, timeoutMs: given.hostTimeoutMs };
       const installing = installThroughSsh({ user: given.sshUser, address: host.address, bundle }, options);
       context.out.note(await context.out.during(`Installing ${host.id} on ${host.address}`, installing));
@@ -244,6 +247,7 @@ function runWorkflow(context: CommandContext, given: Given, workflow: WorkflowPa
 async function retire(context: CommandContext, given: Given, store: AuthStore, id: string): Promise<ExitCode> {
   const { out } = context;
   const { adoptHosts, adoptPlan } = await bundles();
+  const before = readHostsPlan(store);
   const detour = detourOf(given, store);
   const access = { ...accessTo(store, detour), acceptsUntested: given.acceptsUntested, tlsFirst: given.tlsFirst };
   // The operator has already confirmed the removal, but that confirmation must not override a failed check of the
@@ -263,8 +267,8 @@ async function retire(context: CommandContext, given: Given, store: AuthStore, i
     if (!isConfirmed(tested)) out.warn(`the read-only key ${who.name} may still work: ${testedSentence(tested)}`);
   }
   // The plan changes last, so that an interrupted command still finds the host when it is repeated.
-  const before = readHostsPlan(store);
-  await adoptPlan(store, withoutHost(before, id), Date.now());
+  await adoptPlan(store, withoutHost(readHostsPlan(store), id), Date.now());
+  await (await operatorMode()).deliverHosts({ ...access, ...accessTo(store, detour) });
   if (detour === undefined) keepContext(context, store, serversOf(store.read()));
   if (!isConfirmed(revoked))
     throw new QuorateError(
@@ -316,7 +320,7 @@ export const deployRemoveCommand = defineFolderCommand({
   async run(context, given) {
     const { out, signal } = context;
     const store = openStore(given.directory);
-    const { id, address } = plannedHost(readHostsPlan(store), given.id);
+    const { id, address } = plannedHost(await currentPlan(given, store), given.id);
     refuseUnwritable(store.directory, '--dir');
     refuseOtherCluster(context, given, store);
     const isMember = (await memberIds(context, given)).includes(id);

@@ -13,6 +13,7 @@ import { FolderError, folderFlags } from '../../../admin/auth/folder-flags.js';
 import { hostSchema } from '../../../admin/auth/host.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
 import {
+  bundleFileOf,
   firstPlan,
   type HostsPlan,
   isReplacing,
@@ -275,7 +276,7 @@ async function createKeys(store: AuthStore, cluster: string, plan: Plan, hosts: 
 }
 
 async function forHosts(store: AuthStore, cluster: string, plan: HostsPlan, dryRun: boolean): Promise<Made> {
-  const { bundleFileOf, writeBundle } = await import('../../../deploy/write-bundles.js');
+  const { writeBundle } = await import('../../../deploy/write-bundles.js');
   const addresses = stayingHosts(plan).map(({ address }) => address);
   if (!dryRun) await createKeys(store, cluster, plan, addresses);
   const hosts: Made['hosts'][number][] = [];

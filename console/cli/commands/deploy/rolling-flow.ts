@@ -5,7 +5,7 @@ import { inOrder, plural } from '../../../../messaging/util/words.js';
 import { accessTo } from '../../../admin/auth/access.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import type { PackageFile } from '../../../deploy/package-file.js';
-import { plannedHost, readHostsPlan } from '../../../deploy/plan.js';
+import { plannedHost } from '../../../deploy/plan.js';
 import type { RemoteHost } from '../../../deploy/remote-host.js';
 import { inRollingOrder } from '../../../deploy/rolling/checks.js';
 import { abandonedOperation, cancelOperation, readMembers } from '../../../deploy/rolling/restart.js';
@@ -24,6 +24,7 @@ import { done, openStore } from '../auth/common.js';
 import { type CommandContext, inTarget } from '../command.js';
 import { withSession } from '../session.js';
 import { detourOf, refuseOtherCluster, requireChecks } from './common.js';
+import { currentPlan } from './current-plan.js';
 import { concludeUpgrade, confirmAndFinalize, type Finality, finalPurpose } from './finalize-flow.js';
 import { commandTo, type Given, lockHost, progressOn } from './rolling-common.js';
 
@@ -47,7 +48,7 @@ async function withHosts(
 ): Promise<void> {
   const { out, signal } = context;
   const store = openStore(given.directory);
-  const plan = readHostsPlan(store);
+  const plan = await currentPlan(given, store);
   const chosen = given.only === undefined ? plan.hosts : [plannedHost(plan, given.only)];
   refuseUnwritable(store.directory, '--dir');
   refuseOtherCluster(context, given, store);

@@ -1,0 +1,142 @@
+/** Merges the folder's hosts and leaf nodes with those that the cluster knows, in both directions. */
+import { isDeepStrictEqual } from 'node:util';
+import type { ApiClient } from '../../../../messaging/api-client.js';
+import { QuorateError } from '../../../../messaging/errors.js';
+import { serversOfMembers } from '../../../../messaging/health/places.js';
+import { changedHosts } from '../../../../messaging/host-register.js';
+import { hostOf } from '../../../../messaging/nats/security.js';
+import type { HostEntry, HostRegister } from '../../../../messaging/schemas/hosts.js';
+import type { NodeStatus } from '../../../../messaging/schemas/status.js';
+import { type Access, withControllers } from '../access.js';
+import { type Deployment, identityOf, serversOf, trustOf, wasRevoked } from '../deployment.js';
+import { plainHost } from '../host.js';
+import { serverEntry, withHostEntries } from '../host-entries.js';
+import { leafEntries } from '../leaf-certificates.js';
+import {
+  entriesOfPlan,
+  type HostsPlan,
+  hasHostOperator,
+  readHostsPlan,
+  readPlan,
+  stayingHosts,
+  withKnownHosts,
+  writePlan,
+} from '../plan-file.js';
+import type { AuthStore } from '../store.js';
+import { readAccount } from './account.js';
+import { witnessKey } from './signing-keys.js';
+
+interface ClusterHosts {
+  readonly leader: NodeStatus;
+  /** Absent if the controllers or the permissions are those of a release without the register. */
+  readonly register: HostRegister | undefined;
+}
+
+/** A revocation may just have cost the quorum, and the next command delivers the same. */
+const once = { retry: false } as const;
+
+async function readHosts(client: ApiClient): Promise<ClusterHosts> {
+  const leader = await client.request('status.get', {}, { ...once, node: 'leader' });
+  const isEnabled = leader.gates.includes('host-register');
+  return {
+    leader,
+    register: isEnabled ? await client.request('host.list', {}, once).catch(() => undefined) : undefined,
+  };
+}
+
+function planWith(plan: HostsPlan, held: Deployment, { leader, register }: ClusterHosts): HostsPlan {
+  const servers = serversOfMembers(leader);
+  const hostOfMember = (id: string) => (servers?.has(id) ? hostOf(servers.get(id) ?? '') : undefined);
+  return withKnownHosts(plan, {
+    entries: register?.entries ?? [],
+    members: new Map(leader.members.map(({ id }) => [id, hostOfMember(id)])),
+    isRevoked: (name) =>
+      wasRevoked(held, { role: 'controller', name }) &&
+      identityOf(held, 'controller', name) === undefined &&
+      !hasHostOperator(held, name),
+  });
+}
+
+/** The plan that `exchangeHosts` would store. */
+export async function previewPlan(access: Access): Promise<HostsPlan> {
+  const plan = readHostsPlan(access.store);
+  const found = access.registerError ?? (await withControllers(access, readHosts));
+  return found instanceof QuorateError ? plan : planWith(plan, access.deployment, found);
+}
+
+/** Call it after the keys were merged. The result leads to the current servers, unless others were given. */
+export async function exchangeHosts(access: Access, now: number): Promise<Access> {
+  if (access.registerError !== undefined) return access;
+  const { store } = access;
+  const level = await withControllers(access, async (client) => {
+    const found = await readHosts(client);
+    await learn(store, found, now);
+    await record(client, store, found, false);
+    return found.register?.revocationLevel;
+  });
+  if (level instanceof QuorateError)
+    access.warn?.(`the hosts in this folder were not merged with those of the cluster: ${level.message}`);
+  const deployment = store.read();
+  const isOwn = access.servers.join() === serversOf(access.deployment).join();
+  const servers = isOwn ? serversOf(deployment) : access.servers;
+  return { ...access, deployment, servers, recordedLevel: level instanceof QuorateError ? undefined : level };
+}
+
+/** Delivers a change of the folder, and makes the leader test the servers again. */
+export async function deliverHosts(access: Access): Promise<void> {
+  if (access.registerError !== undefined) return;
+  await withControllers(access, async (client) => record(client, access.store, await readHosts(client), true));
+}
+
+/** Takes the lock only if there is a change. */
+async function learn(store: AuthStore, found: ClusterHosts, now: number): Promise<void> {
+  const learned = (held: Deployment): { deployment: Deployment; plan?: HostsPlan } => {
+    // The plan itself is the folder's copy of the planned hosts.
+    const recorded = (found.register?.entries ?? []).filter(({ kind }) => kind !== 'host');
+    const deployment = withHostEntries(held, recorded);
+    const stored = readPlan(store);
+    if (stored?.platform !== 'systemd') return { deployment };
+    const plan = planWith(stored, held, found);
+    if (isDeepStrictEqual(plan, stored) || plan.hosts.length === 0) return { deployment };
+    const hosts = [...new Set(stayingHosts(plan).map(({ address }) => plainHost(address)))];
+    return { deployment: { ...deployment, hosts }, plan };
+  };
+  const held = store.read();
+  if (isDeepStrictEqual(learned(held), { deployment: { hostRegister: [], ...held } })) return;
+  await store.change(now, (latest) => {
+    const { deployment, plan } = learned(latest);
+    if (plan === undefined) return deployment;
+    // The plan is written last, so that the next command repeats an interrupted merge.
+    store.save(deployment);
+    writePlan(store, plan);
+    return deployment;
+  });
+}
+
+async function record(
+  client: ApiClient,
+  store: AuthStore,
+  { leader, register }: ClusterHosts,
+  always: boolean,
+): Promise<void> {
+  if (register === undefined) return;
+  const held = store.read();
+  const own = [...(held.hostRegister ?? []), ...serverEntries(store, held, leader), ...leafEntries(store, held)];
+  const entries = changedHosts(register.entries, own);
+  const revocationLevel = readAccount(trustOf(held).accountJwt).revocations[witnessKey(store)] ?? 0;
+  if (always || entries.length > 0 || revocationLevel > register.revocationLevel)
+    await client.request('host.record', { entries, revocationLevel }, once);
+}
+
+function serverEntries(
+  store: AuthStore,
+  { hosts }: Deployment,
+  { natsServers = [] }: NodeStatus,
+): readonly HostEntry[] {
+  const plan = readPlan(store);
+  if (plan !== null) return plan.platform === 'systemd' ? entriesOfPlan(plan) : [];
+  // An old folder may list a server that was removed before anything was recorded, so only a running one counts.
+  return hosts
+    .map((host) => serverEntry(host))
+    .filter((entry) => natsServers.some(({ name, state }) => name === entry.name && state === 'up'));
+}

@@ -1,0 +1,18 @@
+import { accessTo } from '../../../admin/auth/access.js';
+import { openKeys, operatorMode } from '../../../admin/auth/keys.js';
+import type { AuthStore } from '../../../admin/auth/store.js';
+import { type HostsPlan, readHostsPlan } from '../../../deploy/plan.js';
+import type { ClientSettings } from '../session.js';
+import { detourOf } from './common.js';
+
+/** The plan with the changes that other copies of the folder have made. Without a quorum, it is the stored plan. */
+export async function currentPlan(
+  given: ClientSettings & { readonly dryRun: boolean },
+  store: AuthStore,
+): Promise<HostsPlan> {
+  const stored = readHostsPlan(store);
+  if (given.cluster !== store.read().cluster) return stored;
+  const folder = { ...accessTo(store, detourOf(given, store)), tlsFirst: given.tlsFirst };
+  const { access } = await openKeys(folder, given.dryRun ? 'read' : 'revoke', Date.now());
+  return given.dryRun ? (await operatorMode()).previewPlan(access) : readHostsPlan(store);
+}

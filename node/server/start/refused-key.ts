@@ -1,0 +1,23 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { type ConnectionOptions, type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
+
+const refusedWaitMs = 5_000;
+const refusalsPerWarning = 60;
+
+/** A deployed controller waits while NATS refuses it, because its service manager would give up after a few starts. */
+export async function openWhenAccepted(options: ConnectionOptions): Promise<NatsConnection> {
+  const remedy =
+    'If the NATS servers have lost their state, run `quorate auth push`. If `quorate auth list` shows this key as revoked, replace the controller.';
+  for (let refusals = 0; ; refusals += 1) {
+    try {
+      return await openConnection(options);
+    } catch (error) {
+      const { code, message } = toQuorateError(error);
+      if (code !== 'nats-refused') throw error;
+      if (refusals % refusalsPerWarning === 0)
+        options.onConnectFailure?.(new QuorateError('nats-refused', message, { remedy }));
+      await sleep(refusedWaitMs);
+    }
+  }
+}

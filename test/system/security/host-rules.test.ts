@@ -1,0 +1,101 @@
+/** The rules by which folders learn hosts, and by which the leader tests servers, on injected time. */
+import test from 'ava';
+import { withLevel } from '../../../console/admin/auth/operator/revocations.js';
+import {
+  entriesOfPlan,
+  firstPlan,
+  type KnownHosts,
+  withHost,
+  withKnownHosts,
+  withoutHost,
+} from '../../../console/deploy/plan.js';
+import { dayMs } from '../../../messaging/health/limits.js';
+import { changedHosts } from '../../../messaging/host-register.js';
+import { type AuditResult, type AuditTarget, ServerAudit } from '../../../node/server/enrolment/server-audit.js';
+import { StandingProbes } from '../../../node/server/watch/standing-probes.js';
+
+test('an old plan learns of added and removed hosts, and brings none back', (t) => {
+  const old = firstPlan(['a', 'b']);
+  const { plan } = withHost(old, { address: 'b', replaces: 'ctrl2' }, { identities: [], revoked: [] });
+  const entries = entriesOfPlan(withoutHost(plan, 'ctrl2'));
+  const rows: [Partial<KnownHosts>, string][] = [
+    [{}, 'ctrl1 a,ctrl2 b'],
+    [{ entries }, 'ctrl1 a,ctrl3 b'],
+    [{ members: new Map([['ctrl3', 'c']]), isRevoked: (id) => id === 'ctrl2' }, 'ctrl1 a,ctrl3 c'],
+    [{ members: new Map([['ctrl2', 'b']]), isRevoked: (id) => id === 'ctrl2' }, 'ctrl1 a,ctrl2 b'],
+  ];
+  for (const [known, wanted] of rows) {
+    const { hosts } = withKnownHosts(old, { entries: [], members: new Map(), isRevoked: () => false, ...known });
+    t.is(hosts.map(({ id, address }) => `${id} ${address}`).join(), wanted);
+  }
+  t.deepEqual(changedHosts(entries, entriesOfPlan(old)), []);
+});
+
+test('the revocation level rises only with revoked keys, and reaches the recorded one', (t) => {
+  const forever = 253_402_300_799;
+  const held = { a: forever, w: 5 };
+  t.deepEqual(withLevel({}, {}, 'w'), {});
+  t.like(withLevel({ a: forever }, { a: forever }, 'w'), { w: 1 });
+  t.like(withLevel(held, held, 'w'), { w: 5 });
+  t.like(withLevel(held, { ...held, b: forever }, 'w'), { w: 6 });
+  t.like(withLevel(held, held, 'w', 9), { w: 9 });
+});
+
+function audited(target: AuditTarget) {
+  const world = { ms: 0, pushed: 1, register: 1, server: 1, id: 'first', seen: {} as Partial<AuditResult> };
+  const raised = new Map<string, string>();
+  const audit = new ServerAudit(
+    {
+      clock: { now: () => world.ms, monotonicMs: () => world.ms },
+      alarms: { raise: (key, { code }) => void raised.set(key, code), clear: (key) => void raised.delete(key) },
+    },
+    {
+      read: () => ({ targets: [{ ...target, id: world.id }], level: world.pushed }),
+      registerLevel: async () => world.register,
+      test: async (_, level) => ({ state: world.server < level ? 'outdated' : 'current', ...world.seen }),
+    },
+  );
+  return async (seconds: number, change: Partial<typeof world> = {}): Promise<string> => {
+    Object.assign(world, change);
+    for (const end = world.ms + seconds * 1_000; world.ms < end; world.ms += 1_000) await audit.look();
+    return [...raised.values()].join();
+  };
+}
+
+test('only a server that keeps accepting revoked keys raises the alarm', async (t) => {
+  const after = audited({ url: 'a' });
+  t.is(await after(900, { pushed: 0, server: 0 }), '', 'nothing is recorded yet');
+  t.is(await after(10, { pushed: 1, server: 1 }), '');
+  t.is(await after(4, { id: 'second', server: 0 }), '', 'it may still catch up');
+  t.is(await after(6), 'revocations-missing');
+  t.is(await after(70, { server: 1 }), '');
+  t.is(await after(60, { register: 2 }), '', 'a push is under way');
+  t.is(await after(70), 'revocations-missing');
+  t.is(await after(70, { seen: { state: 'away' } }), '');
+});
+
+test("a leaf node's recorded certificate counts unless another is seen", async (t) => {
+  const after = audited({ url: 'a', leaf: 'site', certificateExpiresAt: dayMs });
+  t.is(await after(2, { seen: { state: 'away' } }), 'leaf-certificate-expires');
+  t.is(await after(70, { seen: { certificateExpiresAt: 700 * dayMs } }), '');
+});
+
+test('a day of probes closes few connections, and a server that hangs is still noticed', async (t) => {
+  let [ms, closed, hangs] = [0, 0, false];
+  const after = (_: number, run: () => void) => {
+    if (hangs) run();
+    return () => {};
+  };
+  const probes = new StandingProbes({
+    clock: { now: () => ms, monotonicMs: () => ms, after },
+    async inspect(address) {
+      closed += 1;
+      return { status: { address, state: hangs ? 'down' : 'up' }, peers: [] };
+    },
+    connect: async () => ({ flush: async () => {}, close: async () => {}, isClosed: () => false }),
+  });
+  for (; ms < dayMs; ms += 5_000) await probes.inspect('a:4222', []);
+  t.true(closed < 40, String(closed));
+  hangs = true;
+  t.like(await probes.inspect('a:4222', []), { status: { state: 'down' } });
+});
