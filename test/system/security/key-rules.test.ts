@@ -99,14 +99,15 @@ test('a push keeps every revocation of every copy, also one made with nsc, and d
 });
 
 test('the limit of revocations is announced early, and rotations cannot use the reserve', (t) => {
-  const listOf = (length: number) => Object.fromEntries(Array.from({ length }, (_, index) => [index, 1]));
+  const forever = 253_402_300_799;
+  const listOf = (length: number) => Object.fromEntries(Array.from({ length }, (_, index) => [index, forever]));
   t.is(limitWarning(listOf(4_999)), null);
   t.regex(limitWarning(listOf(5_000)) ?? '', /limit of 10,000/);
   const full = listOf(revocationsMax + revocationsReserve);
   t.throws(() => refuseOverLimit({}, listOf(revocationsMax + 1), false), { code: 'too-large' });
   t.notThrows(() => refuseOverLimit({}, full, true));
   t.notThrows(() => refuseOverLimit(full, full, false), 'a push that adds nothing');
-  t.throws(() => refuseOverLimit(full, { ...full, more: 1 }, true), { code: 'too-large' });
+  t.throws(() => refuseOverLimit(full, { ...full, more: forever }, true), { code: 'too-large' });
 });
 
 test("the router's permission template matches its publish permissions, whatever the cluster is called", (t) => {
