@@ -16,6 +16,7 @@ import {
 } from '../../messaging/schemas/reservation.js';
 import { subjectsOf } from '../../messaging/subjects.js';
 import { pollLast, retryWhile } from '../../messaging/util/poll.js';
+import { shellOperands } from '../../messaging/util/shell-word.js';
 import { type ClusterView, readCluster } from '../admin/cluster-view.js';
 
 export interface HostSession {
@@ -137,7 +138,7 @@ export class HostReservation {
 
   #lost(): QuorateError {
     return new QuorateError('operation-failed', `the reservation to stop ${this.#session.node} has ended`, {
-      remedy: `Run the same command again. \`quorate operations show ${this.#id}\` shows why it ended.`,
+      remedy: `Run the same command again. \`quorate operations show ${shellOperands(this.#id)}\` shows why it ended.`,
     });
   }
 }

@@ -165,10 +165,14 @@ chapter('a lost host is replaced, and its key is revoked', async (t) => {
   t.is(await starts(await host(1)), before);
 });
 
-chapter('an outdated folder and a busy cluster are refused before a key is issued or a host is changed', async (t) => {
-  const stale = '--ssh root --yes --dir stale-auth';
-  await refuses(t, operator, `quorate deploy renew ${stale}`, /the cluster has ctrl4, but the plan does not/);
-  await refuses(t, operator, `quorate deploy add 10.0.0.5 ${stale}`, /ctrl4 is a member of the cluster, but the plan/);
+chapter('an outdated folder learns of the replacement from the cluster', async (t) => {
+  const { hosts } = JSON.parse(
+    await operator.succeed('quorate deploy renew --ssh root --dir stale-auth --dry-run --json'),
+  );
+  t.deepEqual(hosts.map(({ address }: { address: string }) => address).sort(), ['10.0.0.1', '10.0.0.2', '10.0.0.4']);
+});
+
+chapter('a busy cluster is refused before a key is issued or a host is changed', async (t) => {
   const id = await operator.succeed('quorate upgrade ctrl4 --yes --detach');
   for (const flags of ['--dry-run', '--ssh root --yes'])
     await refuses(t, operator, `quorate deploy add 10.0.0.5 ${flags}`, new RegExp(`${id}.*nothing was changed`));

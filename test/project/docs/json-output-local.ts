@@ -176,6 +176,22 @@ export const deployUpgradeSchema = z.object({
   findings: z.array(findingSchema),
   /** The hosts that needed the change, in the planned order. `from` is the earlier version, or null if the controller was down. */
   hosts: z.array(z.object({ id: z.string(), address: z.string(), from: z.string().nullable() })),
+  /** Whether the upgrade is final. Absent for a renewal and a dry run. */
+  final: z.boolean().optional(),
+});
+
+export const deployFinalizeSchema = z.object({
+  /** The version that the leader runs. */
+  version: z.string().nullable(),
+  dryRun: z.boolean(),
+  findings: z.array(findingSchema),
+});
+
+export const deployRollbackSchema = z.object({
+  dryRun: z.boolean(),
+  findings: z.array(findingSchema),
+  /** The hosts that go back, each with the version to which it returns. */
+  hosts: z.array(z.object({ id: z.string(), version: z.string() })),
 });
 
 export const deployRemoveSchema = z.object({ id: z.string(), address: z.string(), removed: z.boolean() });

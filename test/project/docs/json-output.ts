@@ -395,6 +395,8 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   'deploy uninstall': { schema: local.deployInstallSchema, source: 'deployInstallSchema' },
   'deploy upgrade': { schema: local.deployUpgradeSchema, source: 'deployUpgradeSchema' },
   'deploy renew': { schema: local.deployUpgradeSchema, source: 'deployUpgradeSchema' },
+  'deploy finalize': { schema: local.deployFinalizeSchema, source: 'deployFinalizeSchema' },
+  'deploy rollback': { schema: local.deployRollbackSchema, source: 'deployRollbackSchema' },
   'deploy add': { schema: local.deployAddSchema, source: 'deployAddSchema' },
   'deploy remove': { schema: local.deployRemoveSchema, source: 'deployRemoveSchema' },
   'check nats': { schema: local.natsCheckSchema, source: 'natsCheckSchema' },

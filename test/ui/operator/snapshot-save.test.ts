@@ -148,7 +148,7 @@ const modes: Readonly<Record<string, () => Promise<FlagsOf>>> = {
 
 for (const [mode, start] of Object.entries(modes))
   test.serial(
-    `${mode}: an administrator can save a snapshot, and a read-only operator is refused before any prompt`,
+    `${mode}: every operator can save a snapshot, and a read-only one is refused a workflow before any prompt`,
     async (t) => {
       const flagsOf = await start();
       const [controller, olga, rita] = identities;
@@ -157,10 +157,12 @@ for (const [mode, start] of Object.entries(modes))
       const run = (who: (typeof identities)[number], ...args: readonly string[]) =>
         callQuorate([...args, '--cluster', 'keys', '--as', who.name, ...flagsOf(who)], patience);
       await eventually(async () => (await run(rita, 'status')).code === 0, { what: 'a leader', ...patience });
-      const path = join(temporaryDirectory('saved'), 'file');
-      t.regex((await run(rita, 'snapshot', 'save', path)).stderr, /rita has read-only access/u);
-      t.false(existsSync(path));
-      t.is((await run(olga, 'snapshot', 'save', path)).code, 0);
+      for (const who of [rita, olga]) {
+        const path = join(temporaryDirectory('saved'), 'file');
+        const { code, stderr } = await run(who, 'snapshot', 'save', path);
+        t.is(code, 0, stderr);
+        t.true(existsSync(path));
+      }
       const refused = await run(rita, 'upgrade', 'n1');
       t.regex(refused.stderr, /^error: rita has read-only access/u);
       t.regex((await run(rita, 'upgrade', 'n1', '--dry-run')).stdout, /\d+ checks passed/u);
