@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { readTextFile } from '../../messaging/util/text-file.js';
 import { wasRevoked } from '../admin/auth/deployment.js';
 import { operatorMode } from '../admin/auth/keys.js';
+import { hasHostOperator, hostOperatorOf } from '../admin/auth/plan-file.js';
 import type { AuthStore } from '../admin/auth/store.js';
-import { hasHostOperator, hostOperatorOf } from './plan.js';
 
 /** Returns the creds, which are issued on first use. Undefined if the key was revoked, or is not in this folder. */
 export async function hostOperatorCreds(store: AuthStore, id: string, now: number): Promise<string | undefined> {

@@ -9,10 +9,10 @@ import { readTextFile } from '../../messaging/util/text-file.js';
 import { serversOf } from '../admin/auth/deployment.js';
 import { folderFlags } from '../admin/auth/folder-flags.js';
 import { controllerFiles, type FileText, natsHostFiles } from '../admin/auth/operator/index.js';
+import type { KubernetesPlan } from '../admin/auth/plan-file.js';
 import type { AuthStore } from '../admin/auth/store.js';
 import { packageRoot } from '../place.js';
 import * as at from './layout.js';
-import type { KubernetesPlan } from './plan.js';
 import { ensureKey } from './write-bundles.js';
 
 const natsReplicas = 3;

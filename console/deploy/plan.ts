@@ -4,8 +4,6 @@ import type { Deployment } from '../admin/auth/deployment.js';
 import { FolderError } from '../admin/auth/folder-flags.js';
 import { type HostsPlan, type PlannedHost, stayingHosts } from '../admin/auth/plan-file.js';
 
-export * from '../admin/auth/plan-file.js';
-
 export function firstPlan(addresses: readonly string[]): HostsPlan {
   const hosts = addresses.map((address, at) => ({ id: `ctrl${at + 1}`, address, founder: true }));
   return { platform: 'systemd', founders: hosts.length, hosts, retired: [] };

@@ -7,12 +7,12 @@ import * as z from 'zod';
 import { QuorateError } from '../../messaging/errors.js';
 import { pollUntil } from '../../messaging/util/poll.js';
 import { readTextFile } from '../../messaging/util/text-file.js';
+import type { PlannedHost } from '../admin/auth/plan-file.js';
 import { packageRoot } from '../place.js';
 import { jsonIn } from './bundle.js';
 import { recordSchema } from './host-checks.js';
 import { savedFolder } from './layout.js';
 import type { PackageFile } from './package-file.js';
-import type { PlannedHost } from './plan.js';
 import {
   type Login,
   runSsh,

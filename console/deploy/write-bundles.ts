@@ -3,11 +3,11 @@ import { existsSync } from 'node:fs';
 import { readTextFile } from '../../messaging/util/text-file.js';
 import { identityOf, inOperatorMode, serversOf, wasRevoked } from '../admin/auth/deployment.js';
 import { addIdentity, controllerFiles, natsHostFiles, setHosts } from '../admin/auth/operator/index.js';
+import { bundleFileOf, type HostsPlan, type PlannedHost, stayingHosts, writePlan } from '../admin/auth/plan-file.js';
 import type { AuthStore } from '../admin/auth/store.js';
 import { encodeBundle } from './bundle.js';
 import { hostOperatorCreds } from './host-operator.js';
 import { natsFolder, natsLocalFile, natsStateFolder } from './layout.js';
-import { bundleFileOf, type HostsPlan, type PlannedHost, stayingHosts, writePlan } from './plan.js';
 
 /** Records the hosts of the plan as the NATS servers of the deployment. */
 export async function adoptHosts(store: AuthStore, plan: HostsPlan, now: number): Promise<void> {

@@ -6,7 +6,7 @@ import type { Finding } from '../../../messaging/schemas/operations.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import { inOrder } from '../../../messaging/util/words.js';
-import type { HostsPlan } from '../plan.js';
+import type { HostsPlan } from '../../admin/auth/plan-file.js';
 import type { RemoteHost } from '../remote-host.js';
 
 export const staleFolderRemedy =

@@ -14,9 +14,9 @@ import { pollLast, retryWhile } from '../../../messaging/util/poll.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { inOrder } from '../../../messaging/util/words.js';
 import { plainHost } from '../../admin/auth/host.js';
+import type { PlannedHost } from '../../admin/auth/plan-file.js';
 import { readCluster } from '../../admin/cluster-view.js';
 import { isFinished } from '../../presentation/operation.js';
-import type { PlannedHost } from '../plan.js';
 
 export interface ClusterSession {
   readonly client: ApiClient;

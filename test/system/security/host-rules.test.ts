@@ -1,14 +1,8 @@
 /** The rules by which folders learn hosts, and by which the leader tests servers, on injected time. */
 import test from 'ava';
 import { withLevel } from '../../../console/admin/auth/operator/revocations.js';
-import {
-  entriesOfPlan,
-  firstPlan,
-  type KnownHosts,
-  withHost,
-  withKnownHosts,
-  withoutHost,
-} from '../../../console/deploy/plan.js';
+import { entriesOfPlan, type KnownHosts, withKnownHosts } from '../../../console/admin/auth/plan-file.js';
+import { firstPlan, withHost, withoutHost } from '../../../console/deploy/plan.js';
 import { dayMs } from '../../../messaging/health/limits.js';
 import { changedHosts } from '../../../messaging/host-register.js';
 import { type AuditResult, type AuditTarget, ServerAudit } from '../../../node/server/enrolment/server-audit.js';

@@ -12,7 +12,7 @@ import { hostSchema } from '../../../admin/auth/host.js';
 import { operatorMode } from '../../../admin/auth/keys.js';
 import { withInstalledCertificate } from '../../../admin/auth/leaf-certificates.js';
 import { fileNames } from '../../../admin/auth/nats-config.js';
-import { readPlan, stayingHosts } from '../../../deploy/plan.js';
+import { readPlan, stayingHosts } from '../../../admin/auth/plan-file.js';
 import { setting, yesSetting } from '../../config/common.js';
 import { integer, list, onOff, path, text } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';

@@ -2,8 +2,8 @@
 import { toQuorateError } from '../../../../messaging/errors.js';
 import { fail, warn } from '../../../../messaging/finding.js';
 import type { Finding, WorkflowParameters } from '../../../../messaging/schemas/operations.js';
+import { type PlannedHost, readHostsPlan } from '../../../admin/auth/plan-file.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
-import { type PlannedHost, readHostsPlan } from '../../../deploy/plan.js';
 import { staleFolderRemedy } from '../../../deploy/rolling/checks.js';
 import type { CommandContext } from '../command.js';
 import { type ClientSettings, withSession } from '../session.js';

@@ -1,7 +1,7 @@
 import { accessTo } from '../../../admin/auth/access.js';
 import { openKeys, operatorMode } from '../../../admin/auth/keys.js';
+import { type HostsPlan, readHostsPlan } from '../../../admin/auth/plan-file.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
-import { type HostsPlan, readHostsPlan } from '../../../deploy/plan.js';
 import type { ClientSettings } from '../session.js';
 import { detourOf } from './common.js';
 

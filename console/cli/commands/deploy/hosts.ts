@@ -12,18 +12,16 @@ import { isConfirmed, testedSentence } from '../../../admin/auth/effect.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { hostSchema } from '../../../admin/auth/host.js';
 import { openKeys, operatorMode, revokeKeys } from '../../../admin/auth/keys.js';
-import type { AuthStore } from '../../../admin/auth/store.js';
 import {
   bundleFileOf,
   type HostsPlan,
   hasHostOperator,
   hostOperatorOf,
   type PlannedHost,
-  plannedHost,
   readHostsPlan,
-  withHost,
-  withoutHost,
-} from '../../../deploy/plan.js';
+} from '../../../admin/auth/plan-file.js';
+import type { AuthStore } from '../../../admin/auth/store.js';
+import { plannedHost, withHost, withoutHost } from '../../../deploy/plan.js';
 import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
 import { onOff, type SettingValues, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';

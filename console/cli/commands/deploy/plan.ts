@@ -11,19 +11,18 @@ import { shellOperands, shellWord } from '../../../../messaging/util/shell-word.
 import { identityOf, serversOf, wasRevoked } from '../../../admin/auth/deployment.js';
 import { FolderError, folderFlags } from '../../../admin/auth/folder-flags.js';
 import { hostSchema } from '../../../admin/auth/host.js';
-import type { AuthStore } from '../../../admin/auth/store.js';
 import {
   bundleFileOf,
-  firstPlan,
   type HostsPlan,
-  isReplacing,
   type KubernetesPlan,
   type Plan,
   readPlan,
   stayingHosts,
   votersMax,
   writePlan,
-} from '../../../deploy/plan.js';
+} from '../../../admin/auth/plan-file.js';
+import type { AuthStore } from '../../../admin/auth/store.js';
+import { firstPlan, isReplacing } from '../../../deploy/plan.js';
 import { plural } from '../../../presentation/format.js';
 import { dryRunSetting, setting, yesSetting } from '../../config/common.js';
 import { integer, list, onOff, type SettingValues, text } from '../../config/setting.js';

@@ -4,7 +4,8 @@ import { fail, warn } from '../../../../messaging/finding.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { inOrder, plural } from '../../../../messaging/util/words.js';
 import { inOperatorMode } from '../../../admin/auth/deployment.js';
-import { type PlannedHost, plannedHost, readHostsPlan } from '../../../deploy/plan.js';
+import { type PlannedHost, readHostsPlan } from '../../../admin/auth/plan-file.js';
+import { plannedHost } from '../../../deploy/plan.js';
 import type { RemoteHost } from '../../../deploy/remote-host.js';
 import { staleFolderRemedy } from '../../../deploy/rolling/checks.js';
 import {

@@ -1,8 +1,8 @@
 /** What the commands that change hosts through ssh have in common. */
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
+import type { PlannedHost } from '../../../admin/auth/plan-file.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
-import type { PlannedHost } from '../../../deploy/plan.js';
 import { RemoteHost } from '../../../deploy/remote-host.js';
 import type { Progress } from '../../../deploy/rolling/run.js';
 import { done } from '../auth/common.js';
