@@ -146,7 +146,7 @@ export function occupancyFinding(bundle: Bundle, { installed, leftover, hasKey }
   if (bundle.keyFiles.length === 0 && !hasKey)
     return fail(
       check,
-      `the bundle has no key, because ${bundle.id} has created its own on its host`,
+      `neither this host nor the bundle has the key of ${bundle.id}: another copy of the key folder issued it, or it was rotated`,
       `For a new machine, run \`quorate deploy add ${bundle.address} ${shellOption('replaces', bundle.id)}\`.`,
     );
   return ok(check, installed === null ? 'this host has no controller yet' : `this host has ${bundle.id} already`);

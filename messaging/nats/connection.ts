@@ -260,6 +260,10 @@ function renewed(make: () => Authenticator): Authenticator {
   return (nonce) => current()(nonce);
 }
 
+/** NATS gives the same answer for a revoked key and for an account that it has lost. */
+const refusedCredsRemedy =
+  'Check the credentials: the key may be revoked, or belong to another cluster. If the NATS servers have lost their state, they refuse every key until you run `quorate auth push` with the key folder.';
+
 export function asConnectionError(
   error: unknown,
   servers: readonly string[],
@@ -279,7 +283,12 @@ export function asConnectionError(
   if (failure === 'unknown-credentials' || failure === 'not-permitted' || tlsRefusal.test(`${code} ${reason}`)) {
     // The server does not report that credentials have expired, so check their expiry here.
     const expired = expiriesOf(files).find(({ expiresAt }) => expiresAt <= Date.now());
-    if (expired === undefined) return new QuorateError('nats-refused', refused, { cause: error });
+    const mayLackAccount = failure === 'unknown-credentials' && files.credsFile !== undefined;
+    if (expired === undefined)
+      return new QuorateError('nats-refused', refused, {
+        cause: error,
+        remedy: mayLackAccount ? refusedCredsRemedy : undefined,
+      });
     const since = `${expired.subject} expired at ${new Date(expired.expiresAt).toISOString()}`;
     return new QuorateError('nats-refused', `${refused}; ${since}`, {
       remedy: `Renew ${expired.file}. A running controller or router reloads it automatically.`,

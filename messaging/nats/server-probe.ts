@@ -91,6 +91,15 @@ export async function probeServer(url: string, tls: TlsGiven | undefined, timeou
   }
 }
 
+/** Reads only the INFO line, which takes a fraction of the traffic of a TLS handshake. Null if there is none. */
+export function readGreeting(url: string, timeoutMs: number): Promise<ServerInfo | null> {
+  const { hostname, port } = addressOf(url);
+  const socket = connect({ host: hostname, port, signal: AbortSignal.timeout(timeoutMs) });
+  return infoFrom(socket)
+    .catch(() => null)
+    .finally(() => socket.destroy());
+}
+
 async function probeSocket(url: string, tls: TlsGiven | undefined, timeoutMs: number): Promise<ServerProbe> {
   const { hostname, port, protocol } = addressOf(url);
   const began = performance.now();

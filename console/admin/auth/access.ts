@@ -1,7 +1,8 @@
 /** Connections of `quorate auth` to the NATS servers of a deployment, and through them to its controllers. */
 import { type ApiClient, type ApiClientOptions, createApiClient } from '../../../messaging/api-client.js';
-import { type QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { type ConnectionOptions, type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
+import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import type { ConnectionOptions, NatsConnection } from '../../../messaging/nats/connection.js';
+import { isToLeafNode, openPastLeafNodes } from '../../../messaging/nats/past-leaf-nodes.js';
 import { addressOf } from '../../../messaging/nats/server-order.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { type Deployment, type Identity, registrarName, serversOf } from './deployment.js';
@@ -87,8 +88,17 @@ export function commonOptions({
   };
 }
 
-export function connectWith(access: Access, options: KeyFile & Partial<ConnectionOptions>): Promise<NatsConnection> {
-  return openConnection({ ...commonOptions(access), servers: access.servers, ...options });
+export async function connectWith(
+  access: Access,
+  options: KeyFile & Partial<ConnectionOptions>,
+): Promise<NatsConnection> {
+  const connection = await openPastLeafNodes({ ...commonOptions(access), servers: access.servers, ...options });
+  if (!modeOf(access).signsKeys || !isToLeafNode(connection)) return connection;
+  const address = connection.getServer();
+  await connection.close();
+  throw new QuorateError('nats-unreachable', `${address} is a leaf node, not one of the cluster's NATS servers`, {
+    remedy: 'Give the address of a current host with --nats.',
+  });
 }
 
 type Asker = Pick<Identity, 'role' | 'name'>;

@@ -111,6 +111,8 @@ export const deploymentSchema = z.object({
   register: z.array(keyEntrySchema).optional(),
   /** The same for the register of hosts. */
   hostRegister: z.array(hostEntrySchema).optional(),
+  /** Keys that this folder issued for a host whose id turned out to belong to another host. */
+  unusedKeys: z.array(z.object({ id: z.string(), address: z.string(), publicKey: z.string() })).optional(),
 });
 export type Deployment = z.infer<typeof deploymentSchema>;
 export type OperatorDeployment = Deployment & { readonly trust: Trust };

@@ -11,6 +11,8 @@ export interface ServerEffect {
    * - `away`: the server does not answer.
    */
   readonly state: 'applied' | 'outdated' | 'untested' | 'away';
+  /** True for a leaf node that could not be tested because its certificate has expired. */
+  readonly certificateExpired?: boolean;
 }
 
 export const leafLabel = (name: string): string => `leaf ${name}`;

@@ -28,6 +28,8 @@ export interface Pushed extends Applied {
   readonly replaced: number | QuorateError;
   /** The routers whose old key stays valid, because they have not confirmed the new one. */
   readonly unconfirmed?: readonly string[];
+  /** The leaf nodes that run, but have no link for their routers. */
+  readonly cutOff?: readonly string[];
 }
 
 export interface NextKey {

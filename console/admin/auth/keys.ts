@@ -1,6 +1,6 @@
 /** Chooses the `KeyManager` of a deployment. */
 import type { KeyMode } from '../../../messaging/nats/permissions.js';
-import type { Access } from './access.js';
+import { type Access, connectWith, keyFileOf, registrar } from './access.js';
 import type { KeyManager, Purpose, Revoked, Target } from './key-manager.js';
 import { modeOf } from './mode.js';
 import { staticKeys } from './static-keys.js';
@@ -20,6 +20,29 @@ export interface OpenKeys {
 export async function openKeys(access: Access, purpose: Purpose, now: number): Promise<OpenKeys> {
   const keys = await keysFor(modeOf(access).name);
   return { keys, access: await keys.open(access, purpose, now) };
+}
+
+const answerMaxMs = 2_000;
+
+/**
+ * Merges the folder with the registers, for a command that must also work while the cluster is down. It tries all
+ * servers at once, and only briefly. Returns null, with a warning, if the registers were not read.
+ */
+export async function mergeIfReachable(
+  folder: Access,
+  purpose: 'read' | 'revoke',
+  now: number,
+): Promise<Access | null> {
+  const options = { ...keyFileOf(folder, registrar), connectTimeoutMs: answerMaxMs };
+  const attempts = await Promise.allSettled(
+    folder.servers.map(async (server) => (await connectWith(folder, { ...options, servers: [server] })).close()),
+  );
+  const servers = folder.servers.filter((_, at) => attempts[at]?.status === 'fulfilled');
+  const access = servers.length === 0 ? null : (await openKeys({ ...folder, servers }, purpose, now)).access;
+  if (access !== null && access.registerError === undefined) return access;
+  const reason = access?.registerError?.message ?? 'no NATS server accepted a connection';
+  folder.warn?.(`hosts and leaf nodes that another copy of the folder may have added are left out: ${reason}`);
+  return null;
 }
 
 /** Opens the folder, and revokes all keys of the target. */

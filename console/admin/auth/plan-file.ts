@@ -108,10 +108,15 @@ export interface KnownHosts {
   readonly members: ReadonlyMap<string, string | undefined>;
   /** Whether all keys of a host are revoked. This also shows a removal by a release that recorded no hosts. */
   readonly isRevoked: (id: string) => boolean;
+  /** Whether two copies of the folder have each issued a first key for this id. */
+  readonly isIssuedTwice: (id: string) => boolean;
 }
 
-/** Adds the hosts that other copies of the folder have added, and retires those that they have removed. */
-export function withKnownHosts(plan: HostsPlan, { entries, members, isRevoked }: KnownHosts): HostsPlan {
+/**
+ * Adds the hosts that other copies of the folder have added, and retires those that they have removed. If two copies
+ * have given the same id to different hosts, the cluster's record wins.
+ */
+export function withKnownHosts(plan: HostsPlan, { entries, members, isRevoked, isIssuedTwice }: KnownHosts): HostsPlan {
   const ofMembers = [...members].flatMap(([name, address]): HostEntry[] =>
     address === undefined ? [] : [{ kind: 'host', name, revision: 0, address }],
   );
@@ -119,7 +124,13 @@ export function withKnownHosts(plan: HostsPlan, { entries, members, isRevoked }:
   const hosts = all.flatMap(({ name: id, address, replaces }): PlannedHost[] => {
     const own = plan.hosts.find((each) => each.id === id);
     if (!members.has(id) && (address === undefined || isRevoked(id))) return [];
-    if (own !== undefined) return [own];
+    if (own !== undefined) {
+      const recorded = entries.find(({ kind, name }) => kind === 'host' && name === id);
+      // A member's address alone shows no conflict, because the member may advertise another one.
+      const actual = recorded?.address ?? (isIssuedTwice(id) ? members.get(id) : undefined) ?? own.address;
+      const isRight = own.founder || [actual, members.get(id)].includes(own.address);
+      return [isRight ? own : { ...own, address: actual, replaces: recorded?.replaces }];
+    }
     const at = members.get(id) ?? address;
     return at === undefined ? [] : [{ id, address: at, founder: false, replaces }];
   });

@@ -33,8 +33,8 @@ export async function withSession<T>(
 ): Promise<T> {
   refuseWrongName(given.overridePolicy, given.cluster);
   // Loaded on demand, so that `--help` and completion start faster.
-  const [{ openConnection }, { createApiClient }, { withRequestIds }, { withPatience }] = await Promise.all([
-    import('../../../messaging/nats/connection.js'),
+  const [{ openPastLeafNodes }, { createApiClient }, { withRequestIds }, { withPatience }] = await Promise.all([
+    import('../../../messaging/nats/past-leaf-nodes.js'),
     import('../../../messaging/api-client.js'),
     import('./request-ids.js'),
     import('./patience.js'),
@@ -53,7 +53,7 @@ export async function withSession<T>(
       `${context.out.style('bad', `INSECURE: NATS is used ${lackSentence(missing)}`, context.out.io.stderr)}\n`,
     );
   const what = `Waiting up to ${given.timeoutMs / 1_000} s for a NATS server at ${given.nats.join(', ')}`;
-  const connection = await context.out.during(what, openConnection(options));
+  const connection = await context.out.during(what, openPastLeafNodes(options));
   try {
     const client = createApiClient({
       connection,

@@ -7,6 +7,7 @@ import { tryLogin } from '../../../messaging/nats/login-trial.js';
 import { levelOfEntries, witnessCreds } from '../../../messaging/nats/revocation-level.js';
 import { hostOf } from '../../../messaging/nats/security.js';
 import { ServerInspector } from '../../../messaging/nats/server-inspector.js';
+import { readGreeting } from '../../../messaging/nats/server-probe.js';
 import { type KeyEntry, keyPageMax } from '../../../messaging/schemas/keys.js';
 import { keyEntries } from '../../model/index.js';
 import type { Context } from '../context/index.js';
@@ -61,18 +62,20 @@ export function auditSources(context: Context, register: KeyRegister): AuditSour
       return { targets: [...(hostWatch?.usableServers() ?? []), ...leaves], level: held.revocationLevel };
     },
     registerLevel: async () => levelOfEntries((await allKeys(context)).filter((key) => isInAccount(key, account()))),
+    idOf: async ({ url }) => (await readGreeting(url, answerMaxMs))?.server_id,
     async test(target, level) {
-      let { certificateExpiresAt } = target;
+      let { certificateExpiresAt, id } = target;
       if (target.leaf !== undefined) {
-        const { status } = await inspector.inspect(target.url);
+        const { status, id: seenId } = await inspector.inspect(target.url);
         // From here, the private address of a site may lead to another server.
         const isExpired = (status.certificateExpiresAt ?? Number.POSITIVE_INFINITY) < context.clock.now();
         if (status.name !== leafServerName(target.leaf) || (status.state !== 'up' && !isExpired))
           return { state: 'away' };
         certificateExpiresAt = status.certificateExpiresAt;
+        id = seenId;
       }
       recordExpiry(target, certificateExpiresAt);
-      return { state: await tryWitness(target, level), certificateExpiresAt };
+      return { state: await tryWitness(target, level), certificateExpiresAt, id };
     },
   };
 }

@@ -19,6 +19,8 @@ export interface AuditTarget {
 
 export interface AuditResult {
   readonly state: 'current' | 'outdated' | 'away';
+  /** The id of the server that was tested. */
+  readonly id?: string | undefined;
   readonly certificateExpiresAt?: number | undefined;
 }
 
@@ -27,12 +29,16 @@ export interface AuditSources {
   read(): { readonly targets: readonly AuditTarget[]; readonly level: number } | null;
   /** The level that the register of keys demands. */
   registerLevel(): Promise<number>;
+  /** The present id of a leaf node's server, which is much cheaper to read than a test. */
+  idOf(target: AuditTarget): Promise<string | undefined>;
   test(target: AuditTarget, level: number): Promise<AuditResult>;
 }
 
 interface Tested extends AuditResult {
   readonly basis: string;
   readonly dueAtMs: number;
+  /** Until then, the result holds unless the server restarts. */
+  readonly holdsUntilMs: number;
   /** Number of consecutive tests with this state. */
   readonly times: number;
 }
@@ -45,6 +51,8 @@ const confirmAfterMs = 5_000;
 const againWithFindingMs = 60_000;
 /** Each test costs traffic on a leaf node's link, a line in the server's log, and a place among its closed connections. */
 const againMs = 10 * 60_000;
+/** Nothing announces the restart of a leaf node, in which it may have lost its revocations. */
+const readLeafIdEveryMs = 45_000;
 const testsAtOnceMax = 16;
 
 type Surroundings = {
@@ -123,18 +131,26 @@ export class ServerAudit {
 
   async #test(target: AuditTarget, basis: string, level: number): Promise<void> {
     const { clock } = this.#context;
-    const result = await this.#sources.test(target, level);
     const last = this.#tested.get(labelOf(target));
+    const holds = last?.basis === basis && clock.monotonicMs() < last.holdsUntilMs;
+    if (holds && (await this.#sources.idOf(target)) === last.id) return this.#schedule(target, last);
+    const result = await this.#sources.test(target, level);
     const times = last?.state === result.state ? last.times + 1 : 1;
     const isFine = result.state === 'current' && findingsOf(target, { ...result, times }, clock.now()).length === 0;
     const waitMs = isFine ? againMs : Math.min(times * confirmAfterMs, againWithFindingMs);
-    this.#tested.set(labelOf(target), { ...result, basis, times, dueAtMs: clock.monotonicMs() + waitMs });
+    this.#schedule(target, { ...result, basis, times, holdsUntilMs: clock.monotonicMs() + waitMs });
+  }
+
+  #schedule(target: AuditTarget, tested: Omit<Tested, 'dueAtMs'>): void {
+    const readsId = target.leaf !== undefined && tested.state === 'current';
+    const idAtMs = readsId ? this.#context.clock.monotonicMs() + readLeafIdEveryMs : Number.POSITIVE_INFINITY;
+    this.#tested.set(labelOf(target), { ...tested, dueAtMs: Math.min(tested.holdsUntilMs, idAtMs) });
   }
 }
 
 function findingsOf(
   target: AuditTarget,
-  tested: Omit<Tested, 'basis' | 'dueAtMs'> | undefined,
+  tested: Omit<Tested, 'basis' | 'dueAtMs' | 'holdsUntilMs'> | undefined,
   now: number,
 ): readonly Finding[] {
   if (tested === undefined) return [];

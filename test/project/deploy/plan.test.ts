@@ -19,7 +19,7 @@ const nowhere = `tls://127.0.0.1:${await reservePort()}`;
 function operator() {
   const home = temporaryDirectory('operator');
   const folder = path.join(home, 'auth');
-  const env = { XDG_CONFIG_HOME: home, QUORATE_AUTH_DIR: folder };
+  const env = { XDG_CONFIG_HOME: home, QUORATE_AUTH_DIR: folder, QUORATE_NATS: nowhere };
   const text = (id: string): string => readFileSync(path.join(folder, 'bundles', `${id}.bundle`), 'utf8');
   return {
     folder,
@@ -54,7 +54,9 @@ test.serial(
     t.regex((await run('context list')).stdout, /\*\tproduction\tproduction\t.*operator-admin\.creds/);
 
     const before = bundle('ctrl1');
-    t.is((await run('deploy plan')).code, 0);
+    const again = await run('deploy plan');
+    t.is(again.code, 0);
+    t.regex(again.stderr, /may have added are left out/);
     t.deepEqual(bundle('ctrl1').keyFiles, before.keyFiles);
     t.notDeepEqual(bundle('ctrl1').natsFiles, before.natsFiles);
     t.regex((await run('deploy plan --hosts 10.0.0.9')).stderr, /is planned for 10\.0\.0\.1, /);
@@ -126,7 +128,7 @@ test.serial('an added host gets an id that was never used, and the same id when 
   const add = (words: string) => run(`deploy add ${words} --no-wait --json`);
   const offline = await run('deploy add 10.0.0.8 --dry-run');
   t.is(offline.code, 0);
-  t.regex(offline.stderr, /the cluster was not checked/i);
+  t.regex(offline.stderr, /the cluster was not checked.*the id ctrl\d or the address/is);
   t.is(JSON.parse((await add('10.0.0.8 --dry-run')).stdout).id, 'ctrl4');
   t.is(JSON.parse((await add('10.0.0.4')).stdout).id, 'ctrl4');
   t.is(JSON.parse((await add('10.0.0.4')).stdout).id, 'ctrl4');

@@ -310,7 +310,14 @@ const appliedFields = {
   /** Whether test connections confirmed the change on every server. Null if some servers could not be tested from this machine. */
   seen: z.boolean().nullable(),
   /** The result of the test on each server. */
-  servers: z.array(z.object({ server: z.string(), state: z.enum(['applied', 'outdated', 'untested', 'away']) })),
+  servers: z.array(
+    z.object({
+      server: z.string(),
+      state: z.enum(['applied', 'outdated', 'untested', 'away']),
+      /** True for a leaf node that could not be tested because its certificate has expired. */
+      certificateExpired: z.boolean().optional(),
+    }),
+  ),
   /** For a revocation, the sign that the identity may have a further key. */
   doubt: z.string().optional(),
   /** For a revocation, what could not be checked. */
@@ -334,6 +341,8 @@ export const authPushSchema = z.object({
   /** Number of keys that were revoked because routers had replaced them. Null if the model could not be read. */
   replacedKeys: z.int().nullable(),
   unconfirmedRouters: z.array(z.string()),
+  /** The leaf nodes that run without a valid link for their routers. */
+  cutOffLeaves: z.array(z.string()),
 });
 export const authSetSchema = z.object({ reloadCommand: z.string().nullable() });
 const leafFields = { name: z.string(), host: z.string(), port: z.int(), routers: z.array(z.string()) };

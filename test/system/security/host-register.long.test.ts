@@ -82,7 +82,7 @@ test('a removed server stays removed, also in a new cluster from a backup', asyn
 
 test('a deployed controller that NATS refuses connects after a push', async (t) => {
   t.timeout(240_000);
-  const { b, store, urls } = await world();
+  const { admin, b, store, urls } = await world();
   await restartWith(temporaryDirectory('empty'));
   const advised = Promise.withResolvers<void>();
   const connecting = openWhenAccepted({
@@ -94,6 +94,7 @@ test('a deployed controller that NATS refuses connects after a push', async (t) 
     onConnectFailure: ({ remedy }) => void (remedy.includes('auth push') && advised.resolve()),
   });
   await advised.promise;
+  t.regex((await admin('status')).stderr, /lost their state.*quorate auth push/s);
   t.like(await auth(b, 'push'), { code: 0 });
   await (await connecting).close();
 });

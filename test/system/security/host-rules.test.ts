@@ -1,5 +1,6 @@
 /** The rules by which folders learn hosts, and by which the leader tests servers, on injected time. */
 import test from 'ava';
+import { chooseLinks } from '../../../console/admin/auth/operator/leaf-links.js';
 import { withLevel } from '../../../console/admin/auth/operator/revocations.js';
 import { entriesOfPlan, type KnownHosts, withKnownHosts } from '../../../console/admin/auth/plan-file.js';
 import { firstPlan, withHost, withoutHost } from '../../../console/deploy/plan.js';
@@ -19,7 +20,13 @@ test('an old plan learns of added and removed hosts, and brings none back', (t) 
     [{ members: new Map([['ctrl2', 'b']]), isRevoked: (id) => id === 'ctrl2' }, 'ctrl1 a,ctrl2 b'],
   ];
   for (const [known, wanted] of rows) {
-    const { hosts } = withKnownHosts(old, { entries: [], members: new Map(), isRevoked: () => false, ...known });
+    const { hosts } = withKnownHosts(old, {
+      entries: [],
+      members: new Map(),
+      isRevoked: () => false,
+      isIssuedTwice: () => false,
+      ...known,
+    });
     t.is(hosts.map(({ id, address }) => `${id} ${address}`).join(), wanted);
   }
   t.deepEqual(changedHosts(entries, entriesOfPlan(old)), []);
@@ -44,9 +51,13 @@ function audited(target: AuditTarget) {
       alarms: { raise: (key, { code }) => void raised.set(key, code), clear: (key) => void raised.delete(key) },
     },
     {
-      read: () => ({ targets: [{ ...target, id: world.id }], level: world.pushed }),
+      read: () => ({
+        targets: [target.leaf === undefined ? { ...target, id: world.id } : target],
+        level: world.pushed,
+      }),
       registerLevel: async () => world.register,
-      test: async (_, level) => ({ state: world.server < level ? 'outdated' : 'current', ...world.seen }),
+      idOf: async () => world.id,
+      test: async (_, level) => ({ id: world.id, state: world.server < level ? 'outdated' : 'current', ...world.seen }),
     },
   );
   return async (seconds: number, change: Partial<typeof world> = {}): Promise<string> => {
@@ -92,4 +103,36 @@ test('a day of probes closes few connections, and a server that hangs is still n
   t.true(closed < 40, String(closed));
   hangs = true;
   t.like(await probes.inspect('a:4222', []), { status: { state: 'down' } });
+});
+
+test('a leaf node is tested within a minute of its restart, and otherwise every ten minutes', async (t) => {
+  const after = audited({ url: 'a', leaf: 'site' });
+  t.is(await after(2), '');
+  t.is(await after(60, { id: 'second', server: 0 }), 'revocations-missing');
+  t.is(await after(30, { server: 1 }), '');
+  t.is(await after(500, { server: 0 }), '', 'only its id is read');
+  t.is(await after(120), 'revocations-missing');
+});
+
+test('--drop-old keeps the link in use and later ones, and needs to see a new link in use', (t) => {
+  const links = ['a', 'b', 'c'].map((publicKey, serial) => ({ publicKey, serial }));
+  const rows = [
+    ['', 'c', 'not-connected'],
+    ['a', 'c', 'not-installed'],
+    ['b', undefined, 'not-installed'],
+    ['b', 'b', { used: 'b', later: ['c'] }],
+    ['c', 'b', { used: 'c', later: [] }],
+    ['ac', 'c', { used: 'c', later: [] }],
+  ] as const;
+  for (const [connected, own, wanted] of rows) t.deepEqual(chooseLinks(links, new Set(connected), own), wanted);
+});
+
+test("a member's address replaces the planned one only if its id was issued twice", (t) => {
+  const { plan } = withHost(firstPlan(['a']), { address: 'mine' }, { identities: [], revoked: [] });
+  const known = { entries: [], members: new Map([['ctrl2', 'theirs']]), isRevoked: () => false };
+  t.is(withKnownHosts(plan, { ...known, isIssuedTwice: () => true }).hosts[1]?.address, 'theirs');
+  t.is(withKnownHosts(plan, { ...known, isIssuedTwice: () => false }).hosts[1]?.address, 'mine');
+  const entries = [{ kind: 'host', name: 'ctrl2', revision: 0, address: 'never-joined' }] as const;
+  const members = new Map([['ctrl2', 'mine']]);
+  t.deepEqual(withKnownHosts(plan, { ...known, entries, members, isIssuedTwice: () => true }), plan);
 });

@@ -258,10 +258,10 @@ test("a leaf node forwards only its routers' traffic and applies revocations, an
     },
   );
   await router.stop();
-  t.regex((await auth('leaf', 'site1', '--routers', 'edge-9')).stdout, /--drop-old/);
   t.is((await auth('leaf', 'site1', '--drop-old', '--json')).code, 0);
-  await leaf.waitForLog(/Authentication Revoked/);
+  t.regex((await auth('leaf', 'site1', '--routers', 'edge-9')).stdout, /--drop-old/);
   t.is((await auth('revoke', 'leaf', 'site1', '--json')).code, 0);
+  await leaf.waitForLog(/Authentication Revoked/);
   t.is((await auth('revoke', 'leaf', 'site1')).code, 0, 'it can be repeated');
   await leaf.stop();
 });

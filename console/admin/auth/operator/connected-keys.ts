@@ -1,4 +1,4 @@
-/** Finds keys that are recorded nowhere among the connections of the NATS servers. */
+/** Reads from the NATS servers which keys their clients and leaf nodes use. */
 import * as z from 'zod';
 import { parseJson } from '../../../../messaging/api-client.js';
 import { userClaimsOf } from '../../../../messaging/nats/creds.js';
@@ -11,24 +11,24 @@ import { readAccount } from './account.js';
 import { connectSystem, gather } from './system.js';
 
 const pageMax = 256;
-/** Selects the open connections, and the closed ones that a server remembers, which are the last 10,000. */
-const openAndClosed = 2;
+/** NATS's filters for connections. A server remembers the last 10,000 closed ones. */
+const states = { open: 0, openAndClosed: 2 } as const;
 const pageSchema = z.object({
   data: z.object({ total: z.number(), connections: z.array(z.object({ jwt: z.string().default('') })).nullable() }),
 });
 
-/** Returns the keys that are neither revoked nor known to the folder, and whether every server listed its connections. */
-export async function unknownKeys(
+async function listJwts(
   access: Access,
-): Promise<{ readonly entries: readonly KeyEntry[]; readonly isComplete: boolean }> {
+  state: number,
+): Promise<{ readonly jwts: readonly string[]; readonly isComplete: boolean }> {
   const connection = await connectSystem(access, access.servers).catch(() => null);
-  if (connection === null) return { entries: [], isComplete: false };
+  if (connection === null) return { jwts: [], isComplete: false };
   const held = access.store.read();
-  const { account, revocations, signingKeys } = readAccount(trustOf(held).accountJwt);
+  const { account } = trustOf(held);
   const jwts = new Set<string>();
   const request = { cluster: held.cluster, subject: `$SYS.REQ.ACCOUNT.${account}.CONNZ`, expected: held.hosts.length };
   for (let offset = 0, total = 1; offset < total; offset += pageMax) {
-    const body = JSON.stringify({ auth: true, state: openAndClosed, offset, limit: pageMax });
+    const body = JSON.stringify({ auth: true, state, offset, limit: pageMax });
     const pages = await gather(
       connection,
       { ...request, body },
@@ -39,10 +39,28 @@ export async function unknownKeys(
     for (const { jwt } of pages.flatMap((page) => page.connections ?? [])) jwts.add(jwt);
   }
   await connection.close();
+  return { jwts: [...jwts], isComplete: request.expected === held.hosts.length };
+}
+
+/** Returns the keys of the open connections, and whether every server listed them. */
+export async function connectedKeys(
+  access: Access,
+): Promise<{ readonly keys: ReadonlySet<string>; readonly isComplete: boolean }> {
+  const { jwts, isComplete } = await listJwts(access, states.open);
+  return { keys: new Set(jwts.flatMap((jwt) => userClaimsOf(jwt)?.sub ?? [])), isComplete };
+}
+
+/** Returns the keys that are neither revoked nor known to the folder, and whether every server listed its connections. */
+export async function unknownKeys(
+  access: Access,
+): Promise<{ readonly entries: readonly KeyEntry[]; readonly isComplete: boolean }> {
+  const { jwts, isComplete } = await listJwts(access, states.openAndClosed);
+  const held = access.store.read();
+  const { revocations, signingKeys } = readAccount(trustOf(held).accountJwt);
   const known = new Set([...entriesOf(held).map(({ publicKey }) => publicKey), ...Object.keys(revocations)]);
   const scopes = signingKeys.filter((each) => typeof each !== 'string');
-  const entries = [...jwts].flatMap((jwt) =>
+  const entries = jwts.flatMap((jwt) =>
     known.has(userClaimsOf(jwt)?.sub ?? '') ? [] : (entryOfJwt(jwt, scopes) ?? []),
   );
-  return { entries, isComplete: request.expected === held.hosts.length };
+  return { entries, isComplete };
 }

@@ -24,6 +24,7 @@ import {
 } from '../plan-file.js';
 import type { AuthStore } from '../store.js';
 import { readAccount } from './account.js';
+import { isIssuedTwice, warnOfUnusedKeys, withdrawDisplacedHosts } from './host-conflicts.js';
 import { witnessKey } from './signing-keys.js';
 
 interface ClusterHosts {
@@ -50,6 +51,7 @@ function planWith(plan: HostsPlan, held: Deployment, { leader, register }: Clust
   return withKnownHosts(plan, {
     entries: register?.entries ?? [],
     members: new Map(leader.members.map(({ id }) => [id, hostOfMember(id)])),
+    isIssuedTwice: (id) => isIssuedTwice(held, id),
     isRevoked: (name) =>
       wasRevoked(held, { role: 'controller', name }) &&
       identityOf(held, 'controller', name) === undefined &&
@@ -79,6 +81,7 @@ export async function exchangeHosts(access: Access, now: number): Promise<Access
   const deployment = store.read();
   const isOwn = access.servers.join() === serversOf(access.deployment).join();
   const servers = isOwn ? serversOf(deployment) : access.servers;
+  warnOfUnusedKeys({ ...access, deployment, servers });
   return { ...access, deployment, servers, recordedLevel: level instanceof QuorateError ? undefined : level };
 }
 
@@ -107,9 +110,9 @@ async function learn(store: AuthStore, found: ClusterHosts, now: number): Promis
     const { deployment, plan } = learned(latest);
     if (plan === undefined) return deployment;
     // The plan is written last, so that the next command repeats an interrupted merge.
-    store.save(deployment);
+    const saved = withdrawDisplacedHosts(store, deployment, plan, now);
     writePlan(store, plan);
-    return deployment;
+    return saved;
   });
 }
 

@@ -5,9 +5,11 @@
  * account, which is pushed to them over NATS (`push.ts`).
  */
 export { createOperatorDeployment, type NewOperatorDeployment, setHosts } from './create.js';
+export { isUnusedKey } from './host-conflicts.js';
 export { addLeafPort, hostFolder, renewCertificates } from './host-folders.js';
 export { deliverHosts, previewPlan } from './host-register.js';
 export { addIdentity, controllerFiles, signIdentity } from './identities.js';
 export { createLeaf, knownLeaf, leafFolder, leafOf } from './leaf.js';
+export { linksToKeep } from './leaf-links.js';
 export { operatorKeys, revokeAllBut } from './manager.js';
 export { type FileText, type NatsHost, natsHostFiles } from './server-files.js';

@@ -99,7 +99,7 @@ export async function createLeaf(access: Access, given: NewLeaf, now: number): P
   return knownLeaf(changed, name);
 }
 
-const linkFile = 'link.creds';
+export const linkFile = 'link.creds';
 
 async function linkCreds(name: string, account: string, signer: string, { publish, subscribe }: Permissions) {
   const { publicKey, seed } = createKeyPair();

@@ -16,6 +16,7 @@ import { createOperatorDeployment } from './create.js';
 import { renewCertificates } from './host-folders.js';
 import { exchangeHosts } from './host-register.js';
 import { addIdentity, keyWasRevoked, recordIdentity, recordKey, writeKeyFile } from './identities.js';
+import { cutOffLeaves } from './leaf-links.js';
 import { push } from './push.js';
 import {
   deliver,
@@ -198,6 +199,7 @@ async function synchronise(opened: Access, now: number): Promise<Pushed> {
   return {
     ...applied,
     replaced: entries instanceof QuorateError ? entries : replaced.length,
+    cutOff: await cutOffLeaves(access, applied),
     unconfirmed: kept.map(({ name }) => name),
   };
 }

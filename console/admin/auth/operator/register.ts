@@ -80,7 +80,7 @@ export async function save(store: AuthStore, entries: readonly KeyEntry[], now: 
       store.removeKey({ role, name });
 }
 
-const claimsIn = (file: string) => (existsSync(file) ? userClaimsOf(readTextFile(file)) : null);
+export const claimsIn = (file: string) => (existsSync(file) ? userClaimsOf(readTextFile(file)) : null);
 
 /** The users of the system account, which earlier releases recorded only in their creds files. */
 export function systemEntries(store: AuthStore): readonly KeyEntry[] {

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { leafServerName } from '../../../../messaging/host-register.js';
 import { type TrialKeys, tryRevocation } from '../../../../messaging/nats/revocation-trial.js';
+import { ServerInspector } from '../../../../messaging/nats/server-inspector.js';
 import { addressOf } from '../../../../messaging/nats/server-order.js';
 import { pollLast } from '../../../../messaging/util/poll.js';
 import { type Access, commonOptions, withControllers } from '../access.js';
@@ -24,6 +25,8 @@ interface Pushed {
 }
 
 const effectMaxMs = 3_000;
+/** A silent server is probed twice, which must not outlast the test. */
+const inspectionMaxMs = effectMaxMs / 2;
 const effectPollMs = 50;
 const effectPoll = { timeoutMs: effectMaxMs, everyMs: effectPollMs };
 /** Timeout of a test that a controller runs. The controller waits for two connections to each server. */
@@ -77,7 +80,11 @@ async function testLeaf({ access, keys, resolvers }: Pushed, leafName: string): 
     if (!isConfirmed) return 'away';
     return isThisLeaf ? 'outdated' : 'untested';
   };
-  return { server, state: await pollLast(test, (state) => state === 'applied' || state === 'away', effectPoll) };
+  const inspecting = new ServerInspector(options.tls, inspectionMaxMs).inspect(address);
+  const state = await pollLast(test, (each) => each === 'applied' || each === 'away', effectPoll);
+  const { name, certificateExpiresAt = Number.POSITIVE_INFINITY } = (await inspecting).status;
+  const isExpired = name === leafServerName(leaf.name) && certificateExpiresAt < Date.now();
+  return isExpired ? { server, state, certificateExpired: true } : { server, state };
 }
 
 /**

@@ -7,7 +7,7 @@ import { type Deployment, isOperatorMode } from '../../../admin/auth/deployment.
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { hostSchema } from '../../../admin/auth/host.js';
 import { withServers } from '../../../admin/auth/host-entries.js';
-import { operatorMode } from '../../../admin/auth/keys.js';
+import { mergeIfReachable, operatorMode } from '../../../admin/auth/keys.js';
 import { withPresentCertificates } from '../../../admin/auth/leaf-certificates.js';
 import { fileNames } from '../../../admin/auth/nats-config.js';
 import { readPlan } from '../../../admin/auth/plan-file.js';
@@ -17,7 +17,7 @@ import { setting, yesSetting } from '../../config/common.js';
 import { list, onOff, text } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { usageError } from '../command.js';
-import { done, folderSetting, openStore, pending } from './common.js';
+import { accessOf, done, folderSetting, openStore, pending, reachSettings } from './common.js';
 import { defineFolderCommand } from './folder-command.js';
 
 export const authCertificateCommand = defineFolderCommand({
@@ -26,6 +26,7 @@ export const authCertificateCommand = defineFolderCommand({
   description: `A certificate is valid for ${serverDays} days, or until its authority expires. Without --authority, the authority stays the same, so clients need no change. With --nats-host, the names and addresses of the hosts change too.`,
   settings: {
     directory: folderSetting,
+    ...reachSettings,
     hosts: setting({
       flag: 'nats-host',
       placeholder: 'HOST,...',
@@ -57,13 +58,17 @@ export const authCertificateCommand = defineFolderCommand({
       );
     const now = Date.now();
     const notice = given.authority ? renewAuthority(store, now).notice : authorityWarning(store, now);
-    const deployment = await store.change(now, (held) => {
+    const folder = { ...accessOf(given), warn: (sentence: string) => out.warn(sentence) };
+    await store.change(now, (held) => {
       if (isOperatorMode(held))
         return withServers(withPresentCertificates(store, held), given.hosts ?? held.hosts, now);
       const changed = { ...held, hosts: given.hosts ?? held.hosts };
       store.renewCertificate(changed, now);
       return changed;
     });
+    // Merge after the change, so that --nats-host removes no server that this folder did not know.
+    if (isOperatorMode(folder.deployment)) await mergeIfReachable(folder, 'revoke', now);
+    const deployment = store.read();
     const files = [fileNames.certificate, fileNames.privateKey, ...(given.authority ? [fileNames.authority] : [])];
     const days = certificateDays(store, now);
     const renewal = { store, deployment, files, days, now };

@@ -2,6 +2,7 @@
 
 import * as z from 'zod';
 import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
+import { listed } from '../../../../messaging/util/words.js';
 import { type Access, accessTo, flagsOf, keyPathOf } from '../../../admin/auth/access.js';
 import {
   type Identity,
@@ -120,6 +121,12 @@ export function adviceLines(access: Access, applied: Applied, command?: Repetiti
   if (!applied.reload.done)
     return ['The change is saved in the folder. To try other addresses, give --nats.', `Then: ${again()}`];
   if (applied.doubt !== undefined) return [`The revocation may be incomplete: ${applied.doubt}`, `Then: ${again()}`];
+  const expired = applied.servers.filter((each) => each.certificateExpired).map(({ server }) => server);
+  if (expired.length > 0)
+    return [
+      `The certificate of ${listed(expired)} has expired. Run \`quorate auth certificate${dirAndNats}\`, copy the files that it names, and reload that server.`,
+      `Then: ${again()}`,
+    ];
   if (applied.servers.every(({ state }) => state === 'applied' || state === 'untested'))
     return [
       'Repeat this on a machine that can reach those servers, or trust their confirmation:',

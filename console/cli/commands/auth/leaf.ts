@@ -93,7 +93,7 @@ export const authLeafCommand = defineFolderCommand({
       flag: 'drop-old',
       group: 'Options',
       describe:
-        'Create nothing, but revoke the earlier links of this leaf node, and record that its new certificate is installed',
+        'Create nothing, but revoke the links before the one that this leaf node uses, and record that its new certificate is installed',
       schema: onOff,
     }),
     yes: yesSetting,
@@ -156,13 +156,11 @@ function howToOpenPort({ store }: Access): string {
 }
 
 async function dropOldLinks(out: Output, access: Access, name: string): Promise<ExitCode> {
-  const { knownLeaf, revokeAllBut } = await operatorMode();
+  const { knownLeaf, linksToKeep, revokeAllBut } = await operatorMode();
   const leaf = knownLeaf(access.deployment, name);
+  const kept = await out.during('Looking for its link', linksToKeep(access, name));
   await access.store.change(Date.now(), (held) => withInstalledCertificate(access.store, held, leaf));
-  const applied = await out.during(
-    'Revoking',
-    revokeAllBut(access, { role: 'leaf', name }, [leaf.linkKey], Date.now()),
-  );
+  const applied = await out.during('Revoking', revokeAllBut(access, { role: 'leaf', name }, kept, Date.now()));
   const outcome = {
     done: `the earlier links of leaf node ${name} are revoked`,
     pending: `earlier links of leaf node ${name} may still work on servers that lack the change`,

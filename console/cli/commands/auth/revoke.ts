@@ -7,6 +7,7 @@ import { type Access, flagsOf } from '../../../admin/auth/access.js';
 import { keysOf, managedRoles } from '../../../admin/auth/deployment.js';
 import { appliedJson } from '../../../admin/auth/effect.js';
 import type { Revoked } from '../../../admin/auth/key-manager.js';
+import { operatorMode } from '../../../admin/auth/keys.js';
 import { modeOf } from '../../../admin/auth/mode.js';
 import { yesSetting } from '../../config/common.js';
 import { choice } from '../../config/setting.js';
@@ -68,7 +69,7 @@ export const authRevokeCommand = defineFolderCommand({
     const { out } = context;
     const { keys, access } = await openFolder(out, given, given.dryRun ? 'read' : 'revoke');
     const { role, name } = await keys.find(access, given);
-    if (role === 'key') refuseControllerKey(access, name, given.understood);
+    if (role === 'key') await refuseControllerKey(access, name, given.understood);
     const revoke = (through: Access): Promise<Revoked> => keys.revoke(through, { role, name }, Date.now());
     const plan = role === 'controller' ? await planRevocation(context, access, name) : null;
     if (given.dryRun) return showDryRun(out, access, given, plan ?? `Revoke ${role} ${name}`);
@@ -78,9 +79,10 @@ export const authRevokeCommand = defineFolderCommand({
 });
 
 /** @throws QuorateError `check-failed` for one of a controller's two keys, which may be the key in use. */
-function refuseControllerKey(access: Access, publicKey: string, understood: string | undefined): void {
+async function refuseControllerKey(access: Access, publicKey: string, understood: string | undefined): Promise<void> {
   const holder = access.deployment.identities.find((each) => keysOf(each).includes(publicKey));
   if (holder?.role !== 'controller' || understood === holder.name) return;
+  if (await (await operatorMode()).isUnusedKey(access, publicKey)) return;
   throw new QuorateError('check-failed', `controller ${holder.name} may be using this key; it is still valid`, {
     remedy: `Finish its rotation: \`quorate auth rotate controller ${shellOperands(holder.name, ` --drop-old${flagsOf(access).dirAndNats}`)}\`. If the key was stolen and must be revoked immediately: \`${namedInScript(holder.name)}\`.`,
   });
@@ -131,7 +133,7 @@ export const authPushCommand = defineFolderCommand({
   path: ['auth', 'push'],
   summary: 'Bring the NATS servers up to date with the folder, and test each server',
   description:
-    'In operator mode, it merges the folder with the register of the controllers, and sends all revocations to the servers and leaf nodes, including those of the keys that routers have replaced with `quorate router rotate`. The exit code is 1 if a server was unreachable, or if the controllers could not list those keys. After an upgrade it also renews the permissions; the clients of a role whose permissions have changed then reconnect once. With static keys, it writes nats/accounts.conf again and reloads the servers.',
+    'In operator mode, it merges the folder with the register of the controllers, and sends all revocations to the servers and leaf nodes, including those of the keys that routers have replaced with `quorate router rotate`. The exit code is 1 if a server was unreachable, if a leaf node runs without a valid link, or if the controllers could not list those keys. After an upgrade it also renews the permissions; the clients of a role whose permissions have changed then reconnect once. With static keys, it writes nats/accounts.conf again and reloads the servers.',
   settings: {
     directory: folderSetting,
     ...reachSettings,
@@ -143,7 +145,12 @@ export const authPushCommand = defineFolderCommand({
   ],
   async run({ out }, given) {
     const { keys, access } = await openFolder(out, given, 'revoke');
-    const { replaced, unconfirmed = [], ...applied } = await out.during('Pushing', keys.push(access, Date.now()));
+    const {
+      replaced,
+      unconfirmed = [],
+      cutOff = [],
+      ...applied
+    } = await out.during('Pushing', keys.push(access, Date.now()));
     refuseWithoutEffect(access, applied, 'the accounts are not in effect');
     const isUnread = replaced instanceof QuorateError;
     if (out.json)
@@ -151,6 +158,7 @@ export const authPushCommand = defineFolderCommand({
         ...appliedJson(applied),
         replacedKeys: isUnread ? null : replaced,
         unconfirmedRouters: unconfirmed,
+        cutOffLeaves: cutOff,
       });
     else
       out.print(
@@ -165,12 +173,16 @@ export const authPushCommand = defineFolderCommand({
               ]
             : []),
           ...(isUnread || replaced === 0 ? [] : [`  revoked: ${plural(replaced, 'key')} that routers have replaced`]),
+          ...cutOff.map(
+            (leaf) =>
+              `  ${pending(out, `leaf node ${leaf} runs without a valid link, so its routers are cut off: run \`quorate auth leaf ${shellOperands(leaf, flagsOf(access).dirAndNats)}\`, copy the files, and restart its server`)}`,
+          ),
           ...unconfirmed.map(
             (router) =>
               `  ${pending(out, `the old key of ${router} stays valid, because its rotation has not finished: run \`quorate router rotate\` there again`)}`,
           ),
         ].join('\n'),
       );
-    return isUnread ? 1 : exitCodeOf(access, applied);
+    return isUnread || cutOff.length > 0 ? 1 : exitCodeOf(access, applied);
   },
 });

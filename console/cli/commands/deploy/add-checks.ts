@@ -52,6 +52,7 @@ export async function clusterFindings(
     const { code, message } = toQuorateError(error);
     const mayBeOffline = given.noWait || (given.dryRun && code !== 'no-leader');
     if (!mayBeOffline) throw error;
-    return [warn('cluster', `the cluster was not checked: ${message}`, 'The checks run before the host joins.')];
+    const remedy = `If another copy of the folder has added hosts, the id ${host.id} or the address ${host.address} may be in use. In that case, repeat this command when the cluster answers, before you install the bundle. The other checks run before the host joins.`;
+    return [warn('cluster', `the cluster was not checked: ${message}`, remedy)];
   }
 }

@@ -2,6 +2,7 @@ import { accessTo } from '../../../admin/auth/access.js';
 import { openKeys, operatorMode } from '../../../admin/auth/keys.js';
 import { type HostsPlan, readHostsPlan } from '../../../admin/auth/plan-file.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
+import type { Output } from '../../output/output.js';
 import type { ClientSettings } from '../session.js';
 import { detourOf } from './common.js';
 
@@ -9,10 +10,15 @@ import { detourOf } from './common.js';
 export async function currentPlan(
   given: ClientSettings & { readonly dryRun: boolean },
   store: AuthStore,
+  out?: Output,
 ): Promise<HostsPlan> {
   const stored = readHostsPlan(store);
   if (given.cluster !== store.read().cluster) return stored;
-  const folder = { ...accessTo(store, detourOf(given, store)), tlsFirst: given.tlsFirst };
+  const folder = {
+    ...accessTo(store, detourOf(given, store)),
+    tlsFirst: given.tlsFirst,
+    warn: (sentence: string) => out?.warn(sentence),
+  };
   const { access } = await openKeys(folder, given.dryRun ? 'read' : 'revoke', Date.now());
   return given.dryRun ? (await operatorMode()).previewPlan(access) : readHostsPlan(store);
 }

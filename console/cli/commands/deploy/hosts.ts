@@ -117,7 +117,7 @@ export const deployAddCommand = defineFolderCommand({
     const { out } = context;
     const store = openStore(given.directory);
     refuseUnwritable(store.directory, '--dir');
-    const { plan, host } = withHost(await currentPlan(given, store), given, store.read());
+    const { plan, host } = withHost(await currentPlan(given, store, out), given, store.read());
     refuseUnreachable(plan.hosts.map(({ address }) => address));
     if (given.noWait && given.sshUser !== undefined)
       throw usageError('--ssh and --no-wait contradict each other', 'Give one of them.');
@@ -318,7 +318,7 @@ export const deployRemoveCommand = defineFolderCommand({
   async run(context, given) {
     const { out, signal } = context;
     const store = openStore(given.directory);
-    const { id, address } = plannedHost(await currentPlan(given, store), given.id);
+    const { id, address } = plannedHost(await currentPlan(given, store, out), given.id);
     refuseUnwritable(store.directory, '--dir');
     refuseOtherCluster(context, given, store);
     const isMember = (await memberIds(context, given)).includes(id);

@@ -11,6 +11,7 @@ import { shellOperands, shellWord } from '../../../../messaging/util/shell-word.
 import { identityOf, serversOf, wasRevoked } from '../../../admin/auth/deployment.js';
 import { FolderError, folderFlags } from '../../../admin/auth/folder-flags.js';
 import { hostSchema } from '../../../admin/auth/host.js';
+import { mergeIfReachable, operatorMode } from '../../../admin/auth/keys.js';
 import {
   bundleFileOf,
   type HostsPlan,
@@ -26,7 +27,7 @@ import { firstPlan, isReplacing } from '../../../deploy/plan.js';
 import { plural } from '../../../presentation/format.js';
 import { dryRunSetting, setting, yesSetting } from '../../config/common.js';
 import { integer, list, onOff, type SettingValues, text } from '../../config/setting.js';
-import { done, folderSetting, openStore } from '../auth/common.js';
+import { accessOf, done, folderSetting, openStore, reachSettings } from '../auth/common.js';
 import { defineFolderCommand } from '../auth/folder-command.js';
 import { type CommandContext, defineGroup, usageError } from '../command.js';
 import {
@@ -124,6 +125,7 @@ const settings = {
     schema: hostsSchema,
   }),
   directory: folderSetting,
+  ...reachSettings,
   dryRun: dryRunSetting(),
   yes: yesSetting,
 } as const;
@@ -133,7 +135,7 @@ export const deployPlanCommand = defineFolderCommand({
   path: ['deploy', 'plan'],
   summary: 'Plan a cluster: its keys, a bundle for each host, and your context',
   description:
-    'Creates the folder of `quorate auth` with a certificate authority and all keys, writes one bundle for each host, and adds a context for the operator admin. It contacts no host. With --kubernetes it writes one file of manifests instead. Run it again, without options, to make new bundles or manifests with renewed certificates; the keys stay.',
+    'Creates the folder of `quorate auth` with a certificate authority and all keys, writes one bundle for each host, and adds a context for the operator admin. A first plan contacts no host. With --kubernetes it writes one file of manifests instead. Run it again, without options, to make new bundles or manifests with renewed certificates; the keys stay. If the cluster answers, the bundles are those of its current hosts.',
   settings,
   examples: [
     { comment: 'Three hosts', line: 'quorate deploy plan --cluster production --hosts 10.0.0.1,10.0.0.2,10.0.0.3' },
@@ -148,7 +150,7 @@ export const deployPlanCommand = defineFolderCommand({
     const store = openStore(given.directory);
     refuseUnwritable(store.directory, '--dir');
     const cluster = clusterOf(store, given);
-    const stored = readPlan(store);
+    const stored = await latestPlan(context, store, given);
     const plan = planOf(stored, given);
     if (!store.exists()) refuseForeignContext(context, store, cluster);
     const made = await (plan.platform === 'systemd'
@@ -160,6 +162,15 @@ export const deployPlanCommand = defineFolderCommand({
     if (store.exists()) warnOfAuthority(out, store);
   },
 });
+
+/** The stored plan, with the cluster's current hosts if it answers. */
+async function latestPlan({ out }: CommandContext, store: AuthStore, given: Given): Promise<Plan | null> {
+  const stored = readPlan(store);
+  if (stored?.platform !== 'systemd' || !store.exists()) return stored;
+  const folder = { ...accessOf(given), warn: (sentence: string) => out.warn(sentence) };
+  const access = await mergeIfReachable(folder, given.dryRun ? 'read' : 'revoke', Date.now());
+  return access !== null && given.dryRun ? (await operatorMode()).previewPlan(access) : readPlan(store);
+}
 
 function warningsOf(stored: Plan | null, plan: Plan): readonly string[] {
   const sizeOf = (each: Plan): number => (each.platform === 'systemd' ? stayingHosts(each).length : each.replicas);
