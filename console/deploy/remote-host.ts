@@ -48,6 +48,8 @@ const previousSchema = stagedSchema.extend({
   isKept: z.boolean(),
   /** The protocol version that the data needs; null if the data cannot be read. */
   needs: z.int().nullable(),
+  /** Why the services would refuse their settings; empty if they accept them. */
+  problem: z.string(),
 });
 export type Previous = z.infer<typeof previousSchema>;
 

@@ -10,6 +10,7 @@ shift 2
 deadline=$(($(date +%s) + seconds))
 saved=/var/lib/quorate-deploy
 pending=/etc/quorate/upgrade-pending
+settings=/etc/quorate/quorate.yaml
 units='etc/systemd/system/quorate-controller.service etc/systemd/system/quorate-nats.service'
 drop_in=/etc/systemd/system/quorate-controller.service.d/10-program.conf
 main=dist/packed/quorate.js
@@ -115,24 +116,40 @@ stage() {
   trap - EXIT
 }
 
-# Prints a script that takes the host back. Keys and data never go back, and a bundle does only if the host has not been
-# seen to work with it. $1 is the condition under which the package goes back. The script can be repeated.
+# Prints a script that takes the host back, and fails unless both services then keep running. Keys, data and the edits of
+# the operator never go back, and a bundle does only if the host has not been seen to work with it. $1 is the condition
+# under which the package goes back. The script can be repeated.
 way_back() {
   cat <<END
 set -e
 exec 8>/run/quorate-deploy-step.lock
 flock 8
 systemctl stop quorate-controller
+# Deleting the package first makes room on a full disk.
+if $1 && [ -d '$previous' ]; then rm -rf '$package'; fi
 if [ -f $saved/files.tar ]; then tar -xpf $saved/files.tar -C /; fi
+if cmp -s $settings $saved/after.yaml; then
+  cp -p $saved/before.yaml $settings.partial
+  mv $settings.partial $settings
+fi
 if $1 && [ -d '$previous' ]; then
   if [ -f '$previous.tar' ]; then tar -xpf '$previous.tar' -C /; fi
-  rm -rf '$package'
   mv '$previous' '$package'
 fi
+END
+  cat <<'END'
 systemctl daemon-reload
 # systemd may have unloaded a unit that is stopped.
 systemctl reset-failed quorate-nats quorate-controller 2>/dev/null || :
 systemctl restart quorate-nats quorate-controller
+started=$(systemctl show --property InvocationID quorate-nats quorate-controller)
+sleep 3
+for unit in quorate-nats quorate-controller; do
+  if systemctl --quiet is-active $unit && echo "$started" | grep -qx "$(systemctl show --property InvocationID $unit)"; then continue; fi
+  journalctl --quiet --output cat --lines 8 --unit $unit >&2
+  echo "$unit does not keep running." >&2
+  exit 1
+done
 END
 }
 
@@ -140,8 +157,7 @@ END
 save() {
   rm -rf $saved
   mkdir -m 700 $saved
-  tar -cf $saved/partial.tar --exclude=local.conf etc/quorate/quorate.yaml etc/quorate/ca.pem etc/quorate/installed.json \
-    etc/quorate/nats $units
+  tar -cf $saved/partial.tar --exclude=local.conf etc/quorate/ca.pem etc/quorate/installed.json etc/quorate/nats $units
   mv $saved/partial.tar $saved/files.tar
   cat >$saved/go-back <<END
 $(way_back "[ -f $saved/upgrade ]")
@@ -168,11 +184,28 @@ receive() {
   [ -z "$1" ] || next=$staging/$1/lib/node_modules/quorate
 }
 
+# Prints why the package $1 refuses the settings in the file $2, if it does. Every release reads all of its settings
+# before it opens a path, so with impossible paths it starts nothing.
+settings_problem() {
+  nowhere=/dev/null/nowhere
+  said=$(timeout "$(left)" "$node" "$1/$main" node --config "$2" --data-dir $nowhere --router-signing-key-file $nowhere 2>&1) ||
+    [ $? != 2 ] || case $said in *$nowhere*) ;; *) printf '%s\n' "$said" | sed -n "s,$2,$settings,; s/^error: //p" ;; esac
+}
+
+# Prints why nats-server refuses its present configuration, if it does. Only its unit knows the values of variables.
+nats_problem() {
+  said=$("${NATS_SERVER:-nats-server}" -t -c /etc/quorate/nats/nats-server.conf 2>&1) ||
+    case $said in *'variable reference'*) ;; *) printf '%s\n' "$said" ;; esac
+}
+
 # Runs the checks of an installation. The quorum is checked when it is the turn of this host.
 check() {
   receive "$1"
   option=$("$node" "$next/$main" deploy install --help | grep -o -m 1 -e --accept-downtime || :)
   output=$(install_with "$next" --dry-run $option) || refuse "$output"
+  # Releases before 0.5.0 do not check the settings themselves.
+  output=$(settings_problem "$next" $settings)
+  [ -z "$output" ] || refuse "$output"
   # An interrupted final step may have left a package behind, to which no later rollback must return.
   [ -f $pending ] || [ -f $saved/go-back ] || rm -rf "$previous" "$previous.tar"
 }
@@ -184,6 +217,8 @@ switch() {
   output=$(install_with "$next" --dry-run) || refuse "$output"
   # A second attempt must not replace the last state that worked.
   if [ ! -f $saved/go-back ] || { [ -n "$1" ] && [ ! -f "$saved/incarnation-$1" ]; }; then save "$1"; fi
+  cmp -s $settings $saved/after.yaml || cp -p $settings $saved/before.yaml
+  trap 'cp $settings $saved/after.yaml' EXIT
   if [ -n "$2" ]; then
     : >$saved/upgrade
     hold_gates
@@ -229,35 +264,31 @@ discard_previous() {
   rm -rf "$staging"
 }
 
-# Prints the version that a rollback would leave on this host, and the protocol version that the data needs.
+# Prints the version that a rollback would leave on this host, the protocol version that the data needs, and why the
+# services would not start.
 inspect() {
   if [ -d "$previous" ]; then cd "$previous"; else cd "$package"; fi
   versions=$(timeout -v "$(left)" "$node" $main version --json)
-  data=$(sed -n "s/^ *dataDir: *[\"']\{0,1\}\([^\"'#]*[^\"'# ]\).*/\1/p" /etc/quorate/quorate.yaml)
+  data=$(sed -n "s/^ *dataDir: *[\"']\{0,1\}\([^\"'#]*[^\"'# ]\).*/\1/p" $settings)
+  restored=$settings
+  if cmp -s $settings $saved/after.yaml; then restored=$saved/before.yaml; fi
+  problem=$(settings_problem "$PWD" $restored)
+  [ -n "$problem" ] || [ -f $saved/files.tar ] || problem=$(cd / && nats_problem)
   "$node" -e '
-    const [versions, data, isKept] = process.argv.slice(1);
+    const [versions, data, isKept, problem] = process.argv.slice(1);
     let needs = null;
     try {
       const model = new (require("better-sqlite3"))(data + "/model.db", { readonly: true });
       const gates = model.prepare("SELECT value FROM records WHERE bucket = ?").pluck().all("gate");
       needs = Math.max(1, ...gates.map((gate) => JSON.parse(gate).version));
     } catch {}
-    console.log("\nquorate-host", JSON.stringify({ ...JSON.parse(versions), needs, isKept: isKept !== "" }));
-  ' "$versions" "${data:-/var/lib/quorate}" "$([ ! -d "$previous" ] || echo kept)"
+    console.log("\nquorate-host", JSON.stringify({ ...JSON.parse(versions), needs, problem, isKept: isKept !== "" }));
+  ' "$versions" "${data:-/var/lib/quorate}" "$([ ! -d "$previous" ] || echo kept)" "$problem"
 }
 
-# Returns to the previous package, and fails unless both services then keep running.
 roll_back() {
   sh -c "$(way_back true)" >&2
   await_other_steps
-  started=$(systemctl show --property InvocationID quorate-nats quorate-controller)
-  sleep 3
-  for unit in quorate-nats quorate-controller; do
-    if systemctl --quiet is-active $unit && echo "$started" | grep -qx "$(systemctl show --property InvocationID $unit)"; then continue; fi
-    journalctl --quiet --output cat --lines 8 --unit $unit >&2
-    echo "$unit does not keep running." >&2
-    exit 1
-  done
   rm -rf $saved "$staging" "$previous.tar" $pending
 }
 

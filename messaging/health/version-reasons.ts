@@ -20,7 +20,7 @@ function pendingReasons(statuses: readonly NodeStatus[]): readonly Reason[] {
       level: 'info',
       sentence: `The upgrade of ${inOrder(pending)} is not final, so no new feature is enabled.`,
       remedy:
-        'When all hosts are upgraded: `quorate deploy finalize --ssh root`. To go back: `quorate deploy rollback --ssh root`.',
+        'When all hosts are upgraded: `quorate deploy finalize --ssh USER`. To go back: `quorate deploy rollback --ssh USER`.',
       node: null,
       shellOnly: true,
     },

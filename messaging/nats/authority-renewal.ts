@@ -44,6 +44,18 @@ export function laterAuthority(present: string | null, offered: string): string 
   }
 }
 
+/** Replaces each certificate of `text` with its renewal in `offered`, and takes nothing else from there. */
+export function withRenewalIn(text: string, offered: string): string {
+  try {
+    const offers = certificatesOf(offered);
+    const renewalOf = (block: string) => offers.find((each) => isLaterEdition(new X509Certificate(block), each));
+    return text.replace(certificatePattern, (block) => renewalOf(block)?.toString().trim() ?? block);
+  } catch {
+    // A damaged file renews nothing.
+    return text;
+  }
+}
+
 function isLaterEdition(held: X509Certificate, offered: X509Certificate): boolean {
   return (
     offered.ca &&

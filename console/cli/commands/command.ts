@@ -170,3 +170,8 @@ function resolveArguments(
   if (surplus !== undefined) throw usageError(`unexpected argument "${surplus}"`, help);
   return values;
 }
+
+/** All commands share one config file, so it may hold the keys of any of them. */
+export function configKeysOf(commands: readonly Command[]): ReadonlySet<string> {
+  return new Set(commands.flatMap((each) => Object.values(each.settings)).flatMap(({ key }) => key ?? []));
+}

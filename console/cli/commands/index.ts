@@ -163,7 +163,7 @@ export const commands: readonly Command[] = [
   upgradeCommand,
   deployGroup,
   deployPlanCommand,
-  deployInstallCommand,
+  deployInstallCommand(() => commands),
   deployAddCommand,
   deployRemoveCommand,
   deployUpgradeCommand,

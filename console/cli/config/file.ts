@@ -45,6 +45,10 @@ export function loadConfigFile(path: string, knownKeys: ReadonlySet<string> | nu
     what: 'the config file',
     remedy: 'Correct the path given with --config or QUORATE_CONFIG.',
   });
+  return parseConfigFile(text, path, knownKeys);
+}
+
+export function parseConfigFile(text: string, path: string, knownKeys: ReadonlySet<string> | null): ConfigFile {
   try {
     return configIn(text, path, knownKeys);
   } catch (error) {

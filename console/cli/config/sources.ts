@@ -1,7 +1,7 @@
 /** Collects the sources of a command's settings: flags, environment, a config file or a context, and the NATS tools. */
 import { existsSync } from 'node:fs';
 import { hostConfigPaths } from '../../deploy/layout.js';
-import type { Command } from '../commands/command.js';
+import { type Command, configKeysOf } from '../commands/command.js';
 import { clientSettings, configSetting, connectionSettings } from './common.js';
 import { chooseContext, contextsPath, withContext } from './contexts.js';
 import { type ConfigFile, configFilePath, loadConfigFile } from './file.js';
@@ -58,10 +58,8 @@ export function asksControllers(command: Command): boolean {
 
 async function load(path: string | undefined): Promise<ConfigFile | null> {
   if (path === undefined) return null;
-  // All commands share one config file, so it may hold the keys of any of them.
   const { commands } = await import('../commands/index.js');
-  const keys = commands.flatMap((each) => Object.values(each.settings)).flatMap(({ key }) => key ?? []);
-  return loadConfigFile(path, new Set(keys));
+  return loadConfigFile(path, configKeysOf(commands));
 }
 
 function hostFileFor(command: Command, sources: Sources): string | undefined {

@@ -1,12 +1,13 @@
 /** Decides whether an upgrade or a renewal may begin, and in which order it takes the hosts. All functions are pure. */
 import { X509Certificate } from 'node:crypto';
 import { featureGateNames, understandsGate } from '../../../messaging/feature-gates.js';
-import { fail, ok } from '../../../messaging/finding.js';
+import { fail, ok, warn } from '../../../messaging/finding.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import { inOrder } from '../../../messaging/util/words.js';
 import type { HostsPlan } from '../../admin/auth/plan-file.js';
+import { isNewer } from '../../presentation/versions.js';
 import type { RemoteHost } from '../remote-host.js';
 
 export const staleFolderRemedy =
@@ -84,6 +85,25 @@ function lastExpiryOf(certificates: string): number {
     }
   };
   return Math.max(...certificates.split(/(?=-----BEGIN )/).map(expiryOf));
+}
+
+/** Earlier releases ignore a pending upgrade. */
+const firstReversible = '0.5.0';
+
+/** Says if an upgrade from the versions `from` becomes final without being asked to. */
+export function reversibilityFindings(
+  version: string,
+  from: readonly string[],
+  mustStayOpen: boolean,
+): readonly Finding[] {
+  if (!isNewer(firstReversible, version) || !from.some((each) => isNewer(version, each))) return [];
+  return [
+    (mustStayOpen ? fail : warn)(
+      'reversible',
+      `version ${version} enables its features as soon as the last host runs it, and cannot be rolled back after that`,
+      `Upgrade directly to ${firstReversible} or later${mustStayOpen ? ', or leave out --no-finalize' : ''}.`,
+    ),
+  ];
 }
 
 /** A controller refuses to start on a log that uses a feature that it does not know. */

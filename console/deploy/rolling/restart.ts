@@ -2,6 +2,7 @@
 
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { configurationOf } from '../../../messaging/health/members.js';
 import { natsServersOf } from '../../../messaging/health/nats-servers.js';
 import { isDrivenByDeploy } from '../../../messaging/health/operator-wait.js';
 import { inabilityOf } from '../../../messaging/health/voters.js';
@@ -9,7 +10,7 @@ import { newRequestId } from '../../../messaging/identifiers.js';
 import { hostOf } from '../../../messaging/nats/security.js';
 import type { OperationPlan, OperationView } from '../../../messaging/schemas/operations.js';
 import { reservationPrefixes, reservationRenewalMs } from '../../../messaging/schemas/reservation.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import type { ConfigurationView, NodeStatus } from '../../../messaging/schemas/status.js';
 import { pollLast, retryWhile } from '../../../messaging/util/poll.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { inOrder } from '../../../messaging/util/words.js';
@@ -35,6 +36,7 @@ export interface Members {
   /** Those of `withoutNats` whose server runs, but has no valid certificate. */
   readonly untrusted: readonly string[];
   readonly leader: string | undefined;
+  readonly configuration?: ConfigurationView | undefined;
   readonly statuses: ReadonlyMap<string, Pick<NodeStatus, 'incarnation' | 'version' | 'gates' | 'upgradePending'>>;
   readonly takesWrites: boolean;
   readonly sentence: string;
@@ -62,6 +64,7 @@ export async function observeMembers({ client, cluster, hosts }: ClusterSession)
     untrusted: membersAt(unusable.filter(({ state }) => state === 'untrusted')),
     healthy: healthy.map(({ id }) => id),
     leader: rows.find(({ leads }) => leads)?.id,
+    configuration: configurationOf(facts)?.configuration,
     statuses: new Map([...facts.nodes].map(([id, { status }]) => [id, status])),
     takesWrites: health.takesWrites === true,
     sentence: health.sentence,

@@ -1,9 +1,16 @@
 /** Takes hosts back to their previous package. It needs only ssh, and protects the quorum as long as there is one. */
-import { toQuorateError } from '../../../messaging/errors.js';
-import { fail, ok } from '../../../messaging/finding.js';
+import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { fail, ok, warn } from '../../../messaging/finding.js';
+import { configurationOf } from '../../../messaging/health/members.js';
+import { serversOfMembers } from '../../../messaging/health/places.js';
+import { hostOf } from '../../../messaging/nats/security.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import { pollLast } from '../../../messaging/util/poll.js';
+import { type HostsPlan, withKnownHosts } from '../../admin/auth/plan-file.js';
+import { readCluster } from '../../admin/cluster-view.js';
+import { quorumFinding } from '../quorum-check.js';
 import type { Previous, RemoteHost } from '../remote-host.js';
+import { isBusy } from '../reservation.js';
 import { inRollingOrder } from './checks.js';
 import {
   abandonedOperation,
@@ -14,12 +21,14 @@ import {
   observeMembers,
   planRestart,
 } from './restart.js';
-import { idsOf, type Progress, refuseFailed } from './run.js';
+import { idsOf, isFailed, type Progress, refuseFailed } from './run.js';
 
 export interface RollbackFacts extends Previous {
   readonly id: string;
   readonly isPending: boolean;
 }
+
+export const goesBack = ({ isPending, isKept }: RollbackFacts): boolean => isPending || isKept;
 
 /** Decides whether the hosts that were reached may go back. Pure. */
 export function rollbackFinding(hosts: readonly RollbackFacts[]): Finding {
@@ -39,7 +48,42 @@ export function rollbackFinding(hosts: readonly RollbackFacts[]): Finding {
       'no host that was reached has an upgrade that can be rolled back: it is final, or was rolled back already',
       'To install an older version, give its package to `quorate deploy upgrade`, which checks that it can read the data.',
     );
+  const broken = hosts.find((host) => goesBack(host) && host.problem !== '');
+  if (broken !== undefined)
+    return fail(
+      check,
+      `${broken.id} would not start with version ${broken.version}: ${broken.problem}`,
+      'Correct that file on the host, and run the same command again.',
+    );
   return ok(check, 'the upgrade is not final');
+}
+
+/** Judges the restart of `id`. Hosts in `due` that are down go back before it, so they count as healthy. Pure. */
+export function restartFinding(
+  id: string,
+  due: readonly string[],
+  members: Members | null,
+  acceptsDowntime: boolean,
+): Finding {
+  if (members === null || !isVoting(id, members)) return ok('quorum-without-it', `no write depends on ${id}`);
+  const finding = quorumFinding(id, members.configuration, [...members.healthy, ...due], false);
+  return acceptsDowntime && isFailed(finding) ? warn(finding.check, finding.sentence, 'Writes may stop.') : finding;
+}
+
+function isVoting(id: string, members: Members | null): boolean {
+  return members?.takesWrites === true && members.healthy.includes(id);
+}
+
+/** The plan with the members that any controller reports, which needs no quorum. */
+export async function withPresentMembers({ client, cluster }: ClusterSession, plan: HostsPlan): Promise<HostsPlan> {
+  const known = configurationOf((await readCluster(client, cluster)).facts);
+  if (known === null) return plan;
+  const servers = [...(serversOfMembers(known.by.status) ?? [])];
+  return withKnownHosts(plan, {
+    entries: [],
+    members: new Map(servers.map(([id, server]) => [id, hostOf(server)])),
+    isRevoked: (id) => known.configuration.removed?.includes(id) === true,
+  });
 }
 
 export interface Rollback {
@@ -47,23 +91,31 @@ export interface Rollback {
   readonly hosts: readonly RemoteHost[];
   /** Runs `work` on a new connection to the cluster. */
   withCluster<Result>(work: (session: ClusterSession) => Promise<Result>): Promise<Result>;
+  readonly acceptsDowntime: boolean;
   readonly progress: Progress;
   readonly signal: AbortSignal;
 }
 
 /** The cluster may be broken, so no wait for it is longer than this. */
 export const clusterPatienceMs = 30_000;
+/** An election must not be mistaken for the loss of the quorum. */
+const electionMaxMs = 5_000;
 
 /** Resolves to the last state that was seen, or to null if NATS did not answer. */
 function awaitMembers(
   { withCluster, signal }: Rollback,
   isReached: (members: Members | null) => boolean,
+  timeoutMs = clusterPatienceMs,
 ): Promise<Members | null> {
   return pollLast(() => withCluster(observeMembers).catch(() => null), isReached, {
-    timeoutMs: clusterPatienceMs,
+    timeoutMs,
     everyMs: 300,
     signal,
   });
+}
+
+export function settledMembers(run: Rollback): Promise<Members | null> {
+  return awaitMembers(run, (now) => now?.takesWrites === true, electionMaxMs);
 }
 
 /** Resolves to the state of the cluster afterwards, or to null if it does not answer. */
@@ -72,28 +124,49 @@ export async function rollBack(run: Rollback, due: readonly RemoteHost[]): Promi
   // An interrupted final step may have released some hosts.
   for (const host of due) if (!host.facts.isPending) await host.perform('hold_gates');
   let left = due.toSorted((one, other) => Number(other.facts.isUnfinished) - Number(one.facts.isUnfinished));
-  let members = await awaitMembers(run, () => true);
+  let members = await settledMembers(run);
   for (;;) {
     const [host, ...rest] = members === null ? left : inRollingOrder(left, members);
     if (host === undefined) break;
-    const hadQuorum = members?.takesWrites === true;
+    const waiting = `Waiting for ${host.id}`;
     progress.note(`Taking back ${host.id} on ${host.planned.address}`);
-    const isNeeded = hadQuorum && members?.healthy.includes(host.id) === true;
-    await progress.during(
-      `Waiting for ${host.id}`,
-      isNeeded ? reserveAndRollBack(run, host) : host.perform('roll_back'),
-    );
-    const mustWait = hadQuorum || rest.length === 0;
-    const back = idsOf(due.filter((each) => !rest.includes(each)));
-    members = await progress.during(
-      'Waiting for the cluster',
-      awaitMembers(run, (now) => !mustWait || areServing(back, now)),
-    );
-    progress.done(`${host.id} runs its previous package`, members?.sentence);
+    const refusal = isVoting(host.id, members)
+      ? await progress.during(waiting, reserveAndRollBack(run, host))
+      : await progress.during(waiting, host.perform('roll_back'));
+    if (refusal !== undefined) {
+      members = await settledMembers(run);
+      // A host that has failed in the meantime goes first.
+      if (members?.takesWrites === true && rest.some(({ id }) => !isVoting(id, members))) continue;
+      refuseFailed([restartFinding(host.id, [], members, run.acceptsDowntime)]);
+      progress.warn(`${host.id} restarts without a reservation: ${refusal}`);
+      await progress.during(waiting, host.perform('roll_back'));
+    }
+    members = await awaitReturn(run, host, members?.takesWrites === true || rest.length === 0);
     left = rest;
   }
+  if (members?.takesWrites === true) members = await awaitMembers(run, (now) => areServing(idsOf(due), now));
   if (members?.takesWrites === true)
     await run.withCluster((session) => cancelAbandoned(run, session)).catch(() => undefined);
+  return members;
+}
+
+/** @throws QuorateError if the cluster works without the host, because the next one may then fail in the same way. */
+async function awaitReturn(
+  run: Rollback,
+  { id, planned }: RemoteHost,
+  expectsQuorum: boolean,
+): Promise<Members | null> {
+  const { progress } = run;
+  const isSettled = (now: Members | null): boolean =>
+    areServing([id], now) || !(expectsQuorum || now?.takesWrites === true);
+  const members = await progress.during('Waiting for the cluster', awaitMembers(run, isSettled));
+  const started = `${id} runs its previous package`;
+  if (areServing([id], members)) progress.done(started, members?.sentence);
+  else if (members?.takesWrites !== true || run.acceptsDowntime) progress.note(`  ${started}, but does not serve yet`);
+  else
+    throw new QuorateError('timeout', `${started}, but has not rejoined the cluster`, {
+      remedy: `Read \`journalctl --unit quorate-controller\` on ${planned.address}, and restart that unit when you have corrected the cause. To continue without it, give --accept-downtime.`,
+    });
   return members;
 }
 
@@ -109,29 +182,27 @@ async function cancelAbandoned({ hosts }: Rollback, session: ClusterSession): Pr
   if (abandoned !== undefined) await cancelOperation(session, abandoned);
 }
 
-/** Only another operation stops the rollback. Any other refusal may come from the fault that it is to repair. */
-async function reserveAndRollBack(run: Rollback, host: RemoteHost): Promise<void> {
+/**
+ * Resolves to the reason if the cluster grants no reservation, which may come from the fault that is to be repaired. The
+ * host is then unchanged. @throws QuorateError if another operation is running
+ */
+async function reserveAndRollBack(run: Rollback, host: RemoteHost): Promise<string | undefined> {
   let restart: Promise<void> | undefined;
-  const restartOnce = (): Promise<void> => {
-    restart ??= host.perform('roll_back');
-    return restart;
-  };
-  const others = await run
-    .withCluster(async (session) => {
+  let isOccupied = false;
+  try {
+    await run.withCluster(async (session) => {
       await cancelAbandoned(run, session);
       const plan = await planRestart(session, host.id, true);
-      const busy = plan.findings.filter(({ check, outcome }) => check === 'no-operation-running' && outcome === 'fail');
-      if (busy.length > 0 && (await abandonedOperation(session, idsOf(session.hosts))) === undefined) return busy;
-      refuseFailed(plan.findings);
-      await inOperation(session, plan, restartOnce);
-      return [];
-    })
-    .catch((error: unknown) => {
-      run.signal.throwIfAborted();
-      if (restart === undefined)
-        run.progress.warn(`writes may stop while ${host.id} restarts: ${toQuorateError(error).message}`);
-      return [];
+      const busy = plan.findings.filter((each) => each.check === 'no-operation-running' && isFailed(each));
+      isOccupied = busy.length > 0 && (await abandonedOperation(session, idsOf(session.hosts))) === undefined;
+      refuseFailed([...busy, ...plan.findings]);
+      await inOperation(session, plan, () => (restart = host.perform('roll_back')));
     });
-  refuseFailed(others);
-  await restartOnce();
+  } catch (error) {
+    run.signal.throwIfAborted();
+    if ((isOccupied || isBusy(error)) && !run.acceptsDowntime) throw error;
+    if (restart === undefined) return toQuorateError(error).message;
+  }
+  await restart;
+  return undefined;
 }

@@ -1,6 +1,7 @@
 /** Checks the locked hosts of an upgrade or a renewal, and changes them one at a time. */
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { fail, warn } from '../../../messaging/finding.js';
+import { withRenewalIn } from '../../../messaging/nats/authority-renewal.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
 import { inOrder, plural } from '../../../messaging/util/words.js';
@@ -58,6 +59,18 @@ export function isDue({ target, store, isNamed }: RollingRun, { id, facts }: Rem
   return members.statuses.get(id)?.version !== target.version || facts.version !== target.version;
 }
 
+/** The folder's authority, or its renewal if another copy of the folder has installed one on a host. */
+function latestAuthority({ store, hosts }: RollingRun): string {
+  const offers = hosts.flatMap(({ facts }) => facts.authority ?? []);
+  return offers.reduce(withRenewalIn, readTextFile(store.authorityFile));
+}
+
+export function adoptAuthority(run: RollingRun): void {
+  const { store } = run;
+  const latest = latestAuthority(run);
+  if (latest !== readTextFile(store.authorityFile)) store.write(store.authorityFile, latest);
+}
+
 export async function findingsOf(
   run: RollingRun,
   due: readonly RemoteHost[],
@@ -66,7 +79,7 @@ export async function findingsOf(
   const { store, isNamed, target, hosts, session } = run;
   const expected = {
     account: inOperatorMode(store.read(), 'a bundle').trust.account,
-    authority: readTextFile(store.authorityFile),
+    authority: latestAuthority(run),
     needsNpm: target !== null,
     isNamed,
   };
@@ -130,6 +143,10 @@ async function stage({ progress }: RollingRun, host: RemoteHost, target: Package
   const protocol = await progress.during(`Copying the package to ${address}`, host.stage(target));
   const raised = [...members.statuses.values()].flatMap(({ gates }) => gates);
   refuseFailed([gatesFinding(target.version, protocol, raised)]);
+  // A kept package that cannot read the data is no way back, so the one in use takes its place.
+  const kept = host.facts.isPending ? await host.previous().catch(() => null) : null;
+  if (kept !== null && isFailed(gatesFinding(kept.version, kept.protocol, raised)))
+    await host.perform('discard_previous');
   progress.done(`version ${target.version} is ready on ${address}`);
 }
 

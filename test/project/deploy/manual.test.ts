@@ -166,6 +166,12 @@ chapter('a lost host is replaced, and its key is revoked', async (t) => {
 });
 
 chapter('an outdated folder learns of the replacement from the cluster', async (t) => {
+  const last = await host(4);
+  await last.succeed('touch /etc/quorate/upgrade-pending');
+  const preview = await operator.succeed('quorate deploy rollback --ssh root --dir stale-auth --dry-run 2>&1');
+  await last.succeed('rm /etc/quorate/upgrade-pending');
+  t.regex(preview, /ctrl4 returns to/);
+  t.notRegex(preview, /ctrl3/);
   const { hosts } = JSON.parse(
     await operator.succeed('quorate deploy renew --ssh root --dir stale-auth --dry-run --json'),
   );
@@ -259,8 +265,10 @@ chapter('the unit stops cleanly, starts again after SIGKILL, and does not retry 
     t,
     first,
     'quorate deploy install ctrl1.bundle',
-    /quorate-controller.service has stopped[\s\S]*logLevel/,
+    /would refuse its settings.*logLevel.*nothing was changed/,
   );
+  await first.succeed(`systemctl start ${unit}`);
+  await first.sees(`systemctl is-failed ${unit}`, /^failed/);
   t.deepEqual([await shown(first, unit, 'ExecMainStatus'), await shown(first, unit, 'ActiveState')], ['2', 'failed']);
   await first.succeed("sed -i '/logLevel/d' /etc/quorate/quorate.yaml && quorate deploy install ctrl1.bundle");
   await first.succeed(`kill -9 ${await shown(first, unit, 'MainPID')}`);

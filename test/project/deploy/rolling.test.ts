@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-import { makeAuthority } from '../../../console/admin/auth/certificate.js';
+import { extendAuthority, makeAuthority } from '../../../console/admin/auth/certificate.js';
 import { addIdentity, createOperatorDeployment } from '../../../console/admin/auth/operator/index.js';
 import { AuthStore } from '../../../console/admin/auth/store.js';
 import { retirementAdvice } from '../../../console/cli/commands/deploy/hosts.js';
@@ -14,12 +14,18 @@ import { readPackageFile } from '../../../console/deploy/package-file.js';
 import { firstPlan } from '../../../console/deploy/plan.js';
 import { quorumFinding } from '../../../console/deploy/quorum-check.js';
 import { type HostFacts, RemoteHost } from '../../../console/deploy/remote-host.js';
-import { hostFinding, inRollingOrder, planFinding } from '../../../console/deploy/rolling/checks.js';
+import {
+  hostFinding,
+  inRollingOrder,
+  planFinding,
+  reversibilityFindings,
+} from '../../../console/deploy/rolling/checks.js';
 import { probationProblem } from '../../../console/deploy/rolling/finalize.js';
 import { recordRenewed, renewedHosts } from '../../../console/deploy/rolling/renewal.js';
 import { type Members, recoveryProblem } from '../../../console/deploy/rolling/restart.js';
-import { type RollbackFacts, rollbackFinding } from '../../../console/deploy/rolling/rollback.js';
+import { type RollbackFacts, restartFinding, rollbackFinding } from '../../../console/deploy/rolling/rollback.js';
 import { installThroughSsh, runSsh } from '../../../console/deploy/ssh.js';
+import { withRenewalIn } from '../../../messaging/nats/authority-renewal.js';
 import { gateToRaise } from '../../../node/server/leader/gate-keeper.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
@@ -211,12 +217,56 @@ test("a host keeps its read-only key, and never gets an administrator's key of t
 });
 
 test('a rollback needs a host that holds the gates, and a version that can read the data of every host', (t) => {
-  const usual = { id: 'a', version: '1', protocol: { min: 1, max: 9 }, needs: 9, isKept: true, isPending: true };
+  const usual = {
+    id: 'a',
+    version: '1',
+    protocol: { min: 1, max: 9 },
+    needs: 9,
+    isKept: true,
+    isPending: true,
+    problem: '',
+  };
   const judged = (...hosts: Partial<RollbackFacts>[]) => rollbackFinding(hosts.map((host) => ({ ...usual, ...host })));
   t.is(judged({}, { isPending: false }, { needs: null }).outcome, 'ok');
   t.regex(judged({}, { needs: 10, isKept: false }).sentence, /cannot read the data/);
   t.regex(judged({ isPending: false }).sentence, /it is final/);
   t.is(judged().outcome, 'fail');
+  t.regex(judged({}, { id: 'b', problem: 'a typo' }).sentence, /b would not start with version 1: a typo/);
+  t.is(judged({}, { problem: 'a typo', isKept: false, isPending: false }).outcome, 'ok', 'that host is not restarted');
+});
+
+test('a rollback costs a working cluster its quorum only if the operator accepts that', (t) => {
+  const configuration = { voters: [...'abc'], votersOutgoing: [], learners: [], learnersNext: [], removed: [] };
+  const usual = { configuration, withoutNats: [], untrusted: [], leader: 'b', statuses: new Map(), sentence: '' };
+  for (const [healthy, due, takesWrites, accepts, expected] of [
+    ['abc', 'a', true, false, 'ok'],
+    ['ab', 'ab', true, false, 'fail'],
+    ['ab', 'ab', true, true, 'warn'],
+    ['ab', 'abc', true, false, 'ok'],
+    ['ab', 'ab', false, false, 'ok'],
+    ['bc', 'a', true, false, 'ok'],
+  ] as const)
+    t.is(restartFinding('a', [...due], { ...usual, healthy: [...healthy], takesWrites }, accepts).outcome, expected);
+  t.is(restartFinding('a', [], null, false).outcome, 'ok');
+});
+
+test('an upgrade to a release that cannot hold its features back promises no way back', (t) => {
+  const judged = (from: string, to: string, mustStayOpen = true) =>
+    reversibilityFindings(to, [from], mustStayOpen)[0]?.outcome;
+  t.deepEqual([judged('0.3.0', '0.4.0'), judged('0.3.0', '0.4.0', false)], ['fail', 'warn']);
+  t.deepEqual(
+    [judged('0.3.0', '0.5.0'), judged('0.5.0', '0.4.0'), judged('0.9.0', '0.10.0')],
+    Array(3).fill(undefined),
+  );
+});
+
+test("a folder takes the renewal of its own authority from a host's file, and no other certificate", (t) => {
+  const own = makeAuthority('c', now);
+  const renewed = extendAuthority({ ...own, name: 'c' }, now + dayMs).certificate;
+  const foreign = makeAuthority('c', now + 2 * dayMs).certificate;
+  t.is(withRenewalIn(own.certificate, foreign + renewed), renewed);
+  for (const offered of [own.certificate, foreign, foreign.replace(/\n..../, '\n'), ''])
+    t.is(withRenewalIn(renewed, offered), renewed);
 });
 
 test('an upgrade becomes final only if all members keep running the same version', (t) => {

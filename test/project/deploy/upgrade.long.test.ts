@@ -20,6 +20,7 @@ const refused = machinesRefused('systemd') ?? sshRefused() ?? releaseRefused(rel
 const step = scenario(refused === null ? test.serial : (title, run) => test.serial.skip(`${title} (${refused})`, run));
 const packageFile = `quorate-${softwareVersion}.tgz`;
 const upgrade = `quorate deploy upgrade ${packageFile} --ssh root --yes`;
+const settings = '/etc/quorate/quorate.yaml';
 const stepMaxMs = 600_000;
 /** Each failure takes a minute, so only the last host fails unless the variable is set. */
 const failingPlaces = process.env['QUORATE_TEST_EVERY_HOST'] === undefined ? [2] : [0, 1, 2];
@@ -95,7 +96,12 @@ for (const place of failingPlaces)
     await failing.succeed(`printf '[Service]\\n${onlyOld}\\n' >${override}`);
     const said = await refuses(t, upgrade, new RegExp(`stopped at ${ids[place]}`));
     t.regex(said, /3\. ctrl\d on .*, the leader\n/);
-    show(await operator.succeed(`${/To go back on all hosts: `(.*)`/.exec(said)?.[1] ?? 'false'} --yes 2>&1`));
+    const rollback = `${/To go back on all hosts: `(.*)`/.exec(said)?.[1] ?? 'false'} --yes`;
+    await failing.succeed(`sed -i '/^node:/a\\  fullHeartbeats: true' ${settings}`);
+    await refuses(t, rollback, /would not start with version 0\.4\.0.*node\.fullHeartbeats.*nothing was changed/);
+    await failing.succeed(`sed -i '/fullHeartbeats/d; s/keep: 28/keep: 99/' ${settings}`);
+    show(await operator.succeed(`${rollback} 2>&1`));
+    t.regex(await failing.succeed(`cat ${settings}`), /keep: 99/, 'an edit of the operator stays');
     await healthy();
     t.deepEqual(await Promise.all(ids.map(versionOn)), Array(3).fill('quorate 0.4.0'));
     await failing.succeed(`rm ${override}; systemctl daemon-reload`);

@@ -18,10 +18,250 @@ import {
   parentSetting,
   setting,
 } from '../../config/common.js';
-import { anyText, durationMs, httpAddress, integer, list, onOff, path, text } from '../../config/setting.js';
+import {
+  anyText,
+  durationMs,
+  httpAddress,
+  integer,
+  list,
+  onOff,
+  path,
+  type SettingValues,
+  text,
+} from '../../config/setting.js';
 import { defineCommand } from '../command.js';
 import { connectionOptions } from '../session.js';
 import { aborted, runDaemon } from '../signals.js';
+
+export const nodeSettings = {
+  id: setting({
+    ...controllerIdFlag,
+    required: true,
+    describe: 'Id of the controller, unique in its cluster',
+    schema: text(nodeIdSchema),
+  }),
+  dataDirectory: setting({
+    ...dataDirectoryFlag,
+    required: true,
+    describe: 'Data directory, for this controller only; created if missing',
+    schema: path,
+  }),
+  bootstrap: setting({
+    flag: 'bootstrap',
+    env: 'QUORATE_BOOTSTRAP',
+    key: 'node.bootstrap',
+    group: 'Options',
+    describe: 'Start a new cluster, if the data directory is empty and no cluster of this name exists',
+    schema: onOff,
+  }),
+  bootstrapExpect: setting({
+    flag: 'bootstrap-expect',
+    env: 'QUORATE_BOOTSTRAP_EXPECT',
+    key: 'node.bootstrapExpect',
+    placeholder: 'N',
+    group: 'Options',
+    describe:
+      'Form a cluster once N blank controllers are running, or join an existing one that has fewer than N voters; the same on all controllers',
+    schema: integer(1, 9).optional(),
+  }),
+  restoreFrom: setting({
+    flag: 'restore-from',
+    env: 'QUORATE_RESTORE_FROM',
+    key: 'node.restoreFrom',
+    placeholder: 'FILE',
+    group: 'Options',
+    completes: 'file',
+    describe:
+      'Start a new cluster from this snapshot, if the data directory is empty and no cluster of this name exists',
+    schema: path.optional(),
+  }),
+  standalone: setting({
+    flag: 'standalone',
+    env: 'QUORATE_STANDALONE',
+    key: 'node.standalone',
+    group: 'Options',
+    describe:
+      'Serve routers alone, without a cluster, if the data directory is empty and no cluster or standalone controller uses this cluster name',
+    schema: onOff,
+  }),
+  fullHeartbeats: setting({
+    flag: 'full-heartbeats',
+    env: 'QUORATE_FULL_HEARTBEATS',
+    key: 'node.fullHeartbeats',
+    group: 'Options',
+    describe:
+      'Make idle routers send whole heartbeats instead of keepalives, for a program that counts them; the same on all controllers',
+    schema: onOff,
+  }),
+  name: setting({
+    flag: 'name',
+    env: 'QUORATE_NODE_NAME',
+    key: 'node.name',
+    placeholder: 'NAME',
+    group: 'Options',
+    describe: 'Display name',
+    defaultText: 'the id',
+    schema: anyText.optional(),
+  }),
+  advertise: setting({
+    flag: 'advertise',
+    env: 'QUORATE_ADVERTISE',
+    key: 'node.advertise',
+    placeholder: 'URL,...',
+    repeatable: true,
+    group: 'Options',
+    describe: 'NATS servers through which routers reach this controller',
+    defaultText: '--nats',
+    // Strip credentials from the addresses, because routers ignore them and anyone may read these addresses.
+    schema: z.preprocess(withoutUserInfo, list(anyText).optional()),
+  }),
+  routerSigningKeyFile: setting({
+    flag: 'router-signing-key-file',
+    env: 'QUORATE_ROUTER_SIGNING_KEY_FILE',
+    key: 'node.routerSigningKeyFile',
+    placeholder: 'FILE',
+    group: 'Options',
+    completes: 'file',
+    describe: "In NATS's operator mode: the key with which the leader enrols routers; the same on all controllers",
+    schema: path.optional(),
+  }),
+  electionTimeout: setting({
+    flag: 'election-timeout',
+    env: 'QUORATE_ELECTION_TIMEOUT',
+    key: 'node.electionTimeout',
+    placeholder: 'TIME',
+    group: 'Options',
+    describe: 'An election starts after this long without a leader, or up to twice as long; the same on all members',
+    defaultText: '200ms',
+    schema: durationMs(50, 60_000).default(200),
+  }),
+  heartbeatInterval: setting({
+    flag: 'heartbeat-interval',
+    env: 'QUORATE_HEARTBEAT_INTERVAL',
+    key: 'node.heartbeatInterval',
+    placeholder: 'TIME',
+    group: 'Options',
+    describe: 'A leader sends heartbeats this often; at most a third of the election timeout',
+    defaultText: '50ms',
+    schema: durationMs(10, 20_000).default(50),
+  }),
+  priority: setting({
+    flag: 'priority',
+    env: 'QUORATE_PRIORITY',
+    key: 'node.priority',
+    placeholder: 'N',
+    group: 'Options',
+    describe: 'The healthy member with the highest priority automatically becomes the leader',
+    defaultText: '0',
+    schema: integer(0, 1_000).default(0),
+  }),
+  compactEvery: setting({
+    flag: 'compact-every',
+    env: 'QUORATE_COMPACT_EVERY',
+    key: 'node.compactEvery',
+    placeholder: 'N',
+    group: 'Options',
+    describe: 'Compact the log after this many applied entries',
+    defaultText: '20000',
+    schema: integer(10, 10_000_000).default(20_000),
+  }),
+  compactKeep: setting({
+    flag: 'compact-keep',
+    env: 'QUORATE_COMPACT_KEEP',
+    key: 'node.compactKeep',
+    placeholder: 'N',
+    group: 'Options',
+    describe: 'Entries that a compaction keeps, for members that are slightly behind',
+    defaultText: '10000',
+    schema: integer(0, 10_000_000).default(10_000),
+  }),
+  requestsPerSecond: setting({
+    flag: 'requests-per-second',
+    env: 'QUORATE_REQUESTS_PER_SECOND',
+    key: 'node.requestsPerSecond',
+    placeholder: 'N',
+    group: 'Options',
+    describe: 'Requests per second that one operator or client may send; more are refused as overloaded',
+    defaultText: '20000',
+    schema: integer(1, 10_000_000).default(20_000),
+  }),
+  compareEvery: setting({
+    flag: 'compare-every',
+    env: 'QUORATE_COMPARE_EVERY',
+    key: 'node.compareEvery',
+    placeholder: 'TIME',
+    group: 'Options',
+    describe: 'How often the leader compares the models of the members',
+    defaultText: '10m',
+    schema: durationMs(100, 7 * 24 * 3_600_000).default(600_000),
+  }),
+  historyKeep: setting({
+    flag: 'history-keep',
+    env: 'QUORATE_HISTORY_KEEP',
+    key: 'node.history.keep',
+    placeholder: 'TIME',
+    group: 'Options',
+    describe: 'Keep events for this long, for `quorate events --since` and the console',
+    defaultText: '30d',
+    schema: durationMs(60_000, 3_650 * 24 * 3_600_000).default(30 * 24 * 3_600_000),
+  }),
+  historyMax: setting({
+    flag: 'history-max',
+    env: 'QUORATE_HISTORY_MAX',
+    key: 'node.history.max',
+    placeholder: 'N',
+    group: 'Options',
+    describe: 'Keep at most this many events, about 0.5 KB each; the oldest are deleted first',
+    defaultText: '100000',
+    schema: integer(100, 10_000_000).default(100_000),
+  }),
+  backupEvery: setting({
+    flag: 'backup-every',
+    env: 'QUORATE_BACKUP_EVERY',
+    key: 'node.backup.every',
+    placeholder: 'TIME',
+    group: 'Options',
+    describe: 'Write a snapshot this often, and read it back',
+    defaultText: 'no scheduled backups',
+    schema: durationMs(1_000, 7 * 24 * 3_600_000).optional(),
+  }),
+  backupKeep: setting({
+    flag: 'backup-keep',
+    env: 'QUORATE_BACKUP_KEEP',
+    key: 'node.backup.keep',
+    placeholder: 'N',
+    group: 'Options',
+    describe: 'How many scheduled backups to keep; older ones are deleted once a new one is verified',
+    defaultText: '7',
+    schema: integer(1, 1_000).default(7),
+  }),
+  backupDirectory: setting({
+    flag: 'backup-dir',
+    env: 'QUORATE_BACKUP_DIR',
+    key: 'node.backup.dir',
+    placeholder: 'DIR',
+    group: 'Options',
+    completes: 'directory',
+    describe:
+      'Directory for scheduled backups, such as a mounted or synchronised one; several controllers may share it',
+    defaultText: 'backups in the data directory',
+    schema: path.optional(),
+  }),
+  http: setting({
+    flag: 'http',
+    env: 'QUORATE_HTTP',
+    key: 'node.http',
+    placeholder: 'HOST:PORT',
+    group: 'Options',
+    describe: 'Where to serve /livez, /readyz and /metrics; `off` disables them, and port 0 means any free port',
+    defaultText: '127.0.0.1, the first free port from 4280 to 4299',
+    schema: httpAddress,
+  }),
+  logFormat: logFormatSetting('node.logFormat'),
+  exitWithParent: parentSetting,
+  ...connectionSettings,
+  ...logSettings,
+} as const;
 
 export const nodeCommand = defineCommand({
   path: ['node'],
@@ -29,235 +269,7 @@ export const nodeCommand = defineCommand({
   description:
     'Runs until SIGTERM or Ctrl-C, and logs to stderr. Start all controllers of a new cluster with the same --bootstrap-expect N, in any order: once N are running they form the cluster, and one that starts later, or replaces another, joins automatically. Without it, a controller starts blank and is joined with `quorate members join ID`; exactly one controller must then create the cluster with --bootstrap. To restart a controller, use the same command: the bootstrap options have no effect on an existing cluster. With --standalone it serves routers alone, until `quorate migrate` makes it the first member of a cluster.',
   runsUntilStopped: true,
-  settings: {
-    id: setting({
-      ...controllerIdFlag,
-      required: true,
-      describe: 'Id of the controller, unique in its cluster',
-      schema: text(nodeIdSchema),
-    }),
-    dataDirectory: setting({
-      ...dataDirectoryFlag,
-      required: true,
-      describe: 'Data directory, for this controller only; created if missing',
-      schema: path,
-    }),
-    bootstrap: setting({
-      flag: 'bootstrap',
-      env: 'QUORATE_BOOTSTRAP',
-      key: 'node.bootstrap',
-      group: 'Options',
-      describe: 'Start a new cluster, if the data directory is empty and no cluster of this name exists',
-      schema: onOff,
-    }),
-    bootstrapExpect: setting({
-      flag: 'bootstrap-expect',
-      env: 'QUORATE_BOOTSTRAP_EXPECT',
-      key: 'node.bootstrapExpect',
-      placeholder: 'N',
-      group: 'Options',
-      describe:
-        'Form a cluster once N blank controllers are running, or join an existing one that has fewer than N voters; the same on all controllers',
-      schema: integer(1, 9).optional(),
-    }),
-    restoreFrom: setting({
-      flag: 'restore-from',
-      env: 'QUORATE_RESTORE_FROM',
-      key: 'node.restoreFrom',
-      placeholder: 'FILE',
-      group: 'Options',
-      completes: 'file',
-      describe:
-        'Start a new cluster from this snapshot, if the data directory is empty and no cluster of this name exists',
-      schema: path.optional(),
-    }),
-    standalone: setting({
-      flag: 'standalone',
-      env: 'QUORATE_STANDALONE',
-      key: 'node.standalone',
-      group: 'Options',
-      describe:
-        'Serve routers alone, without a cluster, if the data directory is empty and no cluster or standalone controller uses this cluster name',
-      schema: onOff,
-    }),
-    fullHeartbeats: setting({
-      flag: 'full-heartbeats',
-      env: 'QUORATE_FULL_HEARTBEATS',
-      key: 'node.fullHeartbeats',
-      group: 'Options',
-      describe:
-        'Make idle routers send whole heartbeats instead of keepalives, for a program that counts them; the same on all controllers',
-      schema: onOff,
-    }),
-    name: setting({
-      flag: 'name',
-      env: 'QUORATE_NODE_NAME',
-      key: 'node.name',
-      placeholder: 'NAME',
-      group: 'Options',
-      describe: 'Display name',
-      defaultText: 'the id',
-      schema: anyText.optional(),
-    }),
-    advertise: setting({
-      flag: 'advertise',
-      env: 'QUORATE_ADVERTISE',
-      key: 'node.advertise',
-      placeholder: 'URL,...',
-      repeatable: true,
-      group: 'Options',
-      describe: 'NATS servers through which routers reach this controller',
-      defaultText: '--nats',
-      // Strip credentials from the addresses, because routers ignore them and anyone may read these addresses.
-      schema: z.preprocess(withoutUserInfo, list(anyText).optional()),
-    }),
-    routerSigningKeyFile: setting({
-      flag: 'router-signing-key-file',
-      env: 'QUORATE_ROUTER_SIGNING_KEY_FILE',
-      key: 'node.routerSigningKeyFile',
-      placeholder: 'FILE',
-      group: 'Options',
-      completes: 'file',
-      describe: "In NATS's operator mode: the key with which the leader enrols routers; the same on all controllers",
-      schema: path.optional(),
-    }),
-    electionTimeout: setting({
-      flag: 'election-timeout',
-      env: 'QUORATE_ELECTION_TIMEOUT',
-      key: 'node.electionTimeout',
-      placeholder: 'TIME',
-      group: 'Options',
-      describe: 'An election starts after this long without a leader, or up to twice as long; the same on all members',
-      defaultText: '200ms',
-      schema: durationMs(50, 60_000).default(200),
-    }),
-    heartbeatInterval: setting({
-      flag: 'heartbeat-interval',
-      env: 'QUORATE_HEARTBEAT_INTERVAL',
-      key: 'node.heartbeatInterval',
-      placeholder: 'TIME',
-      group: 'Options',
-      describe: 'A leader sends heartbeats this often; at most a third of the election timeout',
-      defaultText: '50ms',
-      schema: durationMs(10, 20_000).default(50),
-    }),
-    priority: setting({
-      flag: 'priority',
-      env: 'QUORATE_PRIORITY',
-      key: 'node.priority',
-      placeholder: 'N',
-      group: 'Options',
-      describe: 'The healthy member with the highest priority automatically becomes the leader',
-      defaultText: '0',
-      schema: integer(0, 1_000).default(0),
-    }),
-    compactEvery: setting({
-      flag: 'compact-every',
-      env: 'QUORATE_COMPACT_EVERY',
-      key: 'node.compactEvery',
-      placeholder: 'N',
-      group: 'Options',
-      describe: 'Compact the log after this many applied entries',
-      defaultText: '20000',
-      schema: integer(10, 10_000_000).default(20_000),
-    }),
-    compactKeep: setting({
-      flag: 'compact-keep',
-      env: 'QUORATE_COMPACT_KEEP',
-      key: 'node.compactKeep',
-      placeholder: 'N',
-      group: 'Options',
-      describe: 'Entries that a compaction keeps, for members that are slightly behind',
-      defaultText: '10000',
-      schema: integer(0, 10_000_000).default(10_000),
-    }),
-    requestsPerSecond: setting({
-      flag: 'requests-per-second',
-      env: 'QUORATE_REQUESTS_PER_SECOND',
-      key: 'node.requestsPerSecond',
-      placeholder: 'N',
-      group: 'Options',
-      describe: 'Requests per second that one operator or client may send; more are refused as overloaded',
-      defaultText: '20000',
-      schema: integer(1, 10_000_000).default(20_000),
-    }),
-    compareEvery: setting({
-      flag: 'compare-every',
-      env: 'QUORATE_COMPARE_EVERY',
-      key: 'node.compareEvery',
-      placeholder: 'TIME',
-      group: 'Options',
-      describe: 'How often the leader compares the models of the members',
-      defaultText: '10m',
-      schema: durationMs(100, 7 * 24 * 3_600_000).default(600_000),
-    }),
-    historyKeep: setting({
-      flag: 'history-keep',
-      env: 'QUORATE_HISTORY_KEEP',
-      key: 'node.history.keep',
-      placeholder: 'TIME',
-      group: 'Options',
-      describe: 'Keep events for this long, for `quorate events --since` and the console',
-      defaultText: '30d',
-      schema: durationMs(60_000, 3_650 * 24 * 3_600_000).default(30 * 24 * 3_600_000),
-    }),
-    historyMax: setting({
-      flag: 'history-max',
-      env: 'QUORATE_HISTORY_MAX',
-      key: 'node.history.max',
-      placeholder: 'N',
-      group: 'Options',
-      describe: 'Keep at most this many events, about 0.5 KB each; the oldest are deleted first',
-      defaultText: '100000',
-      schema: integer(100, 10_000_000).default(100_000),
-    }),
-    backupEvery: setting({
-      flag: 'backup-every',
-      env: 'QUORATE_BACKUP_EVERY',
-      key: 'node.backup.every',
-      placeholder: 'TIME',
-      group: 'Options',
-      describe: 'Write a snapshot this often, and read it back',
-      defaultText: 'no scheduled backups',
-      schema: durationMs(1_000, 7 * 24 * 3_600_000).optional(),
-    }),
-    backupKeep: setting({
-      flag: 'backup-keep',
-      env: 'QUORATE_BACKUP_KEEP',
-      key: 'node.backup.keep',
-      placeholder: 'N',
-      group: 'Options',
-      describe: 'How many scheduled backups to keep; older ones are deleted once a new one is verified',
-      defaultText: '7',
-      schema: integer(1, 1_000).default(7),
-    }),
-    backupDirectory: setting({
-      flag: 'backup-dir',
-      env: 'QUORATE_BACKUP_DIR',
-      key: 'node.backup.dir',
-      placeholder: 'DIR',
-      group: 'Options',
-      completes: 'directory',
-      describe:
-        'Directory for scheduled backups, such as a mounted or synchronised one; several controllers may share it',
-      defaultText: 'backups in the data directory',
-      schema: path.optional(),
-    }),
-    http: setting({
-      flag: 'http',
-      env: 'QUORATE_HTTP',
-      key: 'node.http',
-      placeholder: 'HOST:PORT',
-      group: 'Options',
-      describe: 'Where to serve /livez, /readyz and /metrics; `off` disables them, and port 0 means any free port',
-      defaultText: '127.0.0.1, the first free port from 4280 to 4299',
-      schema: httpAddress,
-    }),
-    logFormat: logFormatSetting('node.logFormat'),
-    exitWithParent: parentSetting,
-    ...connectionSettings,
-    ...logSettings,
-  },
+  settings: nodeSettings,
   examples: [
     {
       comment: 'One of three controllers of a new cluster; the others have their own id and the same command',
@@ -278,20 +290,7 @@ export const nodeCommand = defineCommand({
     { comment: 'From a config file with a `node:` section', line: 'quorate node --config /etc/quorate/quorate.yaml' },
   ],
   async run(context, given) {
-    if (given.heartbeatInterval * 3 > given.electionTimeout) {
-      throw new QuorateError(
-        'usage',
-        `a heartbeat every ${given.heartbeatInterval} ms is too infrequent for an election timeout of ${given.electionTimeout} ms`,
-        { remedy: 'Set --election-timeout to at least three times --heartbeat-interval.' },
-      );
-    }
-    // Reject WebSocket addresses, because they would be passed on to routers, and routers of earlier releases cannot
-    // use a list that contains one.
-    const webSocket = [...given.nats, ...(given.advertise ?? [])].find((server) => /^wss?:/.test(server));
-    if (webSocket !== undefined)
-      throw new QuorateError('invalid-config', `a controller cannot use the WebSocket ${webSocket}`, {
-        remedy: 'Give the nats:// or tls:// address of that server.',
-      });
+    refuseUnusable(given);
     await checkSigningKey(given.routerSigningKeyFile, given.credsFile);
     await runDaemon(context, given, async ({ stop, logOutput, logFormat }) => {
       const { runController, timingOf } = await import('../../../../node/server/run.js');
@@ -343,6 +342,24 @@ export const nodeCommand = defineCommand({
     });
   },
 });
+
+/** @throws QuorateError if a controller cannot run with these settings, although each is valid by itself. */
+export function refuseUnusable(given: SettingValues<typeof nodeSettings>): void {
+  if (given.heartbeatInterval * 3 > given.electionTimeout) {
+    throw new QuorateError(
+      'usage',
+      `a heartbeat every ${given.heartbeatInterval} ms is too infrequent for an election timeout of ${given.electionTimeout} ms`,
+      { remedy: 'Set --election-timeout to at least three times --heartbeat-interval.' },
+    );
+  }
+  // Reject WebSocket addresses, because they would be passed on to routers, and routers of earlier releases cannot
+  // use a list that contains one.
+  const webSocket = [...given.nats, ...(given.advertise ?? [])].find((server) => /^wss?:/.test(server));
+  if (webSocket !== undefined)
+    throw new QuorateError('invalid-config', `a controller cannot use the WebSocket ${webSocket}`, {
+      remedy: 'Give the nats:// or tls:// address of that server.',
+    });
+}
 
 /**
  * Checks the router signing key at startup. Without this check, a wrong file would be noticed only when this controller

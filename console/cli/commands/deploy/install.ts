@@ -7,7 +7,7 @@ import { durationMs, onOff, path } from '../../config/setting.js';
 import { checkLines, findingLines } from '../../output/operation-lines.js';
 import type { Output } from '../../output/output.js';
 import { done } from '../auth/common.js';
-import { argument, defineCommand } from '../command.js';
+import { argument, type Command, configKeysOf, defineCommand } from '../command.js';
 import { nameOfGiven, readGiven } from '../given-file.js';
 import { verboseSetting } from '../operations/verbose.js';
 import { acceptDowntimeSetting } from './common.js';
@@ -39,77 +39,82 @@ export async function installer() {
   return { ...checks, ...changes, ...services, ...started, ...system, ...quorum };
 }
 
-export const deployInstallCommand = defineCommand({
-  path: ['deploy', 'install'],
-  summary: 'Install a bundle on this host: its NATS server and its controller, as services',
-  description:
-    'Run it as root. It checks the host, creates the users quorate and quorate-nats, writes the keys and the configuration below /etc/quorate and two systemd units, starts them, and waits until the controller is reachable through the NATS server. Run it again with the same or a later bundle: it changes only what differs, restarts only the service concerned, and keeps the data and your own settings. It refuses a restart that would cost the cluster its quorum.',
-  args: {
-    bundle: argument({
-      placeholder: 'BUNDLE',
-      required: true,
-      completes: 'file',
-      describe: 'The file that `quorate deploy plan` or `quorate deploy add` made for this host, - for standard input',
-      schema: path,
-    }),
-  },
-  settings: {
-    newKeys: setting({
-      flag: 'new-keys',
-      group: 'Options',
-      describe:
-        'Accept a bundle of a new deployment for the same cluster and controller: the keys are replaced, and the data stays',
-      schema: onOff,
-    }),
-    behindNat: setting({
-      flag: 'behind-nat',
-      group: 'Options',
-      describe: 'Install even if the address in the bundle is not on a network interface of this host',
-      schema: onOff,
-    }),
-    acceptsDowntime: acceptDowntimeSetting,
-    ...installSettings,
-  },
-  examples: [
-    { comment: 'What would it do?', line: 'quorate deploy install ctrl1.bundle --dry-run' },
-    { comment: 'Install or update this host', line: 'quorate deploy install ctrl1.bundle' },
-  ],
-  async run(context, given) {
-    const { out, env, signal } = context;
-    const { bundleBytesMax, decodeBundle } = await import('../../../deploy/bundle.js');
-    const text = await readGiven(given.bundle, {
-      bytesMax: bundleBytesMax,
-      remedy: 'Copy the bundle of this host here.',
-    });
-    const bundle = decodeBundle(text, nameOfGiven(given.bundle));
-    const host = await installer();
-    const report = new Report(out, bundle.id, given);
-    report.require(host.systemFindings());
-    const natsProgram = findNatsProgram(env);
-    report.require([
-      ...host.natsProgramFindings(natsProgram),
-      ...(given.behindNat ? [] : [await host.addressFinding(bundle)]),
-      host.occupancyFinding(bundle, host.readOccupancy(), given.newKeys),
-      ...(await host.portFindings(bundle)),
-    ]);
-    const { certificateFindings, natsConfigFindings } = await import('../../../deploy/bundle-checks.js');
-    report.require([...certificateFindings(bundle, Date.now()), ...natsConfigFindings(bundle, natsProgram ?? '')]);
-    const nats = host.natsService(bundle, natsProgram ?? '');
-    // Write the installation record first, so that a rerun recognises an interrupted installation as its own.
-    const first = { ...nats, files: [host.recordOf(bundle), ...nats.files] };
-    const changes = host.changesFor([first, host.controllerService(bundle)]);
-    // Replacing all keys cannot avoid an interruption, because hosts with different keys do not reach each other.
-    const replacesKeys = given.newKeys && host.readRecord()?.account !== bundle.account;
-    const stop = { ...given, id: bundle.id, changes, acceptsDowntime: given.acceptsDowntime || replacesKeys };
-    await host.withReservation(context, stop, async (findings, reserved) => {
-      report.check(findings);
-      report.apply(reserved);
-      const patience = { timeoutMs: given.timeoutMs, signal };
-      await report.end(() => out.during(`Waiting for ${bundle.id}`, host.awaitController(bundle, patience)));
-    });
-    if (!given.dryRun && given.bundle !== '-') out.note(`${given.bundle} holds private keys: delete it now.`);
-  },
-});
+/** `allCommands` gives the settings that the config file of the host may hold. */
+export const deployInstallCommand = (allCommands: () => readonly Command[]): Command =>
+  defineCommand({
+    path: ['deploy', 'install'],
+    summary: 'Install a bundle on this host: its NATS server and its controller, as services',
+    description:
+      'Run it as root. It checks the host, creates the users quorate and quorate-nats, writes the keys and the configuration below /etc/quorate and two systemd units, starts them, and waits until the controller is reachable through the NATS server. Run it again with the same or a later bundle: it changes only what differs, restarts only the service concerned, and keeps the data and your own settings. It refuses a restart that would cost the cluster its quorum.',
+    args: {
+      bundle: argument({
+        placeholder: 'BUNDLE',
+        required: true,
+        completes: 'file',
+        describe:
+          'The file that `quorate deploy plan` or `quorate deploy add` made for this host, - for standard input',
+        schema: path,
+      }),
+    },
+    settings: {
+      newKeys: setting({
+        flag: 'new-keys',
+        group: 'Options',
+        describe:
+          'Accept a bundle of a new deployment for the same cluster and controller: the keys are replaced, and the data stays',
+        schema: onOff,
+      }),
+      behindNat: setting({
+        flag: 'behind-nat',
+        group: 'Options',
+        describe: 'Install even if the address in the bundle is not on a network interface of this host',
+        schema: onOff,
+      }),
+      acceptsDowntime: acceptDowntimeSetting,
+      ...installSettings,
+    },
+    examples: [
+      { comment: 'What would it do?', line: 'quorate deploy install ctrl1.bundle --dry-run' },
+      { comment: 'Install or update this host', line: 'quorate deploy install ctrl1.bundle' },
+    ],
+    async run(context, given) {
+      const { out, env, signal } = context;
+      const { bundleBytesMax, decodeBundle } = await import('../../../deploy/bundle.js');
+      const text = await readGiven(given.bundle, {
+        bytesMax: bundleBytesMax,
+        remedy: 'Copy the bundle of this host here.',
+      });
+      const bundle = decodeBundle(text, nameOfGiven(given.bundle));
+      const host = await installer();
+      const report = new Report(out, bundle.id, given);
+      report.require(host.systemFindings());
+      const natsProgram = findNatsProgram(env);
+      report.require([
+        ...host.natsProgramFindings(natsProgram),
+        ...(given.behindNat ? [] : [await host.addressFinding(bundle)]),
+        host.occupancyFinding(bundle, host.readOccupancy(), given.newKeys),
+        ...(await host.portFindings(bundle)),
+      ]);
+      const { certificateFindings, natsConfigFindings } = await import('../../../deploy/bundle-checks.js');
+      report.require([...certificateFindings(bundle, Date.now()), ...natsConfigFindings(bundle, natsProgram ?? '')]);
+      const { settingsFindings } = await import('./settings-check.js');
+      report.require(settingsFindings(bundle, configKeysOf(allCommands())));
+      const nats = host.natsService(bundle, natsProgram ?? '');
+      // Write the installation record first, so that a rerun recognises an interrupted installation as its own.
+      const first = { ...nats, files: [host.recordOf(bundle), ...nats.files] };
+      const changes = host.changesFor([first, host.controllerService(bundle)]);
+      // Replacing all keys cannot avoid an interruption, because hosts with different keys do not reach each other.
+      const replacesKeys = given.newKeys && host.readRecord()?.account !== bundle.account;
+      const stop = { ...given, id: bundle.id, changes, acceptsDowntime: given.acceptsDowntime || replacesKeys };
+      await host.withReservation(context, stop, async (findings, reserved) => {
+        report.check(findings);
+        report.apply(reserved);
+        const patience = { timeoutMs: given.timeoutMs, signal };
+        await report.end(() => out.during(`Waiting for ${bundle.id}`, host.awaitController(bundle, patience)));
+      });
+      if (!given.dryRun && given.bundle !== '-') out.note(`${given.bundle} holds private keys: delete it now.`);
+    },
+  });
 
 /**
  * Maximum number of changed paths to list one by one. A first installation changes many more, which are summarised in

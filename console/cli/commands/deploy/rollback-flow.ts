@@ -11,10 +11,14 @@ import { staleFolderRemedy } from '../../../deploy/rolling/checks.js';
 import {
   areServing,
   clusterPatienceMs,
+  goesBack,
   type Rollback,
   type RollbackFacts,
+  restartFinding,
   rollBack,
   rollbackFinding,
+  settledMembers,
+  withPresentMembers,
 } from '../../../deploy/rolling/rollback.js';
 import { idsOf } from '../../../deploy/rolling/run.js';
 import { confirm } from '../../output/confirm.js';
@@ -32,16 +36,19 @@ interface Reached {
   readonly findings: Finding[];
 }
 
-export async function rollBackHosts(context: CommandContext, given: Given): Promise<void> {
+export async function rollBackHosts(
+  context: CommandContext,
+  given: Given & { readonly acceptsDowntime: boolean },
+): Promise<void> {
   const store = openStore(given.directory);
-  const plan = readHostsPlan(store);
-  const chosen = given.only === undefined ? plan.hosts : [plannedHost(plan, given.only)];
+  let plan = readHostsPlan(store);
   refuseOtherCluster(context, given, store);
   const { account } = inOperatorMode(store.read(), 'a rollback').trust;
   const reached: Reached = { hosts: [], facts: [], findings: [] };
   const { signal } = context;
   const run: Rollback = {
     hosts: reached.hosts,
+    acceptsDowntime: given.acceptsDowntime,
     signal,
     progress: progressOn(context),
     withCluster: (work) =>
@@ -49,6 +56,8 @@ export async function rollBackHosts(context: CommandContext, given: Given): Prom
         work({ client, cluster: given.cluster, hosts: plan.hosts, signal, timeoutMs: clusterPatienceMs }),
       ),
   };
+  plan = await run.withCluster((session) => withPresentMembers(session, plan)).catch(() => plan);
+  const chosen = given.only === undefined ? plan.hosts : [plannedHost(plan, given.only)];
   try {
     for (const planned of chosen) await reach(context, given, { ...planned, account }, reached);
     await checkAndRollBack(
@@ -82,13 +91,7 @@ async function reach(
   } catch (error) {
     const { message, details, remedy } = toQuorateError(error);
     if (context.signal.aborted || details?.['isLocked'] === true) throw error;
-    findings.push(
-      warn(
-        'host-ready',
-        `${message.replace('; nothing was changed', '')}; it is left out, and if it is down, writes may stop while the others restart`,
-        remedy,
-      ),
-    );
+    findings.push(warn('host-ready', `${message.replace('; nothing was changed', '')}; it is left out`, remedy));
   }
 }
 
@@ -100,10 +103,15 @@ async function checkAndRollBack(
   unreached: readonly string[],
 ): Promise<void> {
   const { out, signal } = context;
-  const findings = [...reached.findings, rollbackFinding(reached.facts)];
-  requireChecks(out, findings, given.verbose);
-  const due = reached.facts.filter(({ isPending, isKept }) => isPending || isKept);
+  const due = reached.facts.filter(goesBack);
   const ids = idsOf(due);
+  const members = await settledMembers(run);
+  const findings = [
+    ...reached.findings,
+    rollbackFinding(reached.facts),
+    ...ids.map((id) => restartFinding(id, ids, members, run.acceptsDowntime)),
+  ];
+  requireChecks(out, findings, given.verbose);
   const preview = reached.facts
     .map(({ id, version }) => `  ${id} ${ids.includes(id) ? 'returns to' : 'stays at'} version ${version}`)
     .join('\n');
@@ -115,11 +123,7 @@ async function checkAndRollBack(
       run,
       run.hosts.filter(({ id }) => ids.includes(id)),
     ).catch((error: unknown) => {
-      throw withAdvice(
-        error,
-        '',
-        'Correct the cause, and run the same command again. To take another host back first, give --node ID.',
-      );
+      throw withAdvice(error, '', 'To continue, run the same command again.');
     });
     const unknown = [...(after?.statuses ?? [])].flatMap(([id, { upgradePending }]) =>
       upgradePending === true && given.only === undefined ? id : [],
@@ -128,8 +132,7 @@ async function checkAndRollBack(
     const outcome = `the previous package runs on ${inOrder(ids)}`;
     if (missed.length > 0)
       throw new QuorateError('operation-failed', `${outcome}, but ${inOrder(missed)} could not be taken back`, {
-        remedy:
-          'Both versions work side by side. Run the same command again when the plan lists every host, and ssh reaches it.',
+        remedy: 'Both versions work side by side. Run the same command again when ssh reaches every host.',
         details: { done: ids, unchanged: missed },
       });
     if (!areServing(ids, after))

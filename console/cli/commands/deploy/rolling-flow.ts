@@ -7,9 +7,10 @@ import { refuseReadOnly } from '../../../admin/read-only.js';
 import type { PackageFile } from '../../../deploy/package-file.js';
 import { plannedHost } from '../../../deploy/plan.js';
 import type { RemoteHost } from '../../../deploy/remote-host.js';
-import { inRollingOrder } from '../../../deploy/rolling/checks.js';
+import { inRollingOrder, reversibilityFindings } from '../../../deploy/rolling/checks.js';
 import { abandonedOperation, cancelOperation, readMembers } from '../../../deploy/rolling/restart.js';
 import {
+  adoptAuthority,
   changeAll,
   checkPlan,
   findingsOf,
@@ -76,12 +77,17 @@ async function withHosts(
         rollbackCommand,
         progress: progressOn(context),
       };
+      if (!given.dryRun) adoptAuthority(run);
       await work(run, current);
     });
   } catch (error) {
     if (!hasAnswered) out.note(`If the cluster is down or its certificates have expired, ${manualProcedure}`);
     const mayBePending = !hasAnswered || hosts.some((host) => host.mayBeChanged || host.facts.isPending);
-    if (target !== null && mayBePending && !toQuorateError(error).remedy.includes(rollbackCommand))
+    const { remedy } = toQuorateError(error);
+    const hasAdvice = [rollbackCommand, commandTo('finalize', context, given, store)].some((line) =>
+      remedy.includes(line),
+    );
+    if (target !== null && mayBePending && !hasAdvice)
       out.note(`To go back from an upgrade that is not final: \`${rollbackCommand}\``);
     throw error;
   } finally {
@@ -104,7 +110,9 @@ async function checkAndChange(
   );
   const abandoned = await abandonedOperation(session, idsOf(hosts));
   const checked = await out.during('Running the checks', findingsOf(run, due, members));
-  const findings = [planChecked, ...checked].filter(
+  const from = due.flatMap(({ facts }) => facts.version ?? []);
+  const reversibility = target === null ? [] : reversibilityFindings(target.version, from, given.noFinalize === true);
+  const findings = [planChecked, ...checked, ...reversibility].filter(
     ({ check }) => abandoned === undefined || check !== 'no-operation-running',
   );
   requireChecks(out, findings, given.verbose);

@@ -6,7 +6,7 @@ import { folderSetting } from '../auth/common.js';
 import { defineFolderCommand } from '../auth/folder-command.js';
 import { always, argument } from '../command.js';
 import { verboseSetting } from '../operations/verbose.js';
-import { hostTimeoutSetting, sshUserSchema } from './common.js';
+import { acceptDowntimeSetting, hostTimeoutSetting, sshUserSchema } from './common.js';
 
 const settings = {
   sshUser: setting({
@@ -99,9 +99,16 @@ export const deployRollbackCommand = defineFolderCommand({
   path: ['deploy', 'rollback'],
   summary: 'Take all hosts back from an upgrade that is not final',
   description:
-    'Restarts one host at a time with the package that it has kept, and keeps all data. It needs only ssh, and no quorum. It refuses a version that cannot read the data. If a host is unreachable, it takes the others back, and the exit code is 1. If it is interrupted, run it again.',
+    'Restarts one host at a time with the package that it has kept, and keeps all data. It needs only ssh, and no quorum. It refuses a version that cannot read the data or the settings, and a restart that would cost a working cluster its quorum. If a host is unreachable, it takes the others back, and the exit code is 1. If it is interrupted, run it again.',
   changes: always,
-  settings: { ...settings, dryRun: dryRunSetting() },
+  settings: {
+    ...settings,
+    dryRun: dryRunSetting(),
+    acceptsDowntime: {
+      ...acceptDowntimeSetting,
+      describe: 'Restart hosts even if a working cluster then loses its quorum',
+    },
+  },
   examples: [{ comment: 'After an upgrade has failed', line: 'quorate deploy rollback --ssh root' }],
   async run(context, given) {
     await (await import('./rollback-flow.js')).rollBackHosts(context, given);
