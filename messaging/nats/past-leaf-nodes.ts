@@ -2,9 +2,13 @@
  * A leaf node of `quorate auth leaf` accepts every key of the cluster, but carries only the subjects of its routers. An
  * old list of servers leads to one if it runs at the address of a removed host.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { leafServerName } from '../host-register.js';
 import { type ConnectionOptions, type NatsConnection, openConnection } from './connection.js';
 import { addressOf } from './server-order.js';
+
+/** Limits the rate of logins while only a leaf node answers. */
+const leaveAfterMs = 500;
 
 /** A host may have a name like a leaf node's, but its server belongs to a NATS cluster with another name. */
 export function isToLeafNode({ info }: Pick<NatsConnection, 'info'>): boolean {
@@ -15,9 +19,22 @@ export function isToLeafNode({ info }: Pick<NatsConnection, 'info'>): boolean {
 /** Like `openConnection`, but settles for a leaf node only if no other address is given. */
 export async function openPastLeafNodes(options: ConnectionOptions): Promise<NatsConnection> {
   const connection = await openConnection(options);
-  if (options.credsFile === undefined || !isToLeafNode(connection)) return connection;
+  if (options.credsFile === undefined) return connection;
+  if (!isToLeafNode(connection)) {
+    void leaveLeafNodes(connection).catch(() => undefined);
+    return connection;
+  }
   const servers = options.servers.filter((server) => addressOf(server) !== addressOf(connection.getServer()));
   if (servers.length === 0 || servers.length === options.servers.length) return connection;
   await connection.close();
   return openPastLeafNodes({ ...options, servers });
+}
+
+/** Runs until the connection is closed. */
+async function leaveLeafNodes(connection: NatsConnection): Promise<void> {
+  for await (const { type } of connection.status()) {
+    if (type !== 'reconnect' || !isToLeafNode(connection)) continue;
+    await sleep(leaveAfterMs, undefined, { ref: false });
+    if (isToLeafNode(connection)) await connection.reconnect();
+  }
 }

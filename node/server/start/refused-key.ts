@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { type ConnectionOptions, type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
+import type { ConnectionOptions, NatsConnection } from '../../../messaging/nats/connection.js';
+import { openPastLeafNodes } from '../../../messaging/nats/past-leaf-nodes.js';
 
 const refusedWaitMs = 5_000;
 const refusalsPerWarning = 60;
@@ -11,7 +12,7 @@ export async function openWhenAccepted(options: ConnectionOptions): Promise<Nats
     'If the NATS servers have lost their state, run `quorate auth push`. If `quorate auth list` shows this key as revoked, replace the controller.';
   for (let refusals = 0; ; refusals += 1) {
     try {
-      return await openConnection(options);
+      return await openPastLeafNodes(options);
     } catch (error) {
       const { code, message } = toQuorateError(error);
       if (code !== 'nats-refused') throw error;

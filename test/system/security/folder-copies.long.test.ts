@@ -8,6 +8,7 @@ import { firstPlan, withHost } from '../../../console/deploy/plan.js';
 import { adoptPlan, writeBundle } from '../../../console/deploy/write-bundles.js';
 import { dayMs } from '../../../messaging/health/limits.js';
 import { readGreeting } from '../../../messaging/nats/server-probe.js';
+import { openWhenAccepted } from '../../../node/server/start/refused-key.js';
 import { callQuorate } from '../../support/cli.js';
 import { hasLoopbackHosts, startFromFolder } from '../../support/operator-mode.js';
 import { reservePort } from '../../support/ports.js';
@@ -27,14 +28,14 @@ async function startLeaf(name: string) {
     a,
     `leaf ${name} --host 127.0.0.1 --port ${port} --routers r --nats-folder ${folder} --state-folder ${temporaryDirectory(name)}`,
   );
-  let server = await startFromFolder(folder);
+  let server = await startFromFolder(folder, process.env['QUORATE_TEST_NATS_SERVER']);
   await eventually(async () => (await auth(a, 'push')).code === 0, { what: 'the link', timeoutMs: 60_000 });
   return {
     folder,
     url: `tls://127.0.0.1:${port}`,
     async restart() {
       await server.stop();
-      server = await startFromFolder(folder);
+      server = await startFromFolder(folder, process.env['QUORATE_TEST_NATS_SERVER']);
     },
     async remove() {
       await server.stop();
@@ -80,6 +81,25 @@ test('a leaf node is not taken for a server, and an old folder renews its expire
   await leaf.restart();
   t.regex((await auth(a, 'push')).stdout, /certificate of leaf other has expired.*quorate auth certificate/);
   t.regex((await auth(copyFolder(store), 'certificate')).stdout, /leaves.other/);
+});
+
+test('a deployed controller neither starts nor stays on a leaf node', async (t) => {
+  t.timeout(240_000);
+  const { store, urls } = await world();
+  const leaf = await startLeaf('third');
+  t.teardown(leaf.remove);
+  const credsFile = store.credsFile({ role: 'controller', name: 'ctrl1' });
+  const options = { name: 'test', credsFile, tls: { caFile: store.authorityFile }, inOrder: true };
+  const starting = await openWhenAccepted({ ...options, servers: [leaf.url, ...urls] });
+  t.is(starting.info?.server_name, '127.0.0.1');
+  await starting.close();
+
+  const running = await openWhenAccepted({ ...options, servers: urls.toSpliced(1, 0, leaf.url) });
+  t.teardown(() => running.close());
+  const [events, visited] = [running.status(), [] as unknown[]];
+  await running.reconnect();
+  for await (const { type } of events) if (type === 'reconnect' && visited.push(running.info?.server_name) === 2) break;
+  t.regex(visited.join(), /^leaf-third,127/);
 });
 
 test('a folder that has reused an id takes the recorded host, and names its keys until they are revoked', async (t) => {
