@@ -109,7 +109,7 @@ export interface KnownHosts {
   /** Whether all keys of a host are revoked. This also shows a removal by a release that recorded no hosts. */
   readonly isRevoked: (id: string) => boolean;
   /** Whether two copies of the folder have each issued a first key for this id. */
-  readonly isIssuedTwice: (id: string) => boolean;
+  readonly isIssuedTwice?: (id: string) => boolean;
 }
 
 /**
@@ -127,7 +127,7 @@ export function withKnownHosts(plan: HostsPlan, { entries, members, isRevoked, i
     if (own !== undefined) {
       const recorded = entries.find(({ kind, name }) => kind === 'host' && name === id);
       // A member's address alone shows no conflict, because the member may advertise another one.
-      const actual = recorded?.address ?? (isIssuedTwice(id) ? members.get(id) : undefined) ?? own.address;
+      const actual = recorded?.address ?? (isIssuedTwice?.(id) ? members.get(id) : undefined) ?? own.address;
       const isRight = own.founder || [actual, members.get(id)].includes(own.address);
       return [isRight ? own : { ...own, address: actual, replaces: recorded?.replaces }];
     }
