@@ -9,7 +9,7 @@ import { inOrder } from '../../messaging/util/words.js';
 import type { ClusterView } from '../admin/cluster-view.js';
 
 const check = 'quorum-without-it';
-const override = 'To continue although writes may stop, give --accept-downtime.';
+export const downtimeAdvice = 'To continue although writes may stop, give --accept-downtime.';
 
 /** Judges the statuses that were collected on the host of `id`. */
 export function answeredFinding(
@@ -29,7 +29,7 @@ function ableIn({ rows, health }: ClusterView): readonly string[] {
 
 function unknownFinding(cause: string): Finding {
   const sentence = `it is not known whether the cluster keeps its quorum: ${cause}`;
-  return fail(check, sentence, `Check \`quorate status\` on another machine. ${override}`);
+  return fail(check, sentence, `Check \`quorate status\` on another machine. ${downtimeAdvice}`);
 }
 
 /** Silence is safe only with evidence that the controller has no vote now. */
@@ -54,15 +54,16 @@ export function quorumFinding(
   if (spareVoters(configuration, (voter) => able.includes(voter)) < 0)
     return warn(check, 'the cluster has already lost its quorum', '`quorate status` says what to do.');
   if (stopsLastServer)
-    return fail(check, 'this host has the only NATS server that answers', `Start the others first. ${override}`);
+    return fail(check, 'this host has the only NATS server that answers', `Start the others first. ${downtimeAdvice}`);
   if (spareVotersWithout(configuration, id, (voter) => able.includes(voter)) >= 0)
     return ok(check, `the cluster keeps its quorum without ${id}`);
   const down = voters.filter((voter) => !able.includes(voter));
   const sentence = `stopping ${id} would cost the cluster its quorum`;
-  if (down.length === 0) return fail(check, `${sentence}, which needs every voter`, `Add a host first. ${override}`);
+  if (down.length === 0)
+    return fail(check, `${sentence}, which needs every voter`, `Add a host first. ${downtimeAdvice}`);
   return fail(
     check,
     `${sentence}, because ${inOrder(down)} ${down.length === 1 ? 'is' : 'are'} not healthy`,
-    `Start or replace ${inOrder(down)} first. ${override}`,
+    `Start or replace ${inOrder(down)} first. ${downtimeAdvice}`,
   );
 }

@@ -13,6 +13,7 @@ import { jsonIn } from './bundle.js';
 import { recordSchema } from './host-checks.js';
 import { savedFolder } from './layout.js';
 import type { PackageFile } from './package-file.js';
+import { downtimeAdvice } from './quorum-check.js';
 import {
   type Login,
   runSsh,
@@ -174,5 +175,7 @@ export class RemoteHost {
 
 function failed(what: string, { code, failure, stderr }: SshResult): QuorateError {
   const isExplained = failure === null || (stderr !== '' && (code === 1 || code === refusedExitCode));
-  return new QuorateError('operation-failed', isExplained ? what : `${what} (${failure})`, { remedy: stderr });
+  // That advice is for an operator who runs the installation on the host.
+  const remedy = stderr.replaceAll(` ${downtimeAdvice}`, '');
+  return new QuorateError('operation-failed', isExplained ? what : `${what} (${failure})`, { remedy });
 }

@@ -5,7 +5,7 @@ import { pollLast } from '../../../../messaging/util/poll.js';
 import { readCluster } from '../../../admin/cluster-view.js';
 import type { Change } from '../../../deploy/changes.js';
 import { hostConfigPaths, units } from '../../../deploy/layout.js';
-import { answeredFinding, unansweredFinding } from '../../../deploy/quorum-check.js';
+import { answeredFinding, downtimeAdvice, unansweredFinding } from '../../../deploy/quorum-check.js';
 import { HostReservation } from '../../../deploy/reservation.js';
 import { unitState } from '../../../deploy/system.js';
 import { clientSettings } from '../../config/common.js';
@@ -89,7 +89,7 @@ function refusalFinding(error: unknown, id: string, acceptsDowntime: boolean): F
   const { message, remedy } = toQuorateError(error);
   const sentence = `the cluster did not grant the right to stop ${id}: ${message}`;
   if (acceptsDowntime) return warn('stop-reserved', sentence, 'Writes may stop.');
-  return fail('stop-reserved', sentence, `${remedy} To continue although writes may stop, give --accept-downtime.`);
+  return fail('stop-reserved', sentence, `${remedy} ${downtimeAdvice}`);
 }
 
 /** Returns no finding if the changes stop nothing that is running. */
