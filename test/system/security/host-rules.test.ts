@@ -114,10 +114,11 @@ test('a leaf node is tested within a minute of its restart, and otherwise every 
   t.is(await after(120), 'revocations-missing');
 });
 
-test('--drop-old keeps the link in use and later ones, and needs to see a new link in use', (t) => {
+test('--drop-old keeps the link in use and later ones, and works while the leaf node is down', (t) => {
   const links = ['a', 'b', 'c'].map((publicKey, serial) => ({ publicKey, serial }));
   const rows = [
-    ['', 'c', 'not-connected'],
+    ['', 'b', { used: 'b', later: ['c'] }],
+    ['', undefined, { used: 'c', later: [] }],
     ['a', 'c', 'not-installed'],
     ['b', undefined, 'not-installed'],
     ['b', 'b', { used: 'b', later: ['c'] }],

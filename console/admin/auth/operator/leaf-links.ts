@@ -16,20 +16,25 @@ import { claimsIn } from './register.js';
 const linkPoll = { timeoutMs: 4_000, everyMs: 500 };
 
 type Link = Pick<KeyEntry, 'publicKey' | 'serial'>;
-type Choice = { readonly used: string; readonly later: readonly string[] } | 'not-connected' | 'not-installed';
+type Choice = { readonly used: string; readonly later: readonly string[] } | 'not-installed';
 
 /**
- * Chooses the links that `--drop-old` keeps: the newest one in use, and any that are not earlier.
+ * Chooses the links that `--drop-old` keeps: the newest one in use, and any that are not earlier. If none is in use,
+ * the operator's word counts that the files of this folder, or else the newest, are installed.
  * @param own the link whose files this folder holds
  */
 export function chooseLinks(valid: readonly Link[], connected: ReadonlySet<string>, own: string | undefined): Choice {
-  const used = valid.toSorted((a, b) => b.serial - a.serial).find(({ publicKey }) => connected.has(publicKey));
-  if (used === undefined) return 'not-connected';
+  const links = valid.toSorted((a, b) => b.serial - a.serial);
+  const used =
+    links.find(({ publicKey }) => connected.has(publicKey)) ??
+    links.find(({ publicKey }) => publicKey === own) ??
+    links[0];
+  if (used === undefined) return 'not-installed';
   const later = valid.filter((each) => each !== used && each.serial >= used.serial).map(({ publicKey }) => publicKey);
   return later.length > 0 && used.publicKey !== own ? 'not-installed' : { used: used.publicKey, later };
 }
 
-/** @throws QuorateError `check-failed` unless the leaf node has a single link, or is seen to use its new one. */
+/** @throws QuorateError `check-failed` if the leaf node is seen to use a link that would be revoked. */
 export async function linksToKeep(access: Access, name: string): Promise<readonly string[]> {
   const valid = heldBy(entriesOf(access.deployment), { role: 'leaf', name }).filter(isValidKey);
   if (valid.length < 2) return valid.map(({ publicKey }) => publicKey);
@@ -37,12 +42,8 @@ export async function linksToKeep(access: Access, name: string): Promise<readonl
   const choose = async () => chooseLinks(valid, (await connectedKeys(access)).keys, own);
   const choice = await pollLast(choose, (each) => typeof each !== 'string', linkPoll);
   const { dirAndNats } = flagsOf(access);
-  if (typeof choice === 'string') {
-    const cause =
-      choice === 'not-connected'
-        ? `no NATS server reports a link of leaf node ${name}`
-        : `leaf node ${name} does not use its newest link`;
-    throw new QuorateError('check-failed', `${cause}; nothing was revoked`, {
+  if (choice === 'not-installed') {
+    throw new QuorateError('check-failed', `leaf node ${name} does not use its newest link; nothing was revoked`, {
       remedy: `Copy its new files to its host, restart its server, and repeat this when it has connected. If a link was stolen, revoke all its links at once: \`quorate auth revoke leaf ${shellOperands(name, dirAndNats)}\`.`,
     });
   }

@@ -10,14 +10,14 @@ import { detourOf } from './common.js';
 export async function currentPlan(
   given: ClientSettings & { readonly dryRun: boolean },
   store: AuthStore,
-  out?: Output,
+  out: Output,
 ): Promise<HostsPlan> {
   const stored = readHostsPlan(store);
   if (given.cluster !== store.read().cluster) return stored;
   const folder = {
     ...accessTo(store, detourOf(given, store)),
     tlsFirst: given.tlsFirst,
-    warn: (sentence: string) => out?.warn(sentence),
+    warn: (sentence: string) => out.warn(sentence),
   };
   const { access } = await openKeys(folder, given.dryRun ? 'read' : 'revoke', Date.now());
   return given.dryRun ? (await operatorMode()).previewPlan(access) : readHostsPlan(store);

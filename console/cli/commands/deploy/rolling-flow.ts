@@ -49,7 +49,7 @@ async function withHosts(
 ): Promise<void> {
   const { out, signal } = context;
   const store = openStore(given.directory);
-  const plan = await currentPlan(given, store);
+  const plan = await currentPlan(given, store, out);
   const chosen = given.only === undefined ? plan.hosts : [plannedHost(plan, given.only)];
   refuseUnwritable(store.directory, '--dir');
   refuseOtherCluster(context, given, store);
