@@ -12,7 +12,6 @@ import {
   type FirstConnectFn,
   type NatsConnection,
   type ConnectionOptions as NatsOptions,
-  nkeyAuthenticator,
   type Status,
   tokenAuthenticator,
   usernamePasswordAuthenticator,
@@ -20,10 +19,12 @@ import {
 import { QuorateError } from '../errors.js';
 import { learnRenewals } from './authority-renewal.js';
 import { readCreds, readSecret, readSeed, renewable, tlsMaterial } from './credential-files.js';
+import { parseCreds } from './creds.js';
 import { expiriesOf } from './expiry.js';
 import { exceededLimitOf, natsFailureOf } from './failure.js';
 import { isHangUp, refusalAfterGreeting } from './hang-up.js';
 import { leaveLameDucks } from './lame-duck.js';
+import { publicKeyOf, signText } from './nkeys.js';
 import type { ConnectionOptions } from './options.js';
 import { explainOutages } from './outage.js';
 import { asksForTls } from './security.js';
@@ -242,13 +243,27 @@ function tlsOptions(files: NonNullable<ConnectionOptions['tls']>): NonNullable<N
 
 function authenticatorOf(options: ConnectionOptions): NatsOptions['authenticator'] {
   const { creds, credsFile, nkeySeedFile, tokenFile, passwordFile, user = '' } = options;
-  const bytesOf = (text: string): Uint8Array => new TextEncoder().encode(text);
-  if (creds !== undefined) return credsAuthenticator(bytesOf(creds));
-  if (credsFile !== undefined) return renewed(() => credsAuthenticator(bytesOf(readCreds(credsFile))));
-  if (nkeySeedFile !== undefined) return renewed(() => nkeyAuthenticator(bytesOf(readSeed(nkeySeedFile))));
+  if (creds !== undefined) return authenticatorOfCreds(creds);
+  if (credsFile !== undefined) return renewed(() => authenticatorOfCreds(readCreds(credsFile)));
+  if (nkeySeedFile !== undefined) return renewed(() => authenticatorOfSeed(readSeed(nkeySeedFile)));
   if (tokenFile !== undefined) return renewed(() => tokenAuthenticator(readSecret(tokenFile)));
   if (passwordFile !== undefined) return renewed(() => usernamePasswordAuthenticator(user, readSecret(passwordFile)));
   return undefined;
+}
+
+/** Signs with Node's `crypto`, because a few logins with the library's signatures block a leader for an election timeout. */
+function authenticatorOfSeed(seed: string, jwt?: string): Authenticator {
+  return (nonce) => ({
+    jwt,
+    nkey: publicKeyOf(seed) ?? '',
+    sig: nonce ? Buffer.from(signText(seed, nonce), 'base64url').toString('base64') : '',
+  });
+}
+
+/** The library reads any unusual form of creds, or reports why it cannot. */
+function authenticatorOfCreds(text: string): Authenticator {
+  const creds = parseCreds(text);
+  return creds === null ? credsAuthenticator(Buffer.from(text)) : authenticatorOfSeed(creds.seed, creds.jwt);
 }
 
 /**

@@ -5,6 +5,7 @@ import { configurationOf } from '../../../messaging/health/members.js';
 import { serversOfMembers } from '../../../messaging/health/places.js';
 import { hostOf } from '../../../messaging/nats/security.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
+import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { pollLast } from '../../../messaging/util/poll.js';
 import { type HostsPlan, withKnownHosts } from '../../admin/auth/plan-file.js';
 import { readCluster } from '../../admin/cluster-view.js';
@@ -77,13 +78,16 @@ function isVoting(id: string, members: Members | null): boolean {
 /** The plan with the members that any controller reports, which needs no quorum. */
 export async function withPresentMembers({ client, cluster }: ClusterSession, plan: HostsPlan): Promise<HostsPlan> {
   const known = configurationOf((await readCluster(client, cluster)).facts);
-  if (known === null) return plan;
-  const servers = [...(serversOfMembers(known.by.status) ?? [])];
-  return withKnownHosts(plan, {
-    entries: [],
-    members: new Map(servers.map(([id, server]) => [id, hostOf(server)])),
-    isRevoked: (id) => known.configuration.removed?.includes(id) === true,
-  });
+  return known === null ? plan : planOfMembers(plan, known.by.status);
+}
+
+/** Leaves out every host that is no member, because a member may have its address now. Pure. */
+export function planOfMembers(plan: HostsPlan, status: Pick<NodeStatus, 'host' | 'addresses' | 'members'>): HostsPlan {
+  if (status.members.length === 0) return plan;
+  const servers = serversOfMembers(status);
+  const hostOfMember = (id: string) => (servers?.has(id) ? hostOf(servers.get(id) ?? '') : undefined);
+  const members = new Map(status.members.map(({ id }) => [id, hostOfMember(id)]));
+  return withKnownHosts(plan, { entries: [], members, isRevoked: (id) => !members.has(id) });
 }
 
 export interface Rollback {

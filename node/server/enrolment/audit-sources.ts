@@ -48,6 +48,7 @@ export function auditSources(context: Context, register: KeyRegister): AuditSour
   }
 
   return {
+    isLeading: () => state.isLeading,
     read() {
       const held = state.isLeading && state.hasModel ? storage.model.record('hosts', account()) : undefined;
       if (held === undefined) return null;

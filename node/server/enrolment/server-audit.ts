@@ -25,6 +25,7 @@ export interface AuditResult {
 }
 
 export interface AuditSources {
+  isLeading(): boolean;
   /** The usable servers, all leaf nodes, and the revocation level that was pushed last. Null unless this is the leader. */
   read(): { readonly targets: readonly AuditTarget[]; readonly level: number } | null;
   /** The level that the register of keys demands. */
@@ -54,9 +55,11 @@ const againMs = 10 * 60_000;
 /** Nothing announces the restart of a leaf node, in which it may have lost its revocations. */
 const readLeafIdEveryMs = 45_000;
 const testsAtOnceMax = 16;
+/** Handshakes that begin together delay the leader's heartbeats, and a new leader has to test everything. */
+const testsApartMs = 100;
 
 type Surroundings = {
-  readonly clock: Pick<Clock, 'now' | 'monotonicMs'>;
+  readonly clock: Pick<Clock, 'now' | 'monotonicMs' | 'after'>;
   readonly alarms: Pick<Alarms, 'raise' | 'clear'>;
 };
 type Finding = Parameters<Alarms['raise']>[1];
@@ -109,7 +112,12 @@ export class ServerAudit {
     // Many unreachable leaf nodes must not delay the tests of the cluster's servers.
     const rankOf = ({ target, dueAtMs }: (typeof due)[number]): number => (target.leaf === undefined ? -1 : dueAtMs);
     const first = due.sort((a, b) => rankOf(a) - rankOf(b)).slice(0, testsAtOnceMax);
-    await Promise.all(first.map(({ target, basis }) => this.#test(target, basis, level)));
+    await Promise.all(
+      first.map(async ({ target, basis }, place) => {
+        await new Promise<void>((resolve) => clock.after(place * testsApartMs, resolve));
+        if (this.#sources.isLeading()) await this.#test(target, basis, level);
+      }),
+    );
     const findings = new Map<string, Finding>(
       targets.flatMap((target) =>
         findingsOf(target, this.#tested.get(labelOf(target)), clock.now()).map(

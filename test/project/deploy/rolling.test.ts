@@ -23,9 +23,15 @@ import {
 import { probationProblem } from '../../../console/deploy/rolling/finalize.js';
 import { recordRenewed, renewedHosts } from '../../../console/deploy/rolling/renewal.js';
 import { type Members, recoveryProblem } from '../../../console/deploy/rolling/restart.js';
-import { type RollbackFacts, restartFinding, rollbackFinding } from '../../../console/deploy/rolling/rollback.js';
+import {
+  planOfMembers,
+  type RollbackFacts,
+  restartFinding,
+  rollbackFinding,
+} from '../../../console/deploy/rolling/rollback.js';
 import { installThroughSsh, runSsh } from '../../../console/deploy/ssh.js';
 import { withRenewalIn } from '../../../messaging/nats/authority-renewal.js';
+import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { gateToRaise } from '../../../node/server/leader/gate-keeper.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
@@ -312,4 +318,12 @@ test('a certificate must be valid by the clock of the host', (t) => {
 test('a host that reaches its own time limit still reports the cause', async (t) => {
   const options = mockSsh('sleep 0.1; echo the cause >&2; exit 1', 1);
   await t.throwsAsync(installThroughSsh({ ...planned, bundle: '/dev/null' }, options), { message: /exit code 1/ });
+});
+
+test('a rollback from an old folder takes the member that has the address of a former one', (t) => {
+  const member = (id: string, host: string) => ({ id, addresses: [`tls://${host}:4222`] });
+  const members = [member('ctrl2', 'b'), member('ctrl5', 'a')] as NodeStatus['members'];
+  const host = { name: 'b', platform: 'systemd' } as NodeStatus['host'];
+  const { hosts } = planOfMembers(firstPlan(['a', 'b']), { host, addresses: ['tls://b:4222'], members });
+  t.is(hosts.map(({ id, address }) => `${id} ${address}`).join(), 'ctrl2 b,ctrl5 a');
 });

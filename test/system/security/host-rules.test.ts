@@ -42,15 +42,21 @@ test('the revocation level rises only with revoked keys, and reaches the recorde
   t.like(withLevel(held, held, 'w', 9), { w: 9 });
 });
 
+function atOnce(_: number, run: () => void): () => void {
+  run();
+  return () => {};
+}
+
 function audited(target: AuditTarget) {
   const world = { ms: 0, pushed: 1, register: 1, server: 1, id: 'first', seen: {} as Partial<AuditResult> };
   const raised = new Map<string, string>();
   const audit = new ServerAudit(
     {
-      clock: { now: () => world.ms, monotonicMs: () => world.ms },
+      clock: { now: () => world.ms, monotonicMs: () => world.ms, after: atOnce },
       alarms: { raise: (key, { code }) => void raised.set(key, code), clear: (key) => void raised.delete(key) },
     },
     {
+      isLeading: () => true,
       read: () => ({
         targets: [target.leaf === undefined ? { ...target, id: world.id } : target],
         level: world.pushed,
@@ -136,4 +142,30 @@ test("a member's address replaces the planned one only if its id was issued twic
   const entries = [{ kind: 'host', name: 'ctrl2', revision: 0, address: 'never-joined' }] as const;
   const members = new Map([['ctrl2', 'mine']]);
   t.deepEqual(withKnownHosts(plan, { ...known, entries, members, isIssuedTwice: () => true }), plan);
+});
+
+test('a new leader begins its tests one at a time, and begins none after it has lost the leadership', async (t) => {
+  const timers = new Map<number, () => void>();
+  const after = (ms: number, run: () => void) => {
+    timers.set(ms, run);
+    return () => {};
+  };
+  let begun = 0;
+  const looking = new ServerAudit(
+    { clock: { now: () => 0, monotonicMs: () => 0, after }, alarms: { raise() {}, clear() {} } },
+    {
+      isLeading: () => begun < 2,
+      read: () => ({ targets: [...'abc'].map((leaf) => ({ url: leaf, leaf })), level: 0 }),
+      registerLevel: async () => 0,
+      idOf: async () => undefined,
+      async test() {
+        begun += 1;
+        return { state: 'current' };
+      },
+    },
+  ).look();
+  t.deepEqual([[...timers.keys()], begun], [[0, 100, 200], 0]);
+  for (const run of timers.values()) run();
+  await looking;
+  t.is(begun, 2);
 });
