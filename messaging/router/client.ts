@@ -269,14 +269,14 @@ class NatsRouterClient implements RouterClient {
       open,
       connection: options.credentials ?? {},
       keepaliveMs: options.keepaliveMs,
-      servers: () =>
+      servers: (random = () => this.#clock.random()) =>
         serverListsOf(
           {
             configured: options.servers,
             hasTlsSettings: options.credentials?.tls !== undefined,
             list: this.#state.endpoints,
           },
-          () => this.#clock.random(),
+          random,
         ),
       clock: this.#clock,
       handlers: {

@@ -30,6 +30,8 @@ import { CheckSchedule } from './check-schedule.js';
 import { Download } from './download.js';
 import type { Outgoing } from './heartbeat-filter.js';
 import { LinkQuality } from './link-quality.js';
+import { SearchSchedule } from './search-schedule.js';
+import { otherRoutes, type Route } from './servers.js';
 
 export interface LinkOptions {
   readonly cluster: string;
@@ -38,7 +40,7 @@ export interface LinkOptions {
   /** Default: `openConnection`. */
   readonly open?: typeof openConnection;
   /** The servers to try now: see `serverListsOf`. */
-  readonly servers: () => readonly (readonly string[])[];
+  readonly servers: (random?: () => number) => readonly (readonly string[])[];
   /** The interval of keepalives that the router asks for. */
   readonly keepaliveMs?: number;
   readonly clock: RouterClock;
@@ -93,6 +95,10 @@ export class RouterLink {
   #changes: Subscription | undefined;
   readonly #broadcasts: Broadcasts;
   readonly #checks: CheckSchedule;
+  readonly #searches: SearchSchedule;
+  #isSearching = false;
+  /** The result of a search, for the next attempt to connect. */
+  #nextRoute: Route | null = null;
 
   constructor(options: LinkOptions) {
     this.#options = options;
@@ -101,6 +107,7 @@ export class RouterLink {
     this.#broadcasts = new Broadcasts(options.router);
     this.download = new Download((body, controller) => this.#sendSync(body, controller), options.clock);
     this.quality = new LinkQuality(options.clock, () => options.handlers.congested?.());
+    this.#searches = new SearchSchedule(options.keepaliveMs);
     this.#checks = new CheckSchedule(options.clock, options.keepaliveMs);
   }
 
@@ -150,7 +157,10 @@ export class RouterLink {
     controller?: string,
   ): Promise<z.output<Schema> | null> {
     const subject = this.#subjectOf(verb, controller);
-    return this.#decode(subject, await this.#answerTo(subject, body, timeoutMs), schema);
+    const answer = await this.#answerTo(subject, body, timeoutMs);
+    if (answer !== null) this.#searches.answered();
+    else if (verb === 'hello') this.#searchIfDue().catch(() => {});
+    return this.#decode(subject, answer, schema);
   }
 
   /** Like {@link request}, for the model or its changes. */
@@ -236,21 +246,48 @@ export class RouterLink {
   }
 
   async #tryNewConnection(position: Position | null, timeout: number): Promise<boolean> {
-    const { router, servers } = this.#options;
-    const subject = this.#subjectOf('sync');
-    const want = { what: 'changes', after: position ?? nowhere } as const;
-    const body = JSON.stringify({ v: protocolVersion, router, want, bytesMax: 1, piece: {} } satisfies SyncRequest);
-    for (const list of servers()) {
-      if (this.#closed) break;
-      const connection = await this.#open({ servers: list, connectTimeoutMs: timeout, untilNextCheck: never }).catch(
-        () => null,
-      );
-      if (connection === null) continue;
-      const answer = await connection.request(subject, body, { timeout }).catch(() => null);
-      await connection.close().catch(() => {});
-      if (answer !== null) return true;
-    }
+    for (const servers of this.#options.servers())
+      if (await this.#tryRoute({ servers }, position, timeout)) return true;
     return false;
+  }
+
+  async #tryRoute(route: Route, position: Position | null, timeout: number): Promise<boolean> {
+    if (this.#closed) return false;
+    const connection = await this.#open({ ...route, connectTimeoutMs: timeout, untilNextCheck: never }).catch(
+      () => null,
+    );
+    if (connection === null) return false;
+    const answer = await connection
+      .request(this.#subjectOf('sync'), JSON.stringify(this.#trialRequest(position)), { timeout })
+      .catch(() => null);
+    await connection.close().catch(() => {});
+    return answer !== null;
+  }
+
+  #trialRequest(position: Position | null): SyncRequest {
+    const want = { what: 'changes', after: position ?? nowhere } as const;
+    return { v: protocolVersion, router: this.#options.router, want, bytesMax: 1, piece: {} };
+  }
+
+  /** Moves to another server, but only if a controller answers through that one, and still none through this one. */
+  async #searchIfDue(): Promise<void> {
+    const { clock, servers, connection: credentials } = this.#options;
+    const connection = this.#connection;
+    if (connection === null || !this.#isUp || this.#isSearching || this.quality.state === 'congested') return;
+    if (!this.#searches.unanswered(clock.now()) || servers(() => 0).flat().length < 2) return;
+    this.#isSearching = true;
+    try {
+      const timeoutMs = this.quality.state === undefined ? this.#connectTimeoutMs : limits.slowConnectTimeoutMs;
+      for (const route of otherRoutes(servers(), connection.getServer(), credentials.tls)) {
+        if (!(await this.#tryRoute(route, null, timeoutMs))) continue;
+        const answer = await this.#answerTo(this.#subjectOf('sync'), this.#trialRequest(null), limits.helloTimeoutMs);
+        if (answer !== null || connection !== this.#connection) return;
+        this.#nextRoute = route;
+        return await connection.close();
+      }
+    } finally {
+      this.#isSearching = false;
+    }
   }
 
   #open(options: Omit<ConnectionOptions, 'name'>): Promise<NatsConnection> {
@@ -263,10 +300,12 @@ export class RouterLink {
     const { handlers, clock, servers, keepaliveMs = 0 } = this.#options;
     const [lists, beganAtMs] = [servers(), clock.now()];
     if (this.#attempt === 0) this.#firstAttemptAtMs = beganAtMs;
-    this.#serversInUse = lists[this.#attempt % lists.length] ?? [];
+    const route = this.#nextRoute ?? { servers: lists[this.#attempt % lists.length] ?? [] };
+    this.#nextRoute = null;
+    this.#serversInUse = route.servers;
     try {
       const connection = await this.#open({
-        servers: this.#serversInUse,
+        ...route,
         connectTimeoutMs: this.#options.connection.connectTimeoutMs ?? this.#connectTimeoutMs,
         slowLink: this.quality.forWatchdog,
         untilNextCheck: () => this.#checks.pause(),

@@ -1,4 +1,5 @@
 /** Chooses the NATS servers that a router tries, from its configuration and its list of controllers. Pure. */
+import type { ConnectionOptions } from '../../nats/options.js';
 import { asksForTls } from '../../nats/security.js';
 import { addressOf } from '../../nats/server-order.js';
 import { isWebSocket } from '../../nats/websocket.js';
@@ -37,4 +38,22 @@ export function serverListsOf(sources: ServerSources, random: () => number): rea
     [...shuffled(configured), ...shuffled(learned.filter((address) => !isApart(address)))],
     shuffled(learned.filter(isApart)),
   ].filter(({ length }) => length > 0);
+}
+
+export type Route = Pick<ConnectionOptions, 'servers' | 'tls'>;
+
+/** One route for each server but the current one. A server keeps the need for TLS of its list. */
+export function otherRoutes(
+  lists: readonly (readonly string[])[],
+  current: string,
+  tls: Route['tls'],
+): readonly Route[] {
+  return lists.flatMap((list) =>
+    list
+      .filter((server) => addressOf(server) !== addressOf(current))
+      .map((server) => ({
+        servers: [server],
+        tls: tls ?? (list.some(asksForTls) ? {} : undefined),
+      })),
+  );
 }

@@ -7,15 +7,18 @@ import { QuorateError } from '../../../messaging/errors.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { realClock } from '../../../messaging/router/clock.js';
 import { backoffMs } from '../../../messaging/router/connection/backoff.js';
-import { RouterLink } from '../../../messaging/router/connection/link.js';
+import { type LinkOptions, RouterLink } from '../../../messaging/router/connection/link.js';
+import { SearchSchedule } from '../../../messaging/router/connection/search-schedule.js';
+import { otherRoutes } from '../../../messaging/router/connection/servers.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { startNatsServer } from '../../support/nats.js';
+import { eventually } from '../../support/wait.js';
 import { clusterName } from './support/fake-cluster.js';
 
 const answerSchema = z.object({ ok: z.literal(true) });
 const nothing = (): void => undefined;
 
-async function connectedLink(url: string): Promise<RouterLink> {
+async function connectedLink(url: string, options: Partial<LinkOptions> = {}): Promise<RouterLink> {
   const { promise, resolve } = Promise.withResolvers<unknown>();
   const link = new RouterLink({
     cluster: clusterName,
@@ -23,6 +26,7 @@ async function connectedLink(url: string): Promise<RouterLink> {
     connection: {},
     servers: () => [[url]],
     clock: realClock,
+    ...options,
     handlers: {
       connected: resolve,
       disconnected: nothing,
@@ -113,4 +117,52 @@ test('a metered router with a revoked key connects fewer than 300 times a day', 
   }).start();
   await dayOver.promise;
   t.true(attempts > 96 && attempts < 300, `${attempts} attempts`);
+});
+
+test.serial(
+  'a router leaves a server without controllers only for one through which a controller answers',
+  async (t) => {
+    const [first, second] = await Promise.all([startNatsServer(), startNatsServer()]);
+    const opened: Awaited<ReturnType<typeof openConnection>>[] = [];
+    let nowMs = 0;
+    const link = await connectedLink(first.url, {
+      servers: () => [[first.url, second.url]],
+      clock: { ...realClock, now: () => nowMs },
+      async open(options) {
+        const connection = await openConnection(options);
+        opened.push(connection);
+        return connection;
+      },
+    });
+    const isAnswered = async (): Promise<boolean> => {
+      nowMs += 60_000;
+      return (await link.request('hello', {}, answerSchema, 1_000)) !== null;
+    };
+    await eventually(async () => !(await isAnswered()) && opened.length > 2, { what: 'two searches' });
+    t.false(opened[0]?.isClosed());
+
+    const controller = await openConnection({ servers: [second.url], name: 'controller' });
+    for (const verb of ['hello', 'sync'] as const)
+      controller.subscribe(subjectsOf(clusterName).routerRequest('r1', verb), {
+        callback: (_, message) => void message.respond('{"ok":true}'),
+      });
+    await eventually(isAnswered, { what: 'the move' });
+    t.true(opened[0]?.isClosed());
+    await Promise.all([link.close(), controller.close()]);
+    await Promise.all([first.kill(), second.kill()]);
+  },
+);
+
+test('searches become rare, above all on a metered link, and start over after an answer', (t) => {
+  const searchesOf = (schedule: SearchSchedule) =>
+    [...Array(1_500).keys()].filter((second) => schedule.unanswered(second * 1_000));
+  t.deepEqual(searchesOf(new SearchSchedule()), [15, 45, 105, 225, 465, 945, 1_425]);
+  const metered = new SearchSchedule(60_000);
+  t.deepEqual(searchesOf(metered), [120, 360, 840]);
+  metered.answered();
+  t.deepEqual(searchesOf(metered), [120, 360, 840]);
+});
+
+test('a search requires TLS wherever the usual connection does', (t) => {
+  t.deepEqual(otherRoutes([['tls://a', 'nats://b']], 'a:4222', undefined), [{ servers: ['nats://b'], tls: {} }]);
 });
