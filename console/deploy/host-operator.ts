@@ -1,7 +1,7 @@
 /** The read-only operator as which root on a host looks at the cluster. Each host has its own, which is revoked with it. */
 import { existsSync } from 'node:fs';
 import { readTextFile } from '../../messaging/util/text-file.js';
-import { wasRevoked } from '../admin/auth/deployment.js';
+import { identityOf, wasRevoked } from '../admin/auth/deployment.js';
 import { operatorMode } from '../admin/auth/keys.js';
 import { hasHostOperator, hostOperatorOf } from '../admin/auth/plan-file.js';
 import type { AuthStore } from '../admin/auth/store.js';
@@ -10,8 +10,15 @@ import type { AuthStore } from '../admin/auth/store.js';
 export async function hostOperatorCreds(store: AuthStore, id: string, now: number): Promise<string | undefined> {
   const who = hostOperatorOf(id);
   const deployment = store.read();
-  if (!deployment.identities.some(({ name }) => name === who.name) && !wasRevoked(deployment, who))
+  // A folder without a record of the controller's key cannot tell whether the host has this one.
+  const isKnown = identityOf(deployment, 'controller', id) !== undefined;
+  if (isKnown && !deployment.identities.some(({ name }) => name === who.name) && !wasRevoked(deployment, who))
     await (await operatorMode()).addIdentity(store, who, now);
-  const file = store.credsFile(who);
+  return heldOperatorCreds(store, id);
+}
+
+/** Like {@link hostOperatorCreds}, but issues nothing. */
+export function heldOperatorCreds(store: AuthStore, id: string): string | undefined {
+  const file = store.credsFile(hostOperatorOf(id));
   return hasHostOperator(store.read(), id) && existsSync(file) ? readTextFile(file) : undefined;
 }

@@ -6,7 +6,7 @@ import { addIdentity, controllerFiles, natsHostFiles, setHosts } from '../admin/
 import { bundleFileOf, type HostsPlan, type PlannedHost, stayingHosts, writePlan } from '../admin/auth/plan-file.js';
 import type { AuthStore } from '../admin/auth/store.js';
 import { encodeBundle } from './bundle.js';
-import { hostOperatorCreds } from './host-operator.js';
+import { heldOperatorCreds, hostOperatorCreds } from './host-operator.js';
 import { natsFolder, natsLocalFile, natsStateFolder } from './layout.js';
 
 /** Records the hosts of the plan as the NATS servers of the deployment. */
@@ -32,7 +32,7 @@ export async function ensureKey(store: AuthStore, id: string, now: number): Prom
 
 /**
  * Writes the bundle of a host, with a new certificate. Returns the path of the file, or null if the controller's key
- * was revoked.
+ * was revoked. A later host gets its key from `deploy add`: if the folder has only learned of it, it has keys already.
  */
 export async function writeBundle(
   store: AuthStore,
@@ -40,7 +40,8 @@ export async function writeBundle(
   { id, address, founder }: PlannedHost,
   now: number,
 ): Promise<string | null> {
-  if (!(await ensureKey(store, id, now))) return null;
+  if (wasRevoked(store.read(), { role: 'controller', name: id })) return null;
+  if (founder) await ensureKey(store, id, now);
   const { cluster, hosts, port, trust } = inOperatorMode(store.read(), 'a bundle');
   const extra = ['', `include ./${natsLocalFile}`];
   const server = { host: address, folder: natsFolder, stateFolder: natsStateFolder, pidFile: null, extra };
@@ -60,7 +61,7 @@ export async function writeBundle(
     natsFiles: [...files],
     natsState: [...state],
     keyFiles: hasSeed ? controllerFiles(store, id).filter(({ secret }) => secret) : [],
-    clientCreds: await hostOperatorCreds(store, id, now),
+    clientCreds: founder || hasSeed ? await hostOperatorCreds(store, id, now) : heldOperatorCreds(store, id),
   });
   store.write(file, bundle);
   return file;

@@ -38,7 +38,9 @@ export async function mergeIfReachable(
     folder.servers.map(async (server) => (await connectWith(folder, { ...options, servers: [server] })).close()),
   );
   const servers = folder.servers.filter((_, at) => attempts[at]?.status === 'fulfilled');
-  const access = servers.length === 0 ? null : (await openKeys({ ...folder, servers }, purpose, now)).access;
+  const reached =
+    servers.length === 0 ? null : await (await operatorMode()).withServerRevocations({ ...folder, servers });
+  const access = reached && (await openKeys(reached, purpose, now)).access;
   if (access !== null && access.registerError === undefined) return access;
   const reason = access?.registerError?.message ?? 'no NATS server accepted a connection';
   folder.warn?.(`hosts and leaf nodes that another copy of the folder may have added are left out: ${reason}`);

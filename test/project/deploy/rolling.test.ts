@@ -215,6 +215,8 @@ test('an interrupted renewal continues, unless it is old or the authority has ch
 
 test("a host keeps its read-only key, and never gets an administrator's key of the same name", async (t) => {
   const store = await newStore();
+  t.is(await hostOperatorCreds(store, 'a', now), undefined, 'the folder knows no key of this host');
+  for (const name of ['a', 'b']) await addIdentity(store, { role: 'controller', name }, now);
   const creds = await hostOperatorCreds(store, 'a', now);
   t.truthy(creds);
   t.is(await hostOperatorCreds(store, 'a', now), creds);

@@ -5,7 +5,7 @@ import ava from 'ava';
 import { certificateFiles, writeFiles } from '../../../console/admin/auth/operator/server-files.js';
 import { readHostsPlan } from '../../../console/admin/auth/plan-file.js';
 import { firstPlan, withHost } from '../../../console/deploy/plan.js';
-import { adoptPlan, writeBundle } from '../../../console/deploy/write-bundles.js';
+import { adoptPlan, ensureKey, writeBundle } from '../../../console/deploy/write-bundles.js';
 import { dayMs } from '../../../messaging/health/limits.js';
 import { readGreeting } from '../../../messaging/nats/server-probe.js';
 import { openWhenAccepted } from '../../../node/server/start/refused-key.js';
@@ -112,6 +112,7 @@ test('a folder that has reused an id takes the recorded host, and names its keys
   ] as const) {
     const { plan, host } = withHost(firstPlan(['127.0.0.1']), { address }, folder.read());
     await adoptPlan(folder, plan, Date.now());
+    await ensureKey(folder, host.id, Date.now());
     await writeBundle(folder, plan, host, Date.now());
   }
   await auth(first, 'list');

@@ -11,6 +11,7 @@ import { type Access, withControllers } from '../access.js';
 import { type Deployment, identityOf, serversOf, trustOf, wasRevoked } from '../deployment.js';
 import { plainHost } from '../host.js';
 import { serverEntry, withHostEntries } from '../host-entries.js';
+import { entriesOf, withEntries } from '../key-entries.js';
 import { leafEntries } from '../leaf-certificates.js';
 import {
   entriesOfPlan,
@@ -25,12 +26,15 @@ import {
 import type { AuthStore } from '../store.js';
 import { readAccount } from './account.js';
 import { isIssuedTwice, warnOfUnusedKeys, withdrawDisplacedHosts } from './host-conflicts.js';
+import { refusedIn } from './revocations.js';
 import { witnessKey } from './signing-keys.js';
 
 interface ClusterHosts {
   readonly leader: NodeStatus;
   /** Absent if the controllers or the permissions are those of a release without the register. */
   readonly register: HostRegister | undefined;
+  /** Those of the NATS servers, which also show removals that are newer than a restored register. */
+  readonly revocations?: Access['serverRevocations'];
 }
 
 /** A revocation may just have cost the quorum, and the next command delivers the same. */
@@ -45,7 +49,8 @@ async function readHosts(client: ApiClient): Promise<ClusterHosts> {
   };
 }
 
-function planWith(plan: HostsPlan, held: Deployment, { leader, register }: ClusterHosts): HostsPlan {
+function planWith(plan: HostsPlan, held: Deployment, { leader, register, revocations = {} }: ClusterHosts): HostsPlan {
+  const keys = withEntries(held, refusedIn(revocations, entriesOf(held), 0));
   const servers = serversOfMembers(leader);
   const hostOfMember = (id: string) => (servers?.has(id) ? hostOf(servers.get(id) ?? '') : undefined);
   return withKnownHosts(plan, {
@@ -53,9 +58,9 @@ function planWith(plan: HostsPlan, held: Deployment, { leader, register }: Clust
     members: new Map(leader.members.map(({ id }) => [id, hostOfMember(id)])),
     isIssuedTwice: (id) => isIssuedTwice(held, id),
     isRevoked: (name) =>
-      wasRevoked(held, { role: 'controller', name }) &&
-      identityOf(held, 'controller', name) === undefined &&
-      !hasHostOperator(held, name),
+      wasRevoked(keys, { role: 'controller', name }) &&
+      identityOf(keys, 'controller', name) === undefined &&
+      !hasHostOperator(keys, name),
   });
 }
 
@@ -63,7 +68,9 @@ function planWith(plan: HostsPlan, held: Deployment, { leader, register }: Clust
 export async function previewPlan(access: Access): Promise<HostsPlan> {
   const plan = readHostsPlan(access.store);
   const found = access.registerError ?? (await withControllers(access, readHosts));
-  return found instanceof QuorateError ? plan : planWith(plan, access.deployment, found);
+  return found instanceof QuorateError
+    ? plan
+    : planWith(plan, access.deployment, { ...found, revocations: access.serverRevocations });
 }
 
 /** Call it after the keys were merged. The result leads to the current servers, unless others were given. */
@@ -72,7 +79,7 @@ export async function exchangeHosts(access: Access, now: number): Promise<Access
   const { store } = access;
   const level = await withControllers(access, async (client) => {
     const found = await readHosts(client);
-    await learn(store, found, now);
+    await learn(store, { ...found, revocations: access.serverRevocations }, now);
     await record(client, store, found, false);
     return found.register?.revocationLevel;
   });

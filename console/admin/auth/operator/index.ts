@@ -11,5 +11,5 @@ export { deliverHosts, previewPlan } from './host-register.js';
 export { addIdentity, controllerFiles, signIdentity } from './identities.js';
 export { createLeaf, knownLeaf, leafFolder, leafOf } from './leaf.js';
 export { linksToKeep } from './leaf-links.js';
-export { operatorKeys, revokeAllBut } from './manager.js';
+export { operatorKeys, revokeAllBut, withServerRevocations } from './manager.js';
 export { type FileText, type NatsHost, natsHostFiles } from './server-files.js';

@@ -74,6 +74,10 @@ async function open(folder: Access, purpose: Purpose, now: number): Promise<Acce
   return { ...access, deployment: store.read(), serverRevocations: mergeAccounts(accounts).revocations };
 }
 
+export async function withServerRevocations(access: Access): Promise<Access> {
+  return { ...access, serverRevocations: mergeAccounts(await accountsOnServers(access)).revocations };
+}
+
 async function accountsOnServers(access: Access): Promise<readonly AccountState[]> {
   return (await withResolvers(access, (resolvers) => resolvers.lookUp()))?.accounts ?? [];
 }

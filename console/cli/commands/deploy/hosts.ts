@@ -126,13 +126,15 @@ export const deployAddCommand = defineFolderCommand({
     const findings = await clusterFindings(context, given, store, host);
     requireChecks(out, findings, given.verbose);
     warnOfAuthority(out, store);
-    const { adoptPlan, writeBundle } = await bundles();
+    const { adoptPlan, ensureKey, writeBundle } = await bundles();
     const bundle = bundleFileOf(store, host.id);
     // Merge with the register twice: the bundle needs all revocations, and its keys are recorded before it is installed.
     const folder = { ...accessTo(store, detourOf(given, store)), tlsFirst: given.tlsFirst };
     if (waits) await openKeys(folder, 'use', Date.now());
+    const isMember = waits && (await memberIds(context, given)).includes(host.id);
     if (!given.dryRun) {
       await adoptPlan(store, plan, Date.now());
+      if (!isMember) await ensureKey(store, host.id, Date.now());
       if ((await writeBundle(store, plan, host, Date.now())) === null)
         throw new QuorateError('not-found', `the key of ${host.id} was revoked`, {
           remedy: `Run \`quorate deploy remove ${shellOperands(host.id, folderFlags(store).dir)}\`, and add the host again.`,
