@@ -36,6 +36,8 @@ export interface Applied {
    */
   readonly status: 'confirmed' | 'outdated' | 'unknown';
   readonly servers: readonly ServerEffect[];
+  /** For an unconfirmed change: the servers that answered it with an error, if any did. */
+  readonly storeErrors?: readonly { readonly server: string; readonly reason: string }[];
   /** For a revocation: the sign that the identity may have a further key. The status is then not `confirmed`. */
   readonly doubt?: string;
   /** For a revocation: what could not be checked. */

@@ -11,7 +11,7 @@ import { signScopedUser } from '../../../../messaging/nats/user-jwt.js';
 import type { KeyEntry, KeyHolder } from '../../../../messaging/schemas/keys.js';
 import type { Access } from '../access.js';
 import { type Deployment, inOperatorMode, trustOf } from '../deployment.js';
-import type { Applied, ServerEffect } from '../effect.js';
+import { type Applied, isConfirmed, type ServerEffect } from '../effect.js';
 import { entriesOf, withEntries } from '../key-entries.js';
 import { accountName, includesAll, mergeAccounts, readAccount, signAccount, withPresentScopes } from './account.js';
 import { deliverHosts } from './host-register.js';
@@ -81,7 +81,11 @@ export function push(
     if (undelivered === undefined) await deliverHosts(access);
     const warning = limitWarning(readAccount(trustOf(access.store.read()).accountJwt).revocations);
     if (warning !== null) access.warn?.(warning);
-    return { applied: appliedOf(access, isStable, servers), undelivered };
+    const [applied, storeErrors] = [appliedOf(access, isStable, servers), resolvers.storeErrors()];
+    return {
+      applied: isConfirmed(applied) || storeErrors.length === 0 ? applied : { ...applied, storeErrors },
+      undelivered,
+    };
   });
 }
 

@@ -8,6 +8,7 @@ import { isJwtSignedBy } from '../../../../messaging/nats/nkeys.js';
 import { pollUntil } from '../../../../messaging/util/poll.js';
 import type { Access } from '../access.js';
 import { type Trust, trustOf } from '../deployment.js';
+import type { Applied } from '../effect.js';
 import { type AccountState, readAccount } from './account.js';
 import { connectSystem, gather, pushInbox, updateSubject } from './system.js';
 
@@ -28,6 +29,9 @@ const listSchema = z.object({
   data: z.array(z.string()).nullish(),
 });
 const updatedSchema = z.object({ server: z.object({ name: z.string() }), data: z.object({ code: z.literal(200) }) });
+/** A leaf node can answer too, so its text must not control the terminal. */
+const printable = z.string().transform((text) => text.replace(/\p{C}/gu, ' ').slice(0, 400));
+const failedSchema = z.object({ server: z.object({ name: printable }), error: z.object({ description: printable }) });
 
 export class Resolvers {
   /** A connection to each address that could be reached, so that a server without routes also receives a push. */
@@ -40,6 +44,8 @@ export class Resolvers {
   #groups: readonly NatsConnection[] = [];
   /** The servers and leaf nodes that have confirmed the last JWT that was sent. */
   #confirmed: ReadonlySet<string> = new Set();
+  /** The reason of each server that has answered that JWT with an error. */
+  #failed: ReadonlyMap<string, string> = new Map();
   #servers: readonly string[] = [];
 
   constructor(access: Access, connections: ReadonlyMap<string, NatsConnection>) {
@@ -84,16 +90,27 @@ export class Resolvers {
   /** Sends the JWT to the servers of the last lookup and to their leaf nodes, and waits for these servers. */
   async send(jwt: string): Promise<void> {
     const confirmed = new Set<string>();
+    const failed = new Map<string, string>();
     this.#confirmed = confirmed;
+    this.#failed = failed;
     const reply = `${pushInbox(this.#access.deployment.cluster)}.${randomUUID()}`;
     for (const connection of this.#groups.filter((each) => !each.isClosed())) {
       connection.subscribe(reply, {
-        callback: (error, answer) =>
-          void (error === null && confirmed.add(updatedSchema.safeParse(parseJson(answer)).data?.server.name ?? '')),
+        callback: (error, answer) => {
+          if (error !== null) return;
+          const body = parseJson(answer);
+          const failure = failedSchema.safeParse(body).data;
+          if (failure === undefined) confirmed.add(updatedSchema.safeParse(body).data?.server.name ?? '');
+          else failed.set(failure.server.name, failure.error.description);
+        },
       });
       connection.publish(updateSubject, jwt, { reply });
     }
-    await this.untilConfirmedBy(this.#servers);
+    await pollUntil(() => this.#servers.every((name) => confirmed.has(name) || failed.has(name)), confirmationPoll);
+  }
+
+  storeErrors(): NonNullable<Applied['storeErrors']> {
+    return [...this.#failed].map(([server, reason]) => ({ server, reason }));
   }
 
   async untilConfirmedBy(names: readonly string[]): Promise<boolean> {

@@ -17,6 +17,7 @@ import type { Purpose } from '../../../admin/auth/key-manager.js';
 import { type OpenKeys, openKeys } from '../../../admin/auth/keys.js';
 import { modeOf } from '../../../admin/auth/mode.js';
 import { signingKeyFile } from '../../../admin/auth/operator/signing-keys.js';
+import { readPlan, stayingHosts } from '../../../admin/auth/plan-file.js';
 import { AuthStore } from '../../../admin/auth/store.js';
 import { connectionSettings, setting } from '../../config/common.js';
 import { choice, onOff, path, type SettingTable, text } from '../../config/setting.js';
@@ -118,6 +119,14 @@ export type Repetition = (options?: string) => string;
 export function adviceLines(access: Access, applied: Applied, command?: Repetition): readonly string[] {
   const { dirAndNats } = flagsOf(access);
   const again = command ?? ((options = '') => `quorate auth push${dirAndNats}${options}`);
+  if (applied.storeErrors !== undefined)
+    return [
+      ...applied.storeErrors.map(
+        ({ server, reason }) => `The NATS server ${server} did not store the change: ${reason}.`,
+      ),
+      'Check that nats-server can write to its resolver folder and the files in it, and that the disk is not full.',
+      `Then: ${again()}`,
+    ];
   if (!applied.reload.done)
     return ['The change is saved in the folder. To try other addresses, give --nats.', `Then: ${again()}`];
   if (applied.doubt !== undefined) return [`The revocation may be incomplete: ${applied.doubt}`, `Then: ${again()}`];
@@ -139,6 +148,7 @@ export function adviceLines(access: Access, applied: Applied, command?: Repetiti
     ...(leaf !== undefined && leaves.length === away.length
       ? []
       : ['A server that comes back receives the change from the others within seconds.']),
+    ...lostHostLines(access, away),
     ...(leaf === undefined
       ? []
       : [
@@ -146,6 +156,20 @@ export function adviceLines(access: Access, applied: Applied, command?: Repetiti
         ]),
     `Then: ${again()}`,
   ];
+}
+
+/** Every change waits for the server of a planned host, until that host is removed. */
+function lostHostLines(access: Access, away: readonly string[]): readonly string[] {
+  const plan = readPlan(access.store);
+  const { port } = access.deployment;
+  const isAway = (host: string): boolean =>
+    [host, ...serversOf({ hosts: [host], port })].some((name) => away.includes(name));
+  return (plan?.platform === 'systemd' ? stayingHosts(plan) : [])
+    .filter(({ address }) => isAway(address))
+    .map(
+      ({ id, address }) =>
+        `If ${address} is permanently lost: \`quorate deploy remove ${shellOperands(id, flagsOf(access).dirAndNats)}\`.`,
+    );
 }
 
 /**

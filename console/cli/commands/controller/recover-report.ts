@@ -132,6 +132,9 @@ export function afterwards(out: Output, node: string, { removed, uncommittedKept
     removed.length === 0
       ? ''
       : `${listed(removed)} cannot come back with the old data: reset each directory (quorate reset), start it, and join it (quorate members join)`,
+    removed.length === 0
+      ? ''
+      : 'if the hosts were set up with quorate deploy, run for each one that is lost: quorate deploy remove ID',
   ];
   return lines
     .filter((line) => line !== '')
