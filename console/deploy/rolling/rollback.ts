@@ -7,6 +7,7 @@ import { hostOf } from '../../../messaging/nats/security.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { pollLast } from '../../../messaging/util/poll.js';
+import { inOrder } from '../../../messaging/util/words.js';
 import { type HostsPlan, withKnownHosts } from '../../admin/auth/plan-file.js';
 import { readCluster } from '../../admin/cluster-view.js';
 import { quorumFinding } from '../quorum-check.js';
@@ -139,13 +140,20 @@ export async function rollBack(run: Rollback, due: readonly RemoteHost[]): Promi
       : await progress.during(waiting, host.perform('roll_back'));
     if (refusal !== undefined) {
       members = await settledMembers(run);
-      // A host that has failed in the meantime goes first.
-      if (members?.takesWrites === true && rest.some(({ id }) => !isVoting(id, members))) continue;
+      if (members?.takesWrites === true && rest.some(({ id }) => !isVoting(id, members))) {
+        progress.note(`  ${host.id} is postponed, because another host has failed and goes first`);
+        continue;
+      }
       refuseFailed([restartFinding(host.id, [], members, run.acceptsDowntime)]);
       progress.warn(`${host.id} restarts without a reservation: ${refusal}`);
       await progress.during(waiting, host.perform('roll_back'));
     }
     members = await awaitReturn(run, host, members?.takesWrites === true || rest.length === 0);
+    // The next host may fail in the same way.
+    if (rest.length > 0 && members?.takesWrites === true && !areServing([host.id], members) && !run.acceptsDowntime)
+      throw new QuorateError('timeout', `${host.id} has not rejoined the cluster`, {
+        remedy: `${restartAdvice([host])} To continue without it, give --accept-downtime.`,
+      });
     left = rest;
   }
   if (members?.takesWrites === true) members = await awaitMembers(run, (now) => areServing(idsOf(due), now));
@@ -154,23 +162,19 @@ export async function rollBack(run: Rollback, due: readonly RemoteHost[]): Promi
   return members;
 }
 
-/** @throws QuorateError if the cluster works without the host, because the next one may then fail in the same way. */
-async function awaitReturn(
-  run: Rollback,
-  { id, planned }: RemoteHost,
-  expectsQuorum: boolean,
-): Promise<Members | null> {
+export function restartAdvice(hosts: readonly RemoteHost[]): string {
+  const addresses = inOrder(hosts.map(({ planned }) => planned.address));
+  return `Check \`quorate status\`, read \`journalctl --unit quorate-controller\` on ${addresses}, and restart that unit when you have corrected the cause.`;
+}
+
+async function awaitReturn(run: Rollback, { id }: RemoteHost, expectsQuorum: boolean): Promise<Members | null> {
   const { progress } = run;
   const isSettled = (now: Members | null): boolean =>
     areServing([id], now) || !(expectsQuorum || now?.takesWrites === true);
   const members = await progress.during('Waiting for the cluster', awaitMembers(run, isSettled));
   const started = `${id} runs its previous package`;
   if (areServing([id], members)) progress.done(started, members?.sentence);
-  else if (members?.takesWrites !== true || run.acceptsDowntime) progress.note(`  ${started}, but does not serve yet`);
-  else
-    throw new QuorateError('timeout', `${started}, but has not rejoined the cluster`, {
-      remedy: `Read \`journalctl --unit quorate-controller\` on ${planned.address}, and restart that unit when you have corrected the cause. To continue without it, give --accept-downtime.`,
-    });
+  else progress.note(`  ${started}, but does not serve yet`);
   return members;
 }
 
@@ -200,7 +204,12 @@ async function reserveAndRollBack(run: Rollback, host: RemoteHost): Promise<stri
       const busy = plan.findings.filter((each) => each.check === 'no-operation-running' && isFailed(each));
       isOccupied = busy.length > 0 && (await abandonedOperation(session, idsOf(session.hosts))) === undefined;
       refuseFailed([...busy, ...plan.findings]);
-      await inOperation(session, plan, () => (restart = host.perform('roll_back')));
+      await inOperation(session, plan, async () => {
+        // A full disk shows only at a write, which may have been the reservation itself.
+        refuseFailed([restartFinding(host.id, [], await observeMembers(session), run.acceptsDowntime)]);
+        restart = host.perform('roll_back');
+        await restart;
+      });
     });
   } catch (error) {
     run.signal.throwIfAborted();

@@ -14,6 +14,7 @@ import {
   goesBack,
   type Rollback,
   type RollbackFacts,
+  restartAdvice,
   restartFinding,
   rollBack,
   rollbackFinding,
@@ -137,7 +138,7 @@ async function checkAndRollBack(
       });
     if (!areServing(ids, after))
       throw new QuorateError('timeout', `${outcome}, but the cluster was not seen to recover`, {
-        remedy: 'Check `quorate status`.',
+        remedy: restartAdvice(run.hosts.filter(({ id }) => !areServing([id], after))),
       });
   }
   if (out.json)
