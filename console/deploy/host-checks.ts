@@ -143,7 +143,7 @@ export function occupancyFinding(bundle: Bundle, { installed, leftover, hasKey }
       `a later bundle of ${bundle.id} is installed, made at ${new Date(installed.madeAt).toISOString()}`,
       'Use that one, or make a new one with `quorate deploy plan`.',
     );
-  if (bundle.keyFiles.length === 0 && !hasKey)
+  if (bundle.keyFiles.length === 0 && (!hasKey || (installed !== null && installed.account !== bundle.account)))
     return fail(
       check,
       `neither this host nor the bundle has the key of ${bundle.id}: another copy of the key folder issued it, or it was rotated`,

@@ -170,6 +170,7 @@ test.serial('an installation updates only its own controller, and only its own s
   const judged = (held: Partial<Occupancy>, given = bundle, newKeys = false): string =>
     occupancyFinding(given, { installed: null, leftover: null, hasKey: false, ...held }, newKeys).outcome;
   t.is(judged({}), 'ok');
+  t.is(judged({ installed: bundle, hasKey: true }, { ...bundle, account: 'new', keyFiles: [] }, true), 'fail');
   t.is(judged({ installed: bundle, leftover: '/var/lib/quorate' }), 'ok');
   t.is(judged({ leftover: '/var/lib/quorate' }), 'fail');
   t.is(judged({ installed: { ...bundle, account: 'another' } }), 'fail');

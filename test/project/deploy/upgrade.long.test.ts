@@ -109,9 +109,17 @@ for (const place of failingPlaces)
 
 step('a second upgrade is refused while the first one runs, and is not refused after that one is killed', async (t) => {
   t.timeout(stepMaxMs);
+  // Each controller waits before its start, so that the command cannot get past the second host.
+  const [barrier, override] = ['/etc/quorate/wait', '/etc/systemd/system/quorate-controller.service.d/wait.conf'];
+  const waits = `ExecStartPre=sh -c "while test -e ${barrier}; do sleep 0.2; done"`;
+  const hosts = await Promise.all(['ctrl1', 'ctrl2', 'ctrl3'].map(hostOf));
+  for (const host of hosts) await host.succeed(`touch ${barrier}; printf '[Service]\\n${waits}\\n' >${override}`);
   const first = await operator.start(`cp -a quorate-auth copy; echo $$ >pid; exec ${upgrade}`);
   await first.waitForLog('in this order', 120_000);
   await refuses(t, `${upgrade} --dir copy`, /another upgrade or renewal is running, started by root@/);
+  await first.waitForLog(/Restarting ctrl\d/, 400_000);
+  const upgraded = /Restarting (ctrl\d)/.exec(first.logs())?.[1] ?? '';
+  await (await hostOf(upgraded)).succeed(`rm ${barrier}`);
   await first.waitForLog(/is back with[\s\S]*Restarting/, 400_000);
   await eventually(() => operator.succeed('quorate operations | grep running'), {
     what: 'its operation',
@@ -119,7 +127,10 @@ step('a second upgrade is refused while the first one runs, and is not refused a
   });
   await operator.succeed('kill -9 $(cat pid)');
   show(first.logs());
-  t.true([1, 2].includes((await dueHosts()).length));
+  for (const host of hosts) await host.succeed(`rm -f ${barrier}`);
+  await healthy();
+  const due = await dueHosts();
+  t.true(due.length > 0 && !due.includes(upgraded), `due: ${due}`);
 });
 
 step('the commands of the manual finish the upgrade, and no write fails or is lost', async (t) => {

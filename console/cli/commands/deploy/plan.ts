@@ -281,8 +281,11 @@ async function createKeys(store: AuthStore, cluster: string, plan: Plan, hosts: 
   writePlan(store, plan);
   if (!store.exists()) await createOperatorDeployment(store, { cluster, hosts, port: defaultPort, now });
   const deployment = store.read();
-  if (identityOf(deployment, admin.role, admin.name) === undefined && !wasRevoked(deployment, admin))
-    await addIdentity(store, admin, now);
+  if (identityOf(deployment, admin.role, admin.name) !== undefined || wasRevoked(deployment, admin)) return;
+  // When all keys are replaced, the plan of a new deployment also has hosts that were added later.
+  const { ensureKey } = await import('../../../deploy/write-bundles.js');
+  for (const { id } of plan.platform === 'systemd' ? stayingHosts(plan) : []) await ensureKey(store, id, now);
+  await addIdentity(store, admin, now);
 }
 
 async function forHosts(store: AuthStore, cluster: string, plan: HostsPlan, dryRun: boolean): Promise<Made> {
