@@ -59,7 +59,7 @@ async function startReleasedLeaf(store: AuthStore, routers: readonly string[]): 
   const { publish, subscribe } = withoutBroadcasts(linkPermissionsOf('demo', routers));
   const { publicKey, seed } = createKeyPair();
   const user = { pub: { allow: [...publish] }, sub: { allow: [...subscribe] } };
-  const jwt = await encodeUser('link', publicKey, trustOf(store.read()).account, user, {
+  const jwt = await encodeUser('leaf-site', publicKey, trustOf(store.read()).account, user, {
     signer: signingSeed(store, 'leaf'),
   });
   writeFileSync(path.join(folder, 'link.creds'), formatCreds({ jwt, seed }));

@@ -42,12 +42,13 @@ async function listJwts(
   return { jwts: [...jwts], isComplete: request.expected === held.hosts.length };
 }
 
-/** Returns the keys of the open connections, and whether every server listed them. */
+/** Returns the keys and the user names of the open connections, and whether every server listed them. */
 export async function connectedKeys(
   access: Access,
-): Promise<{ readonly keys: ReadonlySet<string>; readonly isComplete: boolean }> {
+): Promise<{ readonly keys: ReadonlySet<string>; readonly names: ReadonlySet<string>; readonly isComplete: boolean }> {
   const { jwts, isComplete } = await listJwts(access, states.open);
-  return { keys: new Set(jwts.flatMap((jwt) => userClaimsOf(jwt)?.sub ?? [])), isComplete };
+  const users = jwts.flatMap((jwt) => userClaimsOf(jwt) ?? []);
+  return { keys: new Set(users.map(({ sub }) => sub)), names: new Set(users.map(({ name }) => name)), isComplete };
 }
 
 /** Returns the keys that are neither revoked nor known to the folder, and whether every server listed its connections. */

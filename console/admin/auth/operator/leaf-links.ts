@@ -1,6 +1,7 @@
 /** Which link a leaf node uses. Only the NATS servers know it, because the newest link may never have been installed. */
 import { join } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
+import { leafServerName } from '../../../../messaging/host-register.js';
 import { heldBy, isValidKey } from '../../../../messaging/key-register.js';
 import type { KeyEntry } from '../../../../messaging/schemas/keys.js';
 import { pollLast } from '../../../../messaging/util/poll.js';
@@ -58,11 +59,11 @@ export async function linksToKeep(access: Access, name: string): Promise<readonl
 export async function cutOffLeaves(access: Access, applied: Applied): Promise<readonly string[]> {
   const reached = [...serversIn(applied, 'applied'), ...serversIn(applied, 'untested')];
   let missing = (access.store.read().leaves ?? []).filter(({ name }) => reached.includes(leafLabel(name)));
-  // Without the register, a leaf node may use a link that this folder does not know.
-  if (missing.length === 0 || access.registerError !== undefined) return [];
+  if (missing.length === 0) return [];
   const look = async (): Promise<readonly string[]> => {
-    const { keys, isComplete } = await connectedKeys(access);
-    missing = missing.filter(({ linkKey, previousKeys }) => ![linkKey, ...previousKeys].some((key) => keys.has(key)));
+    // Links are found by name, because another copy of the folder may have issued one that is not recorded.
+    const { names, isComplete } = await connectedKeys(access);
+    missing = missing.filter(({ name }) => !names.has(leafServerName(name)));
     return isComplete ? missing.map(({ name }) => name) : [];
   };
   return pollLast(look, (names) => names.length === 0, linkPoll);
