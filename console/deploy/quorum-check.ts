@@ -11,6 +11,13 @@ import type { ClusterView } from '../admin/cluster-view.js';
 const check = 'quorum-without-it';
 export const downtimeAdvice = 'To continue although writes may stop, give --accept-downtime.';
 
+/** Turns a refusal into a warning if the operator has given --accept-downtime. */
+export function withAcceptedDowntime(finding: Finding, acceptsDowntime: boolean): Finding {
+  return acceptsDowntime && finding.outcome === 'fail'
+    ? warn(finding.check, finding.sentence, 'Writes may stop.')
+    : finding;
+}
+
 /** Judges the statuses that were collected on the host of `id`. */
 export function answeredFinding(
   id: string,

@@ -26,6 +26,15 @@ export function serversOfMembers({
   return new Map(members.flatMap(({ id, addresses: [own] }) => (own === undefined ? [] : [[id, own] as const])));
 }
 
+/** The host of every member, by its id; undefined if its address is unknown. */
+export function hostsOfMembers(
+  status: Pick<NodeStatus, 'host' | 'addresses' | 'members'>,
+): ReadonlyMap<string, string | undefined> {
+  const servers = serversOfMembers(status);
+  const hostOfMember = (id: string) => (servers?.has(id) ? hostOf(servers.get(id) ?? '') : undefined);
+  return new Map(status.members.map(({ id }) => [id, hostOfMember(id)]));
+}
+
 /** Where a controller runs, according to its own status or to those of the others. Null if that is unknown. */
 export function placeAmong(statuses: readonly NodeStatus[], id: string): Place | null {
   const own = statuses.find(({ node }) => node === id)?.host;

@@ -1,16 +1,15 @@
 /** Takes hosts back to their previous package. It needs only ssh, and protects the quorum as long as there is one. */
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { fail, ok, warn } from '../../../messaging/finding.js';
+import { fail, ok } from '../../../messaging/finding.js';
 import { configurationOf } from '../../../messaging/health/members.js';
-import { serversOfMembers } from '../../../messaging/health/places.js';
-import { hostOf } from '../../../messaging/nats/security.js';
+import { hostsOfMembers } from '../../../messaging/health/places.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { pollLast } from '../../../messaging/util/poll.js';
 import { inOrder } from '../../../messaging/util/words.js';
 import { type HostsPlan, withKnownHosts } from '../../admin/auth/plan-file.js';
 import { readCluster } from '../../admin/cluster-view.js';
-import { quorumFinding } from '../quorum-check.js';
+import { quorumFinding, withAcceptedDowntime } from '../quorum-check.js';
 import type { Previous, RemoteHost } from '../remote-host.js';
 import { isBusy } from '../reservation.js';
 import { inRollingOrder } from './checks.js';
@@ -69,7 +68,7 @@ export function restartFinding(
 ): Finding {
   if (members === null || !isVoting(id, members)) return ok('quorum-without-it', `no write depends on ${id}`);
   const finding = quorumFinding(id, members.configuration, [...members.healthy, ...due], false);
-  return acceptsDowntime && isFailed(finding) ? warn(finding.check, finding.sentence, 'Writes may stop.') : finding;
+  return withAcceptedDowntime(finding, acceptsDowntime);
 }
 
 function isVoting(id: string, members: Members | null): boolean {
@@ -85,9 +84,7 @@ export async function withPresentMembers({ client, cluster }: ClusterSession, pl
 /** Leaves out every host that is no member, because a member may have its address now. Pure. */
 export function planOfMembers(plan: HostsPlan, status: Pick<NodeStatus, 'host' | 'addresses' | 'members'>): HostsPlan {
   if (status.members.length === 0) return plan;
-  const servers = serversOfMembers(status);
-  const hostOfMember = (id: string) => (servers?.has(id) ? hostOf(servers.get(id) ?? '') : undefined);
-  const members = new Map(status.members.map(({ id }) => [id, hostOfMember(id)]));
+  const members = hostsOfMembers(status);
   return withKnownHosts(plan, { entries: [], members, isRevoked: (id) => !members.has(id) });
 }
 

@@ -2,9 +2,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
-import { serversOfMembers } from '../../../../messaging/health/places.js';
+import { hostsOfMembers } from '../../../../messaging/health/places.js';
 import { changedHosts } from '../../../../messaging/host-register.js';
-import { hostOf } from '../../../../messaging/nats/security.js';
 import type { HostEntry, HostRegister } from '../../../../messaging/schemas/hosts.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { type Access, withControllers } from '../access.js';
@@ -51,11 +50,9 @@ async function readHosts(client: ApiClient): Promise<ClusterHosts> {
 
 function planWith(plan: HostsPlan, held: Deployment, { leader, register, revocations = {} }: ClusterHosts): HostsPlan {
   const keys = withEntries(held, refusedIn(revocations, entriesOf(held), 0));
-  const servers = serversOfMembers(leader);
-  const hostOfMember = (id: string) => (servers?.has(id) ? hostOf(servers.get(id) ?? '') : undefined);
   return withKnownHosts(plan, {
     entries: register?.entries ?? [],
-    members: new Map(leader.members.map(({ id }) => [id, hostOfMember(id)])),
+    members: hostsOfMembers(leader),
     isIssuedTwice: (id) => isIssuedTwice(held, id),
     isRevoked: (name) =>
       wasRevoked(keys, { role: 'controller', name }) &&

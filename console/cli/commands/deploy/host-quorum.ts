@@ -1,11 +1,16 @@
 import { toQuorateError } from '../../../../messaging/errors.js';
-import { fail, warn } from '../../../../messaging/finding.js';
+import { fail } from '../../../../messaging/finding.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { pollLast } from '../../../../messaging/util/poll.js';
 import { readCluster } from '../../../admin/cluster-view.js';
 import type { Change } from '../../../deploy/changes.js';
 import { hostConfigPaths, units } from '../../../deploy/layout.js';
-import { answeredFinding, downtimeAdvice, unansweredFinding } from '../../../deploy/quorum-check.js';
+import {
+  answeredFinding,
+  downtimeAdvice,
+  unansweredFinding,
+  withAcceptedDowntime,
+} from '../../../deploy/quorum-check.js';
 import { HostReservation } from '../../../deploy/reservation.js';
 import { unitState } from '../../../deploy/system.js';
 import { clientSettings } from '../../config/common.js';
@@ -88,8 +93,7 @@ export async function withReservation(
 function refusalFinding(error: unknown, id: string, acceptsDowntime: boolean): Finding {
   const { message, remedy } = toQuorateError(error);
   const sentence = `the cluster did not grant the right to stop ${id}: ${message}`;
-  if (acceptsDowntime) return warn('stop-reserved', sentence, 'Writes may stop.');
-  return fail('stop-reserved', sentence, `${remedy} ${downtimeAdvice}`);
+  return withAcceptedDowntime(fail('stop-reserved', sentence, `${remedy} ${downtimeAdvice}`), acceptsDowntime);
 }
 
 /** Returns no finding if the changes stop nothing that is running. */
@@ -107,9 +111,7 @@ export async function quorumFindings(
       controller: unitState(units.controller).isActive,
     }),
   );
-  return [
-    acceptsDowntime && finding.outcome === 'fail' ? warn(finding.check, finding.sentence, 'Writes may stop.') : finding,
-  ];
+  return [withAcceptedDowntime(finding, acceptsDowntime)];
 }
 
 function askCluster(context: CommandContext, id: string, stopsNats: boolean): Promise<Finding> {
