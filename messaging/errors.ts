@@ -278,6 +278,10 @@ export const errorTable = {
     'A check failed before the operation started. Nothing was changed.',
     'Fix what the failed check reports, then start the operation again.',
   ),
+  'plan-changed': entry(
+    'The effect is no longer the one that was confirmed. Nothing was changed.',
+    'Check the present effect, and confirm it again.',
+  ),
   'operation-running': entry('Another operation is running.', 'Wait for it: `quorate operations watch ID`.', true),
   'operation-failed': entry('The operation failed.', 'See its steps: `quorate operations show ID`.'),
   'not-cancellable': entry(

@@ -23,6 +23,7 @@ import {
   modelChangeSchema,
 } from './model.js';
 import {
+  confirmedPlanSchema,
   keyParametersSchema,
   keyReportSchema,
   operationPlanSchema,
@@ -573,11 +574,12 @@ export const apiVerbs = {
     result: operationPlanSchema,
   },
   'operation.start': {
-    summary: 'Starts a workflow. Refused with `check-failed` if a check fails.',
+    summary:
+      'Starts a workflow. Refused with `check-failed` if a check fails, and with `plan-changed` if `confirmed` does not cover the present plan.',
     to: 'leader',
     takesLong: true,
     changes: true,
-    params: workflowParametersSchema,
+    params: workflowParametersSchema.and(z.object({ confirmed: confirmedPlanSchema.optional() })),
     result: operationViewSchema,
   },
   'operation.cancel': {
@@ -610,7 +612,7 @@ export const apiVerbs = {
     takesLong: true,
     changes: true,
     since: 2,
-    params: z.object({ id: z.string() }),
+    params: z.object({ id: z.string(), confirmed: confirmedPlanSchema.optional() }),
     result: operationViewSchema,
   },
   'history.list': {

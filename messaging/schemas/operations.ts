@@ -197,6 +197,8 @@ export const operationViewSchema = z.object({
   title: z.string().optional(),
   /** A description of the result of a successful operation. Like `title`, it is not stored. */
   outcome: z.string().optional(),
+  /** Whether a request to cancel would be accepted now. It is not stored, and older controllers do not send it. */
+  cancellable: z.boolean().optional(),
   /** Name of the operator. It is taken from the subject of the request, so NATS permissions enforce it. */
   requestedBy: z.string(),
   /** User and machine of the operator, as stated by the client. */
@@ -268,5 +270,23 @@ export const operationPlanSchema = z.object({
   entities: z
     .array(z.object({ type: z.enum(['created', 'updated', 'deleted']), kind: z.string(), name: z.string() }))
     .optional(),
+  /** For a restore, the time at which the snapshot was written. */
+  snapshotAt: z.number().optional(),
+  /** The number of entities or routers that each check for losses has counted. Leaders before 0.6.0 do not send it. */
+  losses: z.record(z.string(), z.int()).optional(),
 });
 export type OperationPlan = z.infer<typeof operationPlanSchema>;
+
+/** The parts of a plan that an operator has confirmed. */
+export const confirmedPlanSchema = z.object({
+  parameters: z.record(z.string(), z.unknown()),
+  /** The outcome of each check, by its name. */
+  outcomes: z.record(z.string(), z.string()),
+  before: impactSchema,
+  after: impactSchema,
+  losses: z.record(z.string(), z.int()).optional(),
+  how: z.string().optional(),
+  /** Whether the operator has accepted that a restore also discards all writes that were made after the plan. */
+  coversWrites: z.boolean(),
+});
+export type ConfirmedPlan = z.infer<typeof confirmedPlanSchema>;

@@ -34,6 +34,7 @@ import {
   modelChangeSchema,
 } from '../../../messaging/schemas/model.js';
 import {
+  confirmedPlanSchema,
   findingSchema,
   impactSchema,
   operationPlanSchema,
@@ -93,6 +94,7 @@ const named = {
   progressSchema: { title: 'Progress', schema: progressSchema },
   memberSchema: { title: 'Member', schema: memberSchema },
   alarmSchema: { title: 'Alarm', schema: alarmSchema },
+  confirmedPlanSchema: { title: 'Confirmed plan', schema: confirmedPlanSchema },
   workflowParametersSchema: { title: 'Workflow parameters', schema: workflowParametersSchema },
   findingSchema: { title: 'Finding', schema: findingSchema },
   impactSchema: { title: 'Impact', schema: impactSchema },
