@@ -34,10 +34,16 @@ export interface RoutersArrived {
   /** Number of routers whose hash matches the model at the position that they reported. */
   readonly verified: number;
   readonly waitingFor: readonly string[];
+  /** Bytes that have reached each of those routers, for the ones that have reported a load. */
+  readonly loadedBytes?: Readonly<Record<string, number>>;
   readonly different: readonly string[];
   /** Whether this process has been listening long enough to have received a heartbeat from every connected router. */
   readonly heardAll: boolean;
 }
+
+export type BackupAnswer =
+  | { readonly state: 'behind'; readonly index: number }
+  | { readonly state: 'writing' | 'written' };
 
 export interface Actions extends FactGatherer {
   /** Milliseconds since 1970. */
@@ -89,6 +95,11 @@ export interface Actions extends FactGatherer {
    * verifies the file. Resolves to its location for display: `PATH on NODE`.
    */
   backUp(name: string): Promise<string>;
+  /**
+   * Asks another member to do the same, once its model has reached `position`. Resolves to null if the member does not
+   * answer in time. Rejects if it cannot write the file, and with `unknown-verb` if it is too old.
+   */
+  askBackup(node: string, name: string, position: Position): Promise<BackupAnswer | null>;
   /** Proposes the restore entry, and resolves when this member has applied it. Rejects if the entry was refused. */
   proposeRestore(given: {
     readonly operation: string;

@@ -10,7 +10,7 @@ import type { ParametersOf, Step, Workflow } from './definition.js';
 import { impactNow } from './impact.js';
 import { routersArrived } from './steps/mode.js';
 import { hasSwitched, timelineIdOf } from './steps/timeline.js';
-import { failed, isPassing, waitUntil } from './steps/waits.js';
+import { failed, isPassing, logProgress, waitUntil } from './steps/waits.js';
 
 /** Time limit for committing the entries. Without a quorum, the outcome stays unknown. */
 export const commitMaxMs = 120_000;
@@ -32,6 +32,7 @@ const adoptRouters: Step = {
     const [clusterIds, epoch] = [parameters.clusterIds, parameters.epoch ?? 0];
     await waitUntil(work, {
       forMs: commitMaxMs,
+      progress: logProgress(work),
       until: async () => {
         try {
           if (!hasSwitched(work)) await actions.adoptRouters({ clusterIds, epoch, timelineId: timelineIdOf(work) });

@@ -25,7 +25,8 @@ import { type Configuration, isVoter, membersOf, votersOf } from '../raft/index.
  * a few seconds.
  */
 export interface FactGatherer {
-  gather(parameters: WorkflowParameters): Promise<Facts>;
+  /** `quick` leaves unknown the facts that take long to gather, because a recheck may run while writes are paused. */
+  gather(parameters: WorkflowParameters, depth?: 'quick'): Promise<Facts>;
 }
 
 export interface Facts {
@@ -47,7 +48,7 @@ export interface Facts {
   readonly running: Operation | null;
   /** Answers of the controller that the workflow is about. */
   readonly probe: Probe;
-  /** Facts for a restore; null for every other workflow. */
+  /** Facts for a restore; null for every other workflow, and in a recheck. */
   readonly restore: RestoreFacts | null;
   /** Facts for a change between cluster and standalone; null for every other workflow. */
   readonly mode?: ModeFacts | null;
@@ -71,7 +72,7 @@ export interface Facts {
 export interface ModeFacts {
   readonly standalone: boolean;
   /** One sentence for each fault found by reading the whole model. */
-  readonly problems: readonly string[];
+  readonly problems: readonly string[] | 'unknown';
   readonly modelBytes: number;
   readonly diskFreeBytes: number;
   /**
@@ -80,7 +81,7 @@ export interface ModeFacts {
    */
   readonly newestChangeAt: number | null;
   /** Subjects that a member uses and that NATS denies to this controller. */
-  readonly deniedSubjects: readonly string[];
+  readonly deniedSubjects: readonly string[] | 'unknown';
   /** The `max_payload` of the NATS server that the controller is connected to. */
   readonly maxPayloadBytes: number;
 }
@@ -167,6 +168,7 @@ export interface LeaderFacts {
   readonly transferringTo: string | null;
   /** Bytes of model and log on the leader's disk. */
   readonly dataBytes: number;
+  readonly electionTimeoutMs: number;
 }
 
 export interface Heard {

@@ -9,7 +9,8 @@ import { membersOf } from '../raft/index.js';
 import { candidate, cluster, member } from './checks/index.js';
 import type { ParametersOf, Step, Verification, Work, Workflow } from './definition.js';
 import { impactWith } from './impact.js';
-import { changeMembership, failed, waitUntil } from './steps/waits.js';
+import type { Progress } from './steps/progress.js';
+import { changeMembership, failed, logProgress, memberProgress, waitUntil } from './steps/waits.js';
 
 /** A learner with at most this lag counts as caught up. Under load, this many entries are written within a moment. */
 export const lagSmallMax = 500;
@@ -17,9 +18,8 @@ export const lagSmallMax = 500;
 export const stabilisationMs = 1_000;
 /** A learner that makes no progress for this long is considered stalled, and the join fails. */
 export const stallMaxMs = 30_000;
-/** The stall limit during a snapshot. It is longer because writing a snapshot of a large model shows no progress. */
+/** The stall limit once a snapshot is needed. It is longer because a learner is silent while it installs one. */
 export const snapshotStallMaxMs = 180_000;
-export const catchUpMaxMs = 3_600_000;
 /** Time limit of a verification. It is long enough for a member to restart on a slow machine. */
 export const verificationMaxMs = 60_000;
 /**
@@ -86,21 +86,19 @@ export const catchUp: Step = {
   title: (target) => `Wait until ${target} has caught up`,
   run: async (work) => {
     const { actions, target } = work;
-    const watch = new CatchUpWatch(actions.now(), actions.log().lastIndex);
+    const watch = new CatchUpWatch(work);
     await waitUntil(work, {
-      forMs: catchUpMaxMs,
+      forMs: () => (watch.neededSnapshot ? snapshotStallMaxMs : stallMaxMs),
+      progress: () => watch.progress(),
       until: async () => {
         await remindCandidate(work);
-        const verdict = watch.look(work);
-        if (verdict.stalledMs > verdict.stalledMaxMs) {
-          throw failed(
-            `${target} did not catch up: ${verdict.says}, and it made no progress for ${Math.round(verdict.stalledMs / 1_000)} s`,
-            `Check the log, the network and the disk of ${target}.`,
-          );
-        }
-        return verdict.steadyMs >= stabilisationMs || verdict.says;
+        return watch.look();
       },
-      otherwise: (last) => failed(`${target} did not catch up within ${catchUpMaxMs / 60_000} minutes: ${last}`),
+      otherwise: (last, why) =>
+        failed(
+          `${target} did not catch up: ${last}, and ${why}`,
+          `Check the log, the network and the disk of ${target}.`,
+        ),
     });
     return `caught up to ${formatCount(actions.progress(target)?.match ?? 0)} of ${formatCount(actions.log().lastIndex)} entries`;
   },
@@ -118,53 +116,42 @@ async function remindCandidate({ actions, target }: Work): Promise<void> {
   await actions.prepareCandidate(target).catch(() => undefined);
 }
 
-/** Watches a learner: its progress, the time since its last progress, and how long it has been caught up. */
+/** Watches a learner: its progress, and how long it has been caught up. */
 class CatchUpWatch {
-  private match = -1;
-  private sentBytes = -1;
-  private movedAt: number;
+  neededSnapshot = false;
+  private match = 0;
   private closeSince: number | undefined;
+  /** The learner must reach this index, so that one without any entry is not caught up, however short the log. */
+  private readonly goal: number;
+  private readonly towardsGoal: () => Progress;
 
-  /**
-   * `goal` is the last index of the log when the watch begins. The learner must reach it, so that a learner without any
-   * entry does not count as caught up, however short the log.
-   */
-  constructor(
-    now: number,
-    private readonly goal: number,
-  ) {
-    this.movedAt = now;
+  constructor(private readonly work: Work) {
+    this.goal = work.actions.log().lastIndex;
+    this.towardsGoal = memberProgress(work, [work.target]);
   }
 
-  look({ actions, target }: Work): {
-    readonly says: string;
-    readonly steadyMs: number;
-    readonly stalledMs: number;
-    readonly stalledMaxMs: number;
-  } {
+  /** Beyond the goal, a learner is working while it follows the log. */
+  progress(): Progress {
+    const { actions, target } = this.work;
+    const { match = 0, active = false } = actions.progress(target) ?? {};
+    const follows = match > this.match || (active && match >= actions.log().lastIndex);
+    this.match = match;
+    return { ...this.towardsGoal(), ...(follows && { isWorking: true }) };
+  }
+
+  look(): true | string {
+    const { actions, target } = this.work;
     const now = actions.now();
     const progress = actions.progress(target);
-    const snapshot = actions.snapshotProgress(target);
     const match = progress?.match ?? 0;
-    const sentBytes = snapshot?.sentBytes ?? 0;
-    // A learner that has caught up with an idle leader makes no progress either, but has not stalled.
-    const level = progress !== undefined && match >= actions.log().lastIndex && progress.active;
-    if (match > this.match || sentBytes !== this.sentBytes || level) this.movedAt = now;
-    this.match = match;
-    this.sentBytes = sentBytes;
     const steady = progress?.active === true && (progress.lastContactMs ?? Number.POSITIVE_INFINITY) <= contactSteadyMs;
     const near = match >= this.goal && actions.log().lastIndex - match <= lagSmallMax;
-    const close = progress?.state === 'replicate' && steady && near;
-    this.closeSince = close ? (this.closeSince ?? now) : undefined;
-    const inSnapshot = progress?.state === 'snapshot';
-    return {
-      says: inSnapshot
-        ? ofSnapshot(snapshot)
-        : `caught up to ${formatCount(match)} of ${formatCount(actions.log().lastIndex)} entries`,
-      steadyMs: this.closeSince === undefined ? -1 : now - this.closeSince,
-      stalledMs: now - this.movedAt,
-      stalledMaxMs: inSnapshot ? snapshotStallMaxMs : stallMaxMs,
-    };
+    this.closeSince = progress?.state === 'replicate' && steady && near ? (this.closeSince ?? now) : undefined;
+    if (now - (this.closeSince ?? now) >= stabilisationMs) return true;
+    if (progress?.state !== 'snapshot')
+      return `caught up to ${formatCount(match)} of ${formatCount(actions.log().lastIndex)} entries`;
+    this.neededSnapshot = true;
+    return ofSnapshot(actions.snapshotProgress(target));
   }
 }
 
@@ -202,6 +189,7 @@ export const configurationHoldsIt: Verification = {
     const role = wantsVoter(work.parameters) ? 'voter' : 'learner';
     await waitUntil(work, {
       forMs: verificationMaxMs,
+      progress: logProgress(work),
       until: () => {
         const { voters, votersOutgoing, learners } = work.actions.configuration();
         const held =
@@ -225,6 +213,7 @@ export const appliesAtLeader: Verification = {
     let applied = 0;
     await waitUntil(work, {
       forMs: verificationMaxMs,
+      progress: memberProgress(work, [target]),
       until: () => {
         applied = actions.status(target)?.status.raft?.applied ?? 0;
         return applied >= goal || `it reports ${formatCount(applied)} of ${formatCount(goal)} entries applied`;

@@ -10,7 +10,7 @@ import type { ParametersOf, Step, Verification, Workflow } from './definition.js
 import type { Requester } from './engine/control.js';
 import { newOperation } from './engine/record.js';
 import { impactOf } from './impact.js';
-import { backUp } from './steps/mode.js';
+import { backUp } from './steps/backup.js';
 import { failed, waitUntil } from './steps/waits.js';
 
 export const leadsAloneMaxMs = 60_000;

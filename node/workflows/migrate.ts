@@ -6,7 +6,8 @@
 import { cluster, mode } from './checks/index.js';
 import type { ParametersOf, Verification, Workflow } from './definition.js';
 import { impactOf } from './impact.js';
-import { backUp, lastIndex, pauseWrites, resumeWrites, routersArrived, routersFollow, switchTo } from './steps/mode.js';
+import { backUp } from './steps/backup.js';
+import { lastIndex, pauseWrites, resumeWrites, routersArrived, routersFollow, switchTo } from './steps/mode.js';
 import { failed, waitUntil } from './steps/waits.js';
 
 export const leadsMaxMs = 30_000;

@@ -13,10 +13,10 @@ import { restore as checks, cluster } from './checks/index.js';
 import type { NoReturn, ParametersOf, Step, Verification, Work, Workflow } from './definition.js';
 import type { RestoreAnswer } from './facts.js';
 import { impactNow } from './impact.js';
+import { backUpTwice } from './steps/backup.js';
 import { hasSwitched, timelineIdOf } from './steps/timeline.js';
-import { backupName, failed, isPassing, waitUntil } from './steps/waits.js';
+import { failed, isPassing, logProgress, memberProgress, waitUntil } from './steps/waits.js';
 
-export const stageMaxMs = 3_600_000;
 /** Time limit for a reachable member that makes no progress with the file. */
 export const stageStallMaxMs = 60_000;
 /**
@@ -47,22 +47,30 @@ function heard({ actions }: Work): readonly string[] {
   return membersOf(actions.configuration()).filter((id) => actions.progress(id)?.active ?? true);
 }
 
+type Answers = ReadonlyMap<string, RestoreAnswer | null>;
+
 const stageFile: Step = {
   name: 'stage-file',
   title: () => 'Send the file to all reachable members, and verify it there',
   run: async (work) => {
     if (hasSwitched(work)) return 'the model is already restored';
-    const watch = new StageWatch(work.actions.now());
-    let ready: readonly string[] = [];
+    let answers: Answers = new Map();
+    const isAny = (...states: RestoreAnswer['state'][]) =>
+      [...answers.values()].some((each) => each !== null && states.includes(each.state));
     await waitUntil(work, {
-      forMs: stageMaxMs,
+      forMs: () => (isAny('receiving', 'verifying', 'ready') ? stageStallMaxMs : stageNobodyMaxMs),
+      progress: () => ({
+        counters: Object.fromEntries([...answers].map(([id, answer]) => [id, answer?.receivedBytes ?? 0])),
+        isWorking: isAny('verifying'),
+      }),
       until: async () => {
-        const answers = await askAll(work);
-        ready = [...answers].flatMap(([id, answer]) => (answer?.state === 'ready' ? [id] : []));
-        return watch.look(work, answers);
+        answers = await askAll(work);
+        return isStaged(work, answers);
       },
-      otherwise: (last) => failed(`the file did not reach all members within ${stageMaxMs / 60_000} minutes: ${last}`),
+      otherwise: (last) =>
+        failed(`the transfer of the file has stalled: ${last}`, 'Start it again: `quorate restore FILE`.'),
     });
+    const ready = [...answers].flatMap(([id, answer]) => (answer?.state === 'ready' ? [id] : []));
     return `verified on ${ready.join(', ')}`;
   },
   undo: async (work) => {
@@ -77,7 +85,7 @@ const stageFile: Step = {
  * Asks all members for their progress. Members without the file are told to fetch it: the leader from any member, the others
  * from the leader.
  */
-async function askAll(work: Work): Promise<ReadonlyMap<string, RestoreAnswer | null>> {
+async function askAll(work: Work): Promise<Answers> {
   const { actions } = work;
   const file = fileOf(work);
   const members = membersOf(actions.configuration());
@@ -93,35 +101,15 @@ async function askAll(work: Work): Promise<ReadonlyMap<string, RestoreAnswer | n
   return answers;
 }
 
-/** Watches the transfer of the file to the members, and whether it makes progress. */
-class StageWatch {
-  private receivedBytes = -1;
-  private movedAt: number;
-
-  constructor(now: number) {
-    this.movedAt = now;
-  }
-
-  look(work: Work, answers: ReadonlyMap<string, RestoreAnswer | null>): true | string {
-    const { actions } = work;
-    const now = actions.now();
-    const missing = [...answers].filter(([id, answer]) => answer?.state !== 'ready' && isExpected(work, id, answer));
-    const voters = votersOf(actions.configuration());
-    const holders = voters.filter((id) => answers.get(id)?.state === 'ready');
-    if (missing.length === 0 && holders.length * 2 > voters.length) return true;
-    const refused = missing.find(([, answer]) => answer?.state === 'failed');
-    if (refused !== undefined) throw failed(`${refused[0]} cannot accept the file: ${refused[1]?.problem ?? ''}`);
-    const receivedBytes = [...answers.values()].reduce((sum, each) => sum + (each?.receivedBytes ?? 0), 0);
-    const verifying = [...answers.values()].some((each) => each?.state === 'verifying');
-    if (receivedBytes !== this.receivedBytes || verifying) this.movedAt = now;
-    this.receivedBytes = receivedBytes;
-    const waitsFor = missing.map(([id, answer]) => inWords(id, answer)).join(', ');
-    const says = waitsFor === '' ? 'too few voters have it' : `waiting for ${waitsFor}`;
-    const isWithNobody = [...answers.values()].every((answer) => answer === null || answer.state === 'missing');
-    if (now - this.movedAt > (isWithNobody ? stageNobodyMaxMs : stageStallMaxMs))
-      throw failed(`the transfer of the file has stalled: ${says}`, 'Start it again: `quorate restore FILE`.');
-    return says;
-  }
+/** True if all reachable members, and a majority of the voters, have verified the file. */
+function isStaged(work: Work, answers: Answers): true | string {
+  const missing = [...answers].filter(([id, answer]) => answer?.state !== 'ready' && isExpected(work, id, answer));
+  const refused = missing.find(([, answer]) => answer?.state === 'failed');
+  if (refused !== undefined) throw failed(`${refused[0]} cannot accept the file: ${refused[1]?.problem ?? ''}`);
+  if (missing.length > 0) return `waiting for ${missing.map(([id, answer]) => inWords(id, answer)).join(', ')}`;
+  const voters = votersOf(work.actions.configuration());
+  const holders = voters.filter((id) => answers.get(id)?.state === 'ready');
+  return holders.length * 2 > voters.length || 'too few voters have it';
 }
 
 /**
@@ -144,12 +132,6 @@ export const pauseWrites: Step = {
   title: () => 'Pause writes; clients retry automatically',
   // There is nothing to do here: every member pauses writes when it applies the record that shows this step as running.
   run: async ({ actions }) => `no write was accepted after ${formatPosition(actions.position())}`,
-};
-
-const backUp: Step = {
-  name: 'back-up',
-  title: () => 'Back up the current model',
-  run: async (work) => `in ${await work.actions.backUp(backupName(work))}`,
 };
 
 const switchModels: Step = {
@@ -184,6 +166,7 @@ async function commitRestore(work: Work): Promise<void> {
   const given = { operation: work.operation.id, file: fileOf(work), timelineId: timelineIdOf(work) };
   await waitUntil(work, {
     forMs: switchMaxMs,
+    progress: logProgress(work),
     until: async () => {
       if (hasSwitched(work)) return true;
       try {
@@ -227,6 +210,7 @@ const timelineEverywhere: Verification = {
   run: async (work) => {
     await waitUntil(work, {
       forMs: verificationMaxMs,
+      progress: memberProgress(work, membersOf(work.actions.configuration())),
       until: () => {
         const behind = heard(work).filter((id) => !standsOnNewTimeline(work, id));
         return behind.length === 0 || `not yet: ${behind.join(', ')}`;
@@ -304,6 +288,6 @@ export const restore: Workflow<ParametersOf<'restore'>> = {
     checks.whatIsLost,
     checks.routersAffected,
   ],
-  steps: [stageFile, pauseWrites, backUp, switchModels, resumeWrites, compactLog],
+  steps: [stageFile, pauseWrites, backUpTwice, switchModels, resumeWrites, compactLog],
   verifications: [timelineEverywhere, modelsAgree],
 };

@@ -11,8 +11,9 @@ import type { ParametersOf, Step, Verification, Work, Workflow } from './definit
 import { impactOf } from './impact.js';
 import { leadsMaxMs } from './migrate.js';
 import { untilItKnows } from './remove.js';
+import { backUp } from './steps/backup.js';
 import { handOver } from './steps/leadership.js';
-import { backUp, lastIndex, pauseWrites, resumeWrites, routersArrived, routersFollow, switchTo } from './steps/mode.js';
+import { lastIndex, pauseWrites, resumeWrites, routersArrived, routersFollow, switchTo } from './steps/mode.js';
 import { changeMembership, failed, waitUntil } from './steps/waits.js';
 
 const takeLead: Step = {

@@ -14,9 +14,9 @@ import { cluster, member } from './checks/index.js';
 import { Cancelled, type ParametersOf, type Step, type Verification, type Work, type Workflow } from './definition.js';
 import { type Facts, heardOf, statusFreshMs } from './facts.js';
 import { impactNow } from './impact.js';
-import { appliesAtLeader, catchUpMaxMs } from './join.js';
+import { appliesAtLeader } from './join.js';
 import { transferLeadership } from './remove.js';
-import { failed, waitUntil } from './steps/waits.js';
+import { failed, memberProgress, waitUntil } from './steps/waits.js';
 
 /** Time for the operator to install the new version. */
 export const restartMaxMs = 3_600_000;
@@ -93,7 +93,8 @@ const catchUp: Step = {
     const { actions, target } = work;
     const goal = actions.log().commit;
     await waitUntil(work, {
-      forMs: catchUpMaxMs,
+      forMs: restartMaxMs,
+      progress: memberProgress(work, [target]),
       until: () => {
         const applied = heard(work)?.raft?.applied ?? 0;
         return applied >= goal || `${target} has applied ${formatCount(applied)} of ${formatCount(goal)} entries`;

@@ -33,6 +33,8 @@ export type PeerVerb =
   | 'restore.ask'
   /** Tells the receiver to discard a restore file that is no longer needed. */
   | 'restore.discard'
+  /** Asks the receiver to back up its model before a restore replaces it. */
+  | 'restore.backup'
   /** Asks a controller for the measurements that are checked before it joins. */
   | 'candidate.probe'
   /** Tells a blank controller which cluster it joins. */

@@ -56,6 +56,18 @@ export type RestoreAnswer = z.infer<typeof restoreAnswerSchema>;
 
 export const restoreDiscardSchema = z.object({ sha256: sha256Schema });
 
+export const backupAskSchema = z.object({
+  name: z.string().regex(/^before-[^/\0]{1,200}$/),
+  /** The backup must contain everything up to this position. */
+  position: positionSchema,
+});
+export type BackupAsk = z.infer<typeof backupAskSchema>;
+
+export const backupAnswerSchema = z.discriminatedUnion('state', [
+  z.object({ state: z.literal('behind'), index: z.int() }),
+  z.object({ state: z.enum(['writing', 'written']) }),
+]);
+
 export const prepareSchema = z.object({
   clusterId: z.string().min(1).max(64),
   /** The generation in which the receiver uses its id; absent for 0. */

@@ -6,7 +6,12 @@ import { QuorateError, validate } from '../../../messaging/errors.js';
 import { reservationRequestSchema } from '../../../messaging/schemas/reservation.js';
 import type { SnapshotServer } from '../../member/snapshot-transfer.js';
 import type { PeerVerb } from '../../member/transport/index.js';
-import { prepareSchema, restoreAskSchema, restoreDiscardSchema } from '../../member/transport/peer-messages.js';
+import {
+  backupAskSchema,
+  prepareSchema,
+  restoreAskSchema,
+  restoreDiscardSchema,
+} from '../../member/transport/peer-messages.js';
 import type { History } from '../history/index.js';
 import type { OperationService } from '../operations/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
@@ -55,6 +60,7 @@ const peerHandlers: Readonly<Record<PeerVerb, PeerHandler>> = {
   },
   'restore.ask': ({ restoreFiles }, { read }) => restoreFiles.ask(read(restoreAskSchema)),
   'restore.discard': ({ restoreFiles }, { read }) => restoreFiles.discard(read(restoreDiscardSchema).sha256),
+  'restore.backup': ({ restoreFiles }, { read }) => restoreFiles.backups.answer(read(backupAskSchema)),
   'history.read': ({ history }, { body }) => history.answerPeer(body),
   'stop.reserve': (parts, { from, read }) => operationsOf(parts).reserveStop(read(reservationRequestSchema).id, from),
   'stop.release': (parts, { from, read }) => operationsOf(parts).releaseStop(read(reservationRequestSchema).id, from),

@@ -7,6 +7,7 @@ import type { Member as MemberRecord, ProgressView } from '../../../messaging/sc
 import { softwareVersion } from '../../../messaging/version.js';
 import { propose, refusalOf } from '../../member/callers/requests.js';
 import type { Replica } from '../../member/replica.js';
+import { defaultTiming } from '../../member/timing.js';
 import {
   invitationOf,
   type MembershipAnswer,
@@ -29,8 +30,7 @@ import type { WorkflowSources } from './sources.js';
 
 /** Code of the alarm. */
 const unknownOperation = 'unknown-operation';
-const askTimeoutMs = 1_000;
-const probeTimeoutMs = 3_000;
+const askTimeoutMinMs = 1_000;
 const roundTrips = 3;
 /**
  * A controller whose status arrived within this time is probed again if NATS reports no responders. A new subscription
@@ -44,6 +44,10 @@ const firstAnswerMs = 20;
 
 export function createActions(sources: WorkflowSources, keyReport: Actions['keyReport']): Actions {
   const { replica, storage, board, transport, clock, nodeId } = sources;
+  const electionTimeoutMs = (sources.config.timing ?? defaultTiming).electionTimeoutTicks * sources.tickMs;
+  // A network that needs a long election timeout also delays these answers.
+  const askTimeoutMs = Math.max(askTimeoutMinMs, electionTimeoutMs);
+  const probeTimeoutMs = 3 * askTimeoutMs;
 
   const restores = createRestoreActions(sources, { propose: (command) => propose(replica, command) });
 
@@ -130,7 +134,7 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
     };
   }
 
-  async function gather(parameters: WorkflowParameters): Promise<Facts> {
+  async function gather(parameters: WorkflowParameters, depth?: 'quick'): Promise<Facts> {
     const workflow = workflowOf(parameters);
     const asked = workflow.candidate?.(parameters) ?? workflow.controller(parameters);
     const answer: Probe = asked === null || asked === nodeId ? { type: 'none' } : await probe(asked);
@@ -151,6 +155,7 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
         id: nodeId,
         version: softwareVersion,
         protocol: sources.protocol,
+        electionTimeoutMs,
         dataBytes: storage.raft.sizeBytes() + storage.model.sizeBytes(),
         ...(status === null ? leaderAlone(replica) : leaderOf(status)),
       },
@@ -167,9 +172,9 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
           .map(({ value }) => value.operation)
           .find(isUnderWay) ?? null,
       probe: answer,
-      mode: workflow.needs === 'mode' ? await modes.gather() : null,
+      mode: workflow.needs === 'mode' ? await modes.gather(depth) : null,
       adoption: workflow.needs === 'adoption' ? gatherAdoption(sources) : null,
-      restore: parameters.workflow === 'restore' ? await restores.gather(parameters) : null,
+      restore: parameters.workflow === 'restore' && depth !== 'quick' ? await restores.gather(parameters) : null,
       routers: (routers?.routers() ?? [])
         .filter(({ online }) => online)
         .map(({ id, endpointsIndex, indexTypes }) => ({ id, endpointsIndex, indexTypes })),

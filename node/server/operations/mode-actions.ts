@@ -16,7 +16,7 @@ import type { WorkflowSources } from './sources.js';
 type ModeActions = Pick<Actions, 'allPublished' | 'changeMode' | 'routersArrived'>;
 
 export interface ModeWork {
-  readonly gather: () => Promise<ModeFacts>;
+  readonly gather: (depth?: 'quick') => Promise<ModeFacts>;
   readonly actions: ModeActions;
 }
 
@@ -59,16 +59,16 @@ export function createModeActions(sources: WorkflowSources): ModeWork {
     return { ...seen, heardAll: mode.routersHeardForMs() >= sources.routerHeartbeatMs * heartbeatsToHearAll };
   }
 
-  async function gather(): Promise<ModeFacts> {
+  async function gather(depth?: 'quick'): Promise<ModeFacts> {
     const { bavail, bsize } = statfsSync(sources.backupDirectory);
     const { lastChangeIndex } = meta();
     return {
       standalone: storage.raft.standalone(),
-      problems: await storage.checkModel(),
+      problems: depth === 'quick' ? 'unknown' : await storage.checkModel(),
       modelBytes: storage.model.sizeBytes(),
       diskFreeBytes: bavail * bsize,
       newestChangeAt: storage.model.changesAfter(lastChangeIndex - 1, 1)[0]?.at ?? null,
-      deniedSubjects: await mode.deniedSubjects(),
+      deniedSubjects: depth === 'quick' ? 'unknown' : await mode.deniedSubjects(),
       maxPayloadBytes: connection.info?.max_payload ?? 0,
     };
   }

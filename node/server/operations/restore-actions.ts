@@ -1,17 +1,15 @@
 /** Actions of a restore on a running leader: see `node/workflows/actions.ts`. */
 
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
 import { decode, encode } from '@msgpack/msgpack';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
-import { formatPosition, type Position } from '../../../messaging/position.js';
+import type { Position } from '../../../messaging/position.js';
 import { refusalOf } from '../../member/callers/requests.js';
 import type { AppliedEntry } from '../../member/member.js';
 import { createTimeline } from '../../member/start/timeline.js';
-import { restoreAnswerSchema } from '../../member/transport/peer-messages.js';
+import { backupAnswerSchema, restoreAnswerSchema } from '../../member/transport/peer-messages.js';
 import type { Command } from '../../model/index.js';
 import { membersOf } from '../../raft/index.js';
-import type { Actions, RestoreFile } from '../../workflows/actions.js';
+import type { Actions, BackupAnswer, RestoreFile } from '../../workflows/actions.js';
 import type { RestoreAnswer, RestoreFacts } from '../../workflows/facts.js';
 import { clustersOf } from '../routers/objections.js';
 import { succeed } from './adoption-actions.js';
@@ -21,7 +19,14 @@ const askTimeoutMs = 3_000;
 
 type RestoreActions = Pick<
   Actions,
-  'askRestore' | 'discardRestore' | 'position' | 'backUp' | 'proposeRestore' | 'compactLog' | 'compareModels'
+  | 'askRestore'
+  | 'discardRestore'
+  | 'position'
+  | 'backUp'
+  | 'askBackup'
+  | 'proposeRestore'
+  | 'compactLog'
+  | 'compareModels'
 >;
 
 export interface RestoreWork {
@@ -74,22 +79,14 @@ export function createRestoreActions(
     return { file: await gatherFile(file), members: await Promise.all(members) };
   }
 
-  /**
-   * Writes and verifies a backup, or reuses the one from an earlier run of the same step. During a restore, that backup
-   * is still up to date, because writes have been paused since it was written.
-   */
-  async function backUp(name: string): Promise<string> {
-    const path = join(sources.backupDirectory, name);
-    if (existsSync(path)) await storage.inspectSnapshot(path);
-    else {
-      const { manifest } = await storage.createSnapshot(path, 'automatic');
-      await storage.inspectSnapshot(path);
-      sources.events.cluster('snapshot.taken', {
-        position: manifest.meta.position,
-        message: `${nodeId} wrote a snapshot at ${formatPosition(manifest.meta.position)}, as a backup`,
-      });
+  async function askBackup(node: string, name: string, position: Position): Promise<BackupAnswer | null> {
+    try {
+      const answer = await transport.request(node, 'restore.backup', encode({ name, position }), askTimeoutMs);
+      return validate(backupAnswerSchema, decode(answer), 'internal', `the answer of ${node}`);
+    } catch (error) {
+      if (['timeout', 'no-responders', 'nats-unreachable'].includes(toQuorateError(error).code)) return null;
+      throw error;
     }
-    return `${path} on ${nodeId}`;
   }
 
   async function proposeRestore(given: Parameters<Actions['proposeRestore']>[0]): Promise<void> {
@@ -123,7 +120,8 @@ export function createRestoreActions(
         else await transport.request(node, 'restore.discard', encode({ sha256 }), askTimeoutMs).catch(() => undefined);
       },
       position: () => meta().position,
-      backUp,
+      backUp: async (name) => `${await restoreFiles.backups.write(name)} on ${nodeId}`,
+      askBackup,
       proposeRestore,
       compactLog: sources.compactLog,
       compareModels: sources.compare,

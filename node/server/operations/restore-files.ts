@@ -15,6 +15,7 @@ import { type RestoreAnswer, type RestoreAsk, restoreAnswerSchema } from '../../
 import { findKind, isUnderWay } from '../../model/index.js';
 import type { NodeId } from '../../raft/index.js';
 import type { RestoreComparison, SnapshotFile, SnapshotManifest, Staging, StagingMeta } from '../../storage/index.js';
+import { OperationBackups } from '../backups/operation-backups.js';
 import type { Context } from '../context/index.js';
 
 type State = 'receiving' | 'verifying' | 'ready' | 'failed';
@@ -40,6 +41,8 @@ const differencesKeptMs = 10_000;
 const askTimeoutMs = 2_000;
 
 export class RestoreFiles {
+  /** The backups of the model that the file replaces. */
+  readonly backups: OperationBackups;
   readonly #context: Context;
   #held: Held | undefined;
   #differences:
@@ -48,6 +51,7 @@ export class RestoreFiles {
 
   constructor(context: Context) {
     this.#context = context;
+    this.backups = new OperationBackups(context);
   }
 
   /**

@@ -33,6 +33,8 @@ export interface ArrivalReport {
   /** Number of routers whose contents match the model at the position that they reported. */
   readonly verified: number;
   readonly waitingFor: readonly string[];
+  /** Bytes that have reached each of those routers, for the ones that have reported a load. */
+  readonly loadedBytes?: Readonly<Record<string, number>>;
   /** Routers whose contents differ from the model. They reload the whole model when they are asked to. */
   readonly different: readonly string[];
 }
@@ -164,11 +166,15 @@ export class RouterArrival {
       .map(({ id }) => id)
       .filter((id) => !this.#verified.has(id))
       .sort(byCodeUnit);
+    const loads = connected.flatMap(({ id, arrivedBytes = 0 }) =>
+      arrivedBytes === 0 || this.#verified.has(id) ? [] : [[id, arrivedBytes] as const],
+    );
     return {
       connected: connected.length,
       arrived: arrived.length,
       verified: connected.length - waitingFor.length,
       waitingFor,
+      ...(loads.length > 0 && { loadedBytes: Object.fromEntries(loads) }),
       different: waitingFor.filter((id) => this.#different.has(id)),
     };
   }

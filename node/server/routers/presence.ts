@@ -410,8 +410,11 @@ export class Presence {
   }
 
   *summaries(nowMs: number): Generator<RouterSummary> {
-    for (const { id, online, position, refused, heardAt, scope, directed, protocolVersion } of this.#routers.values())
-      yield { id, online, position, refused, lastContactMs: nowMs - heardAt, scope, directed, protocolVersion };
+    for (const seen of this.#routers.values()) {
+      const { id, online, position, refused, heardAt, scope, directed, protocolVersion } = seen;
+      const [lastContactMs, { arrivedBytes }] = [nowMs - heardAt, seen.stall];
+      yield { id, online, position, refused, lastContactMs, scope, directed, protocolVersion, arrivedBytes };
+    }
   }
 
   /** Yields the positions of the online routers, as of their last heartbeat. */

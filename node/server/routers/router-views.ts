@@ -13,7 +13,7 @@ export type Recipient = Readonly<
 export type RouterSummary = Pick<
   RouterView,
   'id' | 'online' | 'position' | 'refused' | 'lastContactMs' | 'scope' | 'directed' | 'protocolVersion'
->;
+> & { readonly arrivedBytes?: number };
 
 /** How far one router has got in receiving and applying changes. */
 export interface Progress extends Pick<RouterView, 'id' | 'position' | 'applied' | 'keepaliveMs'> {

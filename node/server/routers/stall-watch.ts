@@ -34,10 +34,14 @@ interface Stall {
 
 export class StallWatch {
   #stall: Stall | undefined;
+  /** The bytes of all loads that have reached the router, except while it kept discarding them. */
+  arrivedBytes = 0;
 
   /** Call this with each message of the router. */
   observe(sign: Sign, lacksChanges: boolean, nowMs: number): void {
     const { position, incarnation, loadedBytes = 0 } = sign;
+    if (this.#stall !== undefined && !isLooping(this.#stall))
+      this.arrivedBytes += Math.max(0, loadedBytes - this.#stall.latestBytes);
     if (!lacksChanges || this.#hasProgressed(sign)) this.#stall = undefined;
     if (!lacksChanges) return;
     this.#stall ??= {

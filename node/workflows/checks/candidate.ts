@@ -21,6 +21,13 @@ export const syncLatencyFailMs = 150;
 export const diskFactor = 3;
 export const diskFreeMinBytes = 256 * 1024 * 1024;
 
+/** The limits on latency are those for this election timeout, which is the default. They grow with a longer one. */
+const baseTimeoutMs = 200;
+const scaled = (limitMs: number, { leader }: Facts): number =>
+  limitMs * Math.max(1, leader.electionTimeoutMs / baseTimeoutMs);
+const tooLong = ({ leader }: Facts): string =>
+  `too long for the election timeout of ${milliseconds(leader.electionTimeoutMs)}`;
+
 type Answered = Extract<Probe, { type: 'answered' }>;
 
 /** Defines a check of the candidate's answers to the probe. The check fails if the candidate did not answer. */
@@ -206,20 +213,21 @@ export const candidateDiskSpace = ofCandidate({
 export const candidateDiskLatency = ofCandidate({
   name: 'candidate-disk-latency',
   remedy: 'Use a faster disk, or stop other programs that write to this one.',
-  judge: ({ syncLatencyMs }) => {
+  judge: ({ syncLatencyMs }, facts) => {
     const said = `a synced disk write takes ${milliseconds(syncLatencyMs)}`;
-    if (syncLatencyMs > syncLatencyFailMs) return fail(`${said}: too long for the default election timeout`);
+    if (syncLatencyMs > scaled(syncLatencyFailMs, facts)) return fail(`${said}: ${tooLong(facts)}`);
     return syncLatencyMs > syncLatencyWarnMs ? warn(`${said}: this would slow down every commit`) : ok(said);
   },
 });
 
 export const candidateNatsLatency = ofCandidate({
   name: 'candidate-nats-latency',
-  remedy: 'Connect it to a NATS server closer to the members.',
-  judge: ({ natsRoundTripMs }) => {
+  remedy:
+    'Connect it to a NATS server closer to the members, or raise --election-timeout on all controllers to ten times the round trip.',
+  judge: ({ natsRoundTripMs }, facts) => {
     const said = `a round trip over NATS takes ${milliseconds(natsRoundTripMs)}`;
-    if (natsRoundTripMs > natsRoundTripFailMs) return fail(`${said}: too long for the default election timeout`);
-    return natsRoundTripMs > natsRoundTripWarnMs ? warn(said) : ok(said);
+    if (natsRoundTripMs > scaled(natsRoundTripFailMs, facts)) return fail(`${said}: ${tooLong(facts)}`);
+    return natsRoundTripMs > scaled(natsRoundTripWarnMs, facts) ? warn(said) : ok(said);
   },
 });
 

@@ -40,9 +40,10 @@ export const isCluster: Check = {
 export const modelIntact: Check = {
   name: 'model-intact',
   remedy: 'Restore a backup first. To find the damage, stop the controller and run `quorate doctor --data-dir DIR`.',
-  answer: withMode(({ problems, modelBytes }) =>
-    problems.length === 0 ? ok(`the model is undamaged (${bytes(modelBytes)})`) : fail(problems.join(' ')),
-  ),
+  answer: withMode(({ problems, modelBytes }) => {
+    if (problems === 'unknown') return fail('the model was not checked');
+    return problems.length === 0 ? ok(`the model is undamaged (${bytes(modelBytes)})`) : fail(problems.join(' '));
+  }),
 };
 
 export const diskSpace: Check = {
@@ -106,6 +107,7 @@ export const natsAllows: Check = {
   remedy:
     'Grant its NATS user the subjects that docs/reference/protocol.md lists for a controller, and set max_payload to at least 524288 bytes.',
   answer: withMode(({ deniedSubjects, maxPayloadBytes }) => {
+    if (deniedSubjects === 'unknown') return fail('the subjects were not tested');
     if (deniedSubjects.length > 0) return fail(`NATS does not allow ${deniedSubjects.join(', ')}`);
     if (maxPayloadBytes < payloadBytesMin) return fail(`NATS accepts messages of up to ${bytes(maxPayloadBytes)}`);
     return ok(`all subjects are allowed, and messages of up to ${bytes(maxPayloadBytes)}`);

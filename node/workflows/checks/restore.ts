@@ -94,8 +94,8 @@ export const membersDiskSpace: Check = {
   answer: (facts, { parameters }) => {
     if (parameters.workflow !== 'restore') return ok('nothing to restore');
     const short = answering(facts.restore).flatMap(({ id, answer }) => {
-      const backup = id === facts.leader.id ? answer.modelBytes : 0;
-      const wanted = parameters.sizeBytes * copiesOfFile + backup + roomMinBytes - answer.receivedBytes;
+      // Any member may have to write one of the two backups.
+      const wanted = parameters.sizeBytes * copiesOfFile + answer.modelBytes + roomMinBytes - answer.receivedBytes;
       return answer.diskFreeBytes >= wanted
         ? []
         : [`${id} has ${bytes(answer.diskFreeBytes)} free of ${bytes(wanted)} needed`];

@@ -185,7 +185,7 @@ export class Run {
   private async recheck(checks: readonly Check[]): Promise<void> {
     const { parameters } = this.operation;
     if (!isAsked(parameters)) throw new TypeError(`${parameters.workflow} has no checks that a leader runs`);
-    const facts = await this.actions.gather(parameters);
+    const facts = await this.actions.gather(parameters, 'quick');
     this.checkpoint();
     const failure = checks.map((check) => evaluate(check, facts, parameters)).find(({ outcome }) => outcome === 'fail');
     if (failure !== undefined)

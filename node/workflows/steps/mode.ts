@@ -5,14 +5,14 @@
  * afterwards. If the controller stops at any step, it restarts in its old or its new mode, and the operation continues.
  */
 
-import type { QuorateError } from '../../../messaging/errors.js';
 import { formatPosition, type IndexType } from '../../../messaging/position.js';
 import { formatCount, plural } from '../../../messaging/util/words.js';
 import type { RoutersArrived } from '../actions.js';
 import type { Check } from '../checks/index.js';
 import type { NoReturn, Step, Verification, Work } from '../definition.js';
 import { resumeWrites as resumeAfterRestore } from '../restore.js';
-import { backupName, failed, pollIntervalMs, waitUntil } from './waits.js';
+import type { Progress } from './progress.js';
+import { failed, pollIntervalMs, waitUntil } from './waits.js';
 
 export { pauseWrites } from '../restore.js';
 
@@ -28,10 +28,6 @@ export const followMaxMs = 10_000;
  * there may be thousands of routers on busy machines.
  */
 export const arrivedStillMaxMs = 120_000;
-/** Total time limit of the verification, which grows with the number of routers. */
-export function arrivedMaxMs(routers: number): number {
-  return 300_000 + routers * 100;
-}
 /** The polling interval grows with the number of routers, because each poll takes time. */
 export function arrivedPollMs(routers: number): number {
   return Math.max(pollIntervalMs, routers / 40);
@@ -49,12 +45,6 @@ const exchanged: NoReturn = {
 };
 
 export const resumeWrites: Step = { ...resumeAfterRestore, noReturn: exchanged };
-
-export const backUp: Step = {
-  name: 'back-up',
-  title: () => 'Back up the current model',
-  run: async (work) => `in ${await work.actions.backUp(backupName(work))}`,
-};
 
 export function lastIndex(indexType: IndexType): Step {
   return {
@@ -113,51 +103,27 @@ export const routersArrived: Verification = {
   title: () => 'Each connected router is on the new timeline, with the same model hash',
   run: async (work) => {
     let seen: RoutersArrived | undefined;
-    const moves = new Movement(work.actions.now());
-    const givenUp = (why: string): QuorateError =>
-      failed(
-        `not all routers are on the new timeline${why}`,
-        'They retry automatically; check them with `quorate routers`. If a router has a different model, stop it, move model.json out of its data directory, and start it again.',
-      );
     await waitUntil(work, {
-      forMs: () => arrivedMaxMs(seen?.connected ?? 0),
+      forMs: arrivedStillMaxMs,
       everyMs: () => arrivedPollMs(seen?.connected ?? 0),
+      progress: () => (seen === undefined ? {} : progressOf(seen)),
       until: async () => {
         seen = await work.actions.routersArrived(leaveBehindOf(work));
-        const stillMs = moves.stillMs(seen, work.actions.now());
         if (!seen.heardAll) return 'listening for routers that were connected before this controller started';
-        if (seen.verified === seen.connected && seen.different.length === 0) return true;
-        if (stillMs >= arrivedStillMaxMs)
-          throw givenUp(
-            `, and there was no progress for ${formatCount(Math.round(stillMs / 1_000))} s: ${inWords(seen)}`,
-          );
-        return inWords(seen);
+        return (seen.verified === seen.connected && seen.different.length === 0) || inWords(seen);
       },
-      otherwise: (last) => givenUp(`: ${last}`),
+      otherwise: (last, why) =>
+        failed(
+          `not all routers are on the new timeline, and ${why}: ${last}`,
+          'They retry automatically; check them with `quorate routers`. If a router has a different model, stop it, move model.json out of its data directory, and start it again.',
+        ),
     });
     return seen === undefined ? '' : inWords(seen);
   },
 };
 
-/**
- * Measures how long routers have made no progress. Progress means that another router has connected, moved to the new
- * timeline, or been verified.
- */
-class Movement {
-  #furthest = -1;
-  #movedAt: number;
-
-  constructor(now: number) {
-    this.#movedAt = now;
-  }
-
-  stillMs({ heardAll, connected, arrived, verified }: RoutersArrived, now: number): number {
-    const far = connected + arrived + verified;
-    if (!heardAll || far > this.#furthest) this.#movedAt = now;
-    // A router that disconnects and returns does not count as progress.
-    this.#furthest = Math.max(this.#furthest, far);
-    return now - this.#movedAt;
-  }
+function progressOf({ heardAll, connected, arrived, verified, loadedBytes }: RoutersArrived): Progress {
+  return { counters: { ...loadedBytes, 'all routers': connected + arrived + verified }, isWorking: !heardAll };
 }
 
 function inWords({ connected, arrived, verified, waitingFor, different }: RoutersArrived): string {

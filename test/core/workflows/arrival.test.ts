@@ -6,7 +6,7 @@ import test from 'ava';
 import type { Operation, WorkflowParameters } from '../../../messaging/index.js';
 import { newOperation } from '../../../node/workflows/engine/record.js';
 import { workflows } from '../../../node/workflows/index.js';
-import { arrivedMaxMs, arrivedPollMs, arrivedStillMaxMs } from '../../../node/workflows/steps/mode.js';
+import { arrivedPollMs, arrivedStillMaxMs } from '../../../node/workflows/steps/mode.js';
 import { World } from './world.js';
 
 const parameters: WorkflowParameters = { workflow: 'migrate', node: null, leaveBehind: [] };
@@ -18,6 +18,7 @@ interface Come {
   readonly arrived?: number;
   readonly verified: number;
   readonly different?: readonly string[];
+  readonly loadedBytes?: Record<string, number>;
   readonly heardAll?: boolean;
 }
 
@@ -40,8 +41,17 @@ async function arrivalOf(workflow: 'migrate' | 'rollback', seen: (elapsedMs: num
       arrived = verified,
       different = [],
       heardAll = true,
+      loadedBytes,
     } = seen(world.clock.now() - beganAt);
-    return { connected, arrived, verified, waitingFor: names.slice(0, connected - verified), different, heardAll };
+    return {
+      connected,
+      arrived,
+      verified,
+      waitingFor: names.slice(0, connected - verified),
+      different,
+      heardAll,
+      loadedBytes,
+    };
   };
   const impact = { voters: 1, healthyVoters: 1, quorum: 1, failuresSurvived: 0 };
   const begun = {
@@ -109,19 +119,16 @@ test('routers that repeatedly disconnect and reconnect do not count as progress 
   t.true(tookMs < 2 * arrivedStillMaxMs, `${tookMs} ms`);
 });
 
-test('a migration with very slow routers fails at an overall time limit that grows with their number', async (t) => {
-  const bound = arrivedMaxMs(10_000);
-  t.true(bound > 2 * arrivedMaxMs(1_000));
-  const { ended, tookMs } = await arrivalOf('migrate', (elapsedMs) => ({
-    connected: 10_000,
-    verified: Math.floor(elapsedMs / (arrivedStillMaxMs / 2)),
-  }));
-  t.is(ended.state, 'failed');
-  t.regex(
-    ended.error?.message ?? '',
-    /^not all routers are on the new timeline: \d+ of 10,000 connected routers have the same model/,
-  );
-  t.true(tookMs >= bound && tookMs < bound + 30_000, `${tookMs} ms`);
+test('a migration waits for a router as long as bytes reach it', async (t) => {
+  const loadMs = 3 * arrivedStillMaxMs;
+  const loadingUntil = (stopMs: number) =>
+    arrivalOf('migrate', (elapsedMs) => ({
+      connected: 10_000,
+      verified: elapsedMs > loadMs ? 10_000 : 9_999,
+      loadedBytes: { edge: 4 * Math.min(stopMs, elapsedMs) },
+    }));
+  t.is((await loadingUntil(loadMs)).ended.state, 'done');
+  t.is((await loadingUntil(arrivedStillMaxMs)).ended.state, 'failed');
 });
 
 test('time spent waiting for previously connected routers to report does not count toward the stall limit', async (t) => {

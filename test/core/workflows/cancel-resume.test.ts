@@ -6,7 +6,7 @@ import { byCodeUnit } from '../../../node/model/index.js';
 import { type Configuration, membersOf } from '../../../node/raft/index.js';
 import { stepsOf } from '../../../node/workflows/engine/record.js';
 import { attemptOf, workflows } from '../../../node/workflows/index.js';
-import { backupName } from '../../../node/workflows/steps/waits.js';
+import { backupName } from '../../../node/workflows/steps/backup.js';
 import { startKeyCommand } from './key-command.js';
 import { World } from './world.js';
 

@@ -308,12 +308,14 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
   'candidate-disk-latency': [
     ['ok', join, {}, /0.2 ms/],
     ['warn', join, probe({ syncLatencyMs: 30 }), /30 ms: this would slow down every commit/],
-    ['fail', join, probe({ syncLatencyMs: 400 }), /too long for the default election timeout/],
+    ['fail', join, probe({ syncLatencyMs: 400 }), /too long for the election timeout of 200 ms/],
   ],
   'candidate-nats-latency': [
     ['ok', join, {}, /0.3 ms/],
     ['warn', join, probe({ natsRoundTripMs: 60 }), /60 ms/],
-    ['fail', join, probe({ natsRoundTripMs: 200 }), /too long for the default election timeout/],
+    ['ok', join, { ...probe({ natsRoundTripMs: 200 }), ...leader({ electionTimeoutMs: 2_000 }) }, /takes 200 ms$/],
+    ['fail', join, { ...probe({ natsRoundTripMs: 1_600 }), ...leader({ electionTimeoutMs: 2_000 }) }, /of 2000 ms/],
+    ['fail', join, probe({ natsRoundTripMs: 200 }), /too long for the election timeout of 200 ms/],
   ],
   'candidate-max-payload': [
     ['ok', join, {}, /1.0 MiB/],

@@ -59,7 +59,7 @@ test('join: a learner that does not catch up is removed again, and the record sa
   t.is(ended.state, 'failed');
   t.regex(
     ended.error?.message ?? '',
-    /x did not catch up: caught up to 0 of \d+ entries, and it made no progress for 30 s/,
+    /x did not catch up: caught up to 0 of \d+ entries, and there was no progress for 30 s/,
   );
   t.deepEqual(world.configuration.voters, ['a', 'b', 'c']);
   t.deepEqual(world.configuration.learners, []);

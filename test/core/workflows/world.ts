@@ -545,6 +545,11 @@ export class World {
           this.backups.push(`${name} on ${self}`);
           return `${name} on ${self}`;
         }),
+      askBackup: async (id) => {
+        await clock.sleep(2);
+        const { alive, cutOff } = this.controller(id);
+        return alive && !cutOff ? { state: 'written' } : null;
+      },
       proposeRestore: ({ operation, file, timelineId }) =>
         this.counted(self, 'restore', async () => {
           const epoch = (this.store.meta()?.position.timeline.epoch ?? 0) + 1;
@@ -691,6 +696,7 @@ export class World {
         protocol: { min: 1, max: 1 },
         changePending: false,
         transferringTo: null,
+        electionTimeoutMs: 200,
         dataBytes: 1_000_000,
       },
       configuration: this.configuration,

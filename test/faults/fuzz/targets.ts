@@ -28,6 +28,7 @@ const peerVerbs: readonly PeerVerb[] = [
   'recovery.claim',
   'restore.ask',
   'restore.discard',
+  'restore.backup',
   'membership.ask',
   'member.return',
   'history.read',

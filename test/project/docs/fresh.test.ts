@@ -66,6 +66,7 @@ test('docs/reference/protocol.md lists every verb that controllers send to each 
     'snapshot.chunk': true,
     'restore.ask': true,
     'restore.discard': true,
+    'restore.backup': true,
     'candidate.probe': true,
     'candidate.prepare': true,
     'candidate.release': true,
