@@ -33,7 +33,10 @@ export interface SchemaQuestion {
 }
 
 const patternLengthMax = 1_024;
+/** The processor time that one check may use. */
 const checkMsMax = 2_000;
+/** With this margin, one attempt reaches the limit on a machine that is not busy. */
+const firstTimeoutFactor = 1.25;
 /** Checks that begin within this time of each other can share one time limit. */
 const sharedLimitMs = 10;
 const compiledMax = 64;
@@ -107,7 +110,8 @@ export class SchemaChecker {
     const answers: (SchemaProblem | null)[] = [];
     const untilMs = performance.now() + sharedLimitMs;
     const failure = this.#bounded('data', () => {
-      for (const question of questions) {
+      // An interrupted group that has answers is not repeated.
+      for (const question of answers.length === 0 ? questions : []) {
         if (question.data === undefined) break;
         answers.push(this.#validate(question));
         if (performance.now() > untilMs) break;
@@ -134,15 +138,26 @@ export class SchemaChecker {
     return made;
   }
 
+  /**
+   * The limit counts processor time, but Node can interrupt a script only by the clock. Work that was interrupted before
+   * it had its share of the processor is therefore repeated with twice the time.
+   */
   #bounded(field: string, work: () => SchemaProblem | null): SchemaProblem | null {
-    try {
-      workplace['work'] = work;
-      return callWork.runInContext(workplace, { timeout: this.#msMax });
-    } catch (error) {
-      return { field, message: shortened(failureText(error, this.#msMax), 300) };
+    workplace['work'] = work;
+    for (let timeout = Math.ceil(this.#msMax * firstTimeoutFactor); ; timeout *= 2) {
+      const before = process.threadCpuUsage();
+      try {
+        return callWork.runInContext(workplace, { timeout });
+      } catch (error) {
+        const { user, system } = process.threadCpuUsage(before);
+        if (!isTimeout(error) || (user + system) / 1_000 >= this.#msMax)
+          return { field, message: shortened(failureText(error, this.#msMax), 300) };
+      }
     }
   }
 }
+
+const isTimeout = (error: unknown): boolean => isJsonMap(error) && error['code'] === 'ERR_SCRIPT_EXECUTION_TIMEOUT';
 
 /** Checks run through a `vm` script, because Node can apply a timeout only to code that it runs as a script. */
 const callWork = new Script('work()');
@@ -152,8 +167,8 @@ const workplace = createContext({});
 class Unsupported extends Error {}
 
 function failureText(error: unknown, msMax: number): string {
-  const { code, missingRef, message } = isJsonMap(error) ? error : ({} as JsonMap);
-  if (code === 'ERR_SCRIPT_EXECUTION_TIMEOUT')
+  const { missingRef, message } = isJsonMap(error) ? error : ({} as JsonMap);
+  if (isTimeout(error))
     return `takes more than ${msMax} ms to check; use a schema with fewer alternatives and references`;
   if (error instanceof RangeError)
     return 'cannot be checked: references of the schema go round in a circle; remove one, or move it into `properties` or `items`';

@@ -139,6 +139,22 @@ test('neither a backtracking pattern nor nested references can stall validation'
   t.regex(answers.map(inWords).join('|'), /^ok\|data: takes more than 2000 ms[^|]*\|ok$/);
 });
 
+test('time in which a check does not get the processor does not count against its limit', (t) => {
+  const waiting = (port: unknown) => ({
+    get port() {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
+      return port;
+    },
+  });
+  const schema = { properties: { port: { type: 'integer' } } };
+  const questions = [{ port: 1 }, waiting(2), { port: 'x' }].map((data) => ({ schema, data }));
+  const answers = [...new SchemaChecker(200).checkAll(questions)].flat();
+  t.deepEqual(
+    answers.map((answer) => answer?.rule ?? answer),
+    [null, null, 'type'],
+  );
+});
+
 test('questions that are asked together get the answers that each would get alone', (t) => {
   const port = { required: ['port'] };
   const questions = [
