@@ -255,3 +255,14 @@ function rankOf(row: MemberRow): number {
 export function mayJoin({ membership, record, silent }: MemberRow): boolean {
   return membership === 'none' && record?.status.state === 'blank' && !silent;
 }
+
+/** The numbers of entities by kind, from the controller with the newest model. Null if no controller with a model is known. */
+export function entityCountsOf(facts: ClusterFacts): Readonly<Record<string, number>> | null {
+  const rank = (record: HeardStatus): number =>
+    2 * Number(ageOf(facts, record) <= silentAfterMs) +
+    Number(!record.status.alarms.some(({ code }) => code === 'standing-aside'));
+  const [newest] = [...facts.nodes.values()]
+    .filter(({ status }) => status.storage !== null && status.position !== null && status.state !== 'removed')
+    .sort((a, b) => rank(b) - rank(a) || (b.status.raft?.applied ?? 0) - (a.status.raft?.applied ?? 0));
+  return newest?.status.storage?.entities ?? null;
+}

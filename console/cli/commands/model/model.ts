@@ -1,7 +1,9 @@
 /** `quorate model`: reads and changes the entities of the model. */
+
 import * as z from 'zod';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
+import { entityCountsOf } from '../../../../messaging/health/members.js';
 import { parseSelector, type Selector } from '../../../../messaging/model/selector.js';
 import type { ApiResult } from '../../../../messaging/schemas/api.js';
 import {
@@ -149,10 +151,10 @@ function isKnownKind(kind: string): boolean {
 }
 
 async function countedKinds(out: Output, client: ApiClient, cluster: string): Promise<Shown> {
-  const { rows } = await readCluster(client, cluster);
-  const known = rows.find((row) => row.leads) ?? rows.find((row) => row.membership === 'voter' && !row.silent);
-  if (known === undefined) await client.request('model.list', { kind: 'router', limit: 1 });
-  const counts = { ...Object.fromEntries(kinds.map((kind) => [kind, 0])), ...known?.record?.status.storage?.entities };
+  const { facts } = await readCluster(client, cluster);
+  const known = entityCountsOf(facts) ?? (await client.request('status.get', {}, { node: 'leader' })).storage?.entities;
+  if (known === undefined) throw new QuorateError('no-leader');
+  const counts = { ...Object.fromEntries(kinds.map((kind) => [kind, 0])), ...known };
   const lines = tableLines(out, Object.entries(counts), [
     { title: 'KIND', value: ([kind]) => kind },
     { title: 'COUNT', value: ([, count]) => formatCount(count), align: 'right' },

@@ -3,7 +3,7 @@
  * update the list between polls.
  */
 
-import { membersOf } from '../../../../messaging/health/members.js';
+import { entityCountsOf, membersOf } from '../../../../messaging/health/members.js';
 import type { EntityChangeEvent } from '../../../../messaging/schemas/events.js';
 import { type Entity, entityTypeOfKind } from '../../../../messaging/schemas/model.js';
 import { firstWithin } from '../../../../messaging/util/json-size.js';
@@ -25,19 +25,14 @@ export interface KindCount {
 
 /** The known kinds, followed by others that the controllers report. */
 export function kindsOf(state: State): readonly KindCount[] {
-  const counts = new Map<string, number>();
-  let newest = -1;
-  for (const { status } of state.nodes.values()) {
-    if (status.storage === null || (status.raft?.applied ?? 0) <= newest) continue;
-    newest = status.raft?.applied ?? 0;
-    counts.clear();
-    for (const [kind, count] of Object.entries(status.storage.entities)) counts.set(kind, count);
-  }
+  const counts = entityCountsOf(state);
   const kinds = [
     ...wellKnownKinds,
-    ...[...counts.keys()].filter((kind) => !wellKnownKinds.includes(kind)).sort(byText),
+    ...Object.keys(counts ?? {})
+      .filter((kind) => !wellKnownKinds.includes(kind))
+      .sort(byText),
   ];
-  return kinds.map((kind) => ({ kind, count: newest < 0 ? null : (counts.get(kind) ?? 0) }));
+  return kinds.map((kind) => ({ kind, count: counts === null ? null : (counts[kind] ?? 0) }));
 }
 
 function withModel(state: State, change: Partial<ModelData>): State {
