@@ -28,6 +28,7 @@ const programs = {
     lanes: { file: 'dist/test/faults/chaos/lanes-main.js' },
     workflows: { file: 'dist/test/faults/workflow-kills/main.js' },
     simulate: { file: 'dist/test/faults/simulator/main.js' },
+    advice: { file: 'dist/test/faults/simulator/advice/main.js' },
     chaos: { file: 'dist/test/faults/chaos/main.js' },
     kill: { file: 'dist/test/faults/kill/main.js' },
     fuzz: { file: 'dist/test/faults/fuzz/main.js' },

@@ -25,6 +25,7 @@ import {
   withoutSilent,
 } from './members.js';
 import { missingServerReasons, spareNatsServers } from './nats-servers.js';
+import { noMemberReason } from './no-member.js';
 import { type Statement, statementOf } from './reason.js';
 import {
   alarmReasons,
@@ -80,7 +81,7 @@ export function judgeHealth(remembered: ClusterFacts, commands = shellCommands):
     return last === undefined ? row : { ...row, ageMs: ageOf(remembered, last) };
   });
   const known = configurationOf(facts);
-  if (known === null) return noCluster(facts, rows, commands);
+  if (known === null) return noCluster(remembered, rows, commands);
   const leader = leaderOf(facts);
   const reasons = [
     ...rivalReasons(facts, leader),
@@ -140,7 +141,7 @@ function nobodyHeard(facts: ClusterFacts): Health {
     code: 'nobody-heard',
     level: 'bad',
     sentence: `No controller of cluster ${facts.cluster} sends its status on this NATS server.`,
-    remedy: 'Start a controller (quorate node --help), or check --cluster and --nats.',
+    remedy: 'Start the controllers that hold its data, or check --cluster and --nats.',
     node: null,
   };
   const forText = waited === null ? '' : ` for ${formatDuration(waited)}`;
@@ -167,17 +168,17 @@ function allSilent(facts: ClusterFacts, commands: RemedyCommands): Health {
   );
 }
 
-function noCluster(facts: ClusterFacts, rows: readonly MemberRow[], commands: RemedyCommands): Health {
+function noCluster(remembered: ClusterFacts, rows: readonly MemberRow[], commands: RemedyCommands): Health {
+  const facts = withoutSilent(remembered);
   const reasons = [
     ...memberReasons(facts, rows, null, commands),
     ...insecureReasons(facts),
     ...alarmReasons(facts),
     ...missingServerReasons(facts),
-    ...missingServerReasons(facts),
     ...certificateReasons(facts),
   ].filter((reason) => reason.code !== 'waits-to-join');
   const standalone = rows.filter((row) => row.record?.status.state === 'standalone');
-  const [alone] = standalone;
+  const alone = standalone.find((row) => row.record?.status.writesRefused === undefined) ?? standalone[0];
   if (alone?.record != null) {
     const refused = refusedWrites(alone.record.status, reasons, 0, []);
     if (refused !== null) return refused;
@@ -191,31 +192,9 @@ function noCluster(facts: ClusterFacts, rows: readonly MemberRow[], commands: Re
     return result('bad', sentence, reasons, null, noWrites);
   }
   const blank = rows.filter((row) => row.record?.status.state === 'blank');
-  if (reasons.some(({ code }) => code === 'earlier-cluster'))
-    return result(
-      'bad',
-      `NO CLUSTER: no member is reachable, only ${plural(blank.length, 'blank controller')}`,
-      reasons,
-      null,
-    );
-  const expected = Math.max(...blank.map((row) => row.record?.status.bootstrapExpect ?? 0), 0);
-  const waiting = blank.filter((row) => row.record?.status.bootstrapExpect === expected).length;
-  const missing = expected - waiting;
-  const reason: Reason = {
-    code: 'no-cluster',
-    level: 'bad',
-    sentence:
-      missing > 0
-        ? `${waiting} of ${plural(expected, 'controller')} ${waiting === 1 ? 'is' : 'are'} ready to form the cluster.`
-        : 'The cluster does not exist yet: none of these controllers is a member.',
-    remedy:
-      missing > 0
-        ? `Start ${missing} more with --bootstrap-expect ${expected}: the cluster then forms automatically.`
-        : 'Start all of them with the same --bootstrap-expect N, or exactly one with --bootstrap, and join the others to it.',
-    node: null,
-  };
-  const who = blank.length === 0 ? plural(rows.length, 'controller') : plural(blank.length, 'blank controller');
-  return result('bad', `NO CLUSTER yet: ${who} found, none is a member`, [reason, ...reasons], null, noWrites);
+  const only = blank.length === 0 ? '' : `, only ${plural(blank.length, 'blank controller')}`;
+  const reason = noMemberReason(remembered, commands);
+  return result('bad', `NO CLUSTER: no member is reachable${only}`, [reason, ...reasons], null, noWrites);
 }
 
 /** Error codes of deliberate write pauses, which end without any action by the operator. */
@@ -273,6 +252,9 @@ function withoutLeader(
       null,
     );
   }
+  const running = rows.flatMap(({ silent, record }) => (silent ? [] : (record?.status ?? [])));
+  const callBack = (ids: readonly string[]) =>
+    callBackAdvice(ids, running, (stopped) => howToStart(facts, stopped, commands));
   if (spareVoters(configuration, (id) => heard.has(id)) < 0) {
     const isRemoved = (id: string) => facts.nodes.get(id)?.status.state === 'removed';
     const away = voters.filter((id) => !heard.has(id) && !isRemoved(id));
@@ -280,7 +262,7 @@ function withoutLeader(
       code: 'no-quorum',
       level: 'bad',
       sentence: 'No writes until a majority of the voters is back.',
-      remedy: `${away.length === 0 ? '' : `Start ${inOrder(away)}${howToStart(facts, away, commands)}. `}If they are permanently lost, run \`quorate recover\` in a shell.`,
+      remedy: `${callBack(away)} If they are permanently lost, run \`quorate recover\` in a shell.`.trim(),
       node: away[0] ?? null,
     };
     return result(
@@ -297,13 +279,12 @@ function withoutLeader(
   );
   const mayVote = (id: string): boolean => heard.has(id) && !isRecovering(facts.nodes.get(id)?.status);
   if (awaited.length > 0 && spareVoters(configuration, mayVote) < 0) {
-    const running = rows.flatMap(({ silent, record }) => (silent ? [] : (record?.status ?? [])));
     const recovering = voters.filter((id) => heard.has(id) && !mayVote(id));
     const reason: Reason = {
       code: 'no-quorum',
       level: 'bad',
       sentence: `${inOrder(recovering)} may lack log entries, and must not vote without an answer from ${inOrder(awaited)}.`,
-      remedy: `${callBackAdvice(awaited, running, (ids) => howToStart(facts, ids, commands))} If that is permanently lost, run \`quorate recover\` in a shell.`,
+      remedy: `${callBack(awaited)} If that is permanently lost, run \`quorate recover\` in a shell.`,
       node: awaited[0] ?? null,
     };
     const count = `${voters.filter(mayVote).length} of ${voters.length} voters may vote`;

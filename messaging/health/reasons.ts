@@ -132,6 +132,9 @@ function outsiderReasons(row: MemberRow, leader: Leader | null, commands: Remedy
   if (status === undefined || row.silent) return [];
   // The alarm of a replaced cluster already explains why its controllers are not members.
   if (status.supersededBy !== undefined) return [];
+  // Only a leader of the controller's own cluster proves that its data exists elsewhere.
+  const isLed =
+    leader !== null && (status.clusterId ?? leader.record.status.clusterId) === leader.record.status.clusterId;
   const resetCommand = commands.reset?.(row.id);
   const reset = resetCommand === undefined ? '' : ` (${resetCommand})`;
   switch (status.state) {
@@ -158,7 +161,7 @@ function outsiderReasons(row: MemberRow, leader: Leader | null, commands: Remedy
           'removed-runs',
           'info',
           'was removed from the cluster, but is still running.',
-          leader === null
+          !isLed
             ? 'Keep its data directory while there is no leader: it may have the newest data. Compare with `quorate recover --dry-run`.'
             : status.host?.platform === 'systemd'
               ? `Stop it${howTo([status.host], 'stop')}. If it is still in the plan: \`quorate deploy remove ${shellOperands(row.id)}\``
@@ -173,7 +176,7 @@ function outsiderReasons(row: MemberRow, leader: Leader | null, commands: Remedy
           'damaged',
           'bad',
           'has a damaged data directory.',
-          leader === null ? keepDamaged : `Reset its data directory${reset} and join it again as blank.`,
+          isLed ? `Reset its data directory${reset} and join it again as blank.` : keepDamaged,
         ),
       ];
     case 'member':

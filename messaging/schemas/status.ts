@@ -151,6 +151,8 @@ export const nodeStatusSchema = z.object({
   succeeds: z.array(z.string()).optional(),
   /** The cluster that has replaced this one, and its epoch when it was first heard. This one answers no requests. */
   supersededBy: z.object({ clusterId: z.string(), epoch: z.int() }).optional(),
+  /** On a blank controller, the first sign that a cluster with its name has existed, as a sentence. */
+  earlierCluster: z.string().optional(),
   /** True if the data directory was found to be a copy during the current timeline. */
   copied: z.boolean().optional(),
   /** Members that have stopped publishing their status, with the state of their logs in the last status. */

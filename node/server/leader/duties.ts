@@ -220,7 +220,8 @@ export class LeaderDuties {
         status.clusterId !== meta.clusterId &&
         clock.monotonicMs() - heardAtMs < foreignForgottenMs;
       if (isForeign) {
-        alarms.raise(`foreign-cluster.${status.node}`, foreignAlarm(status, readLineage(storage)));
+        const heard = board.all().map((each) => each.status);
+        alarms.raise(`foreign-cluster.${status.node}`, foreignAlarm(status, readLineage(storage), heard));
         continue;
       }
       alarms.clear(`foreign-cluster.${status.node}`);

@@ -1,10 +1,15 @@
 /** The leader's alarm about a controller of another cluster with the same name. */
+import { remedyAmong } from '../../../messaging/health/two-clusters.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { type ClusterLineage, supersedes } from '../../storage/lineage.js';
 import type { Alarms } from '../publish/alarms.js';
 
-export function foreignAlarm(status: NodeStatus, own: ClusterLineage): Parameters<Alarms['raise']>[1] {
+export function foreignAlarm(
+  status: NodeStatus,
+  own: ClusterLineage,
+  heard: readonly NodeStatus[],
+): Parameters<Alarms['raise']>[1] {
   const { node, clusterId } = status;
   const code = 'foreign-cluster';
   if (!supersedes(own, status))
@@ -12,7 +17,7 @@ export function foreignAlarm(status: NodeStatus, own: ClusterLineage): Parameter
       code,
       severity: 'error',
       message: `${node} belongs to another cluster of the same name (cluster id ${clusterId}); its messages are ignored`,
-      remedy: `Find out which cluster is the right one. Then stop ${node}, or rename its cluster.`,
+      remedy: remedyAmong(heard, own.clusterId, clusterId),
     };
   const replaced = `${node} belongs to a cluster that this one has replaced (cluster id ${clusterId})`;
   if (status.supersededBy === undefined)

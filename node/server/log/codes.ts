@@ -149,7 +149,7 @@ export const logCodes = {
     meaning:
       'Another cluster with this name has replaced this one, has more voters, or is older. This cluster therefore answers no requests and serves no routers.',
     remedy:
-      'Decide which cluster has the data to keep. To give up the data of this one, stop this controller, make it blank with `quorate reset --data-dir DIR` (a backup is kept), and join it. Otherwise stop the other cluster, or, if it has replaced this one, restore a snapshot of this one.',
+      'Run `quorate status`, which says what each cluster holds and which one to stop. The cluster that has priority may be the empty one.',
   },
   'left-behind': {
     level: 'warn',

@@ -83,11 +83,14 @@ export class Alarms {
     this.#outlets = outlets;
   }
 
-  /** Logs the condition, shows it in the status, and publishes an event. Raising it again with the same message does nothing. */
+  /** Logs the condition, shows it in the status, and publishes an event. Raising it again with the same message only updates the remedy. */
   raise(key: string, alarm: RaisedAlarm): void {
     const { code, severity, message, remedy, event } = alarm;
     const held = this.#alarms.get(key);
-    if (held?.message === message) return;
+    if (held?.message === message) {
+      this.#alarms.set(key, { ...held, remedy });
+      return;
+    }
     const { log, events } = this.#outlets ?? {};
     const fields = { ...alarm.fields, remedy };
     if (alarm.logCode !== undefined) log?.coded(alarm.logCode, alarm.summary, fields);

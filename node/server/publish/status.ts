@@ -90,6 +90,7 @@ export function buildStatus(sources: StatusSources, sequence: number): NodeStatu
     logTimeline,
     held: isDamaged || log == null ? null : logExtents.own(log),
     ...(meta !== undefined && storage.raft.notes().copiedIn === meta.position.timeline.id && { copied: true }),
+    ...(sources.state === 'blank' && { earlierCluster: storage.raft.notes().earlierCluster }),
     silent: logExtents.silent({ node: config.nodeId, clusterId, logTimeline }),
     raft: raft === null ? null : raftView(raft, replica?.appliedIndex ?? 0, sources.tickMs),
     // Do not read a damaged model again.

@@ -22,6 +22,7 @@ import { encode } from '@msgpack/msgpack';
 import * as z from 'zod';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { knowsEarlierCluster } from '../../../messaging/health/members.js';
+import { existingClusterRemedy } from '../../../messaging/health/two-clusters.js';
 import type { Member as MemberRecord, NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { Member } from '../../member/member.js';
@@ -116,7 +117,7 @@ export class Bootstrapper {
     const there = [report.status(), ...this.#fresh()].find(({ clusterId }) => clusterId !== null);
     if (there !== undefined)
       throw new QuorateError('cluster-exists', `${there.node} belongs to the cluster ${there.clusterId} of this name`, {
-        remedy: `Use that cluster: \`quorate status\`. To discard it, stop ${there.node} and make it blank with \`quorate reset --data-dir DIR\`.`,
+        remedy: existingClusterRemedy(there),
       });
     earlier.overrule();
   }

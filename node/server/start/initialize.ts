@@ -7,6 +7,12 @@ import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { isOfEarlierDirectory } from '../../../messaging/health/members.js';
+import {
+  type ClusterContents,
+  contentsOf,
+  entityCount,
+  twoClustersRemedy,
+} from '../../../messaging/health/two-clusters.js';
 import type { Member as MemberRecord, NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
 import { createTimeline } from '../../member/start/timeline.js';
@@ -113,7 +119,6 @@ export async function listenIfAlone(context: Context): Promise<void> {
   const isJustBegun = isUnused(meta, storage.raft.lastIndex());
   const isShared = meta.configuration.voters.length > 1;
   if (isShared && !isJustBegun) return;
-  const remedy = `Join this controller to it: make the directory blank (\`quorate reset --data-dir ${shellWord(config.dataDirectory)}\`), start it, then \`quorate members join ${shellOperands(config.nodeId)}\`. If the existing cluster is the wrong one, stop it first.`;
   const heard = await context.client.collectStatus(listenMs);
   const own = readLineage(storage);
   if (own.supersededBy !== undefined || heard.some((other) => noteSuccessor(storage.raft, other, own))) return;
@@ -125,7 +130,16 @@ export async function listenIfAlone(context: Context): Promise<void> {
       !supersedes(own, other) &&
       ((isJustBegun && !isShared) || isServed(other)),
   );
-  refuseOthers(config, rivals, remedy);
+  const rivalId = rivals.find(({ clusterId }) => clusterId !== null)?.clusterId;
+  const rival = contentsOf(heard.filter(({ clusterId }) => clusterId === rivalId));
+  refuseOthers(config, rivals, () => twoClustersRemedy(rival, ownContents(context, config.nodeId)));
+}
+
+/** What the data directory of this starting controller holds. */
+function ownContents({ config, storage }: Context, name: string): ClusterContents {
+  const isCurrent = storage.raft.lastIndex() <= (storage.model.meta()?.position.index ?? 0);
+  const entities = entityCount(storage.model.countsByKind(), isCurrent);
+  return { controllers: [name], entities, directory: config.dataDirectory };
 }
 
 /**
@@ -164,13 +178,24 @@ export async function refuseToBeTwin(context: Context): Promise<void> {
   throw new QuorateError(
     'id-in-use',
     `another controller named ${cluster}/${nodeId} has been running since ${new Date(twin.startedAt).toISOString()}`,
-    // A directory with data needs its own remedy, because a copied directory would be refused under another id too.
-    isBlank
-      ? {}
-      : {
-          remedy: `If this directory is a copy of that controller's directory, make it blank: \`quorate reset --data-dir ${shellWord(config.dataDirectory)}\`, start it with a new --id, and join it: \`quorate members join ID\`. Otherwise, stop the other controller.`,
-        },
+    isBlank ? {} : { remedy: twinRemedy(context, twin) },
   );
+}
+
+/** A directory with data would be refused under another id too, and it may hold more than the running controller. */
+function twinRemedy(context: Context, twin: NodeStatus): string {
+  const { config, storage } = context;
+  if (twin.clusterId === null) return `The running ${twin.node} is blank. Stop it, and start this controller again.`;
+  const running = { ...contentsOf([twin]), controllers: [`the running ${twin.node}`] };
+  if (twin.clusterId !== storage.raft.identity()?.clusterId)
+    return `${twoClustersRemedy(running, ownContents(context, 'this controller'))} Each controller needs its own --id.`;
+  const [own, other] = [storage.model.meta()?.position, twin.position];
+  if (
+    own !== undefined &&
+    (other === null || (own.timeline.epoch - other.timeline.epoch || own.index - other.index) > 0)
+  )
+    return `This directory has newer data than the running ${twin.node}. Stop that controller, keep its directory, and start this one again.`;
+  return `If this directory is a copy of that controller's directory, make it blank: \`quorate reset --data-dir ${shellWord(config.dataDirectory)}\`, start it with a new --id, and join it: \`quorate members join ID\`. Otherwise, stop the other controller.`;
 }
 
 /**
@@ -190,13 +215,13 @@ export async function listenForOthers(
   remedy: string,
   counts: (heard: NodeStatus) => boolean = ({ node }) => node !== config.nodeId,
 ): Promise<void> {
-  refuseOthers(config, (await client.collectStatus(listenMs)).filter(counts), remedy);
+  refuseOthers(config, (await client.collectStatus(listenMs)).filter(counts), (there) => remedyFor(there, remedy));
 }
 
 function refuseOthers(
   config: Pick<ControllerConfig, 'cluster' | 'nodeId'>,
   heard: readonly NodeStatus[],
-  remedy: string,
+  remedyOf: (there: readonly NodeStatus[]) => string,
 ): void {
   const there = heard.filter(({ clusterId }) => clusterId !== null);
   const first = there[0];
@@ -205,7 +230,7 @@ function refuseOthers(
     'cluster-exists',
     `the cluster ${config.cluster} already exists: ${there.map((status) => status.node).join(', ')} (cluster id ${first.clusterId})`,
     {
-      remedy: remedyFor(there, remedy),
+      remedy: remedyOf(there),
       details: { isMember: there.some(({ members }) => members.some(({ id }) => id === config.nodeId)) },
     },
   );

@@ -78,7 +78,8 @@ export class Watches {
     if (own.state === 'removed' && isOfEarlierDirectory(own, status)) return onFatal(idTakenOver(config));
     this.rivals.heard(status, false);
     if (state.hasModel && supersedes(status, readLineage(storage))) return onFatal(idOfSuccessor(config));
-    this.senders.twin(status);
+    const isRival = own.clusterId !== null && status.clusterId !== null && own.clusterId !== status.clusterId;
+    this.senders.twin(status, isRival ? this.rivals.remedyFor(status.clusterId) : undefined);
   }
 }
 

@@ -11,28 +11,33 @@
  * A cluster that an operator has replaced is not ranked. It is *superseded*: it stands aside for good, even while its
  * successor is down, because the routers no longer follow it.
  */
+
 import { QuorateError } from '../../../messaging/errors.js';
+import {
+  contentsInWords,
+  contentsOf,
+  outranks,
+  remedyAmong,
+  type Standing,
+  standingOf,
+} from '../../../messaging/health/two-clusters.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import { BoundedMap } from '../../../messaging/util/bounded-map.js';
 import { shellOption, shellWord } from '../../../messaging/util/shell-word.js';
 import { type ClusterLineage, noteSuccessor, readLineage, type Successor, supersedes } from '../../storage/lineage.js';
 import type { Context } from '../context/index.js';
 
-/** The properties that decide which of several clusters with the same name has priority. */
-export interface Standing {
-  readonly clusterId: string;
-  readonly voters: number;
-  /** When the cluster was founded, in milliseconds since 1970 by its founder's clock. */
-  readonly begunAt: number;
-}
-
 /** A cluster is forgotten if none of its members has published a status for this long. */
 const forgottenMs = 10_000;
 const rivalsMax = 16;
+const controllersMax = 128;
 const alarm = 'standing-aside';
 
 export class RivalClusters {
   readonly #context: Context;
   readonly #rivals = new Map<string, Standing & { readonly heardAtMs: number }>();
+  /** The last statuses, by cluster and id, because two clusters may use the same ids. */
+  readonly #heard = new BoundedMap<string, { readonly status: NodeStatus; readonly heardAtMs: number }>(controllersMax);
   #own: Standing | null = null;
   /** Null until this controller has started. */
   #lineage: ClusterLineage | null = null;
@@ -76,6 +81,8 @@ export class RivalClusters {
    */
   heard(status: NodeStatus, isOwn = status.node === this.#context.nodeId): void {
     const heardAtMs = this.#context.clock.monotonicMs();
+    this.#heard.set(`${status.clusterId} ${status.node}`, { status, heardAtMs });
+    for (const [key, each] of this.#heard) if (heardAtMs - each.heardAtMs > forgottenMs) this.#heard.delete(key);
     if (isOwn) {
       this.#own = standingOf(status);
       this.#lineage = status;
@@ -88,6 +95,15 @@ export class RivalClusters {
       )
         this.#rivals.delete(clusterId);
     this.#decide();
+  }
+
+  /** The remedy for this cluster and the one with this id. */
+  remedyFor(clusterId: string | null): string {
+    return remedyAmong(this.#statuses(), this.#lineage?.clusterId ?? null, clusterId);
+  }
+
+  #statuses(): readonly NodeStatus[] {
+    return [...this.#heard.values()].map(({ status }) => status);
   }
 
   #heardOther(status: NodeStatus, heardAtMs: number): void {
@@ -121,37 +137,29 @@ export class RivalClusters {
 
   #reportSuccessor({ clusterId }: Successor): void {
     const { alarms, cluster, dataDirectory, nodeId } = this.#context;
+    const clusters = [this.#lineage?.clusterId, clusterId].map((id) =>
+      contentsOf(this.#statuses().filter((each) => each.clusterId === id)),
+    );
+    const held = clusters.flatMap((each) => (each.controllers.length === 0 ? [] : `The ${contentsInWords(each)}. `));
+    const restore = clusters[1]?.entities === 0 ? ' Give it to the successor: `quorate restore FILE`.' : '';
     alarms.raise(alarm, {
       code: alarm,
       severity: 'error',
       message: `the cluster of ${nodeId} was replaced by another one named ${cluster} (cluster id ${clusterId}): it answers no requests and serves no routers, even while that one is down`,
-      remedy: `Save its model, which may have changes that its successor lacks: \`quorate snapshot save FILE ${shellOption('node', nodeId)}\`. Then stop ${nodeId}, and make it blank: \`quorate reset --data-dir ${shellWord(dataDirectory)}\`. If the successor is lost, stop all controllers, and begin from the newest file: \`quorate restore --from FILE --id ID --data-dir DIR\`.`,
+      remedy: `${held.join('')}Save the model of ${nodeId}, which may have changes that its successor lacks: \`quorate snapshot save FILE ${shellOption('node', nodeId)}\`.${restore} Then stop ${nodeId}, and make it blank: \`quorate reset --data-dir ${shellWord(dataDirectory)}\`. If the successor is lost, stop all controllers, and begin from the newest file: \`quorate restore --from FILE --id ID --data-dir DIR\`.`,
     });
   }
 
   #reportRival(first: Standing | undefined): void {
-    const { alarms, cluster, dataDirectory } = this.#context;
+    const { alarms, cluster } = this.#context;
     if (first === undefined) return alarms.clear(alarm);
     alarms.raise(alarm, {
       code: alarm,
       severity: 'error',
       message: `another cluster named ${cluster} has priority (cluster id ${first.clusterId}, ${first.voters} ${first.voters === 1 ? 'voter' : 'voters'}): this one answers no requests and serves no routers`,
-      remedy: `Stop this controller, make it blank (\`quorate reset --data-dir ${shellWord(dataDirectory)}\`), and join it. If this cluster is the right one, stop the controllers of the other instead.`,
+      remedy: this.remedyFor(first.clusterId),
     });
   }
-}
-
-/** Returns the standing of the controller's cluster, or null if the controller belongs to no cluster. */
-export function standingOf({ clusterId, state, raft, members }: NodeStatus): Standing | null {
-  if (clusterId === null || (state !== 'member' && state !== 'standalone')) return null;
-  const begunAt = Math.min(...members.map(({ addedAt }) => addedAt));
-  return { clusterId, voters: raft?.configuration.voters.length ?? 1, begunAt };
-}
-
-export function outranks(one: Standing, other: Standing): boolean {
-  if (one.voters !== other.voters) return one.voters > other.voters;
-  if (one.begunAt !== other.begunAt) return one.begunAt < other.begunAt;
-  return one.clusterId < other.clusterId;
 }
 
 /** Whether the controller's cluster accepts writes, as far as the controller knows. */

@@ -11,6 +11,8 @@ const alarmMs = 10 * 60_000;
 const code = 'sender-mismatch';
 /** The second process is considered gone if its status, which it publishes every second, is missing for this long. */
 const twinGoneMs = 10_000;
+const twinRemedy =
+  'Stop the one that is blank or has the older data. To use its machine under another id: make its directory blank if it is not (`quorate reset --data-dir DIR`), start it with a new --id, and join it.';
 
 export class SenderWatch {
   readonly #context: Context;
@@ -40,14 +42,13 @@ export class SenderWatch {
   }
 
   /** Reports that another process has published a status with this controller's id. */
-  twin({ node, startedAt, clusterId }: NodeStatus): void {
+  twin({ node, startedAt, clusterId }: NodeStatus, remedy = twinRemedy): void {
     const { clock, alarms } = this.#context;
     alarms.raise('id-in-use', {
       code: 'id-in-use',
       severity: 'error',
       message: `another controller has also been running as ${node} since ${new Date(startedAt).toISOString()} (cluster id ${clusterId ?? 'none yet'}): either of them may answer`,
-      remedy:
-        'Stop one of the two. To use its machine under another id: make its directory blank if it is not (`quorate reset --data-dir DIR`), start it with a new --id, and join it.',
+      remedy,
     });
     this.#stopTwinTimer?.();
     this.#stopTwinTimer = clock.after(twinGoneMs, () => alarms.clear('id-in-use'));

@@ -14,6 +14,7 @@
 import { relateTimelines, type Timeline } from '../../../messaging/position.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { shellOption } from '../../../messaging/util/shell-word.js';
 import { type OtherLog, otherLogOf } from '../../member/transport/other-log.js';
 import { isRemoved } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
@@ -114,7 +115,7 @@ export class TimelineWatch {
       code: 'timeline-conflict',
       severity: 'error',
       message,
-      remedy: `Decide which history to keep. Stop the controllers of the other one, make them blank with \`quorate reset --data-dir DIR\` (a backup is kept), and join them again.`,
+      remedy: `Save both histories: \`quorate snapshot save FILE ${shellOption('node', node)}\`, and the same for ${this.#context.nodeId}. Then decide which one to keep. Stop the controllers of the other one, make them blank with \`quorate reset --data-dir DIR\` (a backup is kept), and join them again.`,
       event: state.isLeading ? { type: 'timeline.conflict', peers: [{ id: node }] } : undefined,
     });
   }

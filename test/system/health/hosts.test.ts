@@ -79,7 +79,10 @@ test('a dead host is named by controllers that have never heard it, with the com
   t.like(first, { host: 'h1', freeBytes: 5e9, certificateDays: 700, authorityDays: null, backup: 'off' });
   t.like(dead, { host: 'h3', version: '0.3.0', natsServer: down, freeBytes: null, backup: null });
   const alone = factsOf(deployed(2, servers, { raft: { hasQuorum: false, leader: null } }));
-  t.regex(judgeHealth(alone).reasons[0]?.remedy ?? '', /^Start n1 and n3 \(on h1 and h3: `systemctl start/);
+  t.regex(
+    judgeHealth(alone).reasons[0]?.remedy ?? '',
+    /^Start n1 and n3 on the original data \(on h1 and h3: `systemctl start/,
+  );
 });
 
 test('the remedy for a dead pod uses kubectl', (t) => {

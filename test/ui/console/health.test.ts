@@ -116,7 +116,7 @@ test('missing controllers are not an error right after the console starts, but a
 
 test('a set of only blank controllers is reported as NO CLUSTER', (t) => {
   const health = judgeHealth(hearing(blankStatus('n1'), blankStatus('n2')));
-  t.is(health.sentence, 'NO CLUSTER yet: 2 blank controllers found, none is a member');
+  t.is(health.sentence, 'NO CLUSTER: no member is reachable, only 2 blank controllers');
   t.deepEqual(
     health.reasons.map((reason) => reason.code),
     ['no-cluster'],
@@ -139,7 +139,10 @@ test('one reachable voter of three is reported as NO QUORUM', (t) => {
   });
   const health = judgeHealth(silent);
   t.is(health.sentence, 'NO QUORUM: 1 of 3 voters reachable, 2 needed; no writes');
-  t.is(health.reasons[0]?.remedy, 'Start n1 and n3. If they are permanently lost, run `quorate recover` in a shell.');
+  t.is(
+    health.reasons[0]?.remedy,
+    'Start n1 and n3 on the original data. If they are permanently lost, run `quorate recover` in a shell.',
+  );
   t.is(health.failuresSurvived, null);
 });
 

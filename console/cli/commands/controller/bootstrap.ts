@@ -1,6 +1,8 @@
 /** `quorate bootstrap`: lets waiting controllers begin an empty cluster under a name that was used before. */
+
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
+import { existingClusterRemedy } from '../../../../messaging/health/two-clusters.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { listed } from '../../../../messaging/util/words.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
@@ -68,7 +70,7 @@ function waitingAmong(heard: readonly NodeStatus[]): readonly NodeStatus[] {
   const member = heard.find(({ clusterId }) => clusterId !== null);
   if (member !== undefined)
     throw new QuorateError('cluster-exists', `${member.node} belongs to the cluster ${member.clusterId} of this name`, {
-      remedy: `Use that cluster: \`quorate status\`. To discard it, stop ${member.node} and make it blank with \`quorate reset --data-dir DIR\`.`,
+      remedy: existingClusterRemedy(member),
     });
   const waiting = heard.filter(({ state, bootstrapExpect }) => state === 'blank' && bootstrapExpect !== null);
   const groups = Map.groupBy(waiting, ({ bootstrapExpect }) => bootstrapExpect ?? 0);

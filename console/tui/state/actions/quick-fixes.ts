@@ -1,6 +1,6 @@
 /** Maps each reason that needs attention to the command that repairs it, or shows more about it. */
 
-import { mayJoin, membersOf } from '../../../../messaging/health/members.js';
+import { leaderOf, mayJoin, membersOf } from '../../../../messaging/health/members.js';
 import type { Reason } from '../../../../messaging/health/reasons.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';
@@ -60,13 +60,16 @@ export function quickFixCommands(state: State): readonly string[] {
 }
 
 /** The fix for a process that the console can start or reset. */
-function processCommandFor({ processes }: State, { code, node }: Reason): string | undefined {
+function processCommandFor(state: State, { code, node }: Reason): string | undefined {
+  const { processes } = state;
   const start = ([id]: readonly string[]): string | undefined => id && `start ${id}`;
   const stopped = stoppedIds(processes, 'controller');
-  if (code === 'member-silent') return start(stopped.filter((id) => id === node));
-  if (code === 'all-silent') return start(stopped);
+  if (code === 'member-silent' || code === 'no-quorum') return start(stopped.filter((id) => id === node));
+  if (code === 'all-silent' || code === 'nobody-heard' || code === 'no-cluster') return start(stopped);
   if (code === 'routers-offline') return start(stoppedIds(processes, 'router'));
-  return code === 'removed-runs' ? findProcess(processes, node) && `reset ${node}` : undefined;
+  return code === 'removed-runs' && leaderOf(state) !== null
+    ? findProcess(processes, node) && `reset ${node}`
+    : undefined;
 }
 
 function commandFor(state: State, { code, node, operation, resumable, change, shellOnly }: Reason): string | null {
@@ -93,8 +96,9 @@ function commandFor(state: State, { code, node, operation, resumable, change, sh
     }
     case 'standalone':
       return `migrate ${node}`;
+    // Adopting discards what the routers hold, and their cluster may only be silent.
     case 'routers-not-following':
-      return 'adopt';
+      return 'routers';
     case 'few-nats-servers':
     case 'nats-server-missing':
     case 'certificate-expires':

@@ -1,7 +1,7 @@
 /** A machine that runs a whole controller on real files: API, founding, router service, workflows and backups. */
 import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { toQuorateError } from '../../../../messaging/errors.js';
+import { type QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { subjectsOf } from '../../../../messaging/subjects.js';
 import { systemClock } from '../../../../node/member/clock.js';
 import type { ControllerConfig } from '../../../../node/server/config.js';
@@ -44,6 +44,8 @@ export class Machine {
   clockOffsetMs = 0;
   /** Set on a machine whose directory was removed from the cluster, and whose id another machine has taken. */
   isSuperseded = false;
+  /** If set, a controller that exits reports its error here. Otherwise, an exit is a violation. */
+  onExit: ((error: QuorateError) => void) | undefined;
   readonly #site: Site;
   #incarnation: Incarnation | undefined;
   #isConnected = true;
@@ -115,6 +117,11 @@ export class Machine {
   setConnected(isConnected: boolean): void {
     this.#isConnected = isConnected;
     for (const connection of this.#incarnation?.connections ?? []) connection.setUp(isConnected);
+  }
+
+  /** Without a link, the running controller reaches its NATS server, but nobody else. */
+  setLinked(isLinked: boolean): void {
+    for (const connection of this.#incarnation?.connections ?? []) connection.isBehindLostLink = !isLinked;
   }
 
   // ---- what operators do to the data directory of a stopped controller
@@ -215,7 +222,8 @@ export class Machine {
     const onFatal = (error: unknown): void => {
       if (this.#incarnation?.process !== process) return;
       const { code, message } = toQuorateError(error);
-      if (this.isSuperseded && code === 'id-in-use') void this.kill();
+      this.onExit?.(toQuorateError(error));
+      if (this.onExit !== undefined || (this.isSuperseded && code === 'id-in-use')) void this.kill();
       else violate('controller ends', `${this.id}: ${message}`);
     };
     const connections = { control: control.asNats, bulk: bulk.asNats, service: service.asNats };

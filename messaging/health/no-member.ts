@@ -1,0 +1,51 @@
+/**
+ * The advice for a cluster of which no member is reachable. Silence never proves that a cluster does not exist, so the
+ * first advice is always to start what exists. A new cluster is mentioned only if nothing points to an earlier one.
+ */
+import type { NodeStatus } from '../schemas/status.js';
+import { plural } from '../util/words.js';
+import { callBackAdvice } from './call-back.js';
+import type { RemedyCommands } from './commands.js';
+import { type ClusterFacts, knowsEarlierCluster, withoutSilent } from './members.js';
+import { howToStart, type Reason } from './reasons.js';
+
+/** For an observer that does not know the ids of the members. */
+const startMembers = 'Start the controllers that hold its data, or fix their network.';
+
+const restoreIfLost =
+  'If all data is lost, go back to a backup, without the changes made since: `quorate restore --from FILE --id ID --data-dir DIR`.';
+
+const statusesIn = ({ nodes }: ClusterFacts): readonly NodeStatus[] => [...nodes.values()].map(({ status }) => status);
+
+/** @param facts includes the controllers that have become silent */
+export function noMemberReason(facts: ClusterFacts, commands: RemedyCommands): Reason {
+  const running = statusesIn(withoutSilent(facts));
+  const known = statusesIn(facts).filter(({ clusterId }) => clusterId !== null);
+  const holders = known.filter(({ state }) => state !== 'removed').map(({ node }) => node);
+  const reason = { code: 'no-cluster', level: 'bad', node: null } as const;
+  const sign = running.find(({ earlierCluster }) => earlierCluster !== undefined)?.earlierCluster;
+  if (known.length > 0 || sign !== undefined || running.some(knowsEarlierCluster)) {
+    const start = callBackAdvice(holders, running, (ids) => howToStart(facts, ids, commands));
+    const evidence = start === '' && sign !== undefined ? `: ${sign}` : '';
+    return {
+      ...reason,
+      sentence: `No member is reachable, but the cluster ${facts.cluster} has existed${evidence}.`,
+      remedy: `${start || startMembers} ${restoreIfLost}`,
+    };
+  }
+  const blank = running.filter(({ state }) => state === 'blank');
+  const expected = Math.max(...blank.map(({ bootstrapExpect }) => bootstrapExpect ?? 0), 0);
+  const waiting = blank.filter(({ bootstrapExpect }) => bootstrapExpect === expected).length;
+  const ifNew = `${startMembers} ${restoreIfLost} Only if the cluster has never run,`;
+  if (waiting >= expected)
+    return {
+      ...reason,
+      sentence: `No member of the cluster ${facts.cluster} is reachable. Its members may be stopped or cut off.`,
+      remedy: `${ifNew} create it as \`quorate node --help\` describes.`,
+    };
+  return {
+    ...reason,
+    sentence: `${waiting} of ${plural(expected, 'controller')} ${waiting === 1 ? 'is' : 'are'} ready to form the cluster.`,
+    remedy: `${ifNew} start ${expected - waiting} more with --bootstrap-expect ${expected}.`,
+  };
+}

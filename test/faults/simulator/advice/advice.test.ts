@@ -1,0 +1,24 @@
+/** A seeded sample of the table, and the situations that have gone wrong. `npm run faults advice` runs all. */
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import test from 'ava';
+import { testSeed } from '../../../support/seed.js';
+
+/** The simulator replaces Node's timers, so it needs a process of its own. */
+function obey(...options: readonly string[]): Promise<string> {
+  const args = [join(import.meta.dirname, 'main.js'), '--seed', String(testSeed()), ...options];
+  return new Promise((resolve) => execFile(process.execPath, args, (_, output, errors) => resolve(output + errors)));
+}
+
+test.serial(
+  'obeying the advice keeps the data of a silent controller beside a spare or an empty cluster',
+  async (t) => {
+    t.timeout(600_000);
+    t.is(await obey('--match', '^standalone: (stopped|cut off); spare: b'), '8 situations, 0 failed\n');
+  },
+);
+
+test.serial('obeying the advice ends with one healthy cluster in a sample of all situations', async (t) => {
+  t.timeout(600_000);
+  t.is(await obey('--sample', '12'), '12 situations, 0 failed\n');
+});

@@ -1,0 +1,151 @@
+/**
+ * An operator who does what the console says, and nothing else. If the console has a fix for a reason, the operator runs
+ * it. Otherwise, the operator reads the remedy, and carries out the first instruction that is possible. Machines that are
+ * away count as permanently lost, so the advice for that case is tried too.
+ */
+import { offersOf } from '../../../../console/tui/state/actions/offers.js';
+import { quickFixesOf } from '../../../../console/tui/state/actions/quick-fixes.js';
+import { takeStatus } from '../../../../console/tui/state/data/store.js';
+import type { State } from '../../../../console/tui/state/state.js';
+import { toQuorateError } from '../../../../messaging/errors.js';
+import { keptByRecovery, viewOfRecovery } from '../../../../messaging/recovery.js';
+import { freshState } from '../../../ui/console/fixtures.js';
+import type { Machine } from '../fleet/machine.js';
+import type { Estate } from './estate.js';
+
+/** Returns false if the instruction cannot be carried out. `named` are the reachable machines that it refers to. */
+type Act = (named: readonly Machine[], words: string) => boolean | Promise<boolean>;
+
+export class Operator {
+  /** What the operator has done, for the report of a failure. */
+  readonly done: string[] = [];
+  readonly #estate: Estate;
+  #console = freshState();
+
+  readonly #instructions: readonly (readonly [RegExp, Act])[] = [
+    [
+      /Start (the controllers that hold|the members of|the unreachable)|that the controllers are running/,
+      () => this.#start(this.#estate.reachable),
+    ],
+    [/Start (it|[nx]\d[^.(]*)/, (named) => this.#start(named)],
+    [/(?<!without )--bootstrap(?!-)/, () => this.#beginCluster({ bootstrap: true })],
+    [/[Ss]top [^.]*?, (and )?make (it|them) blank|make the directory blank/, (named) => this.#reset(named)],
+    [/:(join|remove|replace|migrate)( [nx]\d)+/, (_, words) => this.#runFix(words.slice(1))],
+    [/`quorate recover`/, () => this.#recover()],
+    [/quorate restore --from/, () => this.#beginCluster({ restoreFrom: this.#estate.backup })],
+    [/quorate verify --acknowledge/, (named) => this.#acknowledge(named)],
+  ];
+
+  constructor(estate: Estate) {
+    this.#estate = estate;
+  }
+
+  openConsole(): void {
+    this.#console = { ...this.#console, startedAt: Date.now(), connection: { ...this.#console.connection, up: true } };
+    this.#estate.clients.api.watchStatus((status) => {
+      this.#console = takeStatus({ ...this.#console, now: Date.now() }, status);
+    });
+  }
+
+  get console(): State {
+    const processes = this.#estate.reachable.map(
+      ({ id, isRunning }) => ({ id, kind: 'controller', isRunning, logFile: '' }) as const,
+    );
+    return { ...this.#console, now: Date.now(), processes };
+  }
+
+  /** Carries out the first remedy that is possible. Returns false if there is none. */
+  async obey(): Promise<boolean> {
+    const { exits, site } = this.#estate;
+    for (const [machine, { remedy }] of exits) {
+      exits.delete(machine);
+      const hasActed = await this.#follow(remedy, machine.id);
+      this.#estate.start(machine);
+      if (hasActed) return true;
+    }
+    for (const { reason, command } of quickFixesOf(this.console)) {
+      site.trace?.(`advice: ${reason.sentence} → ${reason.remedy} [${command}]`);
+      if (command !== null && (await this.#attempt(command, () => this.#runFix(command)))) return true;
+      if (await this.#follow(reason.remedy, reason.node)) return true;
+    }
+    return false;
+  }
+
+  async #follow(remedy: string, subject: string | null): Promise<boolean> {
+    const found = this.#instructions.flatMap(([pattern, act]) => {
+      const match = pattern.exec(remedy);
+      return match === null ? [] : [{ at: match.index, words: match[0], act }];
+    });
+    for (const { words, act } of found.sort((one, other) => one.at - other.at)) {
+      const ids: readonly unknown[] = words.match(/\b[nx]\d\b/g) ?? [subject];
+      const named = this.#estate.reachable.filter(({ id }) => ids.includes(id));
+      if (await this.#attempt(words, () => act(named, words))) return true;
+    }
+    return false;
+  }
+
+  async #attempt(words: string, act: () => ReturnType<Act>): Promise<boolean> {
+    const { trace } = this.#estate.site;
+    try {
+      if (!(await act())) return false;
+    } catch (error) {
+      trace?.(`refused: ${words}: ${toQuorateError(error).message}`);
+      return false;
+    }
+    trace?.(`done: ${words}`);
+    this.done.push(words);
+    return true;
+  }
+
+  async #runFix(command: string): Promise<boolean> {
+    const { reachable, clients, site } = this.#estate;
+    const [verb, node] = command.split(' ');
+    const named = reachable.filter(({ id }) => id === node);
+    if (verb === 'start') return this.#start(named);
+    if (verb === 'reset') return this.#reset(named);
+    const offer = offersOf(this.console).find(({ id, blocked }) => id === command && blocked === null);
+    if (offer === undefined) return false;
+    const { id } = await clients.api.request('operation.start', offer.parameters, { timeoutMs: 10_000 });
+    while ((await clients.api.request('operation.get', { id })).finishedAt === null) await site.time.sleep(500);
+    return true;
+  }
+
+  #start(machines: readonly Machine[]): boolean {
+    const stopped = machines.filter(({ isRunning }) => !isRunning);
+    for (const machine of stopped) this.#estate.start(machine);
+    return stopped.length > 0;
+  }
+
+  async #reset(machines: readonly Machine[]): Promise<boolean> {
+    const used = machines.filter(({ facts }) => facts?.status.state !== 'blank');
+    for (const machine of used) await this.#estate.reset(machine);
+    return used.length > 0;
+  }
+
+  async #beginCluster(settings: { bootstrap: true } | { restoreFrom: string }): Promise<boolean> {
+    const estate = this.#estate;
+    const blank = estate.reachable.find(({ facts }) => facts?.status.state === 'blank');
+    if (blank === undefined) return false;
+    // The advice to restore names the loss: it applies if all data is lost.
+    if ('restoreFrom' in settings) estate.keepOnly(estate.early);
+    await estate.reset(blank, settings);
+    return true;
+  }
+
+  async #recover(): Promise<boolean> {
+    const estate = this.#estate;
+    const view = viewOfRecovery(await estate.clients.api.collectStatus(500));
+    const chosen = view.survivors.find(({ node }) => node === view.recommended);
+    const machine = estate.machines.find(({ id }) => id === chosen?.node);
+    if (chosen === undefined || machine === undefined || view.obstacle !== null) return false;
+    const held = estate.heldBy(machine);
+    await estate.clients.api.request('recovery.begin', {}, { node: chosen.node });
+    if (!keptByRecovery(view, chosen).everything) estate.keepOnly(held);
+    return true;
+  }
+
+  async #acknowledge(machines: readonly Machine[]): Promise<boolean> {
+    for (const { id } of machines) await this.#estate.clients.api.request('loss.acknowledge', {}, { node: id });
+    return machines.length > 0;
+  }
+}

@@ -1,0 +1,68 @@
+import test from 'ava';
+import { factsOf } from '../../../console/admin/cluster-view.js';
+import { judgeHealth } from '../../../messaging/health/judge.js';
+import { entityCountsOf, heard } from '../../../messaging/health/members.js';
+import { remedyAmong } from '../../../messaging/health/two-clusters.js';
+import type { NodeStatus } from '../../../messaging/index.js';
+import { blankStatus, type NodeOptions, statusOf } from '../../ui/console/fixtures.js';
+
+const storing = (service: number) => ({ storage: { raftBytes: 0, modelBytes: 0, entities: { service } } });
+const standalone = (node: string, services: number, more: NodeOptions = {}): NodeStatus =>
+  statusOf(node, { state: 'standalone', raft: null, clusterId: node, ...storing(services), ...more });
+const spare = { ...blankStatus('a1'), ...storing(0) };
+
+function factsWith(running: readonly NodeStatus[], silent: readonly NodeStatus[] = []) {
+  const facts = factsOf(running, 'demo');
+  const earlier = silent.map((status) => [status.node, heard(status, facts.now - 3_600_000)] as const);
+  return { ...facts, nodes: new Map([...facts.nodes, ...earlier]) };
+}
+
+const outages = [
+  ['a silent standalone controller', factsWith([spare], [standalone('n1', 3)]), /^Start n1 on/, false],
+  ['silent members', factsWith([spare], [statusOf('n1'), statusOf('n2')]), /^Start n1 and n2 on/, false],
+  ['a spare that saw a member', factsWith([{ ...spare, earlierCluster: 'n1 belonged to it' }]), /^Start the/, false],
+  ['a removed member', factsWith([statusOf('n1', { state: 'removed', raft: null })]), /^Start the/, false],
+  [
+    'a founder and a silent member',
+    factsWith([{ ...spare, bootstrapExpect: 3 }], [statusOf('n1')]),
+    /^Start n1/,
+    false,
+  ],
+  ['only a spare', factsWith([spare]), /^Start the/, true],
+  ['only a founder', factsWith([{ ...spare, bootstrapExpect: 3 }]), /^Start the.*2 more with/, true],
+] as const;
+
+for (const [title, facts, first, mayBeNew] of outages)
+  test(`with ${title}, the first advice is to start what exists`, (t) => {
+    const { sentence, reasons } = judgeHealth(facts);
+    const remedy = reasons[0]?.remedy ?? '';
+    t.regex(sentence, /no member is reachable/);
+    t.regex(remedy, first);
+    t.is(/never run|--bootstrap/.test(remedy), mayBeNew);
+  });
+
+const leader = (services: number) => statusOf('n1', { clusterId: 'n1', ...storing(services) });
+const follower = statusOf('n2', { clusterId: 'n1', ...storing(0) });
+
+const meetings = [
+  ['the one with priority is empty', [leader(0), follower], 3, /n1 and n2 is empty.*s1 holds 3 entities/, 'n1 and n2'],
+  ['the one that stands aside is empty', [leader(1), follower], 0, /holds 1 entity.*s1 is empty/, 's1'],
+  ['both are empty', [leader(0)], 0, /n1 is empty.*s1 is empty/, 's1'],
+  ['both hold data', [leader(500)], 1, /500 entities.*1 entity/, undefined],
+  ['only an empty follower of one is heard', [follower], 3, /n2 may hold data/, undefined],
+] as const;
+
+for (const [title, members, services, held, discarded] of meetings)
+  test(`if two clusters meet and ${title}, both advise resetting ${discarded ?? 'nothing'}`, (t) => {
+    const statuses = [...members, standalone('s1', services)];
+    const remedy = remedyAmong(statuses, 'n1', 's1');
+    t.is(remedyAmong(statuses, 's1', 'n1'), remedy);
+    t.regex(remedy, held);
+    t.is(/Stop (.*?), and.*quorate reset/.exec(remedy)?.[1], discarded);
+  });
+
+test('entities are counted by a controller that has a model, and are otherwise unknown', (t) => {
+  t.deepEqual(entityCountsOf(factsWith([spare, standalone('s1', 3)])), { service: 3 });
+  t.deepEqual(entityCountsOf(factsWith([standalone('s1', 3)], [leader(9)])), { service: 3 });
+  t.is(entityCountsOf(factsWith([spare])), null);
+});
