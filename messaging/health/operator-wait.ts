@@ -1,4 +1,5 @@
 import { isKnown, type OperationView } from '../schemas/operations.js';
+import { reservationPrefixes } from '../schemas/reservation.js';
 
 /** The member that a person, or their command, must restart. Null if the operation continues by itself. */
 export function awaitedRestart({ parameters, state, steps }: OperationView): string | null {
@@ -18,4 +19,9 @@ export function restarterOf(operation: OperationView): string {
   return isDrivenByDeploy(operation)
     ? `the \`quorate deploy\` command of ${operation.requestedBy}`
     : operation.requestedBy;
+}
+
+/** Whether a host may stop its controller under this operation. A host's own reservation covers only the command that took it. */
+export function mayShareRestart(operation: OperationView, node: string): boolean {
+  return !operation.id.startsWith(reservationPrefixes.host) && awaitedRestart(operation) === node;
 }

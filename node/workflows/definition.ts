@@ -1,7 +1,9 @@
 /** The definition of a workflow as data, and the context that its steps receive. */
+
 import type { Impact, OperationParameters, OperationPlan } from '../../messaging/index.js';
 import type { Actions } from './actions.js';
 import type { Check } from './checks/index.js';
+import type { RecheckName } from './checks/rechecks.js';
 import type { Facts } from './facts.js';
 
 export type ParametersOf<Name extends OperationParameters['workflow']> = Extract<
@@ -75,8 +77,28 @@ export interface NoReturn {
   readonly instead: string;
 }
 
+/** The names are listed, so that the compiler demands a test in which each verification fails. */
+export type VerificationName =
+  | 'configuration-holds-it'
+  | 'applies-at-leader'
+  | 'says-member'
+  | 'configuration-without-it'
+  | 'knows-it'
+  | 'target-leads'
+  | 'timeline-everywhere'
+  | 'models-agree'
+  | 'leads-cluster'
+  | 'serves-alone'
+  | 'routers-arrived'
+  | 'runs-new-version'
+  | 'hears-the-leader'
+  | 'servers-refuse-key'
+  | 'target-cut-off'
+  | 'target-connected'
+  | 'leads-alone';
+
 export interface Verification {
-  readonly name: string;
+  readonly name: VerificationName;
   readonly title: (target: string, parameters: OperationParameters) => string;
   /** Resolves to a description of what was observed. Rejects if the effect is not observed in time. */
   readonly run: (work: Work) => Promise<string>;
@@ -105,11 +127,8 @@ export interface Work {
    * `progressIntervalMs`).
    */
   readonly say: (detail: string) => Promise<void>;
-  /**
-   * Runs checks again just before a step that cannot be undone, because members may have failed since the first run. Throws if
-   * a check fails.
-   */
-  readonly recheck: (checks: readonly Check[]) => Promise<void>;
+  /** Runs the checks of this step again. Throws if one fails. */
+  readonly recheck: (step: RecheckName) => Promise<void>;
   /** Waits for the given time. Returns early if the engine is stopped, for example because leadership was lost. */
   readonly pause: (durationMs: number) => Promise<void>;
 }

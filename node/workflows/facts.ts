@@ -2,7 +2,9 @@
  * Facts for the checks of a workflow: plain data, gathered once, so that every check is a pure function and a finding can be
  * explained afterwards. A `FactGatherer` collects them; this file makes no requests.
  */
+
 import { placeAmong } from '../../messaging/health/places.js';
+import { remedyAmong } from '../../messaging/health/two-clusters.js';
 import { type Inability, inabilitiesInWords, inabilityOf } from '../../messaging/health/voters.js';
 import type {
   IndexType,
@@ -260,4 +262,11 @@ export function heardNow({ heard }: Facts): readonly Heard[] {
 
 export function isMemberNow(facts: Facts, id: string): boolean {
   return membersOf(facts.configuration).includes(id);
+}
+
+/** The remedy for this cluster and another of the same name. Undefined if no controller of such a cluster is heard. */
+export function rivalRemedy(facts: Facts, rivalId: string | null = null): string | undefined {
+  const statuses = heardNow(facts).map(({ status }) => status);
+  const isRival = rivalId !== facts.clusterId && statuses.some(({ clusterId }) => clusterId === rivalId);
+  return isRival ? remedyAmong(statuses, facts.clusterId, rivalId) : undefined;
 }

@@ -171,7 +171,7 @@ export const promote: Step = {
   run: async (work) => {
     if (!isMember(work)) throw failed(`${work.target} is not a learner any more`);
     if (isVoterNow(work)) return `${work.target} is a voter already`;
-    await work.recheck([cluster.quorumHealthy, member.quorumAfter]);
+    await work.recheck('promote');
     await changeMembership(work, [{ type: 'addVoter', id: work.target }], {
       isThere: () => isVoterNow(work),
       members: [],

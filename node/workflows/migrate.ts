@@ -60,11 +60,7 @@ export const migrate: Workflow<ParametersOf<'migrate'>> = {
     backUp,
     pauseWrites,
     lastIndex('legacy'),
-    switchTo('raft', 'Turn the model into the first snapshot of a cluster', [
-      mode.diskSpace,
-      mode.clusterIdFree,
-      mode.routersUnderstandRaft,
-    ]),
+    switchTo('raft', 'Turn the model into the first snapshot of a cluster'),
     resumeWrites,
     routersFollow,
   ],

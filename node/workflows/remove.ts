@@ -39,7 +39,7 @@ const removeMember: Step = {
     if (isGone(work)) return `${target} is not in the configuration`;
     // Transfer leadership again if necessary, because the target may have been re-elected since the previous step.
     await handOverFirst(work);
-    await work.recheck([cluster.quorumHealthy, member.votersRemain, member.quorumAfter, member.newestStateKept]);
+    await work.recheck('remove-member');
     await changeMembership(work, [{ type: 'remove', id: target }], {
       isThere: () => isGone(work),
       members: [],

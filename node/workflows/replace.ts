@@ -61,7 +61,7 @@ const exchange: Step = {
     if (now().votersOutgoing.length === 0) {
       // Check again that the new member is caught up. If it has failed meanwhile, it must not replace the old member.
       await catchUp.run(joining(work));
-      await work.recheck([cluster.quorumHealthy, member.quorumAfter, member.newestStateKept]);
+      await work.recheck('exchange');
     }
     const type = role === 'voter' ? 'addVoter' : 'addLearner';
     await changeMembership(

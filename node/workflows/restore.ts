@@ -141,7 +141,7 @@ const switchModels: Step = {
   run: async (work) => {
     const { actions } = work;
     if (!hasSwitched(work)) {
-      await work.recheck([cluster.quorumHealthy]);
+      await work.recheck('switch');
       await commitRestore(work);
     }
     const position = actions.position();

@@ -63,7 +63,7 @@ const demoteMember: Step = {
     if (!actions.configuration().voters.includes(target)) throw failed(`${target} is no longer a member`);
     // Transfer leadership again if necessary, because the member may have been re-elected since the previous step.
     await handOverFirst(work);
-    await work.recheck([cluster.quorumHealthy, member.votersRemain, member.quorumAfter, member.newestStateKept]);
+    await work.recheck('demote-member');
     await changeMembership(work, [{ type: 'addLearner', id: target }], {
       isThere,
       members: [],

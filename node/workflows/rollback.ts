@@ -42,7 +42,7 @@ const removeOthers: Step = {
     // Transfer leadership again if another member has been elected since the step `take-lead`.
     const { leader } = actions.leadership();
     if (leader !== target && leader !== null) await handOver(work, leader, () => target);
-    await work.recheck([cluster.quorumHealthy]);
+    await work.recheck('remove-others');
     // Remove all members at once, through a joint configuration. If they were removed one by one, the last two voters could be
     // the remaining member and an unreachable one, which have no quorum.
     await changeMembership(
@@ -108,7 +108,7 @@ export const rollback: Workflow<ParametersOf<'rollback'>> = {
     removeOthers,
     pauseWrites,
     lastIndex('raft'),
-    switchTo('legacy', 'Switch the model to legacy indexes', [mode.diskSpace, mode.routersUnderstandLegacy]),
+    switchTo('legacy', 'Switch the model to legacy indexes'),
     resumeWrites,
     routersFollow,
   ],

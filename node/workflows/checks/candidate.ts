@@ -9,7 +9,7 @@ import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { gatesBeyond } from '../../model/index.js';
 import type { Facts, Probe } from '../facts.js';
-import { isMemberNow } from '../facts.js';
+import { isMemberNow, rivalRemedy } from '../facts.js';
 import { type Answer, bytes, type Check, fail, milliseconds, ok, type Subject, warn } from './check.js';
 
 export const clockOffsetWarnMs = 250;
@@ -93,6 +93,9 @@ export const candidateBlank = ofCandidate({
   name: 'candidate-blank',
   remedy: 'Stop the controller, make it blank with `quorate reset --data-dir DIR`, and start it without --bootstrap.',
   judge: (candidate, facts, { target }) => {
+    const ofRival =
+      rivalRemedy(facts, candidate.clusterId) ??
+      'If that cluster holds no data that you need, stop the controller, make it blank with `quorate reset --data-dir DIR`, and start it without --bootstrap. Otherwise join another controller.';
     switch (candidate.state) {
       case 'blank':
         return ok(`${target} is blank`);
@@ -101,7 +104,7 @@ export const candidateBlank = ofCandidate({
           ? fail(`${target} reports that it is a member of this cluster`)
           : fail(
               `${target} is a member of another cluster (${candidate.clusterId}): it was started with --bootstrap`,
-              'If that cluster holds no data that you need, stop the controller, make it blank with `quorate reset --data-dir DIR`, and start it without --bootstrap. Otherwise join another controller.',
+              ofRival,
             );
       case 'removed':
         return fail(
@@ -109,7 +112,7 @@ export const candidateBlank = ofCandidate({
           'Stop it, make it blank with `quorate reset --data-dir DIR`, and start it again.',
         );
       case 'standalone':
-        return fail(`${target} is standalone, with its own model`);
+        return fail(`${target} is standalone, with its own model`, ofRival);
       case 'starting':
       case 'stopping':
         return fail(`${target} is ${candidate.state}`, 'Wait until it runs, then try again.');

@@ -1,9 +1,10 @@
 /** Checks of the cluster's current state, which run before every change of membership or leadership. */
+
 import { awaitedRestart, isDrivenByDeploy, restarterOf } from '../../../messaging/health/operator-wait.js';
 import { howTo } from '../../../messaging/health/remedies.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
-import { heardNow, placeIn, unableVoters } from '../facts.js';
+import { heardNow, placeIn, rivalRemedy, unableVoters } from '../facts.js';
 import { impactNow } from '../impact.js';
 import { type Check, fail, ok, quorumInWords, warn } from './check.js';
 
@@ -79,14 +80,17 @@ export const noTransferRunning: Check = {
 export const oneCluster: Check = {
   name: 'one-cluster',
   remedy:
-    'Find out which cluster is the right one. Stop the controllers of the other one, make them blank with `quorate reset --data-dir DIR`, and join them.',
+    'Find out what each cluster holds with `quorate status`. Stop the one that must not serve, and reset its controllers only if it is empty or you have exported its model.',
   answer: (facts) => {
     const strangers = heardNow(facts).filter(
       ({ status }) => status.clusterId !== null && status.clusterId !== facts.clusterId,
     );
     if (strangers.length === 0) return ok('no other cluster uses this name');
     const names = strangers.map(({ status }) => `${status.node} (cluster id ${status.clusterId})`).join(', ');
-    return warn(`another cluster uses the name ${facts.cluster}: ${names}`);
+    return warn(
+      `another cluster uses the name ${facts.cluster}: ${names}`,
+      rivalRemedy(facts, strangers[0]?.status.clusterId),
+    );
   },
 };
 

@@ -3,7 +3,7 @@
 import type { FeatureGate, IndexType, WorkflowParameters } from '../../../messaging/index.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
-import { type Facts, type ModeFacts, statusFreshMs } from '../facts.js';
+import { type Facts, type ModeFacts, rivalRemedy, statusFreshMs } from '../facts.js';
 import { bytes, type Check, fail, milliseconds, ok, warn } from './check.js';
 
 /** Room is needed for the new copy of the model and for the backup, in addition to the current model. */
@@ -81,8 +81,9 @@ export const clockRight: Check = {
 export const clusterIdFree: Check = {
   name: 'cluster-id-free',
   remedy:
-    'Stop the other controllers, and make them blank with `quorate reset --data-dir DIR`, which moves their models to a backup; nothing of them is migrated. Then you can join them.',
-  answer: ({ heard, clusterId, cluster, leader, mode }) => {
+    'Nothing of the other controllers is migrated, so save their models first: `quorate snapshot save FILE --node ID`. Then stop them. To join one later, make it blank with `quorate reset --data-dir DIR`.',
+  answer: (facts) => {
+    const { heard, clusterId, cluster, leader, mode } = facts;
     // Ignore members of this controller's own new cluster, so that the remedy does not advise resetting them.
     const isFellow = (id: string): boolean => mode?.standalone === false && id === clusterId;
     const others = heard.filter(
@@ -98,7 +99,10 @@ export const clusterIdFree: Check = {
       const which = status.clusterId === clusterId ? 'the same cluster id' : `cluster id ${status.clusterId}`;
       return `${status.node} (${status.state}, ${which})`;
     });
-    return fail(`other controllers use the name ${cluster}: ${named.join(', ')}`);
+    return fail(
+      `other controllers use the name ${cluster}: ${named.join(', ')}`,
+      rivalRemedy(facts, others[0]?.status.clusterId),
+    );
   },
 };
 

@@ -9,6 +9,7 @@ import { isAsked, type Operation } from '../../../messaging/schemas/operations.j
 import type { OperationRecord } from '../../model/index.js';
 import type { Actions } from '../actions.js';
 import type { Check } from '../checks/index.js';
+import { rechecks } from '../checks/rechecks.js';
 import {
   Cancelled,
   progressIntervalMs,
@@ -70,7 +71,7 @@ export class Run {
       },
       checkpoint: () => this.checkpoint(),
       say: (detail) => this.say(detail),
-      recheck: (checks) => this.recheck(checks),
+      recheck: (name) => this.recheck(rechecks[name]),
       pause: (durationMs) => actions.sleep(durationMs, signal),
     };
   }

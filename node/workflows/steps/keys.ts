@@ -38,7 +38,7 @@ const checkQuorum: Step = {
   title: (target) => `Check again that the quorum does not need ${target}`,
   applies: keys.cutsOff,
   run: async (work) => {
-    await work.recheck([keys.quorumRemains]);
+    await work.recheck('check-quorum');
     return `the quorum does not need ${work.target}`;
   },
 };

@@ -8,7 +8,6 @@
 import { formatPosition, type IndexType } from '../../../messaging/position.js';
 import { formatCount, plural } from '../../../messaging/util/words.js';
 import type { RoutersArrived } from '../actions.js';
-import type { Check } from '../checks/index.js';
 import type { NoReturn, Step, Verification, Work } from '../definition.js';
 import { resumeWrites as resumeAfterRestore } from '../restore.js';
 import type { Progress } from './progress.js';
@@ -62,7 +61,7 @@ export function lastIndex(indexType: IndexType): Step {
   };
 }
 
-export function switchTo(indexType: IndexType, title: string, recheck: readonly Check[]): Step {
+export function switchTo(indexType: IndexType, title: string): Step {
   return {
     name: `count-by-${indexType}`,
     title: () => title,
@@ -70,7 +69,7 @@ export function switchTo(indexType: IndexType, title: string, recheck: readonly 
     run: async (work) => {
       const { actions } = work;
       if (actions.position().indexType !== indexType) {
-        await work.recheck(recheck);
+        await work.recheck(`count-by-${indexType}`);
         await actions.changeMode(indexType);
         work.checkpoint();
       }

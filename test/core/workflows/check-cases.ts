@@ -642,7 +642,7 @@ export const checks = new Map(
 );
 
 /** Facts with which every check of the workflow passes. */
-function whole(parameters: WorkflowParameters): Facts {
+export function whole(parameters: WorkflowParameters): Facts {
   const facts = healthy(parameters);
   const gated = (gate: string) => ({ gates: [{ gate, version: 1, index: 1, at: 0 }] });
   switch (parameters.workflow) {
