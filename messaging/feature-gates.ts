@@ -94,6 +94,14 @@ export const featureGates = {
     since: 10,
     summary: 'The controllers replicate a register of the hosts and leaf nodes.',
   },
+  'whole-comparison': {
+    since: 11,
+    summary: 'The comparison of the members covers all replicated records, such as keys, hosts and the rollout policy.',
+  },
+  'restored-refusals': {
+    since: 11,
+    summary: 'A disabled router stays refused if the restored snapshot no longer contains it.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

@@ -7,8 +7,12 @@ import { isGateRaised } from './gates.js';
 import type { ModelStore } from './store.js';
 
 /** Retiring a router frees its id, because its key is revoked instead. */
+export function staysRefused(router: Entity): boolean {
+  return isDisabledRouter(router) && !(retiredTag in router.tags);
+}
+
 export function recordDeletedRouter(store: ModelStore, { type }: EntityCommand, entity: Entity): void {
   if (entity.kind !== 'router' || type !== 'delete' || !isGateRaised(store, 'deleted-routers')) return;
-  if (isDisabledRouter(entity) && !(retiredTag in entity.tags)) store.putRecord('deletedRouter', entity.id, {});
+  if (staysRefused(entity)) store.putRecord('deletedRouter', entity.id, {});
   else store.deleteRecord('deletedRouter', entity.id);
 }

@@ -9,11 +9,40 @@
  */
 import { createHash, type Hash } from 'node:crypto';
 import { canonicalJson, EntityHash } from '../../messaging/entity-hash.js';
+import type { FeatureGate } from '../../messaging/feature-gates.js';
 import { everyEntity } from './every-entity.js';
-import { byCodeUnit, type ModelStore, recordBuckets } from './store.js';
+import { byCodeUnit, type ModelStore, type RecordBucket } from './store.js';
 
 /** The part of a store that hashing reads. */
 export type HashedModel = Pick<ModelStore, 'meta' | 'countsByKind' | 'list' | 'records' | 'journalAfter'>;
+
+/**
+ * When the hash covers each bucket. Members of different versions must compute the same hash, so a new bucket needs a
+ * gate, and the order must not change.
+ */
+const coverage: Readonly<Record<RecordBucket, FeatureGate | 'always' | 'never'>> = {
+  member: 'always',
+  operation: 'always',
+  gate: 'always',
+  key: 'whole-comparison',
+  hosts: 'whole-comparison',
+  predecessor: 'whole-comparison',
+  divergence: 'whole-comparison',
+  historyRange: 'whole-comparison',
+  historyPruned: 'whole-comparison',
+  rollout: 'whole-comparison',
+  rolloutPlan: 'whole-comparison',
+  rolloutLock: 'whole-comparison',
+  rolloutPolicy: 'whole-comparison',
+  policyChanges: 'whole-comparison',
+  changedRouters: 'whole-comparison',
+  policyOverride: 'whole-comparison',
+  deletedRouter: 'whole-comparison',
+  // Not replicated: each member derives it, if it can.
+  transition: 'never',
+};
+
+export const recordBuckets = Object.keys(coverage) as readonly RecordBucket[];
 
 /** Rows in one page. The row of a config can have 128 KiB. */
 const pageSize = 100;
@@ -34,9 +63,10 @@ export function modelHashes(store: HashedModel): ModelHashes {
   const entities = new EntityHash();
   add(hash, 'meta', store.meta() ?? null);
   for (const kind of Object.keys(store.countsByKind()).sort(byCodeUnit)) addEntities(hash, entities, store, kind);
-  for (const bucket of recordBuckets)
+  const inForce = new Set(['always', ...store.records('gate').map(({ key }) => key)]);
+  for (const bucket of recordBuckets.filter((each) => inForce.has(coverage[each])))
     for (const { key, value } of store.records(bucket)) add(hash, `${bucket}/${key}`, value);
-  addJournal(hash, store);
+  addJournal(hash, store, inForce.has('whole-comparison' satisfies FeatureGate));
   return { sha256: hash.digest('hex'), entitiesSha256: entities.digest() };
 }
 
@@ -44,10 +74,12 @@ function addEntities(hash: Hash, entities: EntityHash, store: HashedModel, kind:
   for (const entity of everyEntity(store, kind)) hash.update(entities.add(entity));
 }
 
-function addJournal(hash: Hash, store: HashedModel): void {
+/** Each member words a refusal by itself. Without the sentences, versions may word them differently. */
+function addJournal(hash: Hash, store: HashedModel, omitsSentences: boolean): void {
   for (let after = Number.MIN_SAFE_INTEGER; ; ) {
     const page = store.journalAfter(after, pageSize);
-    for (const row of page) add(hash, `journal/${row.index}`, row);
+    for (const row of page)
+      add(hash, `journal/${row.index}`, omitsSentences && row.type === 'refused' ? { ...row, message: '' } : row);
     after = page.at(-1)?.index ?? after;
     if (page.length < pageSize) return;
   }

@@ -11,12 +11,10 @@ import type { Entity } from '../../messaging/schemas/model.js';
 import { isUnfinished, type PlannedWrite, type StagedRollout } from '../../messaging/schemas/stages.js';
 import { type EntityCommand, type RolloutPutCommand, subjectOf } from './commands.js';
 import { isGateRaised } from './gates.js';
-import type { ModelStore, RecordBucket } from './store.js';
+import type { ModelStore } from './store.js';
 
 /** The only key of the buckets `rollout` and `rolloutPlan`. */
 export const rolloutKey = 'current';
-/** A restore ends a rollout by dropping the records of these buckets. */
-export const rolloutBuckets: readonly string[] = ['rollout', 'rolloutPlan', 'rolloutLock'] satisfies RecordBucket[];
 
 export interface RolloutRefusal {
   readonly code: 'rollout-running' | 'version-mismatch' | 'invalid-entity';

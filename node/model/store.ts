@@ -247,11 +247,6 @@ export interface RecordTypes {
   readonly deletedRouter: Record<string, never>;
 }
 export type RecordBucket = keyof RecordTypes;
-/**
- * The buckets that the model hash covers. The list must never grow, because members of different versions must compute
- * the same hash.
- */
-export const recordBuckets = ['member', 'operation', 'gate'] as const satisfies readonly RecordBucket[];
 
 export interface ListOptions {
   /** Returns only ids greater than this one. By default, the list starts at the first id. */

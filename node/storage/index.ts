@@ -138,8 +138,8 @@ export interface DirectoryStorage extends ControllerStorage {
    * `not-a-member`, `damaged` or `storage-full`, in which case nothing has changed.
    */
   recover(request: RecoverRequest): Promise<Recovered>;
-  /** Reads a snapshot file whole, in the worker thread. Rejects with `snapshot-invalid` or `newer-schema`. */
-  verifySnapshot(path: string): Promise<SnapshotFile>;
+  /** Verifies a snapshot that `createSnapshot` has just written, without computing its checksums a second time. */
+  verifyNewSnapshot(path: string): Promise<unknown>;
   /**
    * Aborts hashing and waits for it to end. Call this before the process exits, because Node crashes if it terminates a
    * thread in the middle of a call to SQLite.
@@ -336,8 +336,8 @@ class FileStorage implements DirectoryStorage {
     );
   }
 
-  verifySnapshot(path: string): Promise<SnapshotFile> {
-    return this.#worker.run({ job: 'inspect-snapshot', path, name: path });
+  verifyNewSnapshot(path: string): Promise<unknown> {
+    return this.#worker.run({ job: 'verify-new-snapshot', path }, { isEssential: true });
   }
 
   async recover(request: RecoverRequest): Promise<Recovered> {

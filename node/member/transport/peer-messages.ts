@@ -46,6 +46,8 @@ export type RestoreAsk = z.infer<typeof restoreAskSchema>;
 export const restoreAnswerSchema = z.object({
   state: stagedStateSchema,
   receivedBytes: z.int().min(0),
+  /** Whether the peer is getting the file by itself, and not from an operator who may have given up. */
+  isCopying: z.boolean().optional(),
   /** Reason for a failed transfer. */
   problem: z.string().nullable(),
   diskFreeBytes: z.number(),

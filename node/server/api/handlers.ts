@@ -1,7 +1,7 @@
 /** Handlers of the API's verbs. */
 
-import { basename, dirname, join, resolve } from 'node:path';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { join } from 'node:path';
+import { QuorateError } from '../../../messaging/errors.js';
 import { patched } from '../../../messaging/model/patch.js';
 import { formatPosition, type Position } from '../../../messaging/position.js';
 import type { ApiParsedParams, ApiResult, SnapshotView } from '../../../messaging/schemas/api.js';
@@ -28,8 +28,9 @@ import {
   valuesSetBy,
 } from '../../model/index.js';
 import { type Configuration, membersOf } from '../../raft/index.js';
-import { type CataloguedSnapshot, listSnapshots, type Storage } from '../../storage/index.js';
+import type { CataloguedSnapshot, Storage } from '../../storage/index.js';
 import { inWords } from '../../workflows/index.js';
+import type { BackupCatalogue } from '../backups/catalogue.js';
 import type { SnapshotDownloads } from '../backups/downloads.js';
 import { EntityWrites, partOfStamp } from '../changes/entity-writes.js';
 import { failedBefore } from '../changes/failed-changes.js';
@@ -76,6 +77,7 @@ export interface HandlerParts {
   readonly keyRegister: KeyRegister;
   readonly history: History;
   readonly recentMetrics: RecentMetrics;
+  readonly catalogue: BackupCatalogue;
   readonly downloads: SnapshotDownloads;
   readonly bootstrapper: Pick<Bootstrapper, 'overruleSigns'>;
   readonly watches: Pick<Watches, 'dataLoss' | 'rivals'>;
@@ -90,10 +92,7 @@ export function createHandlers(
   context: Context,
   parts: HandlerParts,
 ): { readonly handlers: ApiHandlers; readonly rolloutTimer: RolloutTimer } {
-  const { storage, clock, state, config, nodeId, backupDirectory, logLevels, events } = context;
-  // Requests access the folder of scheduled backups through a separate process, so that they do not wait for a running
-  // backup.
-  const scheduleFolder = config.backup && context.openBackupFolder(config.backup.directory);
+  const { storage, clock, state, nodeId, backupDirectory, logLevels, events } = context;
 
   function replica(): Replica {
     parts.watches.rivals.refuseIfSuperseded();
@@ -124,17 +123,6 @@ export function createHandlers(
 
   const position = (): Position => meta().position;
   const configuration = (): Configuration => meta().configuration;
-
-  async function catalogue(): Promise<readonly CataloguedSnapshot[]> {
-    if (scheduleFolder === undefined) return listSnapshots(backupDirectory);
-    const path = scheduleFolder.directory;
-    const scheduled = await scheduleFolder.run('list').catch((error: unknown) => {
-      // Report the failure as an item and keep listing, because the other snapshots are needed most when this folder
-      // fails.
-      return [{ path, name: basename(path), sizeBytes: 0, manifest: null, problem: toQuorateError(error).message }];
-    });
-    return path === resolve(backupDirectory) ? scheduled : [...(await listSnapshots(backupDirectory)), ...scheduled];
-  }
 
   let lastNamedAt = 0;
 
@@ -383,29 +371,22 @@ export function createHandlers(
         };
       }),
 
-    'snapshot.list': async () => ({ snapshots: (await catalogue()).map(viewOf) }),
+    'snapshot.list': async () => ({ snapshots: (await parts.catalogue.list()).map(viewOf) }),
 
     'snapshot.verify': ({ name }, { requestId }) =>
       repeats.once('snapshot.verify', requestId, name, async () => {
-        const found = (await catalogue()).find((each) => each.name === name);
-        if (found === undefined)
-          throw new QuorateError('not-found', `this controller has no snapshot ${name}`, {
-            remedy: 'List the snapshots: `quorate snapshot list`.',
-          });
-        if (found.path === scheduleFolder?.directory) throw new QuorateError('disk-failed', found.problem ?? undefined);
-        const { sha256, sizeBytes, manifest } = await (dirname(found.path) === scheduleFolder?.directory
-          ? scheduleFolder.run('verify', name)
-          : storage.verifySnapshot(found.path));
-        return { ...viewOf({ ...found, sizeBytes, manifest, problem: null }), sha256 };
+        const file = await parts.catalogue.verify(name);
+        return { ...viewOf({ ...file, name, problem: null }), sha256: file.sha256 };
       }),
 
-    'snapshot.open': ({ stale }, { requestId, from }) =>
-      repeats.once('snapshot.open', requestId, stale, async () => {
+    'snapshot.open': ({ stale, name }, { requestId, from }) =>
+      repeats.once('snapshot.open', requestId, [stale, name ?? null], async () => {
+        if (name !== undefined) return parts.downloads.open(requestId, from, name);
         if (state.absence !== 'data-dir-lost') position();
         if (!stale) await readBarrier(replica());
         return parts.downloads.open(requestId, from);
       }),
-    'snapshot.read': (params) => () => parts.downloads.read(params),
+    'snapshot.read': (params) => parts.downloads.read(params).then((chunk) => () => chunk),
     'metrics.recent': () => () => parts.recentMetrics.answer(),
 
     'recovery.begin': (params, { requestId, from, origin }) =>
@@ -416,12 +397,13 @@ export function createHandlers(
       if (replica().leadership().role !== 'leader') throw new QuorateError('not-leader');
       const { restoreFiles } = parts;
       const others = membersOf(configuration()).filter((id) => id !== nodeId);
-      if (params.chunk === undefined) await restoreFiles.fetchFromOthers(params, others);
+      if (params.chunk === undefined && (await restoreFiles.fetchFromOthers(params, others)))
+        return { node: nodeId, state: 'verifying', receivedBytes: 0 };
       return restoreFiles.stage(params, nodeId);
     },
-    'restore.take': (params) => {
+    'restore.take': (params, { requestId }) => {
       replica();
-      return parts.restoreFiles.take(params);
+      return repeats.once('restore.take', requestId, params, () => parts.restoreFiles.take(params));
     },
 
     'history.list': (params) => parts.history.page(params),

@@ -1,6 +1,7 @@
 /**
- * Snapshots that operators download with `quorate snapshot save`. Each is written to the transfer folder, which is
- * emptied at every start. A snapshot is deleted when its client has finished or has stopped reading.
+ * Snapshots that operators download with `quorate snapshot save`. A new one is written to the transfer folder, which is
+ * emptied at every start, and is deleted when its client has finished or has stopped reading. A snapshot of the catalogue
+ * is read where it is.
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,6 +9,7 @@ import { QuorateError } from '../../../messaging/errors.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
 import { type SnapshotFile, transferFolderName } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
+import type { BackupCatalogue } from './catalogue.js';
 
 /** Maximum number of concurrent downloads. Each takes as much disk space as the model. */
 export const downloadsMax = 2;
@@ -18,18 +20,23 @@ const pieceBytes = 192 * 1024;
 
 export class SnapshotDownloads {
   readonly #context: Context;
-  readonly #open = new Map<string, { readonly file: SnapshotFile; cancelExpiry: () => void }>();
+  readonly #catalogue: Pick<BackupCatalogue, 'read' | 'verify'>;
+  readonly #open = new Map<
+    string,
+    { readonly file: SnapshotFile; readonly isTemporary: boolean; cancelExpiry: () => void }
+  >();
   /** The client of each download that is open or being written. */
   readonly #clients = new Map<string, string>();
   #made = 0;
   #stopped = false;
 
-  constructor(context: Context) {
+  constructor(context: Context, catalogue: Pick<BackupCatalogue, 'read' | 'verify'>) {
+    this.#catalogue = catalogue;
     this.#context = context;
   }
 
-  /** Writes a snapshot for the request with this id. @throws QuorateError `overloaded` */
-  async open(id: string, client: string): Promise<ApiResult<'snapshot.open'>> {
+  /** Writes a snapshot for the request with this id, or opens the one with this name. @throws QuorateError `overloaded` */
+  async open(id: string, client: string, name?: string): Promise<ApiResult<'snapshot.open'>> {
     // One further download is kept for other clients, so that a single key cannot prevent all backups.
     const reserved = [...this.#clients.values()].includes(client) ? 0 : 1;
     if (this.#clients.size >= downloadsMax + reserved)
@@ -42,17 +49,19 @@ export class SnapshotDownloads {
     this.#made += 1;
     this.#clients.set(id, client);
     const path = join(dataDirectory, transferFolderName, `download-${this.#made}.snapshot`);
-    const file = await storage.createSnapshot(path).catch((error: unknown) => {
-      this.#clients.delete(id);
-      throw error;
-    });
+    const file = await (name === undefined ? storage.createSnapshot(path) : this.#kept(name)).catch(
+      (error: unknown) => {
+        this.#clients.delete(id);
+        throw error;
+      },
+    );
     if (this.#stopped) throw new QuorateError('stopping');
-    this.#open.set(id, { file, cancelExpiry: this.#expire(id) });
+    this.#open.set(id, { file, isTemporary: name === undefined, cancelExpiry: this.#expire(id) });
     return { id, sizeBytes: file.sizeBytes, sha256: file.sha256, position: file.manifest.meta.position };
   }
 
   /** Returns one chunk. A read at the end of the file deletes the snapshot. @throws QuorateError `not-found` */
-  read({ id, offset }: ApiParsedParams<'snapshot.read'>): ApiResult<'snapshot.read'> {
+  async read({ id, offset }: ApiParsedParams<'snapshot.read'>): Promise<ApiResult<'snapshot.read'>> {
     const download = this.#open.get(id);
     if (download === undefined)
       throw new QuorateError('not-found', 'the controller no longer has this snapshot', {
@@ -65,7 +74,7 @@ export class SnapshotDownloads {
     }
     download.cancelExpiry = this.#expire(id);
     return {
-      data: Buffer.from(this.#context.storage.readSnapshotChunk(download.file, offset, pieceBytes)).toString('base64'),
+      data: Buffer.from(await this.#catalogue.read(download.file, offset, pieceBytes)).toString('base64'),
     };
   }
 
@@ -77,16 +86,25 @@ export class SnapshotDownloads {
     }
   }
 
+  /** Clusters may share a backup folder, and a key for one of them must not read the models of the others. */
+  async #kept(name: string): Promise<SnapshotFile> {
+    const file = await this.#catalogue.verify(name);
+    if (file.manifest.clusterName === this.#context.cluster) return file;
+    throw new QuorateError('invalid-request', `${name} belongs to the cluster ${file.manifest.clusterName}`, {
+      remedy: 'Save it through a controller of that cluster, or copy the file from its host.',
+    });
+  }
+
   #expire(id: string): () => void {
     return this.#context.clock.after(downloadIdleMsMax, () => this.#delete(id));
   }
 
   #delete(id: string): void {
-    const path = this.#open.get(id)?.file.path;
+    const download = this.#open.get(id);
     this.#open.delete(id);
     this.#clients.delete(id);
     try {
-      if (path !== undefined) rmSync(path, { force: true });
+      if (download?.isTemporary) rmSync(download.file.path, { force: true });
     } catch {
       // Ignore the error. A failing disk raises its own alarm, and the next start empties the folder.
     }

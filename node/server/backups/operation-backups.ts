@@ -46,7 +46,7 @@ export class OperationBackups {
     const path = join(backupDirectory, name);
     if (existsSync(path)) return (await storage.inspectSnapshot(path)).path;
     const { position } = (await storage.createSnapshot(path, 'automatic')).manifest.meta;
-    await storage.inspectSnapshot(path);
+    await storage.verifyNewSnapshot(path);
     events.cluster('snapshot.taken', {
       position,
       message: `${nodeId} wrote a snapshot at ${formatPosition(position)}, as a backup`,

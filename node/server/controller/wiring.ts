@@ -2,6 +2,7 @@ import { silentAfterMs } from '../../../messaging/health/limits.js';
 import { SnapshotServer } from '../../member/snapshot-transfer.js';
 import { createHandlers } from '../api/handlers.js';
 import { ApiServer } from '../api/index.js';
+import { BackupCatalogue } from '../backups/catalogue.js';
 import { SnapshotDownloads } from '../backups/downloads.js';
 import { ScheduledBackups } from '../backups/schedule.js';
 import type { Context } from '../context/index.js';
@@ -42,12 +43,13 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
   const { board } = watches;
   const replica = new LocalReplica(context, watches);
   const snapshotServer = new SnapshotServer(storage);
-  const restoreFiles = new RestoreFiles(context);
+  const catalogue = new BackupCatalogue(context);
+  const restoreFiles = new RestoreFiles(context, catalogue);
   const history = new History(context, { board });
   const recentMetrics = new RecentMetrics(context);
   board.onStatus((status) => recentMetrics.note(status));
   const backups = config.backup && new ScheduledBackups(context, config.backup);
-  const downloads = new SnapshotDownloads(context);
+  const downloads = new SnapshotDownloads(context, catalogue);
   const keyRegister = new KeyRegister(context, { replica });
   const serverAudit = new ServerAudit(context, auditSources(context, keyRegister));
   if (config.nats.credsFile !== undefined) board.onStatus(() => void serverAudit.look());
@@ -68,6 +70,7 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
     history,
     recentMetrics,
     backups,
+    catalogue,
     downloads,
     api,
     services,

@@ -4,8 +4,7 @@
  * one, unless an operation is restoring the previous one. A file in the state `ready` has been fully read and verified
  * by this process.
  */
-import { lstatSync, statfsSync } from 'node:fs';
-import { join } from 'node:path';
+import { statfsSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { decode, encode } from '@msgpack/msgpack';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
@@ -15,6 +14,7 @@ import { type RestoreAnswer, type RestoreAsk, restoreAnswerSchema } from '../../
 import { findKind, isUnderWay } from '../../model/index.js';
 import type { NodeId } from '../../raft/index.js';
 import type { RestoreComparison, SnapshotFile, SnapshotManifest, Staging, StagingMeta } from '../../storage/index.js';
+import type { BackupCatalogue } from '../backups/catalogue.js';
 import { OperationBackups } from '../backups/operation-backups.js';
 import type { Context } from '../context/index.js';
 
@@ -44,12 +44,14 @@ export class RestoreFiles {
   /** The backups of the model that the file replaces. */
   readonly backups: OperationBackups;
   readonly #context: Context;
+  readonly #catalogue: BackupCatalogue;
   #held: Held | undefined;
   #differences:
     | { readonly held: Held; readonly counted: Promise<RestoreComparison>; countedAt: number | null }
     | undefined;
 
-  constructor(context: Context) {
+  constructor(context: Context, catalogue: BackupCatalogue) {
+    this.#catalogue = catalogue;
     this.#context = context;
     this.backups = new OperationBackups(context);
   }
@@ -66,32 +68,29 @@ export class RestoreFiles {
   }
 
   /**
-   * Fetches a missing file from another member that has it. Resolves when the transfer has begun, or when no member has the
-   * file.
+   * Starts fetching a missing file from another member that has it. Resolves to true if that has to wait, because the
+   * member is still copying or verifying the file.
    */
-  async fetchFromOthers(meta: StagingMeta, others: readonly NodeId[]): Promise<void> {
-    if (this.#find(meta) !== undefined) return;
+  async fetchFromOthers(meta: StagingMeta, others: readonly NodeId[]): Promise<boolean> {
+    if (this.#find(meta) !== undefined) return false;
     const { transport } = this.#context;
     const body = encode({ sha256: meta.sha256, sizeBytes: meta.sizeBytes, fetchFrom: null });
+    let isComing = false;
     const holds = async (other: NodeId): Promise<NodeId> => {
       const answer = await transport.request(other, 'restore.ask', body, askTimeoutMs);
-      const { state } = validate(restoreAnswerSchema, decode(answer), 'internal', `the answer of ${other}`);
+      const { state, isCopying } = validate(restoreAnswerSchema, decode(answer), 'internal', `the answer of ${other}`);
+      isComing ||= state === 'verifying' || isCopying === true;
       if (state !== 'ready') throw new QuorateError('not-found');
       return other;
     };
     const holder = await Promise.any(others.map(holds)).catch(() => null);
     if (holder !== null) this.ask({ ...meta, fetchFrom: holder });
+    return holder === null && isComing;
   }
 
-  /** Verifies a file in the backup folder, and starts copying it for a restore. */
+  /** Verifies a file of the catalogue, and starts copying it for a restore. */
   async take({ name }: ApiParsedParams<'restore.take'>): Promise<ApiResult<'restore.take'>> {
-    const path = join(this.#context.backupDirectory, name);
-    // Reject symbolic links. The name contains no slash, so only a link could lead out of the folder.
-    if (lstatSync(path, { throwIfNoEntry: false })?.isFile() !== true)
-      throw new QuorateError('not-found', `there is no file ${name} in the backup directory`, {
-        remedy: 'List the snapshots: `quorate snapshot list`.',
-      });
-    const file = await this.#context.storage.inspectSnapshot(path);
+    const file = await this.#catalogue.verify(name);
     const held = this.#begin(file);
     if (held.state === 'receiving' && !held.comesByItself) this.#bring(held, () => this.#copy(held, file));
     return { sha256: file.sha256, sizeBytes: file.sizeBytes, state: held.state };
@@ -118,6 +117,7 @@ export class RestoreFiles {
     return {
       state: refusal === undefined ? (held?.state ?? 'missing') : 'failed',
       receivedBytes: held?.staging.receivedBytes ?? 0,
+      isCopying: held?.comesByItself === true,
       problem: refusal ?? held?.problem?.message ?? null,
       diskFreeBytes: bavail * bsize,
       modelBytes: storage.model.sizeBytes(),
@@ -232,10 +232,10 @@ export class RestoreFiles {
   }
 
   async #copy(held: Held, file: SnapshotFile): Promise<void> {
-    const { storage } = this.#context;
     while (this.#held === held && held.staging.receivedBytes < file.sizeBytes) {
       const offset = held.staging.receivedBytes;
-      if (!held.staging.writeChunk(offset, storage.readSnapshotChunk(file, offset, chunkBytesMax)))
+      const chunk = await this.#catalogue.read(file, offset, chunkBytesMax);
+      if (this.#held === held && !held.staging.writeChunk(offset, chunk))
         throw new QuorateError('snapshot-invalid', `${file.path} changed while it was read`);
       await nextTurn();
     }

@@ -8,21 +8,18 @@ import { constants, copyFileSync, mkdirSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { FeatureGate } from '../../../messaging/feature-gates.js';
-import { mergeHostRegisters } from '../../../messaging/host-register.js';
-import { entryIdOf } from '../../../messaging/key-register.js';
 import { withoutNext } from '../../../messaging/kinds/config.js';
-import type { KeyEntry } from '../../../messaging/schemas/keys.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { syncFile, syncFolder } from '../../../messaging/util/atomic-file.js';
-import { rolloutBuckets } from '../../model/rollout.js';
 import type { ModelMeta } from '../../model/store.js';
 import { transitionBetween } from '../../model/transition.js';
-import { type Connection, openDatabase, translate } from '../database.js';
+import { type Connection, openDatabase, openReadOnly, translate } from '../database.js';
 import { isNoRoom, removeDatabase, sha256OfFile } from '../directory/files.js';
 import { modelSchema } from '../schema.js';
-import { differenceTo } from '../snapshots/compare-restore.js';
+import { differenceTo, hasReadableBody } from '../snapshots/compare-restore.js';
+import { metaOf } from '../snapshots/inspect.js';
 import { recordTransition } from './record-transition.js';
-import { restoredKeys } from './restored-keys.js';
+import { type RecordRow, restoredRecords } from './restored-records.js';
 
 export interface RestoredModel {
   /** Path of the snapshot, which is not changed. */
@@ -36,12 +33,6 @@ export interface RestoredModel {
   readonly records: readonly RecordRow[];
   /** In a running cluster, the model that the new one replaces. It does not change while the new model is being made. */
   readonly replaces?: { readonly path: string; readonly meta: ModelMeta };
-}
-
-export interface RecordRow {
-  readonly bucket: string;
-  readonly key: string;
-  readonly value: string;
 }
 
 /** Throws `snapshot-invalid` if the file does not match `sha256`, or `storage-full` if the disk is full. */
@@ -93,8 +84,9 @@ function dropStagedData(path: string): void {
 
 function rewrite(path: string, { meta, records, replaces }: RestoredModel): void {
   // Members of earlier versions would skip the gated steps, and the models would differ.
-  const mayUse = (gate: FeatureGate): boolean =>
-    replaces === undefined || records.some(({ bucket, key }) => bucket === 'gate' && key === gate);
+  const gates = records.filter(({ bucket }) => bucket === 'gate').map(({ key }) => key);
+  const isNewCluster = replaces === undefined && gates.length === 0;
+  const mayUse = (gate: FeatureGate): boolean => isNewCluster || gates.includes(gate);
   if (mayUse('staged-rollouts')) dropStagedData(path);
   const changes = replaces === undefined ? null : differenceTo(replaces.path, path);
   // Opening the database migrates an older schema.
@@ -103,20 +95,19 @@ function rewrite(path: string, { meta, records, replaces }: RestoredModel): void
     // No journal is needed: an unfinished file is discarded after a crash, and the finished file is synced as a whole.
     database.pragma('journal_mode = OFF');
     database.pragma('synchronous = OFF');
-    const ranges = historyRowsOf(database);
-    const heldKeys = records.filter(({ bucket }) => bucket === 'key').map(({ value }): KeyEntry => JSON.parse(value));
-    const keys = mayUse('key-register') ? restoredKeys(database, heldKeys) : [];
-    const hosts = mayUse('host-register') ? restoredHosts(database, records) : [];
-    // A cluster keeps its own rollout policy. One that never had any takes that of the snapshot.
-    const takesPolicy = mayUse('rollout-policy') && !records.some(({ bucket }) => bucket === 'policyChanges');
-    const policy = takesPolicy ? policyRowsOf(database) : [];
+    const restored = restoredRecords({
+      cluster: { records, routers: () => (replaces === undefined ? [] : routersAt(replaces.path)) },
+      snapshot: {
+        records: database.prepare<[], RecordRow>('SELECT bucket, key, value FROM records ORDER BY bucket, key').all(),
+        routers: () => routersIn(database),
+        history: metaOf(database)?.history,
+      },
+      mayUse,
+    });
     database.exec('DELETE FROM journal; DELETE FROM records; DELETE FROM meta; DROP TABLE IF EXISTS manifest');
     database.prepare('INSERT INTO meta (id, body) VALUES (1, ?)').run(JSON.stringify(meta));
     const insert = database.prepare('INSERT OR REPLACE INTO records (bucket, key, value) VALUES (?, ?, ?)');
-    for (const { bucket, key, value } of [...records, ...policy, ...hosts])
-      if (!rolloutBuckets.includes(bucket)) insert.run(bucket, key, value);
-    mergeHistoryRows(database, ranges);
-    for (const entry of keys) insert.run('key', entryIdOf(entry), JSON.stringify(entry));
+    for (const { bucket, key, value } of restored) insert.run(bucket, key, value);
     if (replaces !== undefined && changes !== null)
       recordTransition(database, transitionBetween(replaces.meta, meta, changes));
   } finally {
@@ -124,37 +115,20 @@ function rewrite(path: string, { meta, records, replaces }: RestoredModel): void
   }
 }
 
-function policyRowsOf(database: Connection): readonly RecordRow[] {
-  return database
-    .prepare<[], RecordRow>("SELECT bucket, key, value FROM records WHERE bucket IN ('rolloutPolicy', 'policyChanges')")
-    .all();
+function routersIn(database: Connection): readonly Entity[] {
+  const query = `SELECT body FROM entities WHERE kind = 'router' AND ${hasReadableBody} ORDER BY id`;
+  return Array.from(database.prepare<[], string>(query).pluck().iterate(), (body) => JSON.parse(body));
 }
 
-/** The history ranges of a snapshot, including the newest one in its meta. See `node/model/history.ts`. */
-function historyRowsOf(database: Connection): readonly RecordRow[] {
-  return database
-    .prepare<[], RecordRow>(
-      `SELECT bucket, key, value FROM records WHERE bucket IN ('historyRange', 'historyPruned')
-       UNION ALL SELECT 'historyRange', body ->> '$.history.id', body -> '$.history' FROM meta
-       WHERE body -> '$.history' IS NOT NULL`,
-    )
-    .all();
-}
-
-/** Adds the snapshot's ranges to those of the cluster, because the changes that the snapshot contains are not lost. */
-function mergeHistoryRows(database: Connection, rows: readonly RecordRow[]): void {
-  const merge = database.prepare(
-    `INSERT INTO records (bucket, key, value) VALUES (@bucket, @key, @value)
-     ON CONFLICT DO UPDATE SET value = excluded.value WHERE excluded.value ->> '$.through' > value ->> '$.through'`,
-  );
-  for (const row of rows) merge.run(row);
-}
-
-/** Merges the snapshot's registers of hosts into those among the cluster's `records`. */
-function restoredHosts(snapshot: Connection, records: readonly RecordRow[]): readonly RecordRow[] {
-  const saved = snapshot.prepare<[], RecordRow>("SELECT bucket, key, value FROM records WHERE bucket = 'hosts'").all();
-  return saved.map((row) => {
-    const held = records.find(({ bucket, key }) => bucket === row.bucket && key === row.key) ?? row;
-    return { ...row, value: JSON.stringify(mergeHostRegisters(JSON.parse(held.value), JSON.parse(row.value))) };
-  });
+/** Returns none if the model cannot be read, because a restore is the remedy for a damaged model. */
+function routersAt(path: string): readonly Entity[] {
+  let database: Connection | undefined;
+  try {
+    database = openReadOnly(path);
+    return routersIn(database);
+  } catch {
+    return [];
+  } finally {
+    database?.close();
+  }
 }

@@ -25,7 +25,7 @@ import type {
 import { asciiLowerCase } from '../../model/store.js';
 import { type Connection, openDatabase, settingsOf, toStorageError, translate, upTo } from '../database.js';
 import { sizeOf } from '../directory/files.js';
-import type { RecordRow } from '../model-swap/restored-model.js';
+import type { RecordRow } from '../model-swap/restored-records.js';
 import { modelSchema } from '../schema.js';
 import { metaOf } from '../snapshots/inspect.js';
 import type { SelfDurableModelStore } from '../types.js';

@@ -1,5 +1,5 @@
 /** Lists the snapshots in a folder from their manifests, without reading the files whole. */
-import { existsSync, readdirSync, statSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { toQuorateError } from '../../../messaging/errors.js';
@@ -39,7 +39,8 @@ function filesIn(folder: string): readonly { readonly name: string; readonly siz
   return namesIn(folder)
     .filter((name) => !name.startsWith('.') && !sideFiles.some((suffix) => name.endsWith(suffix)))
     .flatMap((name) => {
-      const stat = statSync(join(folder, name), { throwIfNoEntry: false });
+      // A symbolic link is no snapshot, because it could lead a client out of the folder.
+      const stat = lstatSync(join(folder, name), { throwIfNoEntry: false });
       return stat?.isFile() === true ? [{ name, sizeBytes: stat.size, changedAt: stat.mtimeMs }] : [];
     })
     .sort((one, other) => other.changedAt - one.changedAt)

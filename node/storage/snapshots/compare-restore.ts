@@ -25,9 +25,15 @@ const queries = {
     WHERE NOT EXISTS (SELECT 1 FROM file.entities AS theirs WHERE theirs.kind = ours.kind AND theirs.id = ours.id)`,
 } as const;
 
-const differenceQuery = `SELECT 'deleted', body FROM (${queries.removed})
-  UNION ALL SELECT 'updated', body FROM (${queries.changed})
-  UNION ALL SELECT 'created', body FROM (${queries.added})`;
+/** Writes are paused meanwhile, so this reads the models once, and again only if the counts show created entities. */
+const differenceQuery = `WITH old AS MATERIALIZED (
+    SELECT iif(theirs.id IS NULL, 'deleted', 'updated') AS type, ours.rowid AS ours, theirs.rowid AS theirs
+    FROM main.entities AS ours LEFT JOIN file.entities AS theirs USING (kind, id)
+    WHERE theirs.body IS NOT ours.body LIMIT ${differenceEntitiesMax + 1})
+  SELECT type, (SELECT body FROM main.entities WHERE rowid = ours) FROM old WHERE type = 'deleted'
+  UNION ALL SELECT type, (SELECT body FROM file.entities WHERE rowid = theirs) FROM old WHERE type = 'updated'
+  UNION ALL SELECT 'created', body FROM (${queries.added} LIMIT (SELECT count(*) FROM file.entities)
+    - (SELECT count(*) FROM main.entities) + (SELECT count(*) FROM old WHERE type = 'deleted'))`;
 
 /**
  * Returns the changes that turn the current model into the one at `path`. Returns null if they exceed
@@ -93,10 +99,11 @@ export function compareRestore(modelPath: string, path: string): RestoreComparis
   }
 }
 
+export const hasReadableBody = `CASE WHEN json_valid(body) THEN json_type(body, '$.spec') = 'object' AND json_type(body, '$.tags') = 'object' END`;
+
 /** Replaces the data of configs with its hash, to save memory. Skips damaged rows, which a restore is meant to repair. */
 function routersAndConfigs(database: ReturnType<typeof openReadOnly>, schema: string): readonly Entity[] {
-  const query = `SELECT body FROM ${schema}.entities WHERE kind IN ('config', 'router')
-    AND CASE WHEN json_valid(body) THEN json_type(body, '$.spec') = 'object' AND json_type(body, '$.tags') = 'object' END`;
+  const query = `SELECT body FROM ${schema}.entities WHERE kind IN ('config', 'router') AND ${hasReadableBody}`;
   const hashed = (data: unknown) => ({ hash: hash('sha256', canonicalJson(data ?? {})) });
   return Array.from(database.prepare<[], string>(query).pluck().iterate(), (body) => {
     const entity: Entity = JSON.parse(body);

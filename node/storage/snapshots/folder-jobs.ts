@@ -63,6 +63,17 @@ export const folderJobs = {
     return inspectSnapshot(path);
   },
 
+  /** Returns a chunk of a file, in base64. */
+  read(folder: string, name: string, offset: number, bytesMax: number): string {
+    const buffer = Buffer.allocUnsafe(bytesMax);
+    const file = openSync(join(folder, name), 'r');
+    try {
+      return buffer.toString('base64', 0, readSync(file, buffer, 0, bytesMax, offset));
+    } finally {
+      closeSync(file);
+    }
+  },
+
   remove: (folder: string, name: string): void => rmSync(join(folder, name), { force: true }),
 };
 

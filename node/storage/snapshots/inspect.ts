@@ -147,14 +147,29 @@ function verify(database: Connection, name: string): SnapshotManifest {
       `${name} has schema version ${version}; this version supports up to ${modelSchema.version}.`,
     );
   }
-  const integrity = database.pragma('integrity_check(1)', { simple: true });
-  if (integrity !== 'ok') throw invalid(name, `its structure is damaged (${String(integrity)})`);
+  verifyStructure(database, name);
   const manifest = readManifest(database, name);
   if (hashContents(database) !== manifest.contentSha256)
     throw invalid(name, 'its contents do not match their checksum');
   if (JSON.stringify(metaOf(database)) !== JSON.stringify(manifest.meta))
     throw invalid(name, 'its position does not match its manifest');
   return manifest;
+}
+
+function verifyStructure(database: Connection, name: string): void {
+  const integrity = database.pragma('integrity_check(1)', { simple: true });
+  if (integrity !== 'ok') throw invalid(name, `its structure is damaged (${String(integrity)})`);
+}
+
+/** Completes the verification of a new snapshot, whose checksums were just computed by reading the file. */
+export function verifyNewSnapshot(path: string): void {
+  const database = openReadOnly(path);
+  try {
+    verifyStructure(database, path);
+    readManifest(database, path);
+  } finally {
+    database.close();
+  }
 }
 
 /** Reads only the manifest, which has its own checksum. */

@@ -6,7 +6,7 @@ import { checkModel } from '../model/check-model.js';
 import { rewriteCopy } from '../model-swap/mode-change.js';
 import { makeRestoredModel } from '../model-swap/restored-model.js';
 import { compareRestore } from './compare-restore.js';
-import { inspectSnapshot } from './inspect.js';
+import { inspectSnapshot, verifyNewSnapshot } from './inspect.js';
 import type { Job, JobResult } from './worker.js';
 import { copyModel, writeSnapshot } from './write-snapshot.js';
 
@@ -16,6 +16,9 @@ export function perform(job: Job): JobResult[Job['job']] {
       return writeSnapshot((path) => copyModel(job.modelPath, path), job.path, job.author);
     case 'inspect-snapshot':
       return inspectSnapshot(job.path, job.name);
+    case 'verify-new-snapshot':
+      verifyNewSnapshot(job.path);
+      return null;
     case 'copy-for-mode':
       removeDatabase(job.path);
       copyModel(job.modelPath, job.path);

@@ -26,6 +26,7 @@ export type Job =
       readonly change: ModeChange;
       readonly nodeId: string;
     }
+  | { readonly job: 'verify-new-snapshot'; readonly path: string }
   | { readonly job: 'check-model'; readonly modelPath: string }
   | ({ readonly job: 'make-restored-model' } & RestoredModel)
   | { readonly job: 'compare-restore'; readonly modelPath: string; readonly path: string };
@@ -34,6 +35,7 @@ export type Job =
 export interface JobResult {
   readonly 'write-snapshot': SnapshotFile;
   readonly 'inspect-snapshot': SnapshotFile;
+  readonly 'verify-new-snapshot': null;
   readonly 'copy-for-mode': null;
   readonly 'check-model': readonly string[];
   readonly 'make-restored-model': null;

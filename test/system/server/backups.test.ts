@@ -127,7 +127,7 @@ test('a backup is written soon after the start and then once per interval, and o
     made.slice(-3).map((path) => path.split('/').at(-1)),
   );
   t.is(backups.status().failure, null);
-  const verified = await storage.verifySnapshot(made[4] ?? '');
+  const verified = await storage.inspectSnapshot(made[4] ?? '');
   t.is(verified.manifest.origin, 'scheduled');
   t.is(backups.status().last?.sizeBytes, verified.sizeBytes);
   backups.stop();

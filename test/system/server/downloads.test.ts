@@ -31,16 +31,16 @@ test('a download is deleted after a minute without a read, and each read gives i
           written = path;
           return { path, sizeBytes: 3, sha256: '', manifest: { meta: {} } } as SnapshotFile;
         },
-        readSnapshotChunk: () => Buffer.from('a'),
       },
     }),
+    { read: async () => Buffer.from('a'), verify: () => Promise.reject() },
   );
   const { id } = await downloads.open('a-request', 'olga');
   pass(downloadIdleMsMax - 1);
-  downloads.read({ id, offset: 0 });
+  await downloads.read({ id, offset: 0 });
   pass(downloadIdleMsMax - 1);
   t.true(existsSync(written));
   pass(1);
   t.false(existsSync(written));
-  t.throws(() => downloads.read({ id, offset: 1 }), { code: 'not-found' });
+  await t.throwsAsync(downloads.read({ id, offset: 1 }), { code: 'not-found' });
 });

@@ -1,4 +1,4 @@
-/** `quorate snapshot save`: downloads a new snapshot from a controller, and verifies it locally. */
+/** `quorate snapshot save`: downloads a snapshot from a controller, and verifies it locally. */
 
 import { createHash } from 'node:crypto';
 import { lstatSync, rmSync, statSync } from 'node:fs';
@@ -37,6 +37,13 @@ export const snapshotSaveCommand = defineCommand({
   },
   settings: {
     node: nodeSetting('The controller that writes it', 'the leader'),
+    name: setting({
+      flag: 'name',
+      placeholder: 'NAME',
+      group: 'Options',
+      describe: 'Save this snapshot of `quorate snapshot list` instead of a new one',
+      schema: anyText.optional(),
+    }),
     force: setting({ flag: 'force', group: 'Options', describe: 'Replace FILE if it exists', schema: onOff }),
     yes: yesSetting,
     ...clientSettings,
@@ -87,12 +94,15 @@ function refuseTarget(given: string, path: string, force: boolean): void {
     });
 }
 
+/** A controller with an older protocol version would ignore the name, and send a new snapshot. */
+const byNameSince = 11;
+
 type Download = ApiResult<'snapshot.open'> & { readonly node: string };
 
 function fetchInto(
   file: FileHandle,
   context: CommandContext,
-  given: ClientSettings & { readonly node: string | undefined },
+  given: ClientSettings & { readonly node: string | undefined; readonly name: string | undefined },
 ): Promise<Download> {
   return withSession(context, given, async ({ client, connection }) => {
     const explain = async (error: unknown): Promise<never> => {
@@ -102,10 +112,20 @@ function fetchInto(
         remedy: 'Renew the permissions with `quorate auth push`, or use the credentials of an administrator.',
       });
     };
-    const node = await chooseController(client, given.cluster, given.node);
+    const node = await chooseController(
+      client,
+      given.cluster,
+      given.node,
+      given.name === undefined ? sinceOf('snapshot.open') : byNameSince,
+    );
     const options = { node, timeoutMs: wholeFileMaxMs, attemptMs: wholeFileMaxMs, signal: context.signal };
-    const opening = client.request('snapshot.open', { stale: given.node !== undefined }, options);
-    const download = { ...(await context.out.during(`Writing a snapshot on ${node}`, opening).catch(explain)), node };
+    const opening = client.request('snapshot.open', { stale: given.node !== undefined, name: given.name }, options);
+    const download = {
+      ...(await context.out
+        .during(`${given.name === undefined ? 'Writing' : 'Reading'} a snapshot on ${node}`, opening)
+        .catch(explain)),
+      node,
+    };
     try {
       await receive(file, context, client, download);
       return download;
@@ -118,7 +138,12 @@ function fetchInto(
   });
 }
 
-async function chooseController(client: ApiClient, cluster: string, wanted: string | undefined): Promise<string> {
+async function chooseController(
+  client: ApiClient,
+  cluster: string,
+  wanted: string | undefined,
+  since: number,
+): Promise<string> {
   const heard = (await readCluster(client, cluster)).rows.filter(({ record }) => record !== null);
   if (heard.length === 0) throw new QuorateError('no-responders');
   const row = heard.find(({ id, leads, record }) =>
@@ -129,10 +154,14 @@ async function chooseController(client: ApiClient, cluster: string, wanted: stri
     throw wanted === undefined
       ? new QuorateError('no-leader', 'the cluster has no leader', { remedy })
       : new QuorateError('no-responders', `${wanted} does not answer`, { remedy });
-  if ((row.record?.status.protocol.max ?? 0) < sinceOf('snapshot.open'))
-    throw new QuorateError('unsupported-version', `${row.id} runs an older version, which cannot send snapshots`, {
-      remedy: `Upgrade it, or run \`quorate snapshot create ${shellOption('node', row.id)}\` and copy the file from its host.`,
-    });
+  if ((row.record?.status.protocol.max ?? 0) < since)
+    throw new QuorateError(
+      'unsupported-version',
+      `${row.id} runs an older version, which cannot send ${since === byNameSince ? 'stored ' : ''}snapshots`,
+      {
+        remedy: `Upgrade it, or run \`quorate snapshot create ${shellOption('node', row.id)}\` and copy the file from its host.`,
+      },
+    );
   return row.id;
 }
 
