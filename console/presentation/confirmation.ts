@@ -25,3 +25,5 @@ export function isConfirmed(typed: string, { words, released = words }: Confirma
 export function quotedConfirmation({ words }: Confirmation): string {
   return `"${words}"`;
 }
+
+export const outdatedHeading = 'Nothing was done, because this has changed since it was shown:';

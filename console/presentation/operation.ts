@@ -3,8 +3,9 @@
  * lay them out. A state or an outcome that only a newer version knows is shown as neutral. Pure.
  */
 
+import { furtherEntitiesMax } from '../../messaging/confirmed-plan.js';
 import type { ClusterFacts } from '../../messaging/health/members.js';
-import type { Finding, Impact, OperationView, StepRecord } from '../../messaging/schemas/operations.js';
+import type { Finding, Impact, OperationPlan, OperationView, StepRecord } from '../../messaging/schemas/operations.js';
 import { type Moment, wallTime } from '../../messaging/util/steady-time.js';
 import { capital, formatCount, formatDuration, formatTime, plural } from './format.js';
 import { ofName } from './of-name.js';
@@ -142,6 +143,14 @@ export function shownStep({ state, startedAt, finishedAt }: StepRecord, now: num
     glyph: ofName(stepGlyphs, state) ?? glyphs[tone === 'dim' ? 'info' : tone],
     took: startedAt === null || until === null ? '' : formatDuration(until - startedAt),
   };
+}
+
+/** Says which writes after the checks a confirmation of a restore covers, if it covers any. */
+export function laterWritesTexts({ findings, losses }: OperationPlan, coversWrites = false): readonly string[] {
+  if (coversWrites) return ['Clients are writing. Confirming also discards all further writes until the restore.'];
+  if (!findings.some(({ check, outcome }) => check === 'what-is-lost' && outcome !== 'ok')) return [];
+  const limit = losses === undefined ? '' : `, to at most ${furtherEntitiesMax} more entities`;
+  return [`Confirming also discards writes since this check${limit}.`];
 }
 
 /** How a failed operation would continue. */

@@ -1,4 +1,4 @@
-/** How many failures a cluster tolerates, before and after a change of membership. */
+/** The effect of an operation in numbers: the failures that the cluster tolerates before and after it, and its losses. */
 import type { Impact } from '../../messaging/index.js';
 import { votersOf } from '../raft/index.js';
 import { type Facts, isHealthy, isMemberNow } from './facts.js';
@@ -31,4 +31,17 @@ export function impactWith(
       isMemberNow(facts, change.comes) ? isHealthy(facts, change.comes) : facts.probe.type === 'answered',
     );
   return impactOf(voters.size, [...voters.values()].filter(Boolean).length);
+}
+
+/** The size of each loss, by the check that warns of it. A warning can become worse without changing its outcome. */
+export function lossesOf({ restore, adoption }: Facts): Record<string, number> {
+  // An older router does not report its number of entities, but must still count.
+  if (adoption)
+    return { 'what-routers-lose': adoption.routers.reduce((sum, { entities }) => sum + (entities ?? 1), 0) };
+  if (restore?.file.type !== 'whole') return {};
+  const { differences, routers } = restore.file;
+  return {
+    'what-is-lost': differences.reduce((sum, { added, changed, removed }) => sum + added + changed + removed, 0),
+    'routers-affected': (routers?.stopped.length ?? 0) + (routers?.changed.length ?? 0),
+  };
 }

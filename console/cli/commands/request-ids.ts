@@ -27,6 +27,8 @@ export function withRequestIds(client: ApiClient, given: string = newRequestId()
       try {
         return await client.request(verb, params, { overridePolicy, ...options, requestId, partOf });
       } catch (error) {
+        // A request that is confirmed again keeps its number, so that a repeated command finds its operation.
+        if (toQuorateError(error).code === 'plan-changed') changes -= 1;
         throw explained(error, verb, params, { requestId, given });
       }
     },

@@ -2,7 +2,7 @@
 import { createInterface } from 'node:readline/promises';
 import { QuorateError } from '../../../messaging/errors.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
-import { confirmationFor, isConfirmed, quotedConfirmation } from '../../presentation/confirmation.js';
+import { confirmationFor, isConfirmed, outdatedHeading, quotedConfirmation } from '../../presentation/confirmation.js';
 import { harmless } from '../../presentation/text.js';
 import type { Output } from './output.js';
 
@@ -39,6 +39,26 @@ export async function confirm(
   throw new QuorateError('not-confirmed', 'the name does not match; nothing was changed', {
     remedy: `Run it again, and type exactly ${shown}.`,
   });
+}
+
+/**
+ * A prompt can stay open for any time, and covers only what it showed. Call this after the answer: if `compare` finds
+ * differences, they are printed, and the caller must show its plan and ask again. With --yes, no time has passed.
+ */
+export async function isOutdated(
+  out: Output,
+  yes: boolean,
+  compare: () => Promise<readonly string[]>,
+): Promise<boolean> {
+  const differences = yes ? [] : await out.during('Checking again', compare());
+  if (differences.length > 0) showDifferences(out, differences);
+  return differences.length > 0;
+}
+
+export function showDifferences(out: Output, differences: readonly string[]): void {
+  out.warn(outdatedHeading);
+  for (const text of differences) out.warn(harmless(text));
+  out.note('');
 }
 
 /** Returns the flags with which a script confirms an irreversible action: --yes, and the name of its target. */

@@ -5,11 +5,13 @@
  */
 
 import type { ApiClient } from '../../../messaging/api-client.js';
+import { planChanged } from '../../../messaging/confirmed-plan.js';
 import { toQuorateError } from '../../../messaging/errors.js';
 import { type NatsConnection, NatsEvents } from '../../../messaging/nats/connection.js';
 import type { QuorateEvent } from '../../../messaging/schemas/events.js';
 import { currentMoment } from '../../../messaging/util/steady-time.js';
 import { isReadOnly } from '../../admin/read-only.js';
+import { recheckForOlderLeader, undoDifferences } from '../../admin/recheck.js';
 import { checkWrite } from '../../model-files/cluster/check-write.js';
 import { driveRollout, followLeader, stageTimeoutDefaultMs } from '../../rollout/drive.js';
 import { startRollout } from '../../rollout/start.js';
@@ -216,7 +218,7 @@ function perform(effect: Effect, options: ShellOptions, stepper: Stepper): void 
     stepper.act({ type: 'saved', outcome: await outcomeOf(write) });
   switch (effect.type) {
     case 'request':
-      void ask(effect.request, effect.timeoutMs, options.client).then((answer) => stepper.answer(answer));
+      void ask(effect, options.client).then((answer) => stepper.answer(answer));
       return;
     case 'plan-stages':
     case 'start-rollout':
@@ -308,14 +310,31 @@ async function leaveFor(name: string, options: ShellOptions, stepper: Stepper): 
   else stepper.act({ type: 'not-switched', name, look });
 }
 
-async function ask(request: Request, timeoutMs: number, client: ApiClient): Promise<Answer> {
-  const outcome = await outcomeOf(() =>
-    client.request(request.verb, request.params, {
+/** @throws QuorateError `plan-changed` */
+async function recheck(request: Request, timeoutMs: number, client: ApiClient): Promise<void> {
+  if (request.verb === 'operation.start' || request.verb === 'operation.resume')
+    return recheckForOlderLeader(client, request.params, timeoutMs);
+  if (request.verb !== 'model.undo' || request.shown === undefined) return;
+  const differences = undoDifferences(
+    request.shown,
+    await client.request('model.plan-undo', request.params, { timeoutMs }),
+  );
+  if (differences.length > 0) throw planChanged(differences);
+}
+
+async function ask(
+  { request, timeoutMs, isRetry }: Extract<Effect, { type: 'request' }>,
+  client: ApiClient,
+): Promise<Answer> {
+  const outcome = await outcomeOf(async () => {
+    // A retry would take the effect of its own first attempt for a difference.
+    if (isRetry === false) await recheck(request, timeoutMs, client);
+    return client.request(request.verb, request.params, {
       timeoutMs,
       requestId: 'requestId' in request ? request.requestId : undefined,
       node: 'node' in request ? request.node : undefined,
-    }),
-  );
+    });
+  });
   // The client ensures that the result belongs to the verb, but TypeScript cannot check that for a union of verbs.
   return { type: 'answer', verb: request.verb, request, outcome } as Answer;
 }

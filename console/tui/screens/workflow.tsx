@@ -1,8 +1,16 @@
 import type { OperationPlan, OperationView } from '../../../messaging/index.js';
 import { isResumable } from '../../../messaging/schemas/operations.js';
 import { volatile } from '../../../messaging/util/phrase.js';
-import { capital, formatAge, formatDuration, plural } from '../../presentation/format.js';
-import { knownUntil, operationState, resumptionSentences, titleOf } from '../../presentation/operation.js';
+import { wallTime } from '../../../messaging/util/steady-time.js';
+import { outdatedHeading } from '../../presentation/confirmation.js';
+import { capital, formatAge, formatDuration, formatTime, plural } from '../../presentation/format.js';
+import {
+  knownUntil,
+  laterWritesTexts,
+  operationState,
+  resumptionSentences,
+  titleOf,
+} from '../../presentation/operation.js';
 import { entityTexts } from '../../presentation/restored-entities.js';
 import { glyphs } from '../../presentation/tones.js';
 import { operationTitle } from '../../presentation/workflow-names.js';
@@ -18,6 +26,7 @@ import type { Spans } from './components/line.js';
 import {
   findingLines,
   impactLines,
+  isLoss,
   planLines,
   stepLines,
   trailLines,
@@ -97,7 +106,7 @@ function dialogLines(viewport: Viewport, records: Records, dialog: WorkflowOverl
     case 'starting':
       return [
         title([waitingSpan('requesting it', viewport.now - phase.since)]),
-        ...(phase.plan === null ? [] : planLines(phase.plan, width)),
+        ...(phase.plan === null ? [] : [...lossLines(viewport, dialog, phase.plan), ...planLines(phase.plan, width)]),
       ];
     case 'planned': {
       const age = viewport.now - phase.at;
@@ -108,9 +117,11 @@ function dialogLines(viewport: Viewport, records: Records, dialog: WorkflowOverl
             tone: age > 30_000 ? 'warn' : 'dim',
           },
         ]),
+        ...outdatedLines(dialog, width),
         ...(phase.how === null
           ? []
           : [...sentenceLines(glyphs.info, resumptionSentences[phase.how], width, 'info'), []]),
+        ...lossLines(viewport, dialog, phase.plan),
         ...entityLines(viewport, dialog, phase.plan),
         ...planLines(phase.plan, width),
       ];
@@ -134,6 +145,24 @@ function dialogLines(viewport: Viewport, records: Records, dialog: WorkflowOverl
         phase.error === null ? [] : errorLines(phase.error, width),
       );
   }
+}
+
+function outdatedLines({ outdated }: WorkflowOverlay, width: number): readonly Spans[] {
+  if (outdated === undefined) return [];
+  const differences = outdated.differences.flatMap((text) => sentenceLines(' ', text, width, 'warn'));
+  return [...sentenceLines(glyphs.warn, outdatedHeading, width, 'warn'), ...differences, []];
+}
+
+/** A restore begins with the age of its snapshot, and with what would be lost. */
+function lossLines(viewport: Viewport, { outdated }: WorkflowOverlay, plan: OperationPlan): readonly Spans[] {
+  const { width } = viewport;
+  const age = (at: number) =>
+    volatile(formatAge(wallTime(viewport) - at), (time) => ` The snapshot is ${time} old: written ${formatTime(at)}`);
+  return [
+    ...(plan.snapshotAt === undefined ? [] : [[{ ...age(plan.snapshotAt), tone: 'strong' as const }]]),
+    ...findingLines(plan.findings.filter(isLoss), width),
+    ...laterWritesTexts(plan, outdated?.coversWrites).flatMap((text) => sentenceLines(' ', text, width, 'warn')),
+  ];
 }
 
 const aimWords = { start: '', resume: 'resume: ', cancel: 'cancel: ' } as const;

@@ -7,6 +7,7 @@ import type {
   NodeStatus,
   OperationView,
   QuorateEvent,
+  UndoPlan,
   WireError,
 } from '../../../messaging/index.js';
 import type { PendingWrite } from '../../../messaging/policy/pending-writes.js';
@@ -77,7 +78,7 @@ export type Request =
     }
   | { readonly verb: 'model.history'; readonly params: ApiParams<'model.history'> }
   | { readonly verb: 'model.plan-undo'; readonly params: ApiParams<'model.plan-undo'>; readonly number: number }
-  | Changing<'model.undo'>
+  | (Changing<'model.undo'> & { readonly shown?: UndoPlan })
   | Changing<'model.create'>
   | Changing<'model.update'>
   | Changing<'model.delete'>;
@@ -186,7 +187,7 @@ export type Effect =
   | { readonly type: 'look' }
   /** Switches to the cluster of another context, if it can be reached. */
   | { readonly type: 'switch'; readonly name: string }
-  | { readonly type: 'request'; readonly request: Request; readonly timeoutMs: number }
+  | { readonly type: 'request'; readonly request: Request; readonly timeoutMs: number; readonly isRetry?: boolean }
   /** Requests the status of every controller, and checks the operator's access. */
   | { readonly type: 'collect' }
   /** Puts text on the clipboard of the operator's terminal. */

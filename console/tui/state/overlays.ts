@@ -1,13 +1,7 @@
 /** The state of everything that covers a screen: help, palette, menus, and the dialogs that change something. */
 
-import type {
-  Entity,
-  OperationPlan,
-  ParametersView,
-  UndoPlan,
-  WireError,
-  WorkflowParameters,
-} from '../../../messaging/index.js';
+import type { PlanChange, ShownPlan } from '../../../messaging/confirmed-plan.js';
+import type { Entity, ParametersView, UndoPlan, WireError, WorkflowParameters } from '../../../messaging/index.js';
 import type { ApiResult } from '../../../messaging/schemas/api.js';
 import type { StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { StageSize } from '../../../messaging/stage-sizes.js';
@@ -43,10 +37,10 @@ interface SentRequest {
 
 export type WorkflowPhase =
   | { readonly step: 'planning'; readonly since: number }
-  | { readonly step: 'planned'; readonly plan: OperationPlan; readonly at: number; readonly how: ResumeHow | null }
+  | { readonly step: 'planned'; readonly plan: ShownPlan; readonly at: number; readonly how: ResumeHow | null }
   /** Cancelling: the dialog waits for the confirmation. */
   | { readonly step: 'asking' }
-  | ({ readonly step: 'starting'; readonly plan: OperationPlan | null } & SentRequest)
+  | ({ readonly step: 'starting'; readonly plan: ShownPlan | null } & SentRequest)
   /**
    * `retry` is set if the operation may have been started. A repeated request with its id starts the operation only
    * once.
@@ -55,7 +49,7 @@ export type WorkflowPhase =
       readonly step: 'refused';
       readonly during: 'plan' | 'start';
       readonly error: WireError;
-      readonly retry: { readonly plan: OperationPlan | null; readonly requestId: string } | null;
+      readonly retry: { readonly plan: ShownPlan | null; readonly requestId: string } | null;
     }
   | {
       readonly step: 'watching';
@@ -97,6 +91,8 @@ export type Overlay =
       readonly top: number;
       /** Whether the entities that a restore would change are listed. */
       readonly lists?: boolean;
+      /** Why the leader refused the last confirmation. */
+      readonly outdated?: Omit<PlanChange, 'plan'>;
       readonly phase: WorkflowPhase;
     };
 /** The dialog that is shown while a snapshot is sent to the leader, before the checks of a restore. */

@@ -2,7 +2,13 @@
 
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { awaitedRestart } from '../../../messaging/health/operator-wait.js';
-import type { KeyReport, Operation, OperationPlan, WorkflowParameters } from '../../../messaging/schemas/operations.js';
+import type {
+  ConfirmedPlan,
+  KeyReport,
+  Operation,
+  OperationPlan,
+  WorkflowParameters,
+} from '../../../messaging/schemas/operations.js';
 import { type ReservationState, reservationPrefixes } from '../../../messaging/schemas/reservation.js';
 import type { RequestContext } from '../../member/callers/requests.js';
 import { readBarrier } from '../../member/callers/requests.js';
@@ -59,11 +65,15 @@ export class OperationService {
   }
 
   /** Starts an operation. A retry with the same request id returns the operation that the first request started. */
-  async start(parameters: WorkflowParameters, { requestId, from, origin }: RequestContext): Promise<Operation> {
+  async start(
+    parameters: WorkflowParameters,
+    { requestId, from, origin }: RequestContext,
+    confirmed?: ConfirmedPlan,
+  ): Promise<Operation> {
     this.#checkMode(parameters);
     await readBarrier(this.#parts.replica);
     try {
-      return await this.#engine.start(parameters, { id: requestId, requestedBy: from, origin });
+      return await this.#engine.start(parameters, { id: requestId, requestedBy: from, origin }, confirmed);
     } catch (error) {
       const refusal = toQuorateError(error);
       if (refusal.code === 'check-failed') this.#tellRefusal(parameters, from, refusal);
@@ -93,9 +103,9 @@ export class OperationService {
     return this.#engine.planResume(id);
   }
 
-  async resume(id: string, { requestId, from, origin }: RequestContext): Promise<Operation> {
+  async resume(id: string, { requestId, from, origin }: RequestContext, confirmed?: ConfirmedPlan): Promise<Operation> {
     await readBarrier(this.#parts.replica);
-    return this.#engine.resumeOperation(id, { requestId, requestedBy: from, origin });
+    return this.#engine.resumeOperation(id, { requestId, requestedBy: from, origin }, confirmed);
   }
 
   /**

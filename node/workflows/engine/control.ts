@@ -123,7 +123,7 @@ export function resumed(
   operation: Operation,
   type: 'anew' | 'forward' | 'back',
   by: Requester & { readonly requestId: string; readonly at: number },
-  found: Pick<Operation, 'parameters' | 'findings' | 'before' | 'after'>,
+  { parameters, findings, before, after }: Pick<Operation, 'parameters' | 'findings' | 'before' | 'after'>,
 ): Operation {
   const { cancellation: _, ...kept } = operation;
   const { requestId, requestedBy, origin, at } = by;
@@ -140,7 +140,10 @@ export function resumed(
     case 'anew':
       return {
         ...base,
-        ...found,
+        parameters,
+        findings,
+        before,
+        after,
         state: 'running',
         error: null,
         steps: operation.steps.map(pendingAgain),

@@ -5,11 +5,13 @@
  * when leadership begins and ends.
  */
 
+import { refuseChanged } from '../../../messaging/confirmed-plan.js';
 import { canonicalJson } from '../../../messaging/entity-hash.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { FeatureGate } from '../../../messaging/feature-gates.js';
 import type { ApiResult } from '../../../messaging/schemas/api.js';
 import {
+  type ConfirmedPlan,
   isAsked,
   type Operation,
   type OperationPlan,
@@ -60,10 +62,14 @@ export class OperationEngine {
   /**
    * Starts an operation, and resolves to its record once that is replicated. The operation then runs in the background.
    * `by.id` is the request id, so that a retry finds the operation that the first request began.
-   * @throws QuorateError `check-failed` with the findings, `operation-running`, or the error that prevented the record
-   * from being written
+   * @throws QuorateError `check-failed` with the findings, `plan-changed`, `operation-running`, or the error that
+   * prevented the record from being written
    */
-  async start(given: WorkflowParameters, by: Requester & { readonly id: string }): Promise<Operation> {
+  async start(
+    given: WorkflowParameters,
+    by: Requester & { readonly id: string },
+    confirmed?: ConfirmedPlan,
+  ): Promise<Operation> {
     const known = this.actions.operationRecord(by.id);
     if (known !== undefined) return repeated(known.operation, given);
     const facts = await this.gather(given);
@@ -72,6 +78,7 @@ export class OperationEngine {
     if (begun !== undefined) return repeated(begun.operation, given);
     const plan = planFrom(given, facts);
     if (!plan.mayRun) throw checkFailed(plan);
+    refuseChanged(confirmed, plan);
     const { parameters, findings, before, after } = plan;
     const at = this.actions.now();
     const operation = newOperation({
@@ -185,9 +192,13 @@ export class OperationEngine {
   /**
    * Resumes a failed operation, or restarts the run of an unfinished one that has halted. A retry with the same
    * `by.requestId` has no further effect.
-   * @throws QuorateError `not-found`, `not-resumable`, `check-failed`, `operation-running`, `gate-closed`
+   * @throws QuorateError `not-found`, `not-resumable`, `check-failed`, `plan-changed`, `operation-running`, `gate-closed`
    */
-  async resumeOperation(id: string, by: Requester & { readonly requestId: string }): Promise<Operation> {
+  async resumeOperation(
+    id: string,
+    by: Requester & { readonly requestId: string },
+    confirmed?: ConfirmedPlan,
+  ): Promise<Operation> {
     for (;;) {
       const record = this.recordOf(id);
       const verdict = judgeResume(this.workflowOf(record.operation), record.operation, by.requestId);
@@ -203,6 +214,7 @@ export class OperationEngine {
           this.checkGate();
           const plan = await this.resumePlan(record.operation, verdict.type);
           if (!plan.mayRun) throw checkFailed(plan);
+          refuseChanged(confirmed, plan);
           const operation = resumed(record.operation, verdict.type, { ...by, at: this.actions.now() }, plan);
           if (!(await this.replaced({ revision: record.revision, operation }))) continue;
           this.resume();

@@ -6,7 +6,7 @@ import { plural } from '../../../messaging/util/words.js';
 import { workflowOf } from '../all.js';
 import type { Check } from '../checks/index.js';
 import type { Facts } from '../facts.js';
-import { impactNow } from '../impact.js';
+import { impactNow, lossesOf } from '../impact.js';
 import { stepsOf } from './record.js';
 
 /** The target controller, or the cluster; empty if a transfer finds no voter. */
@@ -42,6 +42,8 @@ export function planFrom(given: WorkflowParameters, facts: Facts, only?: Readonl
     mayRun: findings.every(({ outcome }) => outcome !== 'fail'),
     confirmation: target,
     ...(entities === undefined ? {} : { entities }),
+    ...(facts.restore?.file.type === 'whole' ? { snapshotAt: facts.restore.file.createdAt } : {}),
+    losses: lossesOf(facts),
   };
 }
 

@@ -4,6 +4,7 @@
  * possible to revoke a stolen key without a quorum.
  */
 
+import { effectDifferences, worseFindings } from '../../../../messaging/confirmed-plan.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import type { Finding, KeyParameters, OperationPlan } from '../../../../messaging/schemas/operations.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
@@ -17,7 +18,7 @@ import { modeOf } from '../../../admin/auth/mode.js';
 import { isCopiedByHand } from '../../../admin/auth/reload.js';
 import { dryRunSetting, understoodSetting, yesSetting } from '../../config/common.js';
 import type { SettingTable, SettingValues } from '../../config/setting.js';
-import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
+import { confirm, isOutdated, namedInScript, refuseUnnamed } from '../../output/confirm.js';
 import { checkLines, planLines } from '../../output/operation-lines.js';
 import type { Output } from '../../output/output.js';
 import { StepPrinter } from '../../output/step-printer.js';
@@ -44,6 +45,8 @@ export interface KeyPlan {
   readonly findings: readonly Finding[];
   /** The leader's plan, or the reason why there will be no operation. */
   readonly operation: OperationPlan | string;
+  /** Runs the checks again. */
+  readonly again?: () => Promise<KeyPlan>;
   /** The command to suggest for overriding the checks, if it differs from the running command. */
   readonly overriddenBy?: Repetition;
 }
@@ -56,19 +59,24 @@ export type Recorded<Result> = Result & { readonly operation: string | null };
  * of the local checks, which need the key folder or must be available without a leader.
  */
 export async function planKeyLoss(
-  { out }: CommandContext,
+  context: CommandContext,
   access: Access,
   wanted: { readonly parameters: KeyParameters; readonly facts: ControllerFacts; readonly own: readonly Finding[] },
 ): Promise<KeyPlan> {
   const { parameters, facts, own } = wanted;
-  const plan = await out.during('Running the checks', planKeyOperation(access, parameters, facts));
+  const plan = await context.out.during('Running the checks', planKeyOperation(access, parameters, facts));
   if (typeof plan === 'string') return { parameters, findings: own, operation: plan };
   if (plan instanceof QuorateError)
     return { parameters, findings: [...own, uncheckedByLeader(plan)], operation: 'no leader has answered' };
   const operation = isCopiedByHand(access)
     ? 'the change takes effect only when you copy the accounts to the servers'
     : plan;
-  return { parameters, findings: mergeFindings(own, plan.findings), operation };
+  return {
+    parameters,
+    findings: mergeFindings(own, plan.findings),
+    operation,
+    again: () => planKeyLoss(context, access, wanted),
+  };
 }
 
 export async function planRevocation(context: CommandContext, access: Access, id: string): Promise<KeyPlan> {
@@ -78,7 +86,10 @@ export async function planRevocation(context: CommandContext, access: Access, id
     ? `Give it a new key instead: \`quorate auth rotate controller ${shellOperands(id, flagsOf(access).dirAndNats)}\`.`
     : `Remove ${id} before you revoke its key: \`quorate members remove ${shellOperands(id)}\`.`;
   if (!wasRevoked(access.deployment, { role: 'controller', name: id }))
-    return planKeyLoss(context, access, { parameters, facts, own: keyLossFindings({ ...facts, id, remedy }) });
+    return {
+      ...(await planKeyLoss(context, access, { parameters, facts, own: keyLossFindings({ ...facts, id, remedy }) })),
+      again: () => planRevocation(context, access, id),
+    };
   // Repeating a revocation only delivers it to the servers that were unreachable, so a failed check must not block it.
   const plan = await planKeyLoss(context, access, { parameters, facts, own: [] });
   const failed = failureIn(plan.findings);
@@ -132,22 +143,32 @@ export function refuseFailed(
   });
 }
 
-/** @throws QuorateError `check-failed`, `not-confirmed` */
+/**
+ * Returns the plan that has replaced the confirmed one, if any.
+ * @throws QuorateError `check-failed`, `not-confirmed`
+ */
 async function passChecks(
   { out, signal }: CommandContext,
   access: Access,
   given: KeyWorkflowSettings,
   plan: KeyPlan,
-): Promise<void> {
+): Promise<KeyPlan | null> {
   const { findings, parameters } = plan;
   const { node } = parameters;
   out.note(linesOf(out, access, given.verbose, plan).join('\n'));
   refuseFailed(given, plan);
   refuseUnnamed({ yes: false, understood: given.understood }, 'cut off a controller', node);
-  if (findings.every(({ outcome }) => outcome === 'ok')) return;
+  if (findings.every(({ outcome }) => outcome === 'ok')) return null;
   // With static keys, scripts do not need --yes unless a check has failed, so that existing scripts keep working.
   const yes = given.yes || (failureIn(findings) === undefined && !out.canAsk && modeOf(access).reloadsServers);
   await confirm(out, { action: 'revoke', word: node, purpose: `cut ${node} off`, yes, signal });
+  if (yes || plan.again === undefined) return null;
+  const now = { ...plan, ...(await plan.again()) };
+  const effects =
+    typeof plan.operation === 'string' || typeof now.operation === 'string'
+      ? []
+      : effectDifferences(plan.operation, now.operation);
+  return (await isOutdated(out, yes, async () => [...effects, ...worseFindings(findings, now.findings)])) ? now : null;
 }
 
 /**
@@ -162,7 +183,8 @@ export async function takeKey<Result extends Applied>(
   change: (access: Access) => Promise<Result>,
 ): Promise<Recorded<Result>> {
   const { out, signal } = context;
-  await passChecks(context, access, given, plan);
+  const changed = await passChecks(context, access, given, plan);
+  if (changed !== null) return takeKey(context, access, given, changed, change);
   const push = `quorate auth push${flagsOf(access).dirAndNats}`;
   const warn = (): void =>
     out.warn(`the key of ${plan.parameters.node} may be revoked already; \`${push}\` completes that`);

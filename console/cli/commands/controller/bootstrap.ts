@@ -7,11 +7,11 @@ import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { listed } from '../../../../messaging/util/words.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { clientSettings, dryRunSetting } from '../../config/common.js';
-import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
+import { confirm, isOutdated, namedInScript, refuseUnnamed } from '../../output/confirm.js';
 import { always, defineCommand, inTarget } from '../command.js';
 import { understoodSettings } from '../operations/confirm-flags.js';
 import { operationSettings } from '../operations/operation-flow.js';
-import { withSession } from '../session.js';
+import { type Session, withSession } from '../session.js';
 
 /** How long to collect statuses. Controllers answer within a round trip, so one that takes longer counts as absent. */
 const collectMs = 500;
@@ -34,13 +34,11 @@ export const bootstrapCommand = defineCommand({
   ],
   async run(context, given) {
     const { out, signal } = context;
-    return withSession(context, given, async ({ client, connection }) => {
+    const attempt = async ({ client, connection }: Session): Promise<void> => {
       if (!given.dryRun) await refuseReadOnly(connection, given);
       const waiting = waitingAmong(await out.during('Asking the controllers', client.collectStatus(collectMs)));
       const controllers = waiting.map(({ node }) => node);
-      const signs = waiting.flatMap(({ alarms }) =>
-        alarms.flatMap(({ code, message }) => (code === 'earlier-cluster' ? [message] : [])),
-      );
+      const signs = signsOf(waiting);
       const preview = [
         ...signs.map((sign) => `${out.style('warn', '▲')} ${sign}`),
         `${listed(controllers)} would begin an empty cluster. It holds none of the earlier one's entities.`,
@@ -54,11 +52,15 @@ export const bootstrapCommand = defineCommand({
       out.note(`${preview}\n`);
       const purpose = `begin an empty cluster${inTarget(context)}`;
       await confirm(out, { action: 'bootstrap', word, purpose, yes: given.yes, inScript: namedInScript(word), signal });
+      const compare = async () =>
+        signsOf(waitingAmong(await client.collectStatus(collectMs))).filter((sign) => !signs.includes(sign));
+      if (await isOutdated(out, given.yes, compare)) return attempt({ client, connection });
       await Promise.all(controllers.map((node) => client.request('cluster.bootstrap', {}, { node, signal })));
       const clusterId = await out.during('Waiting for a leader', clusterIdOfLeader(client, signal));
       if (out.json) return out.printJson({ controllers, signs, clusterId });
       out.print(`${out.style('good', '✔')} the cluster ${word} has begun (cluster id ${clusterId})`);
-    });
+    };
+    return withSession(context, given, attempt);
   },
 });
 
@@ -79,6 +81,12 @@ function waitingAmong(heard: readonly NodeStatus[]): readonly NodeStatus[] {
   throw new QuorateError('check-failed', 'too few blank controllers with --bootstrap-expect are reachable', {
     remedy: 'Start N controllers with --bootstrap-expect N; `quorate status` lists the reachable ones.',
   });
+}
+
+function signsOf(waiting: readonly NodeStatus[]): readonly string[] {
+  return waiting.flatMap(({ alarms }) =>
+    alarms.flatMap(({ code, message }) => (code === 'earlier-cluster' ? [message] : [])),
+  );
 }
 
 async function clusterIdOfLeader(client: ApiClient, signal: AbortSignal): Promise<string | null> {

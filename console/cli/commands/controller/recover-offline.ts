@@ -2,10 +2,11 @@
 import { randomUUID } from 'node:crypto';
 import { formatPosition } from '../../../../messaging/position.js';
 import type { RecoveryView, Survivor } from '../../../../messaging/recovery.js';
+import { isOutdated } from '../../output/confirm.js';
 import type { CommandContext } from '../command.js';
 import { originOf } from '../session.js';
 import { confirmNode, type Given } from './recover-confirm.js';
-import { afterwards, mayBeLost, nothingDone, showSurvivors } from './recover-report.js';
+import { afterwards, mayBeLost, nothingDone, showSurvivors, survivorDifferences } from './recover-report.js';
 import { inUse, noSuchDirectory } from './reset.js';
 
 type RecoverableDirectory = ReturnType<
@@ -27,9 +28,13 @@ export async function recoverOffline(
     import('../../../../node/server/start/recovery-record.js'),
   ]);
   const startedAt = Date.now();
-  const first = storage.inspectDirectory(directory);
-  if (!first.exists) throw noSuchDirectory(directory);
-  if (first.locked) throw inUse(directory);
+  const inspect = () => {
+    const found = storage.inspectDirectory(directory);
+    if (!found.exists) throw noSuchDirectory(directory);
+    if (found.locked) throw inUse(directory);
+    return found;
+  };
+  const first = inspect();
   const owner = { node: given.id ?? given.node, cluster: given.owner, fromRemoved: given.fromRemoved };
   const held = examineForRecovery(first, owner);
   const { node, lastIndex } = held;
@@ -53,6 +58,8 @@ export async function recoverOffline(
     return 0;
   }
   await confirmNode(context, given, node);
+  const compare = async () => survivorDifferences([held], [examineForRecovery(inspect(), owner)]);
+  if (await isOutdated(out, given.yes, compare)) return recoverOffline(context, given, directory);
   // Examine the directory again under the lock, because it may have changed since the confirmation.
   const lock = storage.lockDirectory(directory);
   const by = { id: randomUUID(), requestedBy: given.as, origin: originOf() };

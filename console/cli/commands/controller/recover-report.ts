@@ -104,6 +104,18 @@ function knownLosses(view: RecoveryView, chosen: Survivor, now: number): string 
   ].join(' ');
 }
 
+type Log = Pick<Survivor, 'node' | 'lastTerm' | 'lastIndex'>;
+
+/** The losses of a recovery depend on which controllers survive, and on where their logs end. */
+export function survivorDifferences(shown: readonly Log[], now: readonly Log[]): readonly string[] {
+  const text = ({ node, lastTerm, lastIndex }: Log) =>
+    `${node} survives with a log up to index ${lastIndex} of term ${lastTerm}`;
+  return [
+    ...now.map(text).filter((each) => !shown.map(text).includes(each)),
+    ...shown.flatMap(({ node }) => (now.some((each) => each.node === node) ? [] : `${node} is no longer reachable`)),
+  ];
+}
+
 export function showSurvivors(
   out: Output,
   { dryRun }: { readonly dryRun: boolean },

@@ -22,11 +22,12 @@ import {
   yesSetting,
 } from '../../config/common.js';
 import { anyText, list, onOff, text } from '../../config/setting.js';
+import { isOutdated } from '../../output/confirm.js';
 import { argument, type CommandContext, defineCommand } from '../command.js';
 import { withSession } from '../session.js';
 import { confirmNode, type Given } from './recover-confirm.js';
 import { recoverOffline } from './recover-offline.js';
-import { afterwards, mayBeLost, nothingDone, showSurvivors } from './recover-report.js';
+import { afterwards, mayBeLost, nothingDone, showSurvivors, survivorDifferences } from './recover-report.js';
 
 /**
  * How long to collect statuses. This is longer than a round trip needs, because an overlooked controller could have
@@ -159,6 +160,9 @@ async function online(context: CommandContext, given: Given, client: ApiClient):
       remedy: `If all current members are permanently lost, or have older logs: \`${commandFor(chosen)}\`.`,
     });
   if (earlier === null) await confirmNode(context, given, chosen.node);
+  const compare = async () =>
+    survivorDifferences(view.survivors, viewOfRecovery(await client.collectStatus(collectMs)).survivors);
+  if (earlier === null && (await isOutdated(out, given.yes, compare))) return online(context, given, client);
   const result = await out.during(
     `Recovering ${chosen.node} as the only voter`,
     client.request(

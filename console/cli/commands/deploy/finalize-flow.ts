@@ -1,4 +1,6 @@
 /** Makes an upgrade final, at the end of `quorate deploy upgrade` or in `quorate deploy finalize`. */
+
+import { worseFindings } from '../../../../messaging/confirmed-plan.js';
 import { toQuorateError } from '../../../../messaging/errors.js';
 import { fail, ok } from '../../../../messaging/finding.js';
 import { isConfirmed, testedSentence } from '../../../admin/auth/effect.js';
@@ -8,7 +10,7 @@ import type { RemoteHost } from '../../../deploy/remote-host.js';
 import { makeFinal, passProbation, probationProblem } from '../../../deploy/rolling/finalize.js';
 import { observeMembers, readMembers } from '../../../deploy/rolling/restart.js';
 import { findingsOf, idsOf, type RollingRun } from '../../../deploy/rolling/run.js';
-import { confirm } from '../../output/confirm.js';
+import { confirm, isOutdated } from '../../output/confirm.js';
 import { done } from '../auth/common.js';
 import { type CommandContext, inTarget } from '../command.js';
 import { requireChecks } from './common.js';
@@ -78,6 +80,8 @@ export async function confirmAndFinalize(
       yes: given.yes,
       signal,
     });
+    const compare = async () => worseFindings(findings, await findingsOf(run, [], await readMembers(run.session, ids)));
+    if (await isOutdated(out, given.yes, compare)) return confirmAndFinalize(context, given, run);
     await finalize(context, given, run);
   }
   const version = members.statuses.get(members.leader ?? '')?.version ?? null;

@@ -24,7 +24,7 @@ import type { AuthStore } from '../../../admin/auth/store.js';
 import { plannedHost, withHost, withoutHost } from '../../../deploy/plan.js';
 import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
 import { onOff, type SettingValues, text } from '../../config/setting.js';
-import { confirm } from '../../output/confirm.js';
+import { confirm, isOutdated } from '../../output/confirm.js';
 import { Output } from '../../output/output.js';
 import { acceptUntestedSetting, adviceLines, done, folderSetting, openStore, remainingAccess } from '../auth/common.js';
 import { defineFolderCommand } from '../auth/folder-command.js';
@@ -327,8 +327,12 @@ export const deployRemoveCommand = defineFolderCommand({
     const purpose = `revoke the key of ${id} on ${address}, which is not a member`;
     let code: ExitCode = 0;
     if (isMember) code = await runWorkflow(context, given, { workflow: 'remove', node: id });
-    else if (!given.dryRun) await confirm(out, { action: 'remove', word: id, purpose, yes: given.yes, signal });
-    else if (!out.json) out.print(`Nothing was changed (--dry-run). It would ${purpose}.`);
+    else if (!given.dryRun) {
+      await confirm(out, { action: 'remove', word: id, purpose, yes: given.yes, signal });
+      const compare = async () => ((await memberIds(context, given)).includes(id) ? [`${id} has become a member`] : []);
+      if (await isOutdated(out, given.yes, compare))
+        code = await runWorkflow(context, given, { workflow: 'remove', node: id });
+    } else if (!out.json) out.print(`Nothing was changed (--dry-run). It would ${purpose}.`);
     if (isMember && given.dryRun && !out.json)
       out.print(`Afterwards it would revoke the key of ${id}, which cannot be undone.`);
     if (code === 0 && !given.dryRun) code = await retire(context, given, store, id);

@@ -1,4 +1,6 @@
 /** What `quorate deploy rollback` checks, asks and prints. */
+
+import { worseFindings } from '../../../../messaging/confirmed-plan.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { fail, warn } from '../../../../messaging/finding.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
@@ -22,7 +24,7 @@ import {
   withPresentMembers,
 } from '../../../deploy/rolling/rollback.js';
 import { idsOf } from '../../../deploy/rolling/run.js';
-import { confirm } from '../../output/confirm.js';
+import { confirm, isOutdated } from '../../output/confirm.js';
 import { done, openStore } from '../auth/common.js';
 import { type CommandContext, inTarget } from '../command.js';
 import { withSession } from '../session.js';
@@ -106,12 +108,11 @@ async function checkAndRollBack(
   const { out, signal } = context;
   const due = reached.facts.filter(goesBack);
   const ids = idsOf(due);
-  const members = await settledMembers(run);
-  const findings = [
-    ...reached.findings,
-    rollbackFinding(reached.facts),
-    ...ids.map((id) => restartFinding(id, ids, members, run.acceptsDowntime)),
-  ];
+  const restarts = async () => {
+    const members = await settledMembers(run);
+    return ids.map((id) => restartFinding(id, ids, members, run.acceptsDowntime));
+  };
+  const findings = [...reached.findings, rollbackFinding(reached.facts), ...(await restarts())];
   requireChecks(out, findings, given.verbose);
   const preview = reached.facts
     .map(({ id, version }) => `  ${id} ${ids.includes(id) ? 'returns to' : 'stays at'} version ${version}`)
@@ -120,6 +121,8 @@ async function checkAndRollBack(
     out.note(preview);
     const purpose = `take ${plural(due.length, 'host')} back${inTarget(context)}`;
     await confirm(out, { action: 'roll back', word: given.cluster, purpose, yes: given.yes, signal });
+    if (await isOutdated(out, given.yes, async () => worseFindings(findings, await restarts())))
+      return checkAndRollBack(context, given, run, reached, unreached);
     const after = await rollBack(
       run,
       run.hosts.filter(({ id }) => ids.includes(id)),

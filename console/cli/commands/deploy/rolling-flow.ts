@@ -1,3 +1,4 @@
+import { worseFindings } from '../../../../messaging/confirmed-plan.js';
 import { toQuorateError } from '../../../../messaging/errors.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { refuseUnwritable } from '../../../../messaging/util/new-folder.js';
@@ -20,7 +21,7 @@ import {
   manualProcedure,
   type RollingRun,
 } from '../../../deploy/rolling/run.js';
-import { confirm } from '../../output/confirm.js';
+import { confirm, isOutdated } from '../../output/confirm.js';
 import { done, openStore } from '../auth/common.js';
 import { type CommandContext, inTarget } from '../command.js';
 import { withSession } from '../session.js';
@@ -141,6 +142,10 @@ async function checkAndChange(
         yes: given.yes,
         signal,
       });
+    const compare = async () =>
+      worseFindings(checked, await findingsOf(run, due, await readMembers(session, idsOf(hosts))));
+    if (due.length > 0 && (await isOutdated(out, given.yes, compare)))
+      return checkAndChange(context, given, run, planChecked);
     if (abandoned !== undefined) await cancelOperation(session, abandoned);
     await changeAll(run, due, members);
   }

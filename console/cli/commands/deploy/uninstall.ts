@@ -1,11 +1,13 @@
 /** `quorate deploy uninstall`: removes the controller and the NATS server from this host. */
+
+import { worseFindings } from '../../../../messaging/confirmed-plan.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { ok, warn } from '../../../../messaging/finding.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import * as at from '../../../deploy/layout.js';
 import { dryRunSetting, setting, understoodSetting, yesSetting } from '../../config/common.js';
 import { onOff } from '../../config/setting.js';
-import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
+import { confirm, isOutdated, namedInScript, refuseUnnamed } from '../../output/confirm.js';
 import { defineCommand } from '../command.js';
 import { verboseSetting } from '../operations/verbose.js';
 import { acceptDowntimeSetting } from './common.js';
@@ -47,7 +49,7 @@ export const deployUninstallCommand = defineCommand({
     const report = new Report(out, id, given);
     report.require(host.systemFindings());
     const changes = (await import('../../../deploy/removal.js')).removalChanges(deletesData);
-    const quorum = await host.quorumFindings(context, id, changes, given.acceptsDowntime);
+    let quorum = await host.quorumFindings(context, id, changes, given.acceptsDowntime);
     const loss = warn(
       'what-is-lost',
       `the keys of ${id} will be deleted, and so will its log, model and backups in ${at.dataFolder}`,
@@ -57,14 +59,22 @@ export const deployUninstallCommand = defineCommand({
     if (!given.dryRun && changes.length > 0) {
       refuseUnnamed({ ...given, yes: yes && deletesData }, 'delete the data of a controller', id);
       const purpose = `uninstall ${id}, and ${deletesData ? 'delete' : 'keep'} its data`;
-      await confirm(out, {
-        action: 'uninstall',
-        word: id,
-        purpose,
-        yes,
-        inScript: deletesData ? namedInScript(id) : '--yes',
-        signal,
-      });
+      const compare = async () => {
+        const shown = quorum;
+        quorum = await host.quorumFindings(context, id, changes, given.acceptsDowntime);
+        report.require(quorum.filter(({ outcome }) => outcome === 'fail'));
+        return worseFindings(shown, quorum);
+      };
+      do
+        await confirm(out, {
+          action: 'uninstall',
+          word: id,
+          purpose,
+          yes,
+          inScript: deletesData ? namedInScript(id) : '--yes',
+          signal,
+        });
+      while (await isOutdated(out, yes, compare));
     }
     await host.withReservation(
       context,

@@ -5,6 +5,7 @@ import { formatPosition } from '../../../../messaging/position.js';
 import type { ApiResult } from '../../../../messaging/schemas/api.js';
 import { changeNameSchema, type UndoObstacle, type UndoPlan } from '../../../../messaging/schemas/changes.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
+import { undoDifferences } from '../../../admin/recheck.js';
 import { formatTime, plural } from '../../../presentation/format.js';
 import {
   changeText,
@@ -17,7 +18,7 @@ import {
 import { inputOfEdits } from '../../../rollout/edit-plan.js';
 import { clientSettings, dryRunSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { onOff, text } from '../../config/setting.js';
-import { confirm } from '../../output/confirm.js';
+import { confirm, isOutdated } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, followUp, inTarget } from '../command.js';
 import { abortForOverride, abortNotice, overriddenRollout, rolloutInTheWay } from '../rollout/override.js';
 import { printCompleted } from '../rollout/rollout.js';
@@ -106,6 +107,8 @@ export const modelUndoCommand = defineCommand({
           yes,
           signal,
         });
+      const compare = async () => undoDifferences(asked, await ask(through));
+      if (await isOutdated(out, yes || hasAborted, compare)) return undo({ client, connection });
       if (inTheWay) return abortForOverride(context, client, inTheWay).then(() => undo({ client, connection }, true));
       if (staged !== undefined) {
         const { counts, failedBefore } = plan;

@@ -21,14 +21,14 @@ import { clean } from '../../../presentation/text.js';
 import type { Edit } from '../../../rollout/edit-plan.js';
 import { clientSettings, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { anyText, integer, path, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
-import { confirm } from '../../output/confirm.js';
+import { confirm, isOutdated } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
 import { abortForEdits, abortForOverride, abortNotice, rolloutBlockingDeletion } from '../rollout/override.js';
 import { checkCreations, overrideSetting, PolicyCheck } from '../rollout/policy-check.js';
 import { rollOutEdits, stagingOfEdits } from '../rollout/staged-edits.js';
 import { stageSettings } from '../rollout/stages.js';
 import { prepareWait, type WaitSettings, waitForRouters, waitSettings } from '../routers/wait.js';
-import { withSession } from '../session.js';
+import { type Session, withSession } from '../session.js';
 import { getEntity, kindArgument, kinds, refArgument, type Written } from './model.js';
 import { mergedData, parseSets, parseTags, readFiles, setsWithinData, unquotedInSets } from './model-input.js';
 import { type PrecheckOptions, precheckCreates, precheckUpdates, type Update, warnOfUnquoted } from './precheck.js';
@@ -300,7 +300,7 @@ export const modelDeleteCommand = defineCommand({
     },
   ],
   async run(context, given) {
-    return withSession(context, given, async ({ client, connection }) => {
+    const attempt = async ({ client, connection }: Session): Promise<void> => {
       const { kind, ref, requestId } = given;
       const { entity } = await context.out.during(
         'Asking the leader',
@@ -320,12 +320,20 @@ export const modelDeleteCommand = defineCommand({
         yes: given.yes,
         signal: context.signal,
       });
+      const compare = async () => {
+        const now = (await entityToChange(client, kind, entity.id, { requestId })).entity;
+        return now.version === entity.version
+          ? []
+          : [`${kind} ${entity.name} was changed: version ${now.version} instead of ${entity.version}`];
+      };
+      if (await isOutdated(context.out, given.yes, compare)) return attempt({ client, connection });
       // Delete only the version that the operator confirmed, not a newer one.
       const version = given.version ?? (given.yes ? undefined : entity.version);
       if (inTheWay !== null) await abortForOverride(context, client, inTheWay);
       const deleted = client.request('model.delete', { kind, id: entity.id, version: inTheWay ? undefined : version });
       await report('deleted', await context.out.during('Deleting', deleted));
-    });
+    };
+    return withSession(context, given, attempt);
   },
 });
 

@@ -1,15 +1,15 @@
 /** `quorate operations cancel` and `resume`: control an operation that was started. */
-import type { OperationView } from '../../../../messaging/schemas/operations.js';
+import type { ConfirmedPlan, OperationView } from '../../../../messaging/schemas/operations.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
+import { recheckForOlderLeader } from '../../../admin/recheck.js';
 import { isFinished, resumptionSentences, titleOf } from '../../../presentation/operation.js';
-import { operationTitle } from '../../../presentation/workflow-names.js';
 import { clientSettings } from '../../config/common.js';
 import { confirm } from '../../output/confirm.js';
 import { planLines } from '../../output/operation-lines.js';
 import { always, type CommandContext, defineCommand, inTarget } from '../command.js';
 import { withSession } from '../session.js';
-import { inScriptOf, refuseUnconfirmed, understoodSettings } from './confirm-flags.js';
-import { detached, followOperation, operationArgument, operationSettings, refusal } from './operation-flow.js';
+import { understoodSettings } from './confirm-flags.js';
+import { confirmPlan, detached, followOperation, operationArgument, operationSettings } from './operation-flow.js';
 import { getOperation } from './operations.js';
 
 export const operationCancelCommand = defineCommand({
@@ -93,23 +93,13 @@ export const operationResumeCommand = defineCommand({
         return plan.mayRun ? 0 : 1;
       }
       await refuseReadOnly(session.connection, given);
-      if (plan.how !== 'none') {
-        out.note([...planLines(out, plan, inTarget(context), given), mayRun].join('\n'));
-        if (!plan.mayRun) throw refusal(plan);
-        refuseUnconfirmed(given, plan.parameters, plan.confirmation);
-        const word = plan.confirmation;
-        const inScript = inScriptOf(plan.parameters, word);
-        await confirm(out, {
-          action: plan.parameters.workflow,
-          word,
-          purpose: `continue: ${operationTitle(plan)}${inTarget(context)}`,
-          yes: given.yes,
-          inScript,
-          signal,
-        });
-      }
-      const resuming = session.client.request('operation.resume', { id }, { signal });
-      const operation = await out.during('Asking the leader', resuming);
+      const resume = async (confirmed?: ConfirmedPlan) => {
+        await recheckForOlderLeader(session.client, { id, confirmed }, given.timeoutMs);
+        return session.client.request('operation.resume', { id, confirmed }, { signal });
+      };
+      const operation = await (plan.how === 'none'
+        ? out.during('Asking the leader', resume())
+        : confirmPlan(context, given, plan, (_, confirmed) => resume(confirmed)));
       if (given.detach) return detached(context, operation);
       return followOperation(context, session, operation);
     });

@@ -4,17 +4,24 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { confirmedOf, planChangeOf, type ShownPlan } from '../../../../messaging/confirmed-plan.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
-import type { Finding, OperationView, WorkflowParameters } from '../../../../messaging/schemas/operations.js';
+import type {
+  ConfirmedPlan,
+  Finding,
+  OperationView,
+  WorkflowParameters,
+} from '../../../../messaging/schemas/operations.js';
 import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
+import { recheckForOlderLeader } from '../../../admin/recheck.js';
 import { plural } from '../../../presentation/format.js';
-import { isFinished, titleOf } from '../../../presentation/operation.js';
+import { isFinished, laterWritesTexts, resumptionSentences, titleOf } from '../../../presentation/operation.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
 import { dryRunSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { type Asked, onOff, type SettingTable, type SettingValues } from '../../config/setting.js';
-import { confirm } from '../../output/confirm.js';
+import { confirm, showDifferences } from '../../output/confirm.js';
 import { planLines } from '../../output/operation-lines.js';
 import { StepPrinter } from '../../output/step-printer.js';
 import { listSnapshots } from '../cluster/list-snapshots.js';
@@ -92,25 +99,47 @@ export async function runOperation(
         );
       return plan.mayRun ? 0 : 1;
     }
-    out.note(planLines(out, plan, inTarget(context), given).join('\n'));
-    if (!plan.mayRun) throw refusal(plan);
-    refuseUnconfirmed(given, parameters, plan.confirmation);
-    const word = plan.confirmation;
-    const inScript = inScriptOf(parameters, word);
-    await confirm(out, {
-      action: plan.parameters.workflow,
-      word,
-      purpose: `${operationTitle(plan)}${inTarget(context)}`,
-      yes: given.yes,
-      inScript,
-      signal,
+    const started = await confirmPlan(context, given, plan, async (shown, confirmed) => {
+      // The leader may have chosen the target, and the operator has confirmed that one.
+      const params = confirmed === undefined ? parameters : { ...shown.parameters, confirmed };
+      await recheckForOlderLeader(session.client, params, timeoutMs);
+      return session.client.request('operation.start', params, { requestId: given.requestId, timeoutMs, signal });
     });
-    const started = await out.during(
-      'Starting',
-      session.client.request('operation.start', parameters, { requestId: given.requestId, timeoutMs, signal }),
-    );
     return given.detach ? detached(context, started) : followOperation(context, session, started);
   });
+}
+
+/** Shows a plan, asks for confirmation, and calls `start`. If the plan has changed by then, it asks again. */
+export async function confirmPlan(
+  context: CommandContext,
+  given: OperationSettings,
+  plan: ShownPlan,
+  start: (shown: ShownPlan, confirmed: ConfirmedPlan | undefined) => Promise<OperationView>,
+  coversWrites = false,
+): Promise<OperationView> {
+  const { out, signal } = context;
+  const { parameters, confirmation: word, how } = plan;
+  out.note(planLines(out, plan, inTarget(context), given).join('\n'));
+  if (!plan.mayRun) throw refusal(plan);
+  if (how !== undefined) out.note(resumptionSentences[how]);
+  refuseUnconfirmed(given, parameters, word);
+  if (!given.yes && out.canAsk) for (const text of laterWritesTexts(plan, coversWrites)) out.warn(text);
+  await confirm(out, {
+    action: parameters.workflow,
+    word,
+    purpose: `${how === undefined ? '' : 'continue: '}${operationTitle(plan)}${inTarget(context)}`,
+    yes: given.yes,
+    inScript: inScriptOf(parameters, word),
+    signal,
+  });
+  try {
+    return await out.during('Starting', start(plan, given.yes ? undefined : confirmedOf(plan, coversWrites)));
+  } catch (error) {
+    const change = planChangeOf(toQuorateError(error));
+    if (change === null) throw error;
+    showDifferences(out, change.differences);
+    return confirmPlan(context, given, change.plan, start, change.coversWrites);
+  }
 }
 
 async function isBegun(client: Session['client'], id: string): Promise<boolean> {

@@ -4,6 +4,7 @@
  */
 
 import type { ApiClient } from '../../../../messaging/api-client.js';
+import { worseFindings } from '../../../../messaging/confirmed-plan.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { fail, ok, warn } from '../../../../messaging/finding.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
@@ -21,13 +22,13 @@ import { allOfKind, markRevoked, routerEntity } from '../../../admin/auth/model-
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
 import { onOff, text } from '../../config/setting.js';
-import { confirm } from '../../output/confirm.js';
+import { confirm, isOutdated } from '../../output/confirm.js';
 import { checkLines } from '../../output/operation-lines.js';
 import { acceptUntestedSetting, appliedLines, done, folderSetting, openStore } from '../auth/common.js';
 import { defineFolderCommand } from '../auth/folder-command.js';
 import { always, argument, type CommandContext, type ExitCode, inTarget } from '../command.js';
 import { verboseSetting } from '../operations/verbose.js';
-import { withSession } from '../session.js';
+import { type Session, withSession } from '../session.js';
 
 export const routersRetireCommand = defineFolderCommand({
   path: ['routers', 'retire'],
@@ -67,7 +68,7 @@ export const routersRetireCommand = defineFolderCommand({
     const access = given.keepKey
       ? null
       : { ...accessFor(given.directory, given.cluster, given.nats), acceptsUntested, tlsFirst };
-    return withSession(context, given, async ({ client, connection }) => {
+    const attempt = async ({ client, connection }: Session): Promise<ExitCode> => {
       if (!given.dryRun) await refuseReadOnly(connection, given);
       const findings = await out.during('Running the checks', findingsOf(client, access, id));
       const failed = findings.find(({ outcome }) => outcome === 'fail');
@@ -96,8 +97,11 @@ export const routersRetireCommand = defineFolderCommand({
         yes: given.yes,
         signal,
       });
+      const compare = async () => worseFindings(findings, await findingsOf(client, access, id));
+      if (await isOutdated(out, given.yes, compare)) return attempt({ client, connection });
       return retire(context, client, access, id);
-    });
+    };
+    return withSession(context, given, attempt);
   },
 });
 

@@ -8,9 +8,12 @@ import { glyphs, type Level, type Tone } from '../../../presentation/tones.js';
 import { remedyLines, sentenceLines } from '../text.js';
 import type { Span, Spans } from './line.js';
 
+/** The finding with which the dialog of a restore begins, and which `planLines` leaves out. */
+export const isLoss = ({ check }: Finding): boolean => check === 'what-is-lost';
+
 export function planLines(plan: OperationPlan, width: number): readonly Spans[] {
-  const passed = plan.findings.filter((finding) => finding.outcome === 'ok');
-  const others = plan.findings.filter((finding) => finding.outcome !== 'ok');
+  const passed = plan.findings.filter((finding) => finding.outcome === 'ok' && !isLoss(finding));
+  const others = plan.findings.filter((finding) => finding.outcome !== 'ok' && !isLoss(finding));
   return [
     verdictLine(plan.findings),
     ...findingLines(others, width),

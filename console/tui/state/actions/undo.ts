@@ -128,8 +128,8 @@ function confirm(state: State, dialog: UndoOverlay): Step<State> {
 function undo(state: State, dialog: UndoOverlay, known: UndoPlan, requestId: string): Step<State> {
   const isRetry = dialog.phase.step === 'refused';
   const phase = { step: 'undoing', plan: known, since: state.now, requestId, isRetry } as const;
-  const request = { verb: 'model.undo', params: pick(dialog), number: dialog.number, requestId } as const;
-  return [put(state, dialog, { phase }), [{ type: 'request', timeoutMs: undoTimeoutMs, request }]];
+  const request = { verb: 'model.undo', params: pick(dialog), number: dialog.number, requestId, shown: known } as const;
+  return [put(state, dialog, { phase }), [{ type: 'request', timeoutMs: undoTimeoutMs, request, isRetry }]];
 }
 
 function close(state: State, { phase }: UndoOverlay): Step<State> {

@@ -3,7 +3,9 @@
  * confirmation, starts the operation, and shows its steps and the verified result. The confirmation can be typed only
  * if no check failed. The leader decides whether an operation may run.
  */
-import type { OperationPlan, OperationView, ParametersView, WorkflowParameters } from '../../../../messaging/index.js';
+
+import { confirmedOf, planChangeOf, type ShownPlan } from '../../../../messaging/confirmed-plan.js';
+import type { OperationView, ParametersView, WorkflowParameters } from '../../../../messaging/index.js';
 import { isUncertainAfter } from '../../../../messaging/may-be-done.js';
 import {
   type Confirmation,
@@ -94,7 +96,11 @@ function watching(state: State, operation: string): WorkflowPhase {
 export function askAgain(state: State, dialog: WorkflowOverlay): Step<State> {
   const { phase, aim } = dialog;
   if (aim.type !== 'cancel' && (phase.step === 'planned' || (phase.step === 'refused' && phase.during === 'plan'))) {
-    const again = withDialog(state, dialog, { input: emptyInput, phase: { step: 'planning', since: state.now } });
+    const again = withDialog(state, dialog, {
+      input: emptyInput,
+      outdated: undefined,
+      phase: { step: 'planning', since: state.now },
+    });
     return [again, [planRequest(dialog, aim)]];
   }
   if (phase.step === 'refused' && phase.retry !== null)
@@ -123,19 +129,25 @@ export function confirm(state: State, dialog: WorkflowOverlay): Step<State> {
   return start({ ...state, count }, dialog, plan, `${state.nonce}-${count}`);
 }
 
-function start(state: State, dialog: WorkflowOverlay, plan: OperationPlan | null, requestId: string): Step<State> {
+function start(state: State, dialog: WorkflowOverlay, plan: ShownPlan | null, requestId: string): Step<State> {
   const { aim, number } = dialog;
   const isRetry = dialog.phase.step === 'refused';
   const started = withDialog(state, dialog, {
     top: 0,
     phase: { step: 'starting', plan, since: state.now, requestId, isRetry },
   });
+  const confirmed = plan === null ? {} : { confirmed: confirmedOf(plan, dialog.outdated?.coversWrites) };
   const request: Request =
     aim.type === 'start'
       ? // Use the plan's parameters: the leader may have chosen the target of a transfer, and the operator confirmed that one.
-        { verb: 'operation.start', params: plan?.parameters ?? aim.parameters, number, requestId }
-      : { verb: `operation.${aim.type}`, params: { id: aim.operation }, number, requestId };
-  return [started, [change(request)]];
+        {
+          verb: 'operation.start',
+          params: { ...(plan?.parameters ?? aim.parameters), ...confirmed },
+          number,
+          requestId,
+        }
+      : { verb: `operation.${aim.type}`, params: { id: aim.operation, ...confirmed }, number, requestId };
+  return [started, [{ ...change(request), isRetry }]];
 }
 
 type PlanVerb = 'operation.plan' | 'operation.plan-resume';
@@ -164,6 +176,12 @@ export function takeStarted(state: State, answer: Extract<Answer, { verb: StartV
   if (dialog === null || dialog.number !== answer.request.number || dialog.phase.step !== 'starting') return [held, []];
   if (!answer.outcome.ok) {
     const { error } = answer.outcome;
+    const changed = planChangeOf(error);
+    if (changed !== null) {
+      const { plan, ...outdated } = changed;
+      const phase: WorkflowPhase = { step: 'planned', plan, at: state.now, how: plan.how ?? null };
+      return [withDialog(held, dialog, { phase, outdated, input: emptyInput, top: 0 }), []];
+    }
     const retry = isUncertainAfter(dialog.phase.isRetry, error)
       ? { plan: dialog.phase.plan, requestId: dialog.phase.requestId }
       : null;

@@ -1,0 +1,31 @@
+/** Compares what an operator has confirmed with the present, for the requests for which the leader does not. */
+import type { ApiClient } from '../../messaging/api-client.js';
+import { refuseChanged } from '../../messaging/confirmed-plan.js';
+import type { ApiParams, UndoPlan } from '../../messaging/index.js';
+import { countsText, undoWarnings } from '../presentation/past-changes.js';
+
+/**
+ * A leader before 0.6.0, whose plans have no `losses`, ignores `confirmed`. A failed check is left to that leader.
+ * @throws QuorateError `plan-changed`
+ */
+export async function recheckForOlderLeader(
+  client: ApiClient,
+  { confirmed, ...params }: ApiParams<'operation.start'> | ApiParams<'operation.resume'>,
+  timeoutMs: number,
+): Promise<void> {
+  if (confirmed === undefined || confirmed.losses !== undefined) return;
+  const plan = await ('id' in params
+    ? client.request('operation.plan-resume', params, { timeoutMs })
+    : client.request('operation.plan', params, { timeoutMs }));
+  if (plan.mayRun) refuseChanged(confirmed, plan);
+}
+
+/** An undo grows while its command is still writing. Conflicts with other changes are refused by the leader. */
+export function undoDifferences(shown: UndoPlan, now: UndoPlan): readonly string[] {
+  if (now.counts.length === 0) return [];
+  const [before, after] = [countsText(shown.counts), countsText(now.counts)];
+  return [
+    ...(before === after ? [] : [`the result would be "${after}" instead of "${before}"`]),
+    ...undoWarnings(now).filter((warning) => !undoWarnings(shown).includes(warning)),
+  ];
+}
