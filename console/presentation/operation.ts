@@ -107,6 +107,7 @@ export interface ImpactRow {
   readonly trend: 'better' | 'worse' | null;
 }
 
+/** Empty if the operation changes none of the numbers. */
 export function impactRows(before: Impact, after: Impact): readonly ImpactRow[] {
   const row = (name: string, key: keyof Impact): ImpactRow => ({
     name,
@@ -116,18 +117,20 @@ export function impactRows(before: Impact, after: Impact): readonly ImpactRow[] 
   });
   const survived = row('failures survived', 'failuresSurvived');
   const trend = survived.after === survived.before ? null : survived.after > survived.before ? 'better' : 'worse';
-  return [
+  const rows: readonly ImpactRow[] = [
     row('voters', 'voters'),
     row('healthy voters', 'healthyVoters'),
     row('quorum', 'quorum'),
     { ...survived, trend },
   ];
+  return rows.some((each) => each.before !== each.after) ? rows : [];
 }
 
 const stepTones: Readonly<Record<string, Emphasis>> = { pending: 'dim', done: 'ok', failed: 'bad', skipped: 'dim' };
 const stepGlyphs: Readonly<Record<string, string>> = { pending: '·', running: '▸' };
 
-export interface ShownStep {
+export interface ShownStep extends Pick<StepRecord, 'detail'> {
+  readonly state: string;
   readonly tone: Emphasis;
   readonly glyph: string;
   /** The step's duration; empty if the step has not begun. */
@@ -135,10 +138,14 @@ export interface ShownStep {
 }
 
 /** The duration of a running step is measured up to `now`. If `now` is null, only finished steps show a duration. */
-export function shownStep({ state, startedAt, finishedAt }: StepRecord, now: number | null): ShownStep {
+export function shownStep({ state, detail, startedAt, finishedAt }: StepRecord, now: number | null): ShownStep {
   const tone = ofName(stepTones, state) ?? 'info';
   const until = finishedAt ?? (state === 'running' ? now : null);
+  // The record has no state for this, because older members could not read it.
+  const undone = state === 'skipped' ? /^undone: (.*)/su.exec(detail)?.[1] : undefined;
   return {
+    state: undone === undefined ? state : 'undone',
+    detail: undone ?? detail,
     tone,
     glyph: ofName(stepGlyphs, state) ?? glyphs[tone === 'dim' ? 'info' : tone],
     took: startedAt === null || until === null ? '' : formatDuration(until - startedAt),
@@ -149,8 +156,8 @@ export function shownStep({ state, startedAt, finishedAt }: StepRecord, now: num
 export function laterWritesTexts({ findings, losses }: OperationPlan, coversWrites = false): readonly string[] {
   if (coversWrites) return ['Clients are writing. Confirming also discards all further writes until the restore.'];
   if (!findings.some(({ check, outcome }) => check === 'what-is-lost' && outcome !== 'ok')) return [];
-  const limit = losses === undefined ? '' : `, to at most ${furtherEntitiesMax} more entities`;
-  return [`Confirming also discards writes since this check${limit}.`];
+  const limit = losses === undefined ? '' : ` (up to ${furtherEntitiesMax} more entities)`;
+  return [`Confirming also discards later writes${limit}.`];
 }
 
 /** How a failed operation would continue. */
@@ -196,4 +203,13 @@ function byWhom(name: string, origin: string | null | undefined, at: number): st
 
 export function isFinished(operation: OperationView): boolean {
   return operation.state === 'done' || operation.state === 'failed' || operation.state === 'cancelled';
+}
+
+/** An older leader does not say whether a step can be undone, and may still refuse. */
+export function isCancellable({ state, cancellation, cancellable, verifications }: OperationView): boolean {
+  return (
+    state === 'running' &&
+    cancellation === undefined &&
+    (cancellable ?? verifications.every((each) => each.state === 'pending'))
+  );
 }

@@ -51,9 +51,10 @@ export function checkLines(out: Output, findings: readonly Finding[], verbose: b
 }
 
 export function impactLines(before: Impact, after: Impact): readonly string[] {
-  return impactRows(before, after).map(
+  const rows = impactRows(before, after).map(
     (row) => `  ${row.name.padEnd(18)} ${row.before === row.after ? row.before : `${row.before} → ${row.after}`}`,
   );
+  return rows.length === 0 ? [] : ['', 'Effect', ...rows];
 }
 
 /** If a step does not fit into one line of `width`, its result is shown below its title. */
@@ -91,8 +92,6 @@ export function planLines(
     'Checks',
     ...checkLines(out, plan.findings, verbose),
     ...(list ? ['', 'Entities', ...entityTexts(plan).map((text) => `  ${text}`)] : []),
-    '',
-    'Effect',
     ...impactLines(plan.before, plan.after),
     '',
     'Steps',
@@ -111,8 +110,6 @@ export function operationLines(out: Output, operation: OperationView, verbose: b
     '',
     'Checks',
     ...checkLines(out, operation.findings, verbose),
-    '',
-    'Effect',
     ...impactLines(operation.before, operation.after),
     ...stepsOf('Steps', steps),
     ...stepsOf('Verified', verifications),

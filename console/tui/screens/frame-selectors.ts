@@ -10,13 +10,14 @@ import { contextsOf, pressKey } from '../state/input/keys.js';
 import { listOf, screenTitles } from '../state/input/navigation.js';
 import { controllerHere } from '../state/input/selected-row.js';
 import { flashLines, headerRows } from '../state/layout.js';
-import { cursorOf, shownRows } from '../state/lists/rows.js';
+import { cursorOf, marksOf, selectedRow, shownRows } from '../state/lists/rows.js';
 import { type ListName, type Place, placeOf, type State, withView } from '../state/state.js';
-import { tabsOf } from '../state/tabs.js';
+import { allTabsOf, tabsOf } from '../state/tabs.js';
 import type { FooterProps } from './components/footer.js';
 import type { HeaderProps } from './components/header.js';
 
 export function headerOf(state: State): HeaderProps {
+  const allTabs = allTabsOf(state);
   return {
     cluster: state.cluster,
     mark: state.origin.mark,
@@ -24,7 +25,8 @@ export function headerOf(state: State): HeaderProps {
     operator: state.operator,
     restriction: state.readOnly ? 'read-only' : state.locked ? 'locked' : null,
     health: judgeHealth(state),
-    tabs: tabsOf(state),
+    tabs: tabsOf(state, allTabs),
+    allTabs,
     height: headerRows(state),
     insecurity: insecurityOf(state),
   };
@@ -95,7 +97,7 @@ function worksNow(state: State, { action, keys }: Binding): boolean {
   if (list !== null && ['enter', 'mark', 'actions', 'edit'].includes(action))
     return shownRows(state, list).rows.length > 0;
   if (action !== 'back') return true;
-  const narrowed = list !== null && (state.view.lists[list].filter !== '' || state.view.lists[list].marks.length > 0);
+  const narrowed = list !== null && (state.view.lists[list].filter !== '' || marksOf(state, list).length > 0);
   return narrowed || state.view.places.length > 1 || placeOf(state).screen !== 'overview';
 }
 
@@ -113,5 +115,6 @@ function cursorShown(state: State): FooterProps['cursor'] {
   }
   const list = listOf(state);
   if (overlay !== null || list === null || placeOf(state).screen === 'overview') return null;
+  if (selectedRow(state, list) === null) return null;
   return { index: cursorOf(state, list), count: shownRows(state, list).rows.length };
 }

@@ -77,10 +77,9 @@ export function memberLines(viewport: Viewport, facts: Facts, row: MemberRow): r
     title,
     ...attention,
     ...bringBack,
-    ...fieldLines(identityFields(status, wallTime(viewport)), width),
-    [],
-    ...section('Raft', width, raft === null ? [] : fieldLines(raftFields(row, raft), width)),
+    ...(raft === null ? [] : [...fieldLines(raftFields(row, raft), width), []]),
     ...section('Followers', width, raft === null || !row.leads ? [] : progressLines(raft)),
+    ...section('Process', width, fieldLines(identityFields(status, wallTime(viewport)), width)),
     ...section('Rates and latency', width, [
       ...commitLines(facts, row, width),
       ...fieldLines(latencyFields(status), width),
@@ -88,6 +87,11 @@ export function memberLines(viewport: Viewport, facts: Facts, row: MemberRow): r
     ...section('Host', width, host === undefined ? [] : [...fieldLines(hostFields(facts, host), width), ...ofHosts]),
     ...section('Storage', width, fieldLines(storageFields(status), width)),
     ...section('Backups', width, fieldLines(backupFields(status, wallTime(viewport)), width)),
+    ...section(
+      'Feature gates',
+      width,
+      fieldLines([{ name: 'Enabled', value: gateText(status.gates) || 'none' }], width),
+    ),
     ...section('Counters since its start', width, counterLines(status.counters, 'controller', width)),
   ];
 }
@@ -150,7 +154,6 @@ function identityFields(status: NodeStatus, now: number): readonly Field[] {
     { name: 'Position', value: positionPhrase(status.position) },
     { name: 'Reached at', value: status.addresses.join(', ') || '-' },
     ...(status.http === null ? [] : [{ name: 'Health at', value: `http://${status.http}/readyz, /metrics` }]),
-    { name: 'Feature gates', value: gateText(status.gates) || 'none enabled' },
     { name: 'Routers', value: `${formatCount(status.routers.online)} of ${formatCount(status.routers.known)} online` },
   ];
 }

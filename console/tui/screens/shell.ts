@@ -4,6 +4,7 @@
  * frame (frames.ts), while keys are handled at once.
  */
 
+import { homedir } from 'node:os';
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { planChanged } from '../../../messaging/confirmed-plan.js';
 import { toQuorateError } from '../../../messaging/errors.js';
@@ -12,10 +13,12 @@ import type { QuorateEvent } from '../../../messaging/schemas/events.js';
 import { currentMoment } from '../../../messaging/util/steady-time.js';
 import { isReadOnly } from '../../admin/read-only.js';
 import { recheckForOlderLeader, undoDifferences } from '../../admin/recheck.js';
+import { readLocal, upload } from '../../admin/snapshot-upload.js';
 import { checkWrite } from '../../model-files/cluster/check-write.js';
 import { driveRollout, followLeader, stageTimeoutDefaultMs } from '../../rollout/drive.js';
 import { startRollout } from '../../rollout/start.js';
 import type { Clusters } from '../state/clusters.js';
+import { preparingOf } from '../state/data/snapshots.js';
 import { eventsMax, tickMs } from '../state/limits.js';
 import type { Answer, Effect, Message, Outcome, Request } from '../state/messages.js';
 import type { ProcessControl } from '../state/processes.js';
@@ -180,6 +183,9 @@ function listen(options: ShellOptions, stepper: Stepper): () => void {
     client.watchOperations((operation) => stepper.hear({ type: 'operation', operation })),
     options.processControl?.watch((processes) => stepper.hear({ type: 'processes', processes })),
   ];
+  options.processControl?.setup?.catch((error) =>
+    stepper.hear({ type: 'problem', error: toQuorateError(error).toWire() }),
+  );
   const ticking = setInterval(() => stepper.tick(), tickMs);
   // Load the names of the contexts now, so that they can be typed in the palette. Their health is checked only when
   // they are shown.
@@ -235,6 +241,9 @@ function perform(effect: Effect, options: ShellOptions, stepper: Stepper): void 
         stepper.hear({ ...effect, type: 'process-controlled', outcome }),
       );
       return;
+    case 'upload':
+      void sendSnapshot(effect, options.client, stepper);
+      return;
     case 'collect':
       void collect(options, stepper);
       return;
@@ -265,6 +274,25 @@ function perform(effect: Effect, options: ShellOptions, stepper: Stepper): void 
       options.quit();
       return;
   }
+}
+
+/** Closing the dialog ends the upload. */
+async function sendSnapshot(
+  { number, path: typed }: Extract<Effect, { type: 'upload' }>,
+  client: ApiClient,
+  stepper: Stepper,
+): Promise<void> {
+  const path = typed.startsWith('~/') ? `${homedir()}${typed.slice(1)}` : typed;
+  const closed = new AbortController();
+  const outcome = await outcomeOf(async () => {
+    const file = await readLocal(path, 'open Backups');
+    await upload(client, file, path, AbortSignal.any([stepper.signal, closed.signal]), (sentBytes) => {
+      if (preparingOf(stepper.state)?.number !== number) closed.abort();
+      stepper.hear({ type: 'uploading', number, sentBytes, sizeBytes: file.sizeBytes });
+    });
+    return file;
+  });
+  stepper.hear({ type: 'uploaded', number, outcome });
 }
 
 async function performStaged(

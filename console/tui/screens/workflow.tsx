@@ -5,6 +5,7 @@ import { wallTime } from '../../../messaging/util/steady-time.js';
 import { outdatedHeading } from '../../presentation/confirmation.js';
 import { capital, formatAge, formatDuration, formatTime, plural } from '../../presentation/format.js';
 import {
+  isCancellable,
   knownUntil,
   laterWritesTexts,
   operationState,
@@ -28,7 +29,7 @@ import {
   impactLines,
   isLoss,
   planLines,
-  stepLines,
+  progressLines,
   trailLines,
   verdictLine,
 } from './components/operation-lines.js';
@@ -222,7 +223,7 @@ function recordLines(
   const warning = volatile(formatDuration(silent), (time) => ` ${glyphs.warn} No update for ${time}${request}.`);
   const isStale = held.operation.finishedAt === null && silent > operationSilentMs;
   const stale: Spans[] = isStale ? [[{ ...warning, tone: 'warn' }]] : [];
-  return [...operationLines(viewport, records, held.operation, next(held.operation)), ...stale, ...problem];
+  return operationLines(viewport, records, held.operation, [...stale, ...problem, ...next(held.operation)]);
 }
 
 export function OperationScreen({ records, id }: { readonly records: Records; readonly id: string }) {
@@ -254,18 +255,16 @@ function operationLines(
     ],
     width,
   });
+  // The result comes before the long lists, so that it is visible in a small terminal.
+  const head = [title, ...resultLines(viewport, records, operation), ...errorLines(operation.error, width), ...next];
+  const progress = progressLines(operation, knownUntil(records), width, viewport.height - head.length);
   return [
-    title,
+    ...head,
+    ...progress.lines,
     ...trailLines(operation, width),
     [],
-    // The result comes before the long lists, so that it is visible in a small terminal.
-    ...resultLines(viewport, records, operation),
-    ...errorLines(operation.error, width),
-    ...next,
-    ...stepLines('Steps', operation.steps, knownUntil(records), width),
-    ...stepLines('Verified', operation.verifications, knownUntil(records), width),
     ...impactLines(operation.before, operation.after),
-    [],
+    ...progress.rest,
     verdictLine(operation.findings),
     ...findingLines(operation.findings, width),
   ];
@@ -273,9 +272,8 @@ function operationLines(
 
 /** The commands that are still available for the operation. */
 function nextLines(key: string, operation: OperationView): readonly Spans[] {
-  const { state, cancellation } = operation;
   if (isResumable(operation)) return [keyLine(key, 'resume it'), []];
-  return state === 'running' && cancellation === undefined ? [keyLine(key, 'cancel it'), []] : [];
+  return isCancellable(operation) ? [keyLine(key, 'cancel it'), []] : [];
 }
 
 /** Reports success only if all verifications have passed. */

@@ -24,18 +24,13 @@ export function isTooSmall(size: Size): boolean {
 /** A terminal with fewer rows has no room for the blank line below the tabs, or for the remedies of notes. */
 const roomyRowsMin = 30;
 
-/** The first row of the tab bar, below the path and the health. */
+/** The row of the tab bar, below the path and the health. */
 export const tabsTop = 2;
-
-/** Below 150 columns, the tabs take two rows, because their titles would be unreadable in one. */
-export function tabRows({ columns, rows }: Size): 1 | 2 {
-  return columns >= 60 && columns < 150 && rows >= 22 ? 2 : 1;
-}
 
 /** The last row is the warning about an insecure connection, or a blank line if there is room for it. */
 export function headerRows(state: State): number {
   const hasLastRow = state.size.rows >= roomyRowsMin || insecurityOf(state) !== null;
-  return tabsTop + tabRows(state.size) + (hasLastRow ? 1 : 0);
+  return tabsTop + 1 + (hasLastRow ? 1 : 0);
 }
 
 const footerRows = 1;

@@ -137,6 +137,14 @@ export interface PreparedEdit {
 }
 
 export type Message =
+  | { readonly type: 'uploading'; readonly number: number; readonly sentBytes: number; readonly sizeBytes: number }
+  | {
+      readonly type: 'uploaded';
+      readonly number: number;
+      readonly outcome: Outcome<{ sha256: string; sizeBytes: number }>;
+    }
+  /** The program that opened the console reports a problem of its own. */
+  | { readonly type: 'problem'; readonly error: WireError }
   | { readonly type: 'write-checked'; readonly number: number; readonly outcome: Outcome<Reach> }
   | { readonly type: 'stages-planned'; readonly number: number; readonly outcome: Outcome<PreparedEdit> }
   | { readonly type: 'rollout-started'; readonly number: number; readonly outcome: Outcome<StagedRollout> }
@@ -169,6 +177,8 @@ export type Message =
   | { readonly type: 'paste'; readonly text: string };
 
 export type Effect =
+  /** Sends a snapshot on this machine to the leader; answered by `uploading`, then by `uploaded`. */
+  | { readonly type: 'upload'; readonly number: number; readonly path: string }
   /** Validates a write against the whole model; answered by `write-checked`. */
   | { readonly type: 'check-write'; readonly number: number; readonly write: EntityWrite }
   /** Reads the model and the routers, and plans the stages of an edit; answered by `stages-planned`. */

@@ -11,15 +11,15 @@ import type { EntityDocument } from '../../model-files/formats/entity-document.j
 import type { TextInput } from './input/text-input.js';
 import type { PreparedEdit } from './messages.js';
 
-/** Name of a snapshot, and the controller that holds it. */
+/** Name of a snapshot, and the controller that holds it. Without a controller, the name is a path on this machine. */
 export interface SnapshotPlace {
-  readonly node: string;
+  readonly node: string | null;
   readonly name: string;
 }
 
 /** Purpose of a workflow dialog: starting, resuming or cancelling an operation. */
 export type WorkflowAim =
-  /** `file`: the snapshot on a controller that a restore uses. */
+  /** `file`: the snapshot that a restore uses. */
   | { readonly type: 'start'; readonly parameters: WorkflowParameters; readonly file?: SnapshotPlace }
   | { readonly type: 'resume'; readonly operation: string }
   | { readonly type: 'cancel'; readonly operation: string };
@@ -96,13 +96,11 @@ export type Overlay =
       readonly phase: WorkflowPhase;
     };
 /** The dialog that is shown while a snapshot is sent to the leader, before the checks of a restore. */
-export interface PreparingOverlay {
+export interface PreparingOverlay extends SnapshotPlace {
   readonly kind: 'preparing';
   readonly number: number;
-  readonly node: string;
-  readonly name: string;
   readonly since: number;
-  /** Null while the controller that holds the file is reading it. */
+  /** Null while the file is being read or uploaded. */
   readonly file: { readonly sha256: string; readonly sizeBytes: number } | null;
   readonly progress: string;
   readonly asking: boolean;

@@ -18,6 +18,8 @@ export interface ProcessRequest {
 }
 
 export interface ProcessControl {
+  /** Work that continues while the console is open. The console shows its failure. */
+  readonly setup?: Promise<void>;
   /** Calls the listener at once, and whenever a process starts or ends. Returns a function that unsubscribes. */
   watch(listener: (processes: readonly ManagedProcess[]) => void): () => void;
   /** Resolves when the effect of the action has been observed. */

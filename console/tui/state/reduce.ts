@@ -26,15 +26,16 @@ import {
   pollSnapshots,
   takeSnapshots,
   takeStaged,
+  takeUploadProgress,
   takeVerified,
 } from './data/snapshots.js';
 import { countSeconds, takeEvents, takeStatus } from './data/store.js';
 import { paste, pressKey } from './input/keys.js';
 import { pressMouse } from './input/mouse.js';
-import { flash, flashed } from './input/navigation.js';
+import { flash, flashed, listOf } from './input/navigation.js';
 import { takeMatches } from './input/text-search.js';
 import { pollChanges, takeChanges } from './lists/change-list.js';
-import { pinCursor } from './lists/rows.js';
+import { pinCursor, withSelection } from './lists/rows.js';
 import type { Answer, Effect, Message, Step } from './messages.js';
 import { type State, withView } from './state.js';
 
@@ -64,6 +65,12 @@ export function reduce(state: State, message: Message): Step<State> {
       return [takeOperation(state, message.operation), []];
     case 'answer':
       return answer(state, message);
+    case 'uploading':
+      return [takeUploadProgress(state, message), []];
+    case 'uploaded':
+      return onRestoreFileRead(state, message);
+    case 'problem':
+      return [flash(state, 'warn', message.error.message, message.error.remedy), []];
     case 'edited':
       return takeEdited(state, message);
     case 'write-checked':
@@ -85,12 +92,17 @@ export function reduce(state: State, message: Message): Step<State> {
         ? flashed(state, 'ok', `Written to ${message.outcome.value}`)
         : [flash(state, 'bad', message.outcome.error.message, message.outcome.error.remedy), []];
     case 'key':
-      return pressKey(state, message);
+      return afterInput(state, pressKey(state, message));
     case 'mouse':
-      return pressMouse(state, message);
+      return afterInput(state, pressMouse(state, message));
     case 'paste':
       return paste(state, message.text);
   }
+}
+
+/** A screen opens with a selected row. */
+function afterInput(before: State, [state, effects]: Step<State>): Step<State> {
+  return [state.view.places === before.view.places ? state : withSelection(state, listOf(state)), effects];
 }
 
 /** Applies several messages in order. */
@@ -148,7 +160,7 @@ function answer(state: State, message: Answer): Step<State> {
     case 'snapshot.verify':
       return [takeVerified(state, message), []];
     case 'restore.take':
-      return onRestoreFileRead(state, message);
+      return onRestoreFileRead(state, { ...message.request, outcome: message.outcome });
     case 'restore.stage':
       return takeStaged(state, message);
     case 'snapshot.create':

@@ -1,4 +1,4 @@
-/** The tab bar: one tab for each main screen, with its key and a badge that counts what needs attention there. */
+/** The tab bar: the main screens in four groups, each screen with its key and a badge that counts its problems. */
 
 import { hostsOf } from '../../../messaging/health/hosts.js';
 import { keepersOf, membersOf } from '../../../messaging/health/members.js';
@@ -14,7 +14,6 @@ import { reasonsOf } from './actions/quick-fixes.js';
 import { lastRolloutOf } from './data/rollout.js';
 import { countRouters } from './data/routers.js';
 import { type MainScreen, mainScreens, screenTitles } from './input/navigation.js';
-import { tabRows } from './layout.js';
 import { hostTrouble } from './lists/trouble.js';
 import type { State } from './state.js';
 
@@ -25,8 +24,8 @@ export interface Tab {
   readonly title: string;
   readonly badge: Badge | null;
   readonly active: boolean;
-  /** Number of spaces before the tab. */
-  readonly gap: number;
+  /** The spaces before the tab, with a rule if it begins a group. */
+  readonly gap: string;
 }
 
 interface Badge {
@@ -35,50 +34,60 @@ interface Badge {
   readonly text: string;
 }
 
-/** The titles are abbreviated in this order, until the tabs fit. */
-const abbreviations: readonly (readonly [MainScreen, string])[] = [
-  ['operations', 'Ops'],
-  ['members', 'Ctrls'],
-  ['attention', 'Attn'],
-  ['history', 'Hist'],
-  ['metrics', 'Metr'],
-  ['backups', 'Bkup'],
-  ['overview', 'Home'],
+const groups: readonly (readonly [string, readonly MainScreen[]])[] = [
+  ['Status', ['overview', 'attention', 'metrics']],
+  ['Cluster', ['members', 'hosts', 'register', 'backups']],
+  ['Fleet', ['routers', 'model', 'rollout']],
+  ['Activity', ['events', 'operations', 'history']],
 ];
 
+const abbreviations: Readonly<Record<string, string>> = { Operations: 'Ops', Controllers: 'Ctrls', Attention: 'Attn' };
+
 export function tabWidth({ gap, key, title, badge }: Tab): number {
-  return gap + cells([key, title, badge?.text ?? ''].filter((part) => part !== '').join(' '));
+  return cells(gap + [key, title, badge?.text ?? ''].filter((part) => part !== '').join(' '));
 }
 
-/** The rows of the tab bar. */
-export function tabsOf(state: State): readonly (readonly Tab[])[] {
+/** One tab for each main screen. */
+export function allTabsOf(state: State): readonly Tab[] {
   const badges = badgesOf(state);
-  const tabs = mainScreens.map(
-    ({ screen, action }): Tab => ({
-      screen,
-      key: keysIn(state.keymap, ['everywhere'], [action]),
-      title: screenTitles[screen],
-      badge: badges[screen] ?? null,
-      active: state.view.places[0].screen === screen,
-      gap: 1,
-    }),
-  );
-  const half = Math.floor(tabs.length / 2);
-  const rows = tabRows(state.size) === 1 ? [tabs] : [tabs.slice(0, half), tabs.slice(half)];
-  return rows.map((row) => fittedTabs(row, state.size.columns));
+  return mainScreens.map(({ screen, action }) => ({
+    screen,
+    key: keysIn(state.keymap, ['everywhere'], [action]),
+    title: screenTitles[screen],
+    badge: badges[screen] ?? null,
+    active: state.view.places[0].screen === screen,
+    gap: ' ',
+  }));
 }
 
-/** Gives up the full titles first, then the wide gaps, and then the titles of all tabs but the active one. */
-function fittedTabs(tabs: readonly Tab[], width: number): readonly Tab[] {
-  const spaced = (row: readonly Tab[]) => row.map((tab, at) => (at === 0 ? tab : { ...tab, gap: 2 }));
-  const abbreviated = abbreviations.map((_, last) => {
-    const titles = new Map(abbreviations.slice(0, last + 1));
-    return tabs.map((tab) => ({ ...tab, title: titles.get(tab.screen) ?? tab.title }));
-  });
-  const untitled = tabs.map((tab) => (tab.active ? tab : { ...tab, title: '' }));
-  const choices = [...[tabs, ...abbreviated].map(spaced), ...abbreviated, spaced(untitled), untitled];
-  const fitting = choices.find((choice) => choice.reduce((sum, tab) => sum + tabWidth(tab), 0) <= width);
-  return fitting ?? tabs.map((tab) => ({ ...tab, title: '' }));
+/**
+ * The tabs that fit into one row. The other groups are closed first, from the right: each becomes one tab with its worst
+ * badge. Then the gaps and the titles shrink.
+ */
+export function tabsOf(state: State, all = allTabsOf(state)): readonly Tab[] {
+  const row = (open: number, rule = ' │ ', space = '  '): readonly Tab[] =>
+    groups.flatMap(([title, screens], group) => {
+      const tabs = screens.flatMap((screen) => all.filter((tab) => tab.screen === screen));
+      const [badge = null] = ['bad', 'warn', 'info'].flatMap((level) =>
+        tabs.flatMap((tab) => (tab.badge?.level === level ? tab.badge : [])),
+      );
+      const shown =
+        group < open || tabs.some(({ active }) => active)
+          ? tabs
+          : tabs.slice(0, 1).map((tab) => ({ ...tab, title, badge }));
+      return shown.map((tab, at) => ({ ...tab, gap: at > 0 ? space : group > 0 ? rule : ' ' }));
+    });
+  const short = (tabs: readonly Tab[]) => tabs.map((tab) => ({ ...tab, title: abbreviations[tab.title] ?? tab.title }));
+  const untitled = row(0).map((tab) => (tab.active ? tab : { ...tab, title: '' }));
+  const choices = [
+    ...[4, 3, 2, 1, 0].map((open) => row(open)),
+    short(row(0)),
+    short(row(0, ' │ ', ' ')),
+    short(row(0, '│', ' ')),
+    untitled,
+  ];
+  const fitting = choices.find((choice) => choice.reduce((sum, tab) => sum + tabWidth(tab), 0) <= state.size.columns);
+  return fitting ?? row(0, '│', ' ').map((tab) => ({ ...tab, title: '' }));
 }
 
 function badgesOf(state: State): Partial<Record<MainScreen, Badge | null>> {

@@ -66,9 +66,8 @@ export class OperationService {
 
   /** Starts an operation. A retry with the same request id returns the operation that the first request started. */
   async start(
-    parameters: WorkflowParameters,
+    { confirmed, ...parameters }: WorkflowParameters & { readonly confirmed?: ConfirmedPlan },
     { requestId, from, origin }: RequestContext,
-    confirmed?: ConfirmedPlan,
   ): Promise<Operation> {
     this.#checkMode(parameters);
     await readBarrier(this.#parts.replica);

@@ -1,7 +1,7 @@
 /** The tab bar, the use of the overview's room, folded elections, and the plurals of kinds. */
 import test from 'ava';
 import { remapped } from '../../../console/tui/key-bindings-file.js';
-import { mainScreens } from '../../../console/tui/state/input/navigation.js';
+import { goTo, mainScreens } from '../../../console/tui/state/input/navigation.js';
 import { foldedEvents } from '../../../console/tui/state/lists/folded-events.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import { placeOf, type State } from '../../../console/tui/state/state.js';
@@ -19,24 +19,38 @@ function clickOn(state: State, text: string): State {
   return stateAfter(state, { type: 'mouse', button: 'left', row, column: lines[row]?.indexOf(text) ?? 0 });
 }
 
-test('every main screen has a titled tab at every width from 80 columns', (t) => {
-  const state = degradedState();
-  for (let columns = 80; columns <= 200; columns += 1) {
-    const rows = tabsOf({ ...state, size: { columns, rows: 24 } });
-    t.is(rows.flat().filter(({ title }) => title !== '').length, mainScreens.length, `${columns} columns`);
-    for (const row of rows) t.true(row.reduce((sum, tab) => sum + tabWidth(tab), 0) <= columns);
+test('the tabs fit into one row from 80 columns, with their titles and the open screen', (t) => {
+  for (const { screen } of mainScreens) {
+    const [state] = goTo(degradedState(), screen);
+    for (let columns = 80; columns <= 200; columns += 1) {
+      const tabs = tabsOf({ ...state, size: { columns, rows: 24 } });
+      t.is(tabs.find(({ active }) => active)?.screen, screen);
+      t.true(tabs.every(({ title }) => title !== ''));
+      t.true(tabs.reduce((sum, tab) => sum + tabWidth(tab), 0) <= columns);
+      if (columns === 200) t.is(tabs.length, mainScreens.length);
+    }
   }
 });
 
+test('a row that disappears is no longer selected or marked, and no other row takes its place', (t) => {
+  const state = stateAfter(healthyState(small), ...keys('3', 'j', 'space', 'k'));
+  t.regex(frameOf(state), /1 selected/u);
+  const views = state.routers.views.filter(({ id }) => id !== state.view.lists.routers.id);
+  const gone = { ...state, routers: { ...state.routers, views } };
+  t.notRegex(frameOf(gone), /selected/u);
+  const opened = (...pressed: string[]) => placeOf(stateAfter(gone, ...keys(...pressed, 'enter'))).screen;
+  t.deepEqual([opened(), opened('j'), opened('1', '3')], ['routers', 'router', 'router']);
+});
+
 test('a badge counts the problems of its screen, but not from data that is no longer current', (t) => {
-  t.regex(frameOf(rejectingState(small)), /3 Routers ✖1/u);
-  t.regex(frameOf(stateAfter(rejectingState(small), { type: 'connection', up: false })), /3 Routers {2}4/u);
+  t.regex(frameOf(rejectingState(small)), /3 Fleet ✖1/u);
+  t.regex(frameOf(stateAfter(rejectingState(small), { type: 'connection', up: false })), /3 Fleet │/u);
 });
 
 test('a click opens a tab, and selects a row of the overview, at each size', (t) => {
   for (const size of sizes) {
     const state = degradedState(size);
-    t.is(placeOf(clickOn(state, '9 Backups')).screen, 'backups');
+    t.is(placeOf(clickOn(clickOn(state, '2 C'), '9 Backups')).screen, 'backups');
     t.is(clickOn(state, 'edge-fra-1').view.lists['overview.routers'].id, 'edge-fra-1');
     t.like(placeOf(clickOn(clickOn(state, 'edge-fra-2 offline'), 'edge-fra-2 offline')), { screen: 'event' });
   }

@@ -285,7 +285,7 @@ function purposeful(random: Random, state: State, asked: Request[]): readonly Me
       randomAnswer(
         random,
         file === null
-          ? { verb: 'restore.take', node, params: { name }, ...common }
+          ? { verb: 'restore.take', node: node ?? 'n1', params: { name }, ...common }
           : { verb: 'restore.stage', params: file, ...common },
       ),
     ];

@@ -6,7 +6,7 @@ import type { Message, Request } from '../../../console/tui/state/messages.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import type { State } from '../../../console/tui/state/state.js';
 import { QuorateError } from '../../../messaging/errors.js';
-import { answerOf, at, healthyState, keys, startAt, stateAfter, tick } from './fixtures.js';
+import { answerOf, at, healthyState, keys, startAt, stateAfter, tick, typing } from './fixtures.js';
 
 const file = { sha256: 'cd'.repeat(32), sizeBytes: 1_000 };
 const restore = { workflow: 'restore', ...file, name: 'a' } as const;
@@ -128,4 +128,11 @@ test('a locked console restores nothing', (t) => {
     requests(locked, ...keys('a', '2')).filter(({ verb }) => verb === 'restore.take'),
     [],
   );
+});
+
+test('a path restores a file on this machine, and keeps its case and spaces', (t) => {
+  for (const path of ['./My File', '../a', '/b/a', '~/a']) {
+    const [, effects] = reduceAll(shown(), [...keys(':'), ...typing(`restore ${path}`), ...keys('enter')]);
+    t.like(effects.at(-1), { type: 'upload', path });
+  }
 });

@@ -186,13 +186,15 @@ function withSnapshots(size: Size): State {
 }
 
 const restorePlan: OperationPlan = {
+  snapshotAt: startAt - 3 * 3_600_000,
+  losses: { 'what-is-lost': 3 },
   parameters: { workflow: 'restore', sha256: 'ab'.repeat(32), sizeBytes: 4_311_040, name: 'n1-18102.snapshot' },
   findings: [
     { check: 'snapshot-is-whole', outcome: 'ok', sentence: 'The leader has read the whole file.', remedy: '' },
     {
-      check: 'model-is-older',
+      check: 'what-is-lost',
       outcome: 'warn',
-      sentence: 'The file stands at r18102@1: 88 changes that were made after it will be gone.',
+      sentence: 'Restores 1, changes 1, deletes 1 (3 services)',
       remedy: 'A snapshot of the model as it is now is taken before it is replaced.',
     },
   ],
@@ -478,6 +480,19 @@ export const scenes: Readonly<Record<string, (size: Size) => State>> = {
   'join-plan': (size) => stateAfter(planned(degradedState(size), 'join n4', joinPlan), ...typing('join')),
   'remove-refused': (size) => planned(degradedState(size), 'remove n2', removePlanThatFails),
   'join-running': (size) => started(degradedState(size), runningJoin),
+  'join-undone': (size) =>
+    started(degradedState(size), {
+      ...failedJoin,
+      steps: failedJoin.steps.map((step, at) =>
+        at === 0 ? { ...step, state: 'skipped', detail: 'undone: n4 is no longer a learner' } : step,
+      ),
+    }),
+  'many-steps-past-cancelling': (size) =>
+    started(degradedState(size), {
+      ...runningJoin,
+      cancellable: false,
+      steps: [...Array.from({ length: 6 }, () => doneJoin.steps).flat(), ...runningJoin.steps],
+    }),
   'join-done': (size) => started(degradedState(size), doneJoin),
   'join-failed': (size) => started(degradedState(size), failedJoin),
   'overview-election': afterElection,

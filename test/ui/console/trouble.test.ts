@@ -2,13 +2,11 @@
 import test from 'ava';
 import { shownRows } from '../../../console/tui/state/lists/rows.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
-import { tabsOf } from '../../../console/tui/state/tabs.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import {
   answerOf,
   at,
   clusterEvent,
-  degradedState,
   entityOf,
   healthyState,
   keys,
@@ -65,11 +63,4 @@ test('without a leader, the model is read from a member and marked as stale', (t
     /stale: no leader, read from n\d[\s\S]*zurich/u,
   );
   t.like(reduceAll(healthyState(), keys('4'))[1], [{ request: { node: undefined, params: { stale: undefined } } }]);
-});
-
-test('the tabs of a row are evenly spaced at every width', (t) => {
-  const state = degradedState();
-  for (let columns = 60; columns <= 200; columns += 1)
-    for (const row of tabsOf({ ...state, size: { columns, rows: 24 } }))
-      t.is(new Set(row.slice(1).map(({ gap }) => gap)).size, 1, `${columns} columns`);
 });

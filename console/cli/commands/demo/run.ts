@@ -76,10 +76,10 @@ export async function runDemo(context: CommandContext, options: DemoOptions): Pr
     if (up === undefined) return;
     const filling = fill(plan, up, options.mode === 'console' ? screensFirstMs : 0);
     if (options.mode === 'console') {
-      // From here on, print nothing and ignore failures, because the console shows them.
+      // From here on, print nothing, because the console shows any failure.
       quiet = true;
       filling.catch(() => undefined);
-      const processControl = controlOf(plan, up);
+      const processControl = { ...controlOf(plan, up), setup: filling };
       await showConsole(context, { ...up, processControl, cluster: demoCluster, operator: operatorName() }, options);
       return;
     }

@@ -3,7 +3,7 @@
  */
 import type { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { QuorateError } from '../../../../messaging/errors.js';
+import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import type { ClusterProcesses } from '../../../../messaging/testing/cluster-processes.js';
 import type { LaunchOptions } from '../../../../messaging/testing/managed-process.js';
@@ -151,13 +151,22 @@ export async function fill(plan: DemoPlan, parts: RunningDemo, routersAfterMs: n
     plan.spare !== null && processes.untilHeard(plan.spare, ({ state }) => state !== 'starting', 'start'),
     createModel(client, [...configDrafts(fleet), ...demoDrafts(plan.routers, configured)], signal),
     startRouters(plan, parts, routersAfterMs),
-  ]);
+  ]).catch(withoutSnapshot);
   if (signal.aborted) return;
   trickle(client, signal);
-  await createSnapshot(processes);
+  await createSnapshot(processes).catch(withoutSnapshot);
   await routersOnline(processes, routers.size, signal);
   if (routers.size > 0 && !signal.aborted)
     say(`${plural(routers.size, 'router')} ${routers.size === 1 ? 'holds' : 'hold'} the model`);
+}
+
+function withoutSnapshot(error: unknown): never {
+  const failure = toQuorateError(error).toWire();
+  throw QuorateError.fromWire({
+    ...failure,
+    message: `the demo could not create its snapshot: ${failure.message}`,
+    remedy: `To create one, run :snapshot in the console. ${failure.remedy}`,
+  });
 }
 
 const snapshotName = 'demo.snapshot';
@@ -168,7 +177,7 @@ const snapshotName = 'demo.snapshot';
  */
 async function createSnapshot(processes: ClusterProcesses): Promise<void> {
   const holder = [...processes.statuses().values()].findLast((status) => isAlone(status) || status.state === 'member');
-  if (holder === undefined) return;
+  if (holder === undefined) throw new QuorateError('no-responders');
   const { node } = holder;
   const { snapshots } = await processes.api.request('snapshot.list', {}, { node });
   if (snapshots.some(({ name }) => name === snapshotName)) return;

@@ -1,16 +1,12 @@
 /** `quorate restore`: replaces the model with that of a snapshot file, which is sent to the leader first. */
 
-import { createHash } from 'node:crypto';
-import { createReadStream } from 'node:fs';
-import { open, stat } from 'node:fs/promises';
-import { basename, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { nodeIdSchema } from '../../../../messaging/identifiers.js';
-import { uploadChunkBytesMax } from '../../../../messaging/schemas/api.js';
-import type { WorkflowParameters } from '../../../../messaging/schemas/operations.js';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
+import { askAgainMs, type RestoreParameters, readLocal, upload } from '../../../admin/snapshot-upload.js';
 import { stagingOf } from '../../../presentation/snapshots.js';
 import { clientSettings, defaultCluster, setting, understoodSetting } from '../../config/common.js';
 import { anyText, onOff, text } from '../../config/setting.js';
@@ -18,10 +14,6 @@ import { always, argument, type CommandContext, defineCommand, usageError } from
 import { restoreFrom, restoreFromSettings } from '../controller/restore-from.js';
 import { operationSettings, runOperation } from './operation-flow.js';
 
-type RestoreParameters = Extract<WorkflowParameters, { readonly workflow: 'restore' }>;
-
-/** Interval for polling the leader's progress with the file. */
-const askAgainMs = 200;
 /** Time limit for a controller to read and hash one of its snapshots. */
 const takeMaxMs = 60_000;
 
@@ -89,7 +81,7 @@ export const restoreCommand = defineCommand({
       );
     const running = { ...given, cluster: given.cluster ?? defaultCluster };
     refuseUnconfirmed(running);
-    const local = node === undefined ? await readLocal(file) : null;
+    const local = node === undefined ? await readLocal(file, 'give --node ID') : null;
     return runOperation(context, running, (client) =>
       local === null
         ? takeFrom({ ...context, timeoutMs: given.timeoutMs }, client, node ?? '', file)
@@ -128,51 +120,15 @@ function refuseUnconfirmed(given: {
     throw new QuorateError('not-confirmed', '--yes alone does not replace a model', { remedy: `Give ${inScript}.` });
 }
 
-async function readLocal(file: string): Promise<RestoreParameters> {
-  const path = resolve(file);
-  const found = await stat(path).catch(() => null);
-  if (found?.isFile() !== true)
-    throw new QuorateError('snapshot-invalid', `there is no file ${path}`, {
-      remedy: 'Name a snapshot on this machine, or give --node ID for a snapshot on a controller.',
-    });
-  if (found.size === 0) throw new QuorateError('snapshot-invalid', `${path} is empty`);
-  const hash = createHash('sha256');
-  for await (const bytes of createReadStream(path)) hash.update(bytes);
-  return { workflow: 'restore', sha256: hash.digest('hex'), sizeBytes: found.size, name: basename(path) };
-}
-
 type StagingContext = Pick<CommandContext, 'out' | 'signal'> & { readonly timeoutMs: number };
 
-/**
- * Uploads the file to the leader, continuing from the offset that the leader reports. After an election, the new leader
- * may need the rest of the file, or all of it.
- */
 async function bringToLeader(
   { out, signal, timeoutMs }: StagingContext,
   client: ApiClient,
   parameters: RestoreParameters,
   path: string,
 ): Promise<RestoreParameters> {
-  const { sha256, sizeBytes } = parameters;
-  const bring = async (): Promise<void> => {
-    const file = await open(path, 'r');
-    try {
-      let answer = await client.request('restore.stage', { sha256, sizeBytes });
-      while (answer.state === 'missing' || answer.state === 'receiving') {
-        signal.throwIfAborted();
-        const offset = answer.receivedBytes;
-        const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(uploadChunkBytesMax), position: offset });
-        if (bytesRead === 0) throw new QuorateError('snapshot-invalid', `${path} changed while it was read`);
-        const chunk = { offset, data: buffer.subarray(0, bytesRead).toString('base64') };
-        answer = await client.request('restore.stage', { sha256, sizeBytes, chunk }, { signal });
-        // If this chunk made no progress, another client is uploading the same file, so wait for that client.
-        if (answer.receivedBytes === offset) await sleep(askAgainMs);
-      }
-    } finally {
-      await file.close();
-    }
-  };
-  await out.during(`Sending ${parameters.name} to the leader`, bring());
+  await out.during(`Sending ${parameters.name} to the leader`, upload(client, parameters, path, signal));
   await untilReady({ out, signal, timeoutMs }, client, parameters);
   return parameters;
 }

@@ -23,7 +23,9 @@ export interface HeaderProps {
   readonly operator: string;
   readonly restriction: 'read-only' | 'locked' | null;
   readonly health: Health;
-  readonly tabs: readonly (readonly Tab[])[];
+  readonly tabs: readonly Tab[];
+  /** Includes the tabs of closed groups. */
+  readonly allTabs: readonly Tab[];
   readonly height: number;
   /** Why the connection is insecure; null if it is not. */
   readonly insecurity: string | null;
@@ -37,6 +39,7 @@ export function Header({
   restriction,
   health,
   tabs,
+  allTabs,
   height,
   insecurity,
 }: HeaderProps) {
@@ -54,7 +57,7 @@ export function Header({
   const lines = [
     justify(left, right, width),
     healthSpans(health, width),
-    ...(spoken ? [spokenTabs(tabs.flat())] : tabs.map((row) => row.flatMap(tabSpans))),
+    spoken ? spokenTabs(allTabs) : tabs.flatMap(tabSpans),
     insecuritySpans(insecurity, width),
   ];
   return <Lines lines={lines} width={width} height={height} />;
@@ -62,7 +65,7 @@ export function Header({
 
 function tabSpans({ gap, key, title, badge, active }: Tab): Spans {
   return [
-    { text: ' '.repeat(gap) },
+    { text: gap, tone: 'rule' },
     { text: key, tone: active ? 'badge-info' : 'key' },
     { text: key === '' || title === '' ? title : ` ${title}`, tone: active ? 'badge-info' : 'dim' },
     ...(badge === null ? [] : [{ text: ` ${badge.text}`, tone: badge.level }]),

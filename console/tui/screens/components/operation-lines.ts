@@ -1,7 +1,7 @@
 /** Lays out plans and operations for the screens. The texts come from presentation/operation.ts. */
 import type { Finding, Impact, OperationPlan, OperationView, StepRecord } from '../../../../messaging/index.js';
 import { volatile } from '../../../../messaging/util/phrase.js';
-import { capital } from '../../../presentation/format.js';
+import { capital, plural } from '../../../presentation/format.js';
 import { impactRows, shownFindings, shownStep, trailOf, verdictOf } from '../../../presentation/operation.js';
 import { fitted } from '../../../presentation/text.js';
 import { glyphs, type Level, type Tone } from '../../../presentation/tones.js';
@@ -19,7 +19,6 @@ export function planLines(plan: OperationPlan, width: number): readonly Spans[] 
     ...findingLines(others, width),
     [],
     ...impactLines(plan.before, plan.after),
-    [],
     [{ text: ' Steps', tone: 'strong' }],
     ...plan.steps.map((step, index): Spans => [{ text: `   ${index + 1}. `, tone: 'dim' }, { text: step.title }]),
     // Passed checks come last, because they need no attention and would fill a small terminal.
@@ -47,12 +46,14 @@ export function findingLines(findings: readonly Finding[], width: number): reado
 
 /** Voters and quorum before and after the operation, side by side; anything that gets worse is marked. */
 export function impactLines(before: Impact, after: Impact): readonly Spans[] {
+  const rows = impactRows(before, after);
+  if (rows.length === 0) return [];
   return [
     [
       { text: ` ${fitted('The cluster', 22)}`, tone: 'strong' },
       { text: `${fitted('now', 4, 'right')}   after`, tone: 'dim' },
     ],
-    ...impactRows(before, after).map(({ name, before: from, after: to, trend }): Spans => {
+    ...rows.map(({ name, before: from, after: to, trend }): Spans => {
       const tone: Tone = trend === 'worse' ? 'warn' : trend === 'better' ? 'ok' : to === from ? 'dim' : 'plain';
       return [
         { text: `   ${fitted(capital(name), 20)}`, tone: 'dim' },
@@ -62,6 +63,7 @@ export function impactLines(before: Impact, after: Impact): readonly Spans[] {
         { text: trend === 'worse' ? `  ${glyphs.warn} fewer` : trend === 'better' ? '  more' : '', tone },
       ];
     }),
+    [],
   ];
 }
 
@@ -71,15 +73,59 @@ export function trailLines(operation: OperationView, width: number): readonly Sp
   );
 }
 
+const isCurrent = ({ state }: StepRecord): boolean => state === 'running' || state === 'failed';
+
+/**
+ * The steps and verifications, with the current one within the first `height` lines. If they do not fit, only the
+ * current one keeps its result, and then the first ones that are done share a line. The results are then in `rest`.
+ */
+export function progressLines(
+  { steps, verifications }: OperationView,
+  now: number,
+  width: number,
+  height: number,
+): { readonly lines: readonly Spans[]; readonly rest: readonly Spans[] } {
+  const list = (first: readonly StepRecord[], second: readonly StepRecord[], isBrief: boolean) => [
+    ...stepLines('Steps', first, now, width, isBrief),
+    ...stepLines('Verified', second, now, width, isBrief),
+  ];
+  const whole = list(steps, verifications, false);
+  let lines = whole.length > height ? list(steps, verifications, true) : whole;
+  for (const [at, step] of steps.entries()) {
+    if (lines.length <= height || step.state !== 'done') break;
+    const folded = { ...step, title: plural(at + 1, 'step'), startedAt: steps[0]?.startedAt ?? null };
+    if (at > 0) lines = list([folded, ...steps.slice(at + 1)], verifications, true);
+  }
+  return {
+    lines,
+    rest:
+      lines === whole
+        ? []
+        : stepLines(
+            'Results',
+            [...steps, ...verifications].filter(({ state }) => state !== 'pending'),
+            now,
+            width,
+            false,
+          ),
+  };
+}
+
 /** The duration of a running step is measured up to `now`. */
-export function stepLines(title: string, steps: readonly StepRecord[], now: number, width: number): readonly Spans[] {
+function stepLines(
+  title: string,
+  steps: readonly StepRecord[],
+  now: number,
+  width: number,
+  isBrief: boolean,
+): readonly Spans[] {
   if (steps.length === 0) return [];
   const linesOf = (step: StepRecord): readonly Spans[] => {
-    const { glyph, tone, took } = shownStep(step, now);
-    const text = step.detail === '' ? step.title : `${step.title}: ${step.detail}`;
+    const { glyph, tone, took, state, detail } = shownStep(step, now);
+    const text = detail === '' || (isBrief && !isCurrent(step)) ? step.title : `${step.title}: ${detail}`;
     return sentenceLines(' ', text, width - 22, tone === 'dim' ? 'dim' : 'plain').map(
       (line, index): Spans => [
-        { text: index === 0 ? `   ${glyph} ${step.state.padEnd(7)} ` : ' '.repeat(13), tone },
+        { text: index === 0 ? `   ${glyph} ${state.padEnd(7)} ` : ' '.repeat(13), tone },
         { ...volatile(fitted(index === 0 ? took : '', 7, 'right')), tone: 'dim' },
         { text: '  ' },
         ...line.slice(1),

@@ -80,7 +80,7 @@ export function TableView({ list, width, height, titles = true, active }: TableP
         <Line spans={[{ text: `  ${emptyText(list, keyOf('back'))}`, tone: 'dim' }]} width={width} />
       ) : null}
       {visible.map((row, index) => {
-        const selected = active && top + index === cursor;
+        const selected = active && list.hasSelection && top + index === cursor;
         const marked = marks.has(row.id);
         const spans = spoken ? spokenRow(row, columns, marked) : rowSpans(row, placed, { selected, marked });
         return <Line key={row.id} spans={spans} width={width} selected={selected} />;

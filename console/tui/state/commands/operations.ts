@@ -1,6 +1,7 @@
 /** Commands that cancel and resume operations. The leader decides whether that is still possible. */
 import type { OperationView } from '../../../../messaging/schemas/operations.js';
 import { isResumable } from '../../../../messaging/schemas/operations.js';
+import { isCancellable } from '../../../presentation/operation.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
 import { barredBy } from '../actions/offers.js';
 import { beginCancel, beginResume } from '../actions/workflow.js';
@@ -13,8 +14,8 @@ import { type Command, changing } from './command.js';
 import { openMenu } from './menu.js';
 
 function menuOf(operation: OperationView): readonly MenuItem[] {
-  const { id, state, cancellation } = operation;
-  if (state === 'running') return cancellation === undefined ? [{ digit: 1, command: `cancel ${id}` }] : [];
+  const { id } = operation;
+  if (isCancellable(operation)) return [{ digit: 1, command: `cancel ${id}` }];
   return isResumable(operation) ? [{ digit: 2, command: `resume ${id}` }] : [];
 }
 

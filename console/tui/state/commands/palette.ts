@@ -3,6 +3,7 @@ import { membersOf } from '../../../../messaging/health/members.js';
 import { parsePosition } from '../../../../messaging/position.js';
 import { barredBy } from '../actions/offers.js';
 import { beginUndo } from '../actions/undo.js';
+import { prepareRestore } from '../data/snapshots.js';
 import { rank } from '../lists/search.js';
 import type { State } from '../state.js';
 import { type Command, changing, verbOf } from './command.js';
@@ -19,6 +20,11 @@ export function paletteCommands(state: State, query: string): readonly Command[]
   if (verb === '') return commands;
   const [change = ''] = operands;
   if (verb === 'undo' && parsePosition(change) !== null) return [undoCommand(state, commands, change)];
+  const path = query.trim().slice(verb.length).trim();
+  if (verb === 'restore' && /^(\.{0,2}|~)\//u.test(path)) {
+    const run: Command['run'] = (now) => prepareRestore(now, { node: null, name: path });
+    return [changing(`restore ${path}`, `Restore the file ${path}`, '', barredBy(state), run)];
+  }
   const found = ranked(commands, [verb, ...operands].join(' '));
   const prerequisite = prerequisiteCommand(state, verb);
   if (prerequisite === undefined && !commands.some(({ id }) => verbOf(id) === verb)) return found;

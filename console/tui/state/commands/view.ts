@@ -3,7 +3,7 @@ import { type ThemeName, themeNames } from '../../theme.js';
 import { quickFixCommands, reasonsOf } from '../actions/quick-fixes.js';
 import { filterModel } from '../data/model-data.js';
 import { flash, flashed, listOf } from '../input/navigation.js';
-import { columnsOf } from '../lists/rows.js';
+import { columnsOf, withSelection } from '../lists/rows.js';
 import type { Step } from '../messages.js';
 import { type State, withView } from '../state.js';
 import { unheardText } from '../unknown.js';
@@ -65,7 +65,8 @@ export function togglePause(state: State): Step<State> {
 export function setFilter(state: State, filter: string): State {
   const list = listOf(state);
   if (list === null) return state;
-  return withView(state, { lists: { ...state.view.lists, [list]: { ...state.view.lists[list], filter, top: 0 } } });
+  const lists = { ...state.view.lists, [list]: { ...state.view.lists[list], filter, top: 0 } };
+  return withSelection(withView(state, { lists }), list);
 }
 
 /**

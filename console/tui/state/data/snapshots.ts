@@ -1,3 +1,4 @@
+import { basename } from 'node:path';
 import { membersOf } from '../../../../messaging/health/members.js';
 import { formatBytes, listed } from '../../../presentation/format.js';
 import { type ListedSnapshot, mergedSnapshots, snapshotId, stagingOf } from '../../../presentation/snapshots.js';
@@ -5,7 +6,7 @@ import { barredBy } from '../actions/offers.js';
 import { beginWorkflow } from '../actions/workflow.js';
 import { flash, flashed } from '../input/navigation.js';
 import { pollTimeoutMs, preparingPollMs, snapshotsMax, snapshotsPollMs, snapshotTimeoutMs } from '../limits.js';
-import type { Answer, Request, Step } from '../messages.js';
+import type { Answer, Message, Request, Step } from '../messages.js';
 import type { PreparingOverlay, SnapshotPlace } from '../overlays.js';
 import { answered, isDue, pollRequest } from '../poll.js';
 import { type Facts, mayAsk, paletteHint, placeOf, type SnapshotData, type State, withView } from '../state.js';
@@ -93,7 +94,7 @@ function withPreparing(state: State, dialog: PreparingOverlay, change: Partial<P
   return withView(state, { overlay: { ...dialog, ...change } });
 }
 
-/** Prepares a restore: the controller reads the file, the leader is fetching it, and the checks follow. */
+/** Prepares a restore: the file is read, the leader receives it, and the checks follow. */
 export function prepareRestore(state: State, { node, name }: SnapshotPlace): Step<State> {
   const barred = barredBy(state);
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
@@ -105,11 +106,13 @@ export function prepareRestore(state: State, { node, name }: SnapshotPlace): Ste
     name,
     since: state.now,
     file: null,
-    progress: `${node} is reading it`,
+    progress: `${node ?? 'the console'} is reading it`,
     asking: true,
     notBefore: 0,
     error: null,
   };
+  const opened = withView({ ...state, count: number }, { overlay, prompt: null });
+  if (node === null) return [opened, [{ type: 'upload', number, path: name }]];
   const request: Request = {
     verb: 'restore.take',
     node,
@@ -117,15 +120,21 @@ export function prepareRestore(state: State, { node, name }: SnapshotPlace): Ste
     number,
     requestId: `${state.nonce}-${number}`,
   };
-  return [
-    withView({ ...state, count: number }, { overlay, prompt: null }),
-    [{ type: 'request', request, timeoutMs: snapshotTimeoutMs }],
-  ];
+  return [opened, [{ type: 'request', request, timeoutMs: snapshotTimeoutMs }]];
 }
 
-export function onRestoreFileRead(state: State, answer: Extract<Answer, { verb: 'restore.take' }>): Step<State> {
+export function takeUploadProgress(state: State, sent: Extract<Message, { type: 'uploading' }>): State {
   const dialog = preparingOf(state);
-  if (dialog === null || dialog.number !== answer.request.number || dialog.file !== null) return [state, []];
+  const progress = `sent ${formatBytes(sent.sentBytes)} of ${formatBytes(sent.sizeBytes)}`;
+  return dialog?.number === sent.number ? withPreparing(state, dialog, { progress }) : state;
+}
+
+export function onRestoreFileRead(
+  state: State,
+  answer: Omit<Extract<Message, { type: 'uploaded' }>, 'type'>,
+): Step<State> {
+  const dialog = preparingOf(state);
+  if (dialog === null || dialog.number !== answer.number || dialog.file !== null) return [state, []];
   if (!answer.outcome.ok) return [withPreparing(state, dialog, { asking: false, error: answer.outcome.error }), []];
   const { sha256, sizeBytes } = answer.outcome.value;
   return askStaged(state, { ...dialog, file: { sha256, sizeBytes }, progress: 'the leader is fetching it' });
@@ -146,13 +155,15 @@ export function takeStaged(state: State, answer: Extract<Answer, { verb: 'restor
   const dialog = preparingOf(state);
   if (dialog === null || dialog.number !== answer.request.number || dialog.file === null) return [state, []];
   if (!answer.outcome.ok) return [withPreparing(state, dialog, { asking: false, error: answer.outcome.error }), []];
+  // A new leader may have nobody to fetch an uploaded file from.
+  if (dialog.node === null && answer.outcome.value.state === 'missing') return prepareRestore(state, dialog);
   const staging = stagingOf(answer.outcome.value, { name: dialog.name, sizeBytes: dialog.file.sizeBytes });
   if (staging.type === 'failed')
     return [withPreparing(state, dialog, { asking: false, error: staging.error.toWire() }), []];
   if (staging.type === 'ready')
     return beginWorkflow(
       state,
-      { workflow: 'restore', ...dialog.file, name: dialog.name },
+      { workflow: 'restore', ...dialog.file, name: basename(dialog.name) },
       { node: dialog.node, name: dialog.name },
     );
   const { progress } = staging;

@@ -10,7 +10,7 @@ import { chooseKind, kindsOf } from '../data/model-data.js';
 import { bodyRows, isTooSmall, listRows } from '../layout.js';
 import { copyTextOf } from '../lists/copy.js';
 import { saveRows, toggleMark } from '../lists/marks.js';
-import { cursorOf, nextSort, shownRows, withCursor } from '../lists/rows.js';
+import { cursorOf, marksOf, nextSort, selectedRow, shownRows, withCursor } from '../lists/rows.js';
 import type { KeyPress, Step } from '../messages.js';
 import type { Overlay } from '../overlays.js';
 import { type ListName, placeOf, type State, type View, withView } from '../state.js';
@@ -196,7 +196,7 @@ function backOrClear(state: State): Step<State> {
   const list = listOf(state);
   if (list === null) return state.view.search === null ? back(state) : [searchFor(state, ''), []];
   const view = state.view.lists[list];
-  if (view.marks.length > 0)
+  if (marksOf(state, list).length > 0)
     return [withView(state, { lists: { ...state.view.lists, [list]: { ...view, marks: [] } } }), []];
   if (view.filter === '') return back(state);
   return applyFilter(state, '');
@@ -218,11 +218,7 @@ function sideways(state: State, by: 1 | -1): Step<State> {
   if (placeOf(state).screen === 'metrics') return [withView(state, { metricsOf: nextController(state, by) }), []];
   const kinds = kindsOf(state).map((each) => each.kind);
   const at = kinds.indexOf(state.model.kind);
-  const lists = {
-    ...state.view.lists,
-    model: { ...state.view.lists.model, filter: '', marks: [], id: null, index: 0, top: 0 },
-  };
-  return chooseKind(withView(state, { lists }), kinds[(at + by + kinds.length) % kinds.length] ?? state.model.kind);
+  return chooseKind(state, kinds[(at + by + kinds.length) % kinds.length] ?? state.model.kind);
 }
 
 function inList(state: State, list: ListName, action: Action): Step<State> {
@@ -237,7 +233,7 @@ function inList(state: State, list: ListName, action: Action): Step<State> {
   const move = (index: number): Step<State> => put(withCursor(state, list, index, height));
   switch (action) {
     case 'down':
-      return move(at + 1);
+      return move(selectedRow(state, list) === null ? at : at + 1);
     case 'up':
       return move(at - 1);
     case 'first':

@@ -4,7 +4,7 @@ import { cells } from '../../../presentation/text.js';
 import type { Action } from '../../key-bindings.js';
 import { chooseKind, kindsOf, kindTabText } from '../data/model-data.js';
 import { headerRows, listRows, overviewLayoutOf, rowsAbove, tabsTop } from '../layout.js';
-import { cursorOf, shownRows, topOf, withCursor } from '../lists/rows.js';
+import { cursorOf, selectedRow, shownRows, topOf, withCursor } from '../lists/rows.js';
 import type { MousePress, Step } from '../messages.js';
 import { type ListName, placeOf, type State, withView } from '../state.js';
 import { tabsOf, tabWidth } from '../tabs.js';
@@ -19,7 +19,7 @@ const headed = 2;
 export function pressMouse(state: State, press: MousePress): Step<State> {
   if (press.button !== 'left') return turnWheel(state, press.button === 'wheel-down' ? 'down' : 'up');
   if (state.view.overlay !== null || state.view.prompt !== null) return [state, []];
-  const tab = itemAt(tabsOf(state)[press.row - tabsTop] ?? [], tabWidth, press.column);
+  const tab = itemAt(press.row === tabsTop ? tabsOf(state) : [], tabWidth, press.column);
   if (tab !== undefined) return goTo(state, tab.screen);
   const kinds = placeOf(state).screen === 'model' && press.row === headerRows(state) ? kindsOf(state) : [];
   const chosen = itemAt(kinds, (each) => cells(kindTabText(each)), press.column);
@@ -51,7 +51,7 @@ function clickRow(state: State, { list, offset }: Hit): Step<State> {
   const cursor = isHere ? cursorOf(state, list) : 0;
   const index = topOf(isHere ? state.view.lists[list].top : 0, cursor, rows.length, height) + offset;
   if (offset < 0 || offset >= height || index >= rows.length) return [state, []];
-  if (isHere && index === cursor) {
+  if (isHere && index === cursor && selectedRow(state, list) !== null) {
     const enter = state.keymap.bindings.find(({ context, action }) => context === 'list' && action === 'enter');
     return pressKey(state, { name: enter?.keys[0] ?? 'enter', text: '' });
   }

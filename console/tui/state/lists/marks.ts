@@ -11,13 +11,13 @@ import type { Step } from '../messages.js';
 import type { ListName, State } from '../state.js';
 import { withView } from '../state.js';
 import type { FoldedRow } from './folded-events.js';
-import { cursorOf, selectedRow, shownRows, tableOf, withCursor } from './rows.js';
+import { cursorOf, marksOf, selectedRow, shownRows, tableOf, withCursor } from './rows.js';
 
 export function toggleMark(state: State, list: ListName, height: number): Step<State> {
   const row = selectedRow(state, list);
   if (row === null) return [state, []];
   const id = tableOf<ListName>(list).id(row);
-  const { marks } = state.view.lists[list];
+  const marks = marksOf(state, list);
   const isMarked = marks.includes(id);
   if (!isMarked && marks.length >= marksMax)
     return flashed(state, 'info', `No more than ${plural(marksMax, 'row')} can be selected.`);

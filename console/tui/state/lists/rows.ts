@@ -88,8 +88,27 @@ export function cursorOf<Name extends ListName>(state: State, name: Name): numbe
   return found === -1 ? Math.min(index, rows.length - 1) : found;
 }
 
+/** Null if the chosen row has disappeared, so that a key never acts on the row that has moved into its place. */
 export function selectedRow<Name extends ListName>(state: State, name: Name): RowOf<Name> | null {
-  return shownRows(state, name).rows[cursorOf(state, name)] ?? null;
+  const row = shownRows(state, name).rows[cursorOf(state, name)];
+  const { id } = state.view.lists[name];
+  return row !== undefined && (id === null || id === tableOf(name).id(row)) ? row : null;
+}
+
+/** The marks of the rows that still exist. */
+export function marksOf(state: State, name: ListName): readonly string[] {
+  const { marks } = state.view.lists[name];
+  if (marks.length === 0) return marks;
+  const table = tableOf(name);
+  const ids = new Set(table.rows(state).map((row) => table.id(row)));
+  return marks.filter((id) => ids.has(id));
+}
+
+/** Selects the first row if the chosen one is gone because the operator has asked for other rows. */
+export function withSelection(state: State, name: ListName | null): State {
+  if (name === null || selectedRow(state, name) !== null) return state;
+  const { lists } = state.view;
+  return withView(state, { lists: { ...lists, [name]: { ...lists[name], id: null, index: 0 } } });
 }
 
 /** Ties the cursor to its row before new rows arrive, so that a key acts on the row that the operator saw. */

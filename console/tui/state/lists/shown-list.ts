@@ -1,7 +1,7 @@
 /** A list as a screen draws it: texts and layout, without the type of its rows and without the rest of the state. */
 import type { Cell, ColumnLayout } from '../../../presentation/columns/column.js';
 import type { ListName, ListView, State } from '../state.js';
-import { columnsOf, cursorOf, shownRows, tableOf } from './rows.js';
+import { columnsOf, cursorOf, marksOf, selectedRow, shownRows, tableOf } from './rows.js';
 
 export interface ShownRow {
   readonly id: string;
@@ -13,6 +13,7 @@ export interface ShownList {
   readonly columns: readonly ColumnLayout[];
   readonly view: ListView;
   readonly cursor: number;
+  readonly hasSelection: boolean;
   /** Number of rows that pass the filter, and of all rows. */
   readonly count: number;
   readonly total: number;
@@ -28,7 +29,8 @@ export function shownList(state: State, name: ListName): ShownList {
   const { rows, total } = shownRows<ListName>(state, name);
   return {
     columns,
-    view: state.view.lists[name],
+    view: { ...state.view.lists[name], marks: marksOf(state, name) },
+    hasSelection: selectedRow(state, name) !== null,
     cursor: cursorOf(state, name),
     count: rows.length,
     total,

@@ -1,0 +1,63 @@
+/** Sends a snapshot on this machine to the leader, before a restore. */
+import { createHash } from 'node:crypto';
+import { createReadStream } from 'node:fs';
+import { open, stat } from 'node:fs/promises';
+import { basename, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ApiClient } from '../../messaging/api-client.js';
+import { QuorateError } from '../../messaging/errors.js';
+import { uploadChunkBytesMax } from '../../messaging/schemas/api.js';
+import type { WorkflowParameters } from '../../messaging/schemas/operations.js';
+
+export type RestoreParameters = Extract<WorkflowParameters, { readonly workflow: 'restore' }>;
+
+/** Interval for polling the leader's progress with the file. */
+export const askAgainMs = 200;
+
+/** `otherwise` says how to name a snapshot on a controller instead. */
+export async function readLocal(file: string, otherwise: string): Promise<RestoreParameters> {
+  const path = resolve(file);
+  const found = await stat(path).catch(() => null);
+  if (found?.isFile() !== true)
+    throw new QuorateError('snapshot-invalid', `there is no file ${path}`, {
+      remedy: `Name a snapshot on this machine, or ${otherwise} for a snapshot on a controller.`,
+    });
+  if (found.size === 0) throw new QuorateError('snapshot-invalid', `${path} is empty`);
+  const hash = createHash('sha256');
+  try {
+    for await (const bytes of createReadStream(path)) hash.update(bytes);
+  } catch (cause) {
+    throw new QuorateError('snapshot-invalid', `${path} cannot be read`, { remedy: 'Check its permissions.', cause });
+  }
+  return { workflow: 'restore', sha256: hash.digest('hex'), sizeBytes: found.size, name: basename(path) };
+}
+
+/**
+ * Uploads the file to the leader, continuing from the offset that the leader reports. After an election, the new leader
+ * may need the rest of the file, or all of it.
+ */
+export async function upload(
+  client: ApiClient,
+  { sha256, sizeBytes }: RestoreParameters,
+  path: string,
+  signal: AbortSignal,
+  onProgress?: (sentBytes: number) => void,
+): Promise<void> {
+  const file = await open(path, 'r');
+  try {
+    let answer = await client.request('restore.stage', { sha256, sizeBytes });
+    while (answer.state === 'missing' || answer.state === 'receiving') {
+      signal.throwIfAborted();
+      const offset = answer.receivedBytes;
+      onProgress?.(offset);
+      const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(uploadChunkBytesMax), position: offset });
+      if (bytesRead === 0) throw new QuorateError('snapshot-invalid', `${path} changed while it was read`);
+      const chunk = { offset, data: buffer.subarray(0, bytesRead).toString('base64') };
+      answer = await client.request('restore.stage', { sha256, sizeBytes, chunk }, { signal });
+      // If this chunk made no progress, another client is uploading the same file, so wait for that client.
+      if (answer.receivedBytes === offset) await sleep(askAgainMs);
+    }
+  } finally {
+    await file.close();
+  }
+}

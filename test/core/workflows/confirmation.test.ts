@@ -1,0 +1,84 @@
+/** A confirmation covers only the plan that was shown. */
+import test from 'ava';
+import {
+  confirmedOf,
+  planChangeOf,
+  refuseChanged,
+  type ShownPlan,
+  worseFindings,
+} from '../../../messaging/confirmed-plan.js';
+import { toQuorateError } from '../../../messaging/errors.js';
+import type { Finding } from '../../../messaging/index.js';
+import { impactOf } from '../../../node/workflows/impact.js';
+import { World } from './world.js';
+
+const finding = (check: string, outcome: Finding['outcome'], remedy = ''): Finding => ({
+  check,
+  outcome,
+  sentence: check,
+  remedy,
+});
+const parameters = { workflow: 'restore', sha256: 'a', sizeBytes: 1, name: 'a' } as const;
+const base: ShownPlan = {
+  parameters,
+  findings: [],
+  before: impactOf(3, 3),
+  after: impactOf(3, 3),
+  steps: [],
+  mayRun: true,
+  confirmation: '',
+};
+const loses = (count: number, check = 'what-is-lost'): ShownPlan => ({
+  ...base,
+  findings: [finding(check, count === 0 ? 'ok' : 'warn')],
+  losses: { [check]: count },
+});
+
+function changeOf(shown: ShownPlan, now: ShownPlan, coversWrites: boolean) {
+  try {
+    refuseChanged(confirmedOf(shown, coversWrites), now);
+    return 'starts';
+  } catch (error) {
+    return toQuorateError(error).code === 'plan-changed' ? 'asks' : error;
+  }
+}
+
+/** The last two columns are the verdicts for a first confirmation, and for one that covers further writes. */
+const rows: readonly (readonly [string, ShownPlan, ShownPlan, string, string])[] = [
+  ['the same plan', loses(5), loses(5), 'starts', 'starts'],
+  ['a loss that has gone', loses(5), loses(0), 'starts', 'starts'],
+  ['a first loss', loses(0), loses(1), 'asks', 'starts'],
+  ['a loss within the announced margin', loses(5), loses(15), 'starts', 'starts'],
+  ['a loss beyond that margin', loses(5), loses(16), 'asks', 'starts'],
+  ['a first router', loses(0, 'routers-affected'), loses(1, 'routers-affected'), 'asks', 'asks'],
+  ['more routers', loses(1, 'routers-affected'), loses(2, 'routers-affected'), 'asks', 'starts'],
+  ['a larger adoption', loses(1, 'what-routers-lose'), loses(2, 'what-routers-lose'), 'asks', 'asks'],
+  ['a warning of a new check', base, loses(1, 'other'), 'asks', 'asks'],
+  ['another file', base, { ...base, parameters: { ...parameters, sha256: 'b' } }, 'asks', 'asks'],
+  ['fewer healthy voters', base, { ...base, after: impactOf(3, 2) }, 'asks', 'asks'],
+  ['another way to resume', { ...base, how: 'back' }, { ...base, how: 'anew' }, 'asks', 'asks'],
+];
+for (const [title, shown, now, ...verdicts] of rows)
+  test(`a confirmation meets ${title}`, (t) => {
+    t.deepEqual([changeOf(shown, now, false), changeOf(shown, now, true)], verdicts);
+  });
+
+test('local findings are worse if they are new, more frequent, or need another remedy', (t) => {
+  const warning = finding('a', 'warn');
+  t.deepEqual(worseFindings([warning], [{ ...warning, sentence: '12 ms' }, finding('b', 'ok')]), []);
+  for (const now of [[finding('a', 'fail')], [finding('b', 'warn')], [warning, warning], [finding('a', 'warn', 'x')]])
+    t.not(worseFindings([warning], now).length, 0);
+});
+
+test('a removal that was confirmed as 3 → 2 does not leave one voter, until that is confirmed', async (t) => {
+  const world = new World();
+  const remove = { workflow: 'remove', node: 'c' } as const;
+  const start = (plan: ShownPlan) =>
+    world.ask((engine) => engine.start(remove, { id: 'second', requestedBy: 'olga', origin: null }, confirmedOf(plan)));
+  const shown = await world.ask((engine) => engine.plan(remove));
+  await world.run({ workflow: 'remove', node: 'b' });
+  const change = planChangeOf(toQuorateError(await t.throwsAsync(start(shown))));
+  t.is(change?.differences[0], 'voters: 2 → 1 instead of 3 → 2');
+  t.is((await start(change?.plan ?? shown)).after.voters, 1);
+  t.is((await start(shown)).id, 'second', 'a retry finds its operation');
+});
