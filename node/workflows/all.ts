@@ -8,6 +8,7 @@ import type {
 } from '../../messaging/index.js';
 import { adopt } from './adopt.js';
 import type { ParametersOf, Workflow } from './definition.js';
+import { judgeCancel } from './engine/control.js';
 import { join } from './join.js';
 import { leaderlessWorkflows } from './leaderless.js';
 import { migrate } from './migrate.js';
@@ -56,5 +57,6 @@ export function inWords(operation: Operation): OperationView {
   const { parameters } = operation;
   if (!Object.hasOwn(known, parameters.workflow)) return operation;
   const workflow = workflowOf(parameters);
-  return { ...operation, title: workflow.title(parameters), outcome: workflow.outcome(parameters) };
+  const cancellable = judgeCancel(workflow, operation, { requestedBy: '', origin: null, at: 0 }).type === 'cancel';
+  return { ...operation, cancellable, title: workflow.title(parameters), outcome: workflow.outcome(parameters) };
 }

@@ -75,6 +75,8 @@ export interface NoReturn {
   readonly because: string;
   /** A sentence that says what to do instead. */
   readonly instead: string;
+  /** The `quorate members` command that reverses the operation. The remedy ends with it, and with its controllers. */
+  readonly reverse?: 'remove' | 'promote' | 'demote' | 'replace';
 }
 
 /** The names are listed, so that the compiler demands a test in which each verification fails. */

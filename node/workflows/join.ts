@@ -166,7 +166,8 @@ export const promote: Step = {
   applies: wantsVoter,
   noReturn: {
     because: 'it is becoming a voter',
-    instead: 'Wait until the operation ends, then remove it: `quorate members remove ID`.',
+    instead: 'Wait until the operation ends, then remove it',
+    reverse: 'remove',
   },
   run: async (work) => {
     if (!isMember(work)) throw failed(`${work.target} is not a learner any more`);

@@ -47,7 +47,8 @@ const exchange: Step = {
   title: (target, parameters) => `Replace ${target} with ${replaceOf(parameters).with} in one membership change`,
   noReturn: {
     because: 'the replacement is being committed, and a removed data directory never serves again',
-    instead: 'Wait until the operation ends, then replace the new member: `quorate members replace OLD NEW`.',
+    instead: 'Wait until the operation ends, then replace the new member',
+    reverse: 'replace',
   },
   run: async (work) => {
     const { node, with: newMember, role } = replaceOf(work.parameters);

@@ -19,7 +19,8 @@ function as<Part extends Step | Verification>(role: 'voter' | 'learner', part: P
 
 const becomesVoter: NoReturn = {
   because: 'it is becoming a voter',
-  instead: 'Wait until the operation ends, then make it a learner again: `quorate members demote ID`.',
+  instead: 'Wait until the operation ends, then make it a learner again',
+  reverse: 'demote',
 };
 
 export const promote: Workflow<ParametersOf<'promote'>> = {
@@ -51,7 +52,8 @@ const demoteMember: Step = {
   title: (target) => `Make ${target} a learner`,
   noReturn: {
     because: 'it is becoming a learner',
-    instead: 'Wait until the operation ends, then make it a voter again: `quorate members promote ID`.',
+    instead: 'Wait until the operation ends, then make it a voter again',
+    reverse: 'promote',
   },
   run: async (work) => {
     const { actions, target } = work;

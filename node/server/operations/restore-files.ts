@@ -36,8 +36,6 @@ interface Held {
   comesByItself: boolean;
 }
 
-/** How long the computed differences of a restore are cached. They go stale because the model keeps changing. */
-const differencesKeptMs = 10_000;
 const askTimeoutMs = 2_000;
 
 export class RestoreFiles {
@@ -47,7 +45,12 @@ export class RestoreFiles {
   readonly #catalogue: BackupCatalogue;
   #held: Held | undefined;
   #differences:
-    | { readonly held: Held; readonly counted: Promise<RestoreComparison>; countedAt: number | null }
+    | {
+        readonly held: Held;
+        readonly counted: Promise<RestoreComparison>;
+        readonly index: number | undefined;
+        isDone: boolean;
+      }
     | undefined;
 
   constructor(context: Context, catalogue: BackupCatalogue) {
@@ -139,22 +142,22 @@ export class RestoreFiles {
     return this.#held?.meta.sha256 === sha256 ? this.#held.manifest : undefined;
   }
 
-  /** The changes that restoring the file would make. Calls within a short time get the same answer. */
+  /** The changes that restoring the file would make. They are counted again whenever the model has changed. */
   async differences(sha256: string): Promise<RestoreComparison> {
     const held = this.#held;
     if (held?.meta.sha256 !== sha256) throw new QuorateError('not-found', 'this controller does not have the file');
-    const { storage, clock } = this.#context;
+    const { storage } = this.#context;
+    const index = storage.model.meta()?.position.index;
     const kept = this.#differences;
     // Reuse a count that is in progress. For a large model, counting takes longer than a client waits before it
     // retries.
-    const isFresh = kept?.countedAt === null || clock.monotonicMs() - (kept?.countedAt ?? 0) < differencesKeptMs;
-    if (kept?.held === held && isFresh) return kept.counted;
+    if (kept?.held === held && (!kept.isDone || kept.index === index)) return kept.counted;
     const counted = storage.compareRestore();
-    const counting = { held, counted, countedAt: null as number | null };
+    const counting = { held, counted, index, isDone: false };
     this.#differences = counting;
     counted.then(
       () => {
-        counting.countedAt = clock.monotonicMs();
+        counting.isDone = true;
       },
       () => {
         if (this.#differences === counting) this.#differences = undefined;

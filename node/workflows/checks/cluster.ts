@@ -2,7 +2,7 @@
 
 import { awaitedRestart, isDrivenByDeploy, restarterOf } from '../../../messaging/health/operator-wait.js';
 import { howTo } from '../../../messaging/health/remedies.js';
-import { shellOperands } from '../../../messaging/util/shell-word.js';
+import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { heardNow, placeIn, rivalRemedy, unableVoters } from '../facts.js';
 import { impactNow } from '../impact.js';
@@ -116,7 +116,13 @@ export const oneTimeline: Check = {
     const named = members.map(
       ({ status }) => `${status.node} on ${status.position?.timeline.id} (epoch ${status.position?.timeline.epoch})`,
     );
-    return fail(`members are on different timelines: ${named.join(', ')}`);
+    const own = members.find(({ status }) => status.node === facts.leader.id)?.status.position?.timeline.id;
+    const [odd, ...more] = members.filter(({ status }) => status.position?.timeline.id !== own);
+    const node = shellOption('node', odd !== undefined && more.length === 0 ? odd.status.node : 'ID');
+    return fail(
+      `members are on different timelines: ${named.join(', ')}`,
+      oneTimeline.remedy.replace('--node ID', node),
+    );
   },
 };
 

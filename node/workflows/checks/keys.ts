@@ -1,6 +1,7 @@
 /** Checks that run before a controller's key is revoked or rotated. */
 import type { FeatureGate } from '../../../messaging/feature-gates.js';
 import type { OperationParameters } from '../../../messaging/index.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { isVoter } from '../../raft/index.js';
 import { unableVoters } from '../facts.js';
 import { type Check, fail, ok, quorumInWords } from './check.js';
@@ -28,6 +29,8 @@ export const quorumRemains: Check = {
     if (!cutsOff(parameters)) return ok(`${target} stays connected`);
     if (!isVoter(facts.configuration, target)) return ok(`${target} has no vote`);
     const said = `without ${target}, ${quorumInWords(after)}${unableVoters(facts, target)}`;
-    return after.healthyVoters < after.quorum ? fail(said) : ok(said);
+    return after.healthyVoters < after.quorum
+      ? fail(said, quorumRemains.remedy.replace('ID', shellOperands(target)))
+      : ok(said);
   },
 };

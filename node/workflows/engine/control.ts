@@ -55,7 +55,10 @@ export function judgeCancel(
     );
   const beyond = stepsBegun(workflow, operation).find(({ noReturn }) => noReturn !== undefined);
   if (beyond?.noReturn !== undefined)
-    return refuse(`the step ${beyond.name} has begun: ${beyond.noReturn.because}`, beyond.noReturn.instead);
+    return refuse(
+      `the step ${beyond.name} has begun: ${beyond.noReturn.because}`,
+      insteadOf(beyond.noReturn, workflow, operation),
+    );
   if (operation.verifications.some(({ state }) => state !== 'pending'))
     return refuse(
       'all its steps are done, and only the verifications remain',
@@ -166,6 +169,16 @@ export function resumed(
 /** How many times the operation has started from its first step, including the original start. */
 export function attemptOf({ resumptions = [] }: Operation): number {
   return 1 + resumptions.filter(({ how }) => how === 'anew').length;
+}
+
+function insteadOf(
+  { instead, reverse }: NonNullable<Step['noReturn']>,
+  workflow: Workflow,
+  { parameters }: Operation,
+): string {
+  if (reverse === undefined) return instead;
+  const node = parameters.workflow === 'replace' ? parameters.with : (workflow.controller(parameters) ?? 'ID');
+  return `${instead}: \`quorate members ${reverse} ${shellOperands(reverse === 'replace' ? [node, 'NEW'] : node)}\`.`;
 }
 
 function stepsBegun(workflow: Workflow, operation: Operation): readonly Step[] {

@@ -2,10 +2,11 @@
 
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Finding, Operation, OperationPlan, WorkflowParameters } from '../../../messaging/schemas/operations.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { workflowOf } from '../all.js';
 import type { Check } from '../checks/index.js';
-import type { Facts } from '../facts.js';
+import { type Facts, heardNow, isMemberNow } from '../facts.js';
 import { impactNow, lossesOf } from '../impact.js';
 import { stepsOf } from './record.js';
 
@@ -21,7 +22,20 @@ export function evaluate(check: Check, facts: Facts, parameters: WorkflowParamet
   const target = check.ofCandidate === true ? (workflow.candidate?.(parameters) ?? '') : targetOf(parameters, facts);
   const after = workflow.impact(parameters, facts);
   const { outcome, sentence, remedy } = check.answer(facts, { parameters, target, after });
-  return { check: check.name, outcome, sentence, remedy: outcome === 'ok' ? '' : (remedy ?? check.remedy) };
+  return {
+    check: check.name,
+    outcome,
+    sentence,
+    remedy: outcome === 'ok' ? '' : withCandidate(remedy ?? check.remedy, facts, target),
+  };
+}
+
+/** Where a remedy advises a join, it names a blank controller if one is waiting. */
+function withCandidate(remedy: string, facts: Facts, target: string): string {
+  const blank = heardNow(facts).find(
+    ({ status: { state, node } }) => state === 'blank' && node !== target && !isMemberNow(facts, node),
+  );
+  return remedy.replace('members join ID', `members join ${shellOperands(blank?.status.node ?? 'ID')}`);
 }
 
 /** Runs the workflow's checks on the facts, and returns the plan. If `only` is given, other checks are skipped. */

@@ -1,4 +1,6 @@
 /** Pure functions that create and update an operation's record. */
+
+import type { QuorateError } from '../../../messaging/errors.js';
 import type {
   Finding,
   Impact,
@@ -7,6 +9,7 @@ import type {
   StepRecord,
   WireError,
 } from '../../../messaging/index.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { Workflow } from '../definition.js';
 
 export type Part = 'steps' | 'verifications';
@@ -62,4 +65,12 @@ export function finished(
   error: WireError | null = operation.error,
 ): Operation {
   return { ...operation, state, finishedAt: at, error };
+}
+
+/** Puts the id of the operation into the commands of a remedy. */
+export function withOperationId(id: string, error: QuorateError): WireError {
+  return {
+    ...error.toWire(),
+    remedy: error.remedy.replaceAll(/(?<=quorate operations (?:show|resume) )ID\b/gu, shellOperands(id)),
+  };
 }

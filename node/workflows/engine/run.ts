@@ -21,7 +21,7 @@ import {
 import { failed, isPassing } from '../steps/waits.js';
 import { attemptOf } from './control.js';
 import { evaluate } from './plan.js';
-import { finished, type Part, stepOf, stepsOf, withStep } from './record.js';
+import { finished, type Part, stepOf, stepsOf, withOperationId, withStep } from './record.js';
 
 /**
  * Ends a run because this controller may no longer run the operation: it lost leadership, was told to stop, or another run
@@ -99,7 +99,7 @@ export class Run {
       await this.write(finished(this.operation, 'done', this.actions.now()));
     } catch (error) {
       if (error instanceof OwnershipLost) throw error;
-      const failure = error instanceof Cancelled ? null : toQuorateError(error).toWire();
+      const failure = error instanceof Cancelled ? null : withOperationId(this.id, toQuorateError(error));
       await this.write({ ...this.operation, state: 'rolling-back', error: failure });
     }
   }
@@ -150,7 +150,7 @@ export class Run {
         // `takenBack: false` tells a later resume that the operation was not completely undone.
         { remedy, details: { takenBack: false } },
       );
-      await this.write(finished(this.operation, 'failed', this.actions.now(), failure.toWire()));
+      await this.write(finished(this.operation, 'failed', this.actions.now(), withOperationId(this.id, failure)));
     }
   }
 

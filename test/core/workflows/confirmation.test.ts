@@ -9,6 +9,8 @@ import {
 } from '../../../messaging/confirmed-plan.js';
 import { toQuorateError } from '../../../messaging/errors.js';
 import type { Finding } from '../../../messaging/index.js';
+import { inWords, workflows } from '../../../node/workflows/all.js';
+import { judgeCancel } from '../../../node/workflows/engine/control.js';
 import { impactOf } from '../../../node/workflows/impact.js';
 import { World } from './world.js';
 
@@ -81,4 +83,20 @@ test('a removal that was confirmed as 3 → 2 does not leave one voter, until th
   t.is(change?.differences[0], 'voters: 2 → 1 instead of 3 → 2');
   t.is((await start(change?.plan ?? shown)).after.voters, 1);
   t.is((await start(shown)).id, 'second', 'a retry finds its operation');
+});
+
+test('cancelling is offered until the point of no return, and remedies name the controller', async (t) => {
+  const done = await new World().run({ workflow: 'join', node: 'x', role: 'voter' });
+  const after = (begun: number) => ({
+    ...done,
+    state: 'running' as const,
+    steps: done.steps.slice(0, begun),
+    verifications: [],
+  });
+  t.deepEqual(
+    [after(3), after(4), done].map((each) => inWords(each).cancellable),
+    [true, false, false],
+  );
+  const verdict = judgeCancel(workflows.join, after(4), { requestedBy: 'olga', origin: null, at: 0 });
+  t.regex(verdict.type === 'refused' ? verdict.error.remedy : '', /`quorate members remove x`/);
 });

@@ -72,10 +72,10 @@ withTerminal('a deletion asks again if the entity has changed', async (t) => {
 withTerminal('an undo asks again if its command has written more', async (t) => {
   const create = (name: string, requestId: string, partOf?: string) =>
     cluster.api.request('model.create', { kind: 'service', name, spec: {} }, { requestId, partOf });
-  const { position } = await create('first', 'command');
+  const { position } = await create('first', 'one-command');
   const terminal = await start('model', 'undo', formatPosition(position));
   await terminal.waitForText('Type "undo');
-  await create('second', 'command-2', 'command');
+  await create('second', 'one-command-2', 'one-command');
   await enter(terminal, `undo ${cluster.name}`);
   t.regex(await terminal.waitForText(/instead of.*Type "undo/s), /service second/);
   await terminal.kill();

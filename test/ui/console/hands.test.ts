@@ -27,6 +27,7 @@ import {
   keys,
   noQuorumState,
   progressOf,
+  routerOf,
   runningJoin,
   startAt,
   stateAfter,
@@ -109,7 +110,14 @@ test('the number of marked rows is limited', (t) => {
   const state = stateAfter(degradedState(), ...keys('3'));
   const full = Array.from({ length: marksMax }, (_, index) => `other-${index}`);
   const lists = { ...state.view.lists, routers: { ...state.view.lists.routers, marks: full } };
-  const after = stateAfter({ ...state, view: { ...state.view, lists } }, ...keys('space'));
+  const after = stateAfter(
+    {
+      ...state,
+      routers: { ...state.routers, views: ['first', ...full].map((id) => routerOf(id)) },
+      view: { ...state.view, lists },
+    },
+    ...keys('space'),
+  );
   t.is(after.view.lists.routers.marks.length, marksMax);
 });
 

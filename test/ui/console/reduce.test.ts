@@ -8,6 +8,7 @@ import { shownRows } from '../../../console/tui/state/lists/rows.js';
 import type { Effect, Message } from '../../../console/tui/state/messages.js';
 import { reduce, reduceAll } from '../../../console/tui/state/reduce.js';
 import { placeOf, type State } from '../../../console/tui/state/state.js';
+import { confirmedOf } from '../../../messaging/confirmed-plan.js';
 import {
   answerOf,
   at,
@@ -379,7 +380,7 @@ test('an operation starts only after its exact confirmation is typed', (t) => {
   t.is(wrong.view.flash?.sentence, 'Type "join n4" to confirm.');
   const [, effects] = press(state, ...typing('join n4'), ...keys('enter'));
   const [start] = startsIn(effects);
-  t.deepEqual(start?.params, joinPlan.parameters);
+  t.deepEqual(start?.params, { ...joinPlan.parameters, confirmed: confirmedOf(joinPlan) });
   t.regex(start?.verb === 'operation.start' ? start.requestId : '', /^[A-Za-z0-9_-]{8,64}$/);
 });
 
