@@ -417,7 +417,8 @@ export function createHandlers(
     'operation.start': async (parameters, context) => inWords(await operations().start(parameters, context)),
     'operation.cancel': async ({ id }, context) => inWords(await operations().cancel(id, context)),
     'operation.plan-resume': ({ id }) => operations().planResume(id),
-    'operation.resume': async ({ id }, context) => inWords(await operations().resume(id, context)),
+    'operation.resume': async ({ id, confirmed }, context) =>
+      inWords(await operations().resume(id, context, confirmed)),
     'operation.get': async ({ id }) => {
       await readBarrier(replica());
       return () => {
