@@ -30,6 +30,7 @@ import {
   operationViewSchema,
   originSchema,
   sha256Schema,
+  startParametersSchema,
   workflowParametersSchema,
 } from './operations.js';
 import {
@@ -581,7 +582,7 @@ export const apiVerbs = {
     to: 'leader',
     takesLong: true,
     changes: true,
-    params: workflowParametersSchema.and(z.object({ confirmed: confirmedPlanSchema.optional() })),
+    params: startParametersSchema,
     result: operationViewSchema,
   },
   'operation.cancel': {

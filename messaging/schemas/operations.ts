@@ -290,3 +290,19 @@ export const confirmedPlanSchema = z.object({
   coversWrites: z.boolean(),
 });
 export type ConfirmedPlan = z.infer<typeof confirmedPlanSchema>;
+
+const confirmed = confirmedPlanSchema.optional();
+
+type Confirmable<Options> = {
+  [At in keyof Options]: Options[At] extends z.ZodObject<infer Shape>
+    ? z.ZodObject<z.util.Extend<Shape, { confirmed: typeof confirmed }>>
+    : never;
+};
+
+/** The parameters of each workflow, with `confirmed`. The cast is needed because `map` does not keep a tuple's type. */
+export const startParametersSchema = z.discriminatedUnion(
+  'workflow',
+  workflowParametersSchema.options.map((option) => option.extend({ confirmed })) as Confirmable<
+    typeof workflowParametersSchema.options
+  >,
+);

@@ -39,6 +39,7 @@ import {
   impactSchema,
   operationPlanSchema,
   operationViewSchema,
+  startParametersSchema,
   stepRecordSchema,
   workflowParametersSchema,
 } from '../../../messaging/schemas/operations.js';
@@ -161,7 +162,9 @@ export const protocolParts: Readonly<Record<string, () => string>> = {
         [
           `### ${verb}`,
           `${summary}${asked[to]}${readOnlyVerbs.some((each) => each === verb) ? ' Read-only.' : ''}`,
-          titled('Parameters', table(`${verb}.params`, params, 'input')),
+          params === startParametersSchema
+            ? 'Parameters: [Workflow parameters](#workflow-parameters), and optionally `confirmed`, a [Confirmed plan](#confirmed-plan).'
+            : titled('Parameters', table(`${verb}.params`, params, 'input')),
           titled('Result', table(`${verb}.result`, result, 'output')),
         ]
           .filter((part) => !part.endsWith(': No fields.'))

@@ -70,8 +70,6 @@ export class SchemaTables {
   }
 
   #render(node: Node, source: string): string {
-    if (node.$ref !== undefined) return `${link(node.$ref)}.`;
-    if (node.allOf !== undefined) return node.allOf.map((part) => this.#render(part, source)).join(' In addition:\n\n');
     const variants = node.oneOf ?? node.anyOf;
     if (variants !== undefined) {
       return variants
