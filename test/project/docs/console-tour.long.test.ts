@@ -6,7 +6,7 @@ import { checkoutRoot, findTool } from '../../support/checkout.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { startTerminal, type Terminal } from '../../support/tmux.js';
 import { eventually } from '../../support/wait.js';
-import { command, verified } from '../../ui/console/operator.js';
+import { answer, command, verified } from '../../ui/console/operator.js';
 
 const readme = readFileSync(path.join(checkoutRoot, 'README.md'), 'utf8');
 const waitMs = 90_000;
@@ -46,8 +46,7 @@ async function confirm(terminal: Terminal, words: string): Promise<void> {
     },
     { what: `the prompt for ${words}`, timeoutMs: waitMs, intervalMs: 1_000, show: () => screen },
   );
-  await terminal.type(words);
-  await terminal.sendKeys('Enter');
+  await answer(terminal, words);
 }
 
 async function closeDialog(terminal: Terminal): Promise<void> {

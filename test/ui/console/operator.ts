@@ -1,8 +1,11 @@
 /** An operator's actions at the console, shared by the journeys. */
+
+import { outdatedHeading } from '../../../console/presentation/confirmation.js';
 import type { TestCluster } from '../../support/cluster.js';
 import { quorateMain } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { startTerminal, type Terminal } from '../../support/tmux.js';
+import { eventually } from '../../support/wait.js';
 
 export const waitMs = 30_000;
 
@@ -28,6 +31,21 @@ export async function command(terminal: Terminal, words: string): Promise<void> 
 /** Types the words that the dialog asks for. */
 export async function confirm(terminal: Terminal, words: string): Promise<void> {
   await terminal.waitForText(`Type "${words}" to confirm`, waitMs);
-  await terminal.type(words);
-  await terminal.sendKeys('Enter');
+  await answer(terminal, words);
+}
+
+/** On a busy machine a check of latency can become a warning at any time, and the dialog then asks again. */
+export async function answer(terminal: Terminal, words: string): Promise<void> {
+  const typed = new RegExp(`: ${words}[▏_]`, 'u');
+  let screen = '';
+  const isAnswered = async () => {
+    screen = await terminal.capture();
+    return !typed.test(screen) && !screen.includes('requesting it');
+  };
+  do {
+    await terminal.type(words);
+    await terminal.waitForText(typed, waitMs);
+    await terminal.sendKeys('Enter');
+    await eventually(isAnswered, { what: `the answer to ${words}`, timeoutMs: waitMs, show: () => screen });
+  } while (screen.includes(outdatedHeading));
 }
