@@ -45,8 +45,9 @@ export const writesUnderPolicy: Episode = async (fleet) => {
     ...writers.map((writer) => repeat(() => writer.write().then(() => fleet.wait(0, 3)))),
   ]);
   await Promise.all(writers.map((writer) => writer.close()));
-  await fleet.converge();
+  // Converging changes a router, which the policy may refuse.
   await api.request('rollout.set-policy', { policy: null });
+  await fleet.converge();
   const { rollout } = await api.request('rollout.get', {});
   if (rollout !== null) await api.request('rollout.end', { id: rollout.id, as: 'undone' });
   await Promise.all(routers.map((router) => router.stop()));
