@@ -68,7 +68,7 @@ export const changesShownMax = 200;
 /** The list of changes is read again only if the model has changed, and not more often than this. */
 export const changesPollMs = 5_000;
 /** Timeout of a request for a snapshot. It is long, because writing a large model takes a while. */
-export const snapshotTimeoutMs = 120_000;
+export const snapshotTimeoutMs = 15 * 60_000;
 
 /** Snapshot files shown for all controllers together. */
 export const snapshotsMax = 1_000;

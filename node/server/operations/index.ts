@@ -1,7 +1,7 @@
 /** Operations on this controller: connects the workflow engine to a running member. */
 
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { awaitedRestart } from '../../../messaging/health/operator-wait.js';
+import { awaitedRestart, mayShareRestart } from '../../../messaging/health/operator-wait.js';
 import type {
   ConfirmedPlan,
   KeyReport,
@@ -9,7 +9,7 @@ import type {
   OperationPlan,
   WorkflowParameters,
 } from '../../../messaging/schemas/operations.js';
-import { type ReservationState, reservationPrefixes } from '../../../messaging/schemas/reservation.js';
+import type { ReservationState } from '../../../messaging/schemas/reservation.js';
 import type { RequestContext } from '../../member/callers/requests.js';
 import { readBarrier } from '../../member/callers/requests.js';
 import type { AppliedEntry } from '../../member/replica.js';
@@ -127,8 +127,7 @@ export class OperationService {
     await readBarrier(this.#parts.replica);
     if (!isGateRaised(model, 'member-restart')) throw new QuorateError('gate-closed');
     const running = model.record('operation', this.running() ?? '')?.operation;
-    const isShared =
-      running !== undefined && !running.id.startsWith(reservationPrefixes.host) && awaitedRestart(running) === from;
+    const isShared = running !== undefined && mayShareRestart(running, from);
     const context = { requestId: id, from, origin: null };
     const operation = isShared
       ? running

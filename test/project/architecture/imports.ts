@@ -18,8 +18,8 @@ export interface Direction {
 
 /** The folders of `node/server`, from the lowest layer up. Each may import those before it. */
 const serverRooms = [
-  ...['log', 'limits', 'config', 'routers', 'publish', 'context', 'watch', 'replica', 'history', 'operations'],
-  ...['backups', 'leader', 'start', 'enrolment', 'changes', 'rollouts', 'api', 'observe', 'controller', 'run'],
+  ...['log', 'limits', 'config', 'routers', 'publish', 'context', 'watch', 'replica', 'history', 'backups'],
+  ...['operations', 'leader', 'start', 'enrolment', 'changes', 'rollouts', 'api', 'observe', 'controller', 'run'],
 ].map((room) => `node/server/${room}`);
 const belowServer = ['messaging', 'node/raft', 'node/storage', 'node/model', 'node/member', 'node/workflows'];
 

@@ -14,8 +14,8 @@ import { always, argument, type CommandContext, defineCommand, usageError } from
 import { restoreFrom, restoreFromSettings } from '../controller/restore-from.js';
 import { operationSettings, runOperation } from './operation-flow.js';
 
-/** Time limit for a controller to read and hash one of its snapshots. */
-const takeMaxMs = 60_000;
+/** Time limit for a controller to read and hash one of its snapshots, on a busy machine. */
+const takeMaxMs = 15 * 60_000;
 
 export const restoreCommand = defineCommand({
   path: ['restore'],
