@@ -2,10 +2,12 @@
 import { promises } from 'node:fs';
 import { basename, dirname, join, relative, sep } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import type { RouterLog } from '../../messaging/router/index.js';
 import { makeDirectory } from '../../messaging/util/make-directory.js';
 import type { FileSet, FileVersion } from './file-version.js';
 import { checkFileRule, type Owner } from './machine-check.js';
+import type { SavedSet } from './record.js';
 import type { ApplyRule, FileRule } from './rule.js';
 import { runShell, type ShellOptions } from './shell.js';
 
@@ -35,6 +37,8 @@ export class RuleCommands {
   readonly #context: RuleContext;
   readonly #files: readonly (FileRule & Owner)[];
   readonly #directory: string;
+  /** The data and the revision of the last `render` of this process. */
+  #lastInput: unknown;
 
   /** @throws QuorateError `invalid-config` */
   constructor(rule: ApplyRule, context: RuleContext) {
@@ -48,6 +52,7 @@ export class RuleCommands {
   /** A file keeps the mode and the owner that it has in `present`, unless the rule sets them. */
   async render(data: unknown, present: FileSet, call: Call): Promise<FileSet> {
     const rendered: Record<string, FileVersion> = {};
+    this.#lastInput = [data, call.revision];
     for (const file of this.#files) {
       const held = present[file.path];
       rendered[file.path] = {
@@ -60,11 +65,21 @@ export class RuleCommands {
     return rendered;
   }
 
+  hasRenderedOther(data: unknown, revision: string): boolean {
+    return this.#lastInput !== undefined && !isDeepStrictEqual(this.#lastInput, [data, revision]);
+  }
+
+  /** Renders a saved set only for the files that `render` writes itself. A failure must not prevent going back. */
+  async repeatRender(set: SavedSet | undefined, signal?: AbortSignal): Promise<void> {
+    if (set?.data !== undefined) await this.render(set.data, {}, { signal, revision: set.revision }).catch(() => {});
+  }
+
   /** Whether `data` renders to something other than `files`, or is refused. Running out of time shows neither. */
   async rendersOther(data: unknown, files: FileSet, call: Call): Promise<boolean> {
     for (const { path, render } of this.#files) {
       if (render === undefined) return true;
       if (call.signal?.aborted) return false;
+      this.#lastInput = [data, call.revision];
       const result = await runShell(
         render,
         this.#optionsFor({ ...call, file: path, input: `${JSON.stringify(data)}\n` }),

@@ -15,6 +15,15 @@ interface Change {
   readonly differs: (other: unknown) => Promise<boolean>;
 }
 
+/** With one type, no other data has to be rendered: it is enough to compare the files, apart from their revisions. */
+export function effectsOfOneType(type: string, set: SavedSet, hasNewFiles: boolean, before?: SavedSet): Effects {
+  if (isDeepStrictEqual(set.data, before?.data)) return { unchanged: before?.unchanged ?? [] };
+  const isSame = (path: string): boolean =>
+    before?.files[path]?.base64 ===
+    btoa(atob(set.files[path]?.base64 ?? '').replaceAll(set.revision, before?.revision ?? ''));
+  return { unchanged: !hasNewFiles || Object.keys(set.files).every(isSame) ? [type] : [] };
+}
+
 export async function effectsOf(change: Change, before: Effects = {}): Promise<Effects> {
   const { types, data, previous, hasNewFiles } = change;
   const differs = (other: unknown) => other === null || change.differs(other);

@@ -19,8 +19,10 @@ export interface AgentOptions {
 
 /** One attempt reloads at most the previous files, the new ones twice, and the previous ones again. */
 const reloadsMax = 4;
-/** Besides the renders and the reloads, it runs `check` once and `health` at most once. */
-const otherCommandsMax = 2;
+/** It renders the new data up to three times, and the previous data twice. The comparison with earlier data counts once. */
+const rendersMax = 6;
+/** Besides the renders and the reloads, it runs `check` at most twice and `health` at most once. */
+const otherCommandsMax = 3;
 /** Time for writing the files of one attempt, and for ending a command that has exceeded its limit. */
 const overheadMs = 15_000;
 
@@ -57,8 +59,8 @@ function handlerFor(managed: ManagedFiles): RenderingHandler {
     health: health === undefined ? undefined : ({ signal }) => managed.checkHealth(signal),
     rendering: managed,
     onRemove,
-    // The comparison with earlier data has as much time as the render itself.
-    applyTimeoutMs: (2 * files.length + otherCommandsMax) * timeout + reloadsMax * (timeout + healthDelay) + overheadMs,
+    applyTimeoutMs:
+      (rendersMax * files.length + otherCommandsMax) * timeout + reloadsMax * (timeout + healthDelay) + overheadMs,
     healthTimeoutMs: timeout + overheadMs,
     contactTimeoutMs: contactTimeout,
     healthIntervalMs: healthInterval,

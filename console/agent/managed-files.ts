@@ -1,6 +1,7 @@
 /**
  * Applies the configs of one rule to its set of files: render, check, replace, reload. Each set is saved before it is
  * installed, so that going back depends on neither `render` nor `check`, nor on what is in the program's folder.
+ * A `render` may write further files, so the last one before a check or a reload has the data that is being loaded.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, statSync } from 'node:fs';
@@ -13,8 +14,9 @@ import { SerialQueue } from '../../messaging/util/serial-queue.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { reasonOf } from '../../messaging/util/text-file.js';
 import { RuleCommands, type RuleContext } from './commands.js';
-import { effectsOf } from './effects.js';
-import { differingPaths, type FileSet, hasOtherContents, readSet, writeVersion } from './file-version.js';
+import { EditKeeper } from './edit-keeper.js';
+import { effectsOf, effectsOfOneType } from './effects.js';
+import { differingPaths, type FileSet, hasOtherContents, readSet } from './file-version.js';
 import { emptyRecord, legacyKeyOf, type RuleRecord, readRecord, type SavedSet, writeRecord } from './record.js';
 import type { ApplyRule } from './rule.js';
 
@@ -26,6 +28,7 @@ export class ManagedFiles {
   readonly rule: ApplyRule;
   readonly #context: RuleContext;
   readonly #commands: RuleCommands;
+  readonly #keeper: EditKeeper;
   /** An aborted call may still be restoring the previous files. */
   readonly #queue = new SerialQueue();
   #record = emptyRecord;
@@ -40,6 +43,7 @@ export class ManagedFiles {
     this.rule = rule;
     this.#context = context;
     this.#commands = new RuleCommands(rule, context);
+    this.#keeper = new EditKeeper(context);
   }
 
   /** Reads the record. If the previous process was killed between two files, the set that was loaded last returns. */
@@ -54,12 +58,16 @@ export class ManagedFiles {
       if (data === undefined) return this.#release(call);
       const { sets } = this.#record;
       const saved = call.passed.includes(call.key) ? (sets[call.key] ?? sets[legacyKeyOf(data)]) : undefined;
-      return saved === undefined ? this.#change(data, call) : this.#restore(call.key, saved);
+      return saved === undefined ? this.#change(data, call) : this.#restore(call.key, { ...saved, data });
     });
   }
 
   get types(): ApplyRule['types'] {
     return this.rule.types;
+  }
+
+  get editsFolder(): string {
+    return this.#keeper.folder;
   }
 
   get unchanged(): readonly string[] {
@@ -126,15 +134,16 @@ export class ManagedFiles {
     const { types } = this;
     const present = await this.#read();
     const loaded = this.#loaded();
-    const files = await this.#commands.render(data, { ...loaded?.files, ...existing(present) }, { signal, revision });
-    const isNew = hasOtherContents(files, present) || hasOtherContents(files, loaded?.files ?? present);
-    if (isNew) await this.#commands.check(files, { signal, revision });
-    const limit = AbortSignal.timeout(this.rule.files.length * this.rule.timeout);
-    const differs = (other: unknown) =>
-      this.#commands.rendersOther(other, files, { signal: AbortSignal.any([signal, limit]), revision });
-    const effects = await effectsOf({ types, data, previous: previousData, hasNewFiles: isNew, differs }, loaded);
+    const render = () => this.#commands.render(data, { ...loaded?.files, ...existing(present) }, { signal, revision });
+    const first = await render();
+    const isNew = hasOtherContents(first, present) || hasOtherContents(first, loaded?.files ?? present);
+    if (isNew) await this.#commands.check(first, { signal, revision });
+    const effects = await this.#effectsOf({ data, revision, files: first }, isNew, call);
     const hadFiles = Object.keys(existing(loaded?.files ?? present)).length > 0;
     const wasRunning = isNew && (await this.#isRunning(hadFiles, signal));
+    const files = this.#commands.hasRenderedOther(data, revision) ? await render() : first;
+    if (hasOtherContents(files, first)) await this.#commands.check(files, { signal, revision });
+    const set = { data, revision, files, ...effects };
     const parts = changedPartKeys(types, data, previousData);
     const own = parts.length > 0 ? parts : [key];
     const cleared = [...passed, ...partKeys(types, previousData)];
@@ -150,7 +159,7 @@ export class ManagedFiles {
       sets: {
         ...setsToKeep(this.#record.sets, passed),
         [previousKey]: previous,
-        [key]: { revision, files, ...effects },
+        [key]: set,
       },
       loaded: previousKey,
       isReloadDue: isNew || this.#record.isReloadDue,
@@ -166,9 +175,18 @@ export class ManagedFiles {
       // Without any file, health passes unchecked, and the program may need its first files in order to start.
       const isSuspect =
         (mayHaveHarmed === true && hadFiles) || own.some((each) => this.#record.suspects?.includes(each));
-      const fix = this.#isUnhealthy && !isSuspect ? files : undefined;
+      const fix = this.#isUnhealthy && !isSuspect ? set : undefined;
       throw await this.#takeBack(fix, () => this.#restore(previousKey, previous), error, signal);
     }
+  }
+
+  async #effectsOf(set: SavedSet, hasNewFiles: boolean, { signal, previousData: previous = null }: Call) {
+    const [{ types }, { data, revision, files }] = [this, set];
+    if (typeof types === 'string') return effectsOfOneType(types, set, hasNewFiles, this.#loaded());
+    const limit = AbortSignal.timeout(this.rule.files.length * this.rule.timeout);
+    const differs = (other: unknown) =>
+      this.#commands.rendersOther(other, files, { signal: AbortSignal.any([signal, limit]), revision });
+    return effectsOf({ types, data, previous, hasNewFiles, differs }, this.#loaded());
   }
 
   /** Health fails both for a program that is down and for one whose backend is, but only the latter can reload. */
@@ -176,8 +194,9 @@ export class ManagedFiles {
     const call = { signal, revision: this.#loaded()?.revision ?? '' };
     if (!hasFiles) return this.rule.health === undefined || succeeds(this.#commands.health(call));
     if (!this.#isUnhealthy) return true;
+    await this.#commands.repeatRender(this.#loaded(), signal);
     // An edit by hand has passed no check, and must not be loaded.
-    await this.#write(this.#filesOf(this.#loaded()));
+    await this.#keeper.write(this.#filesOf(this.#loaded()));
     this.#deadProgram = undefined;
     return succeeds(this.#commands.reload(call));
   }
@@ -200,7 +219,7 @@ export class ManagedFiles {
 
   /** Handles a set that could not be loaded, and returns the error to report. */
   async #takeBack(
-    fix: FileSet | undefined,
+    fix: SavedSet | undefined,
     restore: () => Promise<void>,
     error: unknown,
     signal: AbortSignal,
@@ -209,7 +228,8 @@ export class ManagedFiles {
     const hasHelped = await succeeds(restore());
     if (hasHelped || fix === undefined || signal.aborted || systemFailureOf(error) !== undefined) return error;
     // The program was down before the change. Whoever starts it should find the new files, which may be the fix.
-    await this.#write(fix);
+    await this.#commands.repeatRender(fix, signal);
+    await this.#keeper.write(fix.files);
     this.#deadProgram = new Error(`the program is down, and will start with the new files; ${reasonOf(error)}`);
     return this.#deadProgram;
   }
@@ -225,6 +245,8 @@ export class ManagedFiles {
       loaded: key,
       isReloadDue: record.isReloadDue || isOther,
     });
+    if (this.#record.isReloadDue || this.#commands.hasRenderedOther(set.data, set.revision))
+      await this.#commands.repeatRender(set);
     await this.#load(key, Object.values(files).every((each) => each === null) ? 'removed' : 'restored', undefined);
   }
 
@@ -241,7 +263,7 @@ export class ManagedFiles {
   async #load(key: string, verb: string, signal: AbortSignal | undefined): Promise<void> {
     const set = this.#record.sets[key];
     this.#deadProgram = undefined;
-    await this.#write(this.#filesOf(set));
+    await this.#keeper.write(this.#filesOf(set));
     if (this.#record.isReloadDue) {
       await this.#commands.reload({ signal, revision: set?.revision ?? '' });
       this.#context.log('info', `${verb} ${this.#names()} and reloaded`, { type: this.#context.name });
@@ -267,15 +289,14 @@ export class ManagedFiles {
     return readSet(this.#commands.paths);
   }
 
-  async #write(files: FileSet): Promise<void> {
-    for (const path of differingPaths(files, await this.#read())) await writeVersion(path, files[path] ?? null);
-  }
-
   #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
     const opened = async (): Promise<Result> => {
       if (!this.#isOpen) {
         this.#record = await readRecord(this.#context.folder, this.#commands.paths);
-        if (this.#record.isReloadDue && this.#loaded() !== undefined) await this.#write(this.#filesOf(this.#loaded()));
+        const sets = this.#record.isReloadDue ? Object.values(this.#record.sets) : [this.#loaded()];
+        this.#keeper.expected = sets.map((set) => this.#filesOf(set));
+        if (this.#record.isReloadDue && this.#loaded() !== undefined)
+          await this.#keeper.write(this.#filesOf(this.#loaded()));
         this.#isOpen = true;
       }
       return work();

@@ -10,6 +10,8 @@ import { fileVersionSchema, readSet } from './file-version.js';
 const fileSetSchema = z.record(z.string(), fileVersionSchema.nullable());
 const savedSetSchema = z.object({
   revision: z.string(),
+  /** Absent for files that the agent has not rendered, and before release 0.6.0. */
+  data: z.unknown().optional(),
   /** For each type, its data before its newest change; null if there was none. */
   earlier: z.record(z.string(), z.unknown()).optional(),
   /** The types whose earlier data gives these files too. */

@@ -29,8 +29,8 @@ export interface RouterCommands {
   /** @param only whether the other changes of the same command must be left alone */
   readonly undo: (change: string, only: boolean) => string;
   readonly list: string;
-  /** Without a router, the command asks all that reject a change or have drifted. */
-  readonly retry: (router?: string) => string;
+  /** Always names a router, because the command would otherwise replace the edits by hand on all of them. */
+  readonly retry: (router: string) => string;
   /** The command that shows, continues or undoes a staged rollout. */
   readonly rollout: (verb: 'status' | 'resume' | 'abort') => string;
 }
@@ -92,14 +92,14 @@ function notServingReason(
   };
 }
 
-function driftReason({ count, routers }: NonNullable<RouterTroubles['drifted']>, { retry }: RouterCommands): Reason {
+function driftReason({ count, routers }: NonNullable<RouterTroubles['drifted']>, commands: RouterCommands): Reason {
   const causes = routers.map(({ router, files }) => ({ router, reason: files.join(', ') }));
   return {
     code: 'routers-drifted',
     level: 'warn',
     node: null,
     sentence: `${who(count, 'has', 'have')} files that were changed or deleted outside the agent (${reasonsText(causes, count)}).`,
-    remedy: `Copy any edit that you need into the config, then overwrite the files with ${retry(count === 1 ? routers[0]?.router : undefined)}.`,
+    remedy: `Copy any edit that you need into the config, then overwrite the files with ${retryText(commands, count, routers[0]?.router)}.`,
   };
 }
 
@@ -135,7 +135,7 @@ function rejectionReason(entity: Rejections['entities'][number], commands: Route
   const about = { code: 'change-rejected', level: 'warn', node: null, sentence } as const;
   const retry =
     entity.final === true
-      ? `If the cause is gone, try again with ${commands.retry(routers === 1 ? entity.router : undefined)}. `
+      ? `If the cause is gone, try again with ${retryText(commands, routers, entity.router)}. `
       : '';
   if (undo === undefined)
     return { ...about, remedy: `${retry}Correct the ${kind}, or remove the cause on the router.` };
@@ -146,13 +146,15 @@ function rejectionReason(entity: Rejections['entities'][number], commands: Route
   return undo.only ? { ...about, remedy } : { ...about, remedy, change };
 }
 
+function retryText({ retry }: RouterCommands, count: number, first = 'ID'): string {
+  return `${retry(first)}${count === 1 ? '' : ', and likewise for the other routers'}`;
+}
+
 function who(count: number, singular: string, several: string): string {
   return `${plural(count, 'router')} ${count === 1 ? singular : several}`;
 }
 
 /** How the console, which has no key for it, names the command that asks a router for another attempt. */
-export function retryInShell(router?: string): string {
-  return router === undefined
-    ? '`quorate routers retry` in a shell'
-    : `\`quorate routers retry ${shellOperands(router)}\` in a shell`;
+export function retryInShell(router: string): string {
+  return `\`quorate routers retry ${shellOperands(router)}\` in a shell`;
 }

@@ -86,6 +86,8 @@ export const appliedSchema = z.object({
   unchanged: z.array(entityIdSchema).max(configTypesReportedMax).optional(),
   /** Up to four files of an agent that somebody else has changed or deleted. A `retry` message writes them again. */
   drift: z.array(z.string().max(reasonCharactersMax)).max(driftReportedMax).optional(),
+  /** With `drift`: the folders into which the agent copies edited files before it replaces them. */
+  editsKeptIn: z.array(z.string().max(reasonCharactersMax)).max(driftReportedMax).optional(),
 });
 export type Applied = z.infer<typeof appliedSchema>;
 

@@ -62,6 +62,8 @@ export interface RenderingHandler extends ConfigHandler {
     fingerprint(data: JsonMap, signal: AbortSignal): Promise<string | undefined>;
     /** The files that somebody else has changed. */
     drift(): Promise<readonly string[]>;
+    /** Where such files are copied before they are replaced. */
+    readonly editsFolder?: string;
     readonly types?: ConfigTypes;
     /** The types whose running data gives the same files as their data before it. */
     readonly unchanged?: readonly string[];
@@ -117,6 +119,10 @@ export class HandlerCalls {
 
   get unchanged(): readonly string[] {
     return this.#handler.rendering?.unchanged ?? [];
+  }
+
+  get editsFolder(): string | undefined {
+    return this.#handler.rendering?.editsFolder;
   }
 
   get keepsRemoved(): boolean {

@@ -105,6 +105,10 @@ export class ConfigRunner {
       .flatMap(([, { guard }]) => guard?.drift ?? [])
       .slice(0, driftReportedMax)
       .map(reasonOf);
+    const editsKeptIn = all
+      .flatMap(([, { guard, calls }]) => (guard?.drift.length ? (calls.editsFolder ?? []) : []))
+      .slice(0, driftReportedMax)
+      .map(reasonOf);
     const unchanged = all.flatMap(([, { calls }]) => calls.unchanged);
     const notServing = all.flatMap(([types, { guard }]) => (guard?.hasLostConfig === true ? types : []));
     return {
@@ -114,6 +118,7 @@ export class ConfigRunner {
       ...(all.some(([, { calls }]) => calls.renders) && { ignoresOtherTypes: true }),
       ...(unchanged.length > 0 && { unchanged }),
       ...(drift.length > 0 && { drift }),
+      ...(editsKeptIn.length > 0 && { editsKeptIn }),
       ...(notServing.length > 0 && { notServing }),
     };
   }

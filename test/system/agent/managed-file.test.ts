@@ -2,6 +2,7 @@
 import * as fs from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
+import { editsKeptMax } from '../../../console/agent/edit-keeper.js';
 import { ManagedFiles } from '../../../console/agent/managed-files.js';
 import { legacyKeyOf } from '../../../console/agent/record.js';
 import type { ApplyRule, FileRule } from '../../../console/agent/rule.js';
@@ -376,4 +377,66 @@ test('files that may have killed the program are not kept as its fix', async (t)
   const call = { signal: never, key: 'fatal', passed: ['"old"'], revision: 'r2', mayHaveHarmed: true };
   await t.throwsAsync(managed.apply('fatal', { ...call, reason: 'change' }), { message: /^reload failed/ });
   t.is(site(), 'old\n');
+});
+
+/** The render also writes a key, and every check and reload notes if that key does not belong to its file. */
+const matchesKey = 'cmp -s "$QUORATE_FILE" "$HERE/key" || cat "$QUORATE_FILE" >>"$HERE/mismatches"';
+const withKey = {
+  render: 'tee "$HERE/key"',
+  check: `${matchesKey}; ! grep invalid "$QUORATE_FILE"`,
+  reload: `${matchesKey}; ! grep bad "$QUORATE_FILE"`,
+};
+
+for (const types of ['a', ['a', 'b']])
+  for (const health of ['true', 'false'])
+    test(`a file that render writes itself fits each check and reload (types ${types}, health ${health})`, async (t) => {
+      const { change, read, site } = withTwoTypes({ ...withKey, types, health });
+      for (const word of ['one', 'two']) await change(word, word);
+      await t.throwsAsync(change('bad', 'two'), { message: /^reload failed/ });
+      t.deepEqual([read('mismatches'), read('key')], ['', site()]);
+    });
+
+test('a file that render writes itself returns after a failed check, and after a restart', async (t) => {
+  const { start, read } = machine(withKey);
+  const { apply } = start();
+  for (const word of ['one', 'two']) await apply(word);
+  await t.throwsAsync(apply('invalid'));
+  await apply('two');
+  t.is(read('key'), '"two"\n');
+  await start().apply('one');
+  t.deepEqual([read('mismatches'), read('key')], ['', '"one"\n']);
+});
+
+test('a rule without a list of types renders each change once, and still knows if only the revision differs', async (t) => {
+  const render = 'echo $QUORATE_REVISION; tee -a "$HERE/inputs" | tr -d 0-9';
+  const { change, read } = withTwoTypes({ types: 'a', render });
+  t.deepEqual([await change('x1', 'z'), await change('x2', 'z'), await change('y2', 'z')], [[], ['a'], []]);
+  t.deepEqual(read('inputs').match(/[xy]\d/g), ['x1', 'x2', 'y2']);
+});
+
+test('an edit by hand is copied before a change, a return or a removal replaces it', async (t) => {
+  const { start, writeByHand, at, read, file } = machine();
+  const copies = () => fs.readdirSync(at('data/edits')).map((time) => read(`data/edits/${time}${file}`));
+  writeByHand('original');
+  for (const word of ['zero', 'one']) await start().apply(word);
+  for (const word of ['two', 'one', undefined]) {
+    writeByHand(`before ${word}`);
+    await start().apply(word);
+  }
+  t.deepEqual(copies(), ['before two', 'before one', 'before undefined']);
+  const { apply } = start();
+  for (let count = 0; count <= editsKeptMax; count += 1) {
+    writeByHand(String(count));
+    await apply('three');
+  }
+  t.deepEqual([copies().length, copies()[0]], [editsKeptMax, '1']);
+});
+
+test('an edit that cannot be copied stays in place', async (t) => {
+  const { start, writeByHand, at, site } = machine();
+  await start().apply('one');
+  writeByHand('edited');
+  fs.writeFileSync(at('data/edits'), '');
+  await t.throwsAsync(start().apply('two'), { message: /edits/ });
+  t.is(site(), 'edited');
 });

@@ -4,7 +4,9 @@ import { routerTrouble } from '../../../console/tui/state/lists/trouble.js';
 import { connectRouter } from '../../../messaging/router/client.js';
 import type { RenderingHandler } from '../../../messaging/router/config/config-handler.js';
 import { startCluster } from '../../../messaging/testing/index.js';
+import { checkoutRoot } from '../../support/checkout.js';
 import { callQuorate } from '../../support/cli.js';
+import { findTool, startTerminal } from '../../support/tmux.js';
 import { eventually } from '../../support/wait.js';
 
 const cluster = await startCluster({
@@ -35,6 +37,7 @@ async function start(t: ExecutionContext, id: string) {
     },
     rendering: {
       fingerprint: async () => (file.isEdited ? 'rendered' : undefined),
+      editsFolder: '/data/edits',
       drift: async () => (file.isEdited ? ['/etc/site'] : []),
     },
     healthIntervalMs: 50,
@@ -43,7 +46,7 @@ async function start(t: ExecutionContext, id: string) {
   const router = await connectRouter(cluster.routerOptions(id));
   t.teardown(() => router.close());
   router.onConfig('site.v1', handler);
-  await cluster.settled({ except: ['a', 'b'].filter((other) => other !== id) });
+  await cluster.settled({ except: ['a', 'b', 'c'].filter((other) => other !== id) });
   return file;
 }
 
@@ -76,4 +79,22 @@ test.serial('a router without its config is not serving, until it gets one or is
     t.is((await quorate(`model update router b --set ${remedy}`)).code, 0);
     await eventually(async () => !(await reasonOf('routers-not-serving')), { what: 'the remedy' });
   }
+});
+
+const inTerminal = findTool('tmux') === undefined ? test.serial.skip : test.serial;
+
+inTerminal('a retry says where an edit is kept, and asks first in a terminal', async (t) => {
+  const file = await start(t, 'c');
+  file.isEdited = true;
+  await eventually(() => reasonOf('routers-drifted'), { what: 'drift' });
+  const words = `routers retry --nats ${servers[0]} --cluster ${name}`.split(' ');
+  const terminal = await startTerminal([process.execPath, `${checkoutRoot}/dist/packed/quorate.js`, ...words]);
+  await terminal.waitForText(/c will replace.*\/data\/edits.*Type/s);
+  await terminal.sendKeys('Enter');
+  t.not(await terminal.waitForExit(), 0);
+  t.true(file.isEdited);
+  t.deepEqual(JSON.parse((await quorate('routers retry --json')).stdout), {
+    applied: ['c'],
+    edits: [{ router: 'c', files: ['/etc/site'], keptIn: ['/data/edits'] }],
+  });
 });

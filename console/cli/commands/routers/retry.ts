@@ -13,8 +13,9 @@ import { clean } from '../../../presentation/text.js';
 import { pollReports } from '../../../rollout/poll-reports.js';
 import { clientSettings, yesSetting } from '../../config/common.js';
 import { formatDuration, text } from '../../config/setting.js';
+import { confirm, isOutdated } from '../../output/confirm.js';
 import { done } from '../auth/common.js';
-import { always, argument, defineCommand } from '../command.js';
+import { always, argument, type CommandContext, defineCommand, inTarget } from '../command.js';
 import { withSession } from '../session.js';
 import { waitDefaultMs, waitSettings } from './wait.js';
 
@@ -33,7 +34,7 @@ export const routersRetryCommand = defineCommand({
   path: ['routers', 'retry'],
   summary: 'Ask routers to try a rejected change again, or to repair drift',
   description:
-    'A router does not keep retrying a config that has harmed it. Use this command after you have removed the cause. An agent also renders files again that were changed or deleted by hand, which overwrites the edits. The command waits for the outcome, and does not change the model.',
+    'A router does not keep retrying a config that has harmed it. Use this command after you have removed the cause. An agent also renders files again that were changed or deleted by hand, and keeps a copy of each edit; in a terminal, the command asks first. The command waits for the outcome, and does not change the model.',
   changes: always,
   args: {
     id: argument({
@@ -52,7 +53,7 @@ export const routersRetryCommand = defineCommand({
     const { out, signal } = context;
     const timeoutMs = given.waitTimeoutMs ?? waitDefaultMs;
     return withSession(context, given, async ({ client }) => {
-      const before = routersToRetry(await allRouters(client), given.id);
+      const before = await confirmedRouters(context, client, given);
       await ask(client, before);
       const outcome = await out.during(
         'Waiting for the routers',
@@ -67,8 +68,9 @@ export const routersRetryCommand = defineCommand({
       );
       refuseFailure(outcome, timeoutMs);
       const { applied } = outcome;
-      const repaired = before.some(hasDrifted) ? '; the drift is gone' : '';
-      if (out.json) out.printJson({ applied });
+      const edits = editsOf(before);
+      const repaired = edits.length > 0 ? '; the drift is gone' : '';
+      if (out.json) out.printJson({ applied, ...(edits.length > 0 && { edits }) });
       else if (applied.length > 0) out.print(done(out, `applied by ${namesText(applied, applied.length)}${repaired}`));
       else
         out.print(
@@ -79,6 +81,39 @@ export const routersRetryCommand = defineCommand({
     });
   },
 });
+
+/** Returns the routers to ask, after showing the edits that they will replace. Scripts need no confirmation. */
+async function confirmedRouters(
+  context: CommandContext,
+  client: ApiClient,
+  given: { readonly id: string | undefined; readonly cluster: string; readonly yes: boolean },
+): Promise<readonly RouterView[]> {
+  const { out, signal } = context;
+  const read = async () => routersToRetry(await allRouters(client), given.id);
+  const routers = await read();
+  const shown = editLines(routers);
+  for (const line of shown) out.warn(line);
+  const yes = given.yes || !out.canAsk || shown.length === 0;
+  const purpose = `replace these files${inTarget(context)}`;
+  await confirm(out, { action: 'retry', word: given.id ?? given.cluster, purpose, yes, signal });
+  const compare = async () => editLines(await read()).filter((line) => !shown.includes(line));
+  return (await isOutdated(out, yes, compare)) ? confirmedRouters(context, client, given) : routers;
+}
+
+function editsOf(routers: readonly RouterView[]) {
+  return routers
+    .filter(hasDrifted)
+    .map(({ id, applied }) => ({ router: id, files: applied?.drift ?? [], keptIn: applied?.editsKeptIn }));
+}
+
+function editLines(routers: readonly RouterView[]): readonly string[] {
+  return editsOf(routers).map(({ router, files, keptIn }) => {
+    const copy = keptIn
+      ? `it keeps edited contents in ${keptIn.join(', ')}`
+      : 'an agent older than 0.6.0 keeps no copy';
+    return clean(`${router} will replace the changes made by hand to ${files.join(', ')}; ${copy}`);
+  });
+}
 
 function routersToRetry(routers: readonly RouterView[], id: string | undefined): readonly RouterView[] {
   const named = routers.filter((each) => each.online && (id === undefined || each.id === id));

@@ -140,7 +140,7 @@ export async function waitForRouters(
       code,
       `the change is in place, but health still fails on ${plural(routers.counts.rejected, 'router')}`,
       {
-        remedy: `It counts as applied as soon as the health check passes. To load it again: ${followUp(context, 'routers retry')}\n${takeBack(context, position)}`,
+        remedy: `It counts as applied as soon as the health check passes. To load it again${routers.counts.rejected > 1 ? ', one router at a time' : ''}: ${followUp(context, 'routers retry', routers.rejections[0]?.router ?? 'ID')}\n${takeBack(context, position)}`,
         details,
       },
     );

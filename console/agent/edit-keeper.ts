@@ -1,0 +1,47 @@
+/** Replaces the files of a rule, and first copies any contents that the agent has not written itself. */
+import { promises } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { replaceFile } from '../../messaging/util/atomic-file.js';
+import { makeDirectory } from '../../messaging/util/make-directory.js';
+import type { RuleContext } from './commands.js';
+import { differingPaths, type FileSet, readSet, writeVersion } from './file-version.js';
+
+export const editsKeptMax = 20;
+
+export class EditKeeper {
+  readonly folder: string;
+  readonly #context: RuleContext;
+  /** The sets that the agent may have left on the disk. A file that is in none of them is saved as an original. */
+  expected: readonly FileSet[] = [];
+
+  constructor(context: RuleContext) {
+    this.#context = context;
+    this.folder = join(context.folder, 'edits');
+  }
+
+  /** Replaces nothing if an edit cannot be copied. */
+  async write(files: FileSet): Promise<void> {
+    const present = await readSet(Object.keys(files));
+    const paths = differingPaths(files, present);
+    const time = new Date().toISOString().replaceAll(/[-:]/g, '');
+    for (const path of paths) {
+      const base64 = present[path]?.base64;
+      const known = this.expected.filter((each) => path in each);
+      if (base64 !== undefined && known.length > 0 && known.every((each) => each[path]?.base64 !== base64))
+        await this.#keep(join(this.folder, time, path), base64);
+    }
+    this.expected = [present, files];
+    for (const path of paths) await writeVersion(path, files[path] ?? null);
+    this.expected = [files];
+  }
+
+  async #keep(copy: string, base64: string): Promise<void> {
+    makeDirectory(dirname(copy), 0o700);
+    await replaceFile(copy, [Buffer.from(base64, 'base64')], { mode: 0o600 });
+    this.#context.log('info', `kept an edit by hand as ${copy}`, { type: this.#context.name });
+    const times = (await promises.readdir(this.folder)).filter((name) => /^\d+T[\d.]+Z$/.test(name));
+    // If the clock was set back, the new copy sorts first.
+    const others = times.map((name) => join(this.folder, name)).filter((each) => !copy.startsWith(each));
+    for (const old of others.sort().slice(0, 1 - editsKeptMax)) await promises.rm(old, { recursive: true });
+  }
+}
