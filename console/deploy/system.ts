@@ -1,7 +1,9 @@
 /** Runs the system programs that an installation needs: the systemd tools, and the tools that manage users. */
 import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
 import { QuorateError } from '../../messaging/errors.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
+import { packageRoot } from '../place.js';
 
 /** Timeout for a program. It is longer than a unit may take to stop. */
 const runMaxMs = 120_000;
@@ -63,6 +65,18 @@ export function unitState(unit: string): UnitState {
     program: /^ExecStart=\{ path=([^;]*) ;/m.exec(lines.join('\n'))?.[1] ?? '',
     startedAt: Date.now() - runningMs,
   };
+}
+
+/** The settings that the controller's unit gives as variables. Upgrades read them with the same script. */
+export function controllerEnvironment(): NodeJS.ProcessEnv {
+  const script = join(packageRoot, 'deploy', 'ssh', 'host.sh');
+  const output = outputOf('sh', script, 'with_unit_settings', '0', process.execPath, 'env', '-0') ?? '';
+  return Object.fromEntries(
+    output
+      .split('\0')
+      .filter(Boolean)
+      .map((variable) => variable.split(/=(.*)/s)),
+  );
 }
 
 /** Returns the last journal lines of one invocation of a unit, including systemd's own messages about it. */

@@ -184,11 +184,36 @@ receive() {
   [ -z "$1" ] || next=$staging/$1/lib/node_modules/quorate
 }
 
+# Runs a command with the settings that systemd would give to the controller as variables. $1 is the path of Node.
+with_unit_settings() {
+  "$1" -e '
+    const fs = require("node:fs"), { spawnSync } = require("node:child_process");
+    const systemctl = (...words) => spawnSync("systemctl", words, { encoding: "utf8" }).stdout ?? "";
+    const show = (name) => systemctl("show", "quorate-controller", "--value", "--property", name);
+    const unescaped = (text) => text.replace(/\\(?:\n|(.))/g, "$1");
+    const unquoted = (text) => /^\x27(.*)\x27$/s.exec(text)?.[1] ?? unescaped(text.replace(/^"(.*)"$/s, "$1"));
+    const words = (name) => (show(name).match(/"(\\.|[^"\\])*"|\S+/g) ?? []).map(unquoted);
+    const assignments = (text) => [...text.matchAll(/^[ \t]*(\w+)[ \t]*=[ \t]*("(?:\\[^]|[^"\\])*"|\x27[^\x27]*\x27|(?:\\[^]|.)*)/gm)]
+      .map(([, name, value]) => [name, unquoted(value.trim())]);
+    const files = (show("EnvironmentFiles").match(/^.+(?= \(ignore_errors)/gm) ?? []).flatMap((each) => fs.globSync(each).sort());
+    const given = new Map([
+      ...assignments(systemctl("show-environment").replace(/=\$\x27/g, "=\x27")),
+      ...words("Environment").map((word) => word.split(/=(.*)/s)),
+      ...files.filter(fs.existsSync).flatMap((file) => assignments(fs.readFileSync(file, "utf8"))),
+    ]);
+    const unset = words("UnsetEnvironment");
+    const settings = [...given].filter(([name, value]) =>
+      /^(QUORATE|NATS)_/.test(name) && !unset.includes(name) && !unset.includes(name + "=" + value));
+    const [, , program, ...rest] = process.argv;
+    const env = { PATH: process.env.PATH, ...Object.fromEntries(settings) };
+    process.exit(spawnSync(program, rest, { env, stdio: "inherit" }).status ?? 1);' "$@"
+}
+
 # Prints why the package $1 refuses the settings in the file $2, if it does. Every release reads all of its settings
 # before it opens a path, so with impossible paths it starts nothing.
 settings_problem() {
   nowhere=/dev/null/nowhere
-  said=$(timeout "$(left)" "$node" "$1/$main" node --config "$2" --data-dir $nowhere --router-signing-key-file $nowhere 2>&1) ||
+  said=$(with_unit_settings "$node" timeout "$(left)" "$node" "$1/$main" node --config "$2" --data-dir $nowhere --router-signing-key-file $nowhere 2>&1) ||
     [ $? != 2 ] || case $said in *$nowhere*) ;; *) printf '%s\n' "$said" | sed -n "s,$2,$settings,; s/^error: //p" ;; esac
 }
 
@@ -269,7 +294,8 @@ discard_previous() {
 inspect() {
   if [ -d "$previous" ]; then cd "$previous"; else cd "$package"; fi
   versions=$(timeout -v "$(left)" "$node" $main version --json)
-  data=$(sed -n "s/^ *dataDir: *[\"']\{0,1\}\([^\"'#]*[^\"'# ]\).*/\1/p" $settings)
+  data=$(with_unit_settings "$node" printenv QUORATE_DATA_DIR | grep .) ||
+    data=$(sed -n "s/^ *dataDir: *[\"']\{0,1\}\([^\"'#]*[^\"'# ]\).*/\1/p" $settings)
   restored=$settings
   if cmp -s $settings $saved/after.yaml; then restored=$saved/before.yaml; fi
   problem=$(settings_problem "$PWD" $restored)
@@ -292,5 +318,6 @@ roll_back() {
   rm -rf $saved "$staging" "$previous.tar" $pending
 }
 
-locate
+# `deploy install` uses this step too, also before the first installation.
+[ "$step" = with_unit_settings ] || locate
 "$step" "$@"

@@ -5,6 +5,7 @@ import type { Finding } from '../../../../messaging/schemas/operations.js';
 import type { Bundle } from '../../../deploy/bundle.js';
 import { hostConfigPaths } from '../../../deploy/layout.js';
 import { controllerConfig } from '../../../deploy/services.js';
+import { controllerEnvironment } from '../../../deploy/system.js';
 import { parseConfigFile } from '../../config/file.js';
 import { resolveSettings } from '../../config/resolve.js';
 import { nodeSettings, refuseUnusable } from '../controller/node.js';
@@ -16,7 +17,7 @@ export function settingsFindings(bundle: Bundle, knownKeys: ReadonlySet<string>)
   const text = controllerConfig(bundle, readFileSync(path, 'utf8'));
   try {
     const file = parseConfigFile(text, path, knownKeys);
-    refuseUnusable(resolveSettings(nodeSettings, { flags: {}, env: {}, file }));
+    refuseUnusable(resolveSettings(nodeSettings, { flags: {}, env: controllerEnvironment(), file }));
     return [];
   } catch (error) {
     const { message, remedy } = toQuorateError(error);
