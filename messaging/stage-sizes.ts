@@ -35,6 +35,13 @@ export function parseStages(text: string): readonly StageSize[] | null {
   return early;
 }
 
+/** A final `all` means `100%`, which is implied, unless a router of the model has a tag of that name. */
+export function withoutFinalAll(sizes: readonly StageSize[], model: readonly Entity[]): readonly StageSize[] {
+  const last = sizes.at(-1);
+  if (last?.type !== 'selector' || last.text.toLowerCase() !== 'all') return sizes;
+  return model.some((each) => each.kind === 'router' && last.selects(each)) ? sizes : sizes.slice(0, -1);
+}
+
 /** The number of these routers that a size stands for by itself. */
 export function countOf(size: StageSize | undefined, routers: readonly Entity[], total = routers.length): number {
   if (size === undefined) return total;

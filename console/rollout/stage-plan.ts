@@ -16,12 +16,14 @@ import { routersById } from '../../messaging/policy/allowance.js';
 import { handlesType, ignoresSuccessor, ignoresType, namesText } from '../../messaging/rollout.js';
 import { type RouterEffect, routerEffects } from '../../messaging/router-effects.js';
 import { type PlannedWrite, type RolloutPlan, refuseLargePlan } from '../../messaging/schemas/stages.js';
-import { countOf } from '../../messaging/stage-sizes.js';
+import { countOf, withoutFinalAll } from '../../messaging/stage-sizes.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
 import { type FleetChange, splitStages } from './split-stages.js';
 
 export interface StageInput extends FleetChange {
   readonly steps: readonly Step[];
+  /** Whether the steps may stop more routers than the first stage has. */
+  readonly mayStop?: boolean;
 }
 
 export interface StagePlan {
@@ -52,7 +54,8 @@ interface Placed {
  * @throws QuorateError `check-failed` if no router can confirm the first stage, or if the steps stop more routers than
  * that stage has; `too-large`
  */
-export function planStages(input: StageInput): StagePlan | null {
+export function planStages(given: StageInput): StagePlan | null {
+  const input = { ...given, sizes: withoutFinalAll(given.sizes, given.after) };
   const placed = placeSteps(input);
   const withoutStages = input.policy ? '`--stages none --i-understand CLUSTER`' : '`--stages none`';
   const views = new Map(input.routers.map((view) => [view.id, view]));
@@ -97,7 +100,8 @@ export function planStages(input: StageInput): StagePlan | null {
   const bystanders = new Set(known.filter((id) => !canaries.has(id)));
   const chosen = chooseStages(input, { all, candidates, away, bystanders });
   const stopped = online.filter((id) => effects.get(id)?.stops);
-  if (stopped.length > firstStageSize(input, online)) throw tooManyStoppedError(stopped, withoutStages);
+  if (!input.mayStop && stopped.length > firstStageSize(input, online))
+    throw tooManyStoppedError(stopped, withoutStages);
   const stages = splitStages(chosen, candidates, input);
   const writes = assignStages(placed, stages);
   const plan = { stages, writes };

@@ -23,6 +23,17 @@ import * as local from './json-output-local.js';
 const routersRetrySchema = z.object({
   /** The routers that were asked, and now reject nothing and report no drift. */
   applied: z.array(z.string()),
+  /** The files that were changed by hand, and are now replaced. */
+  edits: z
+    .array(
+      z.object({
+        router: z.string(),
+        files: z.array(z.string()),
+        /** The folders with the copies, on the router. Absent if the agent or the leader is older than 0.6.0. */
+        keptIn: z.array(z.string()).optional(),
+      }),
+    )
+    .optional(),
 });
 
 const routerDryRunSchema = z.object({
@@ -175,10 +186,12 @@ const undoneSchema = z.object({
 const changedSchema = z.object({
   entity: entitySchema,
   position: positionSchema,
-  /** With `--wait`, the outcome of the changes on the routers. Only the last object has it. */
+  /** With `--wait`, the outcome of the changes on the routers. Without stages, only the last object has it. */
   routers: rolloutSchema.optional(),
-  /** With `--stages`, the completed rollout. There is then only one object, with the first entity. */
+  /** The rollout, if there were stages. With `--stages` or new config data, there is then only one object. */
   rollout: stagedRolloutSchema.optional(),
+  /** All entities, if that one object stands for several. `entity` is the first of them. */
+  entities: z.array(entitySchema).optional(),
 });
 const appliedFilesSchema = z.object({
   /** The changes, in the order in which they are written. */

@@ -108,7 +108,10 @@ test.serial('files that a rollout is about to depart from do not count as unchan
   const lines = ['apply', 'diff', 'model update'].flatMap((verb) =>
     [shared, unwritten].map((file) => `${verb} -f ${file}`),
   );
-  for (const line of [...lines, `import ${exported} --yes`]) {
+  const imported = await quorate(`import ${exported} --yes`);
+  t.is(imported.code, 0, imported.stderr);
+  t.regex(imported.stderr, /unfinished rollout/);
+  for (const line of lines) {
     const { code, stderr } = await quorate(line);
     t.is(code, 1, line);
     t.regex(stderr, /unfinished rollout.*abort/s, line);

@@ -88,3 +88,39 @@ test.serial('a restore keeps the policy, and a new leader knows which routers co
   await quorate('rollout policy clear');
   await t.notThrowsAsync(strip('edge-2'));
 });
+
+test.serial('default stages print each updated router, and do not refuse an update that stops them', async (t) => {
+  await quorate(`apply -f ${fleet(84)} --wait`);
+  await quorate('model create config --name other --set type=web.v1 --set data.port=85');
+  const defaults = fileOf('rollout: {stages: 1, bake: 0s}');
+  const update = (configs: string, flags = '', ...more: string[]) =>
+    quorate(
+      `model update -f ${fileOf(...routersWith(`configs: [${configs}]`), ...more)} --config ${defaults} --wait --json${flags}`,
+    );
+  const linesOf = ({ stdout }: { stdout: string }) =>
+    stdout
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line));
+  t.like(
+    linesOf(await update('other')),
+    ids.map((id) => ({ entity: { id }, rollout: { stages: [1, 2] } })),
+  );
+  t.like(
+    JSON.parse((await update('web', ' --stages 1')).stdout).entities,
+    ids.map((id) => ({ id })),
+  );
+  t.is((await update('', ' --stages 1')).code, 1);
+  t.like(
+    linesOf(await update('')),
+    ids.map((id) => ({ entity: { id } })),
+  );
+  await update('web');
+  const withData = await update('', '', '{kind: config, name: other, spec: {data: {port: 86}}}');
+  t.is(withData.code, 0, withData.stdout + withData.stderr);
+});
+
+test.serial('a policy reads `all` as 100%', async (t) => {
+  t.regex((await quorate('rollout policy set --stages all')).stderr, /limits nothing/);
+  t.regex((await quorate('rollout policy set --stages 1,25%,all')).stdout, /stages 1,25%,100%,/);
+});

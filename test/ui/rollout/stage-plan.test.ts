@@ -249,3 +249,11 @@ test('the routers of a site are never all in one stage', (t) => {
   const unable = views.map((view) => (view.id.startsWith('c') ? { ...view, applied: reporting } : view));
   t.throws(() => spreadBy('site', '1', unable), { message: /none of the routers with site=c/ });
 });
+
+test('a final `all` means 100%, unless a router has that tag', (t) => {
+  for (const stages of ['1,25%,all', '1,25%,ALL', '1,25%,all,100%'])
+    t.deepEqual(stagesOf(everyone, stages), stagesOf(everyone, '1,25%,100%'));
+  t.deepEqual(stagesOf(everyone, 'all'), [ids]);
+  const tagged = fleet.map((each) => (each.id === 'edge-5' ? { ...each, tags: { all: 'yes' } } : each));
+  t.deepEqual(planOf(tagged, [config('web', 81)], everyone, '1,all')?.plan.stages[1], ['edge-5']);
+});

@@ -105,7 +105,7 @@ export const importCommand = defineCommand({
       const missing =
         (source.entitiesSha256 === null || plan.kinds.length === 0 ? null : closedGate('model-import', leader)) ??
         (plan.usesConfigs ? closedGate('typed-config', leader) : null);
-      await refuseContradiction(context, client, leader, source);
+      await warnOfRollout(context, client, leader, source);
       await checkCreations(context, client, session, entitiesByKind(source).get('router') ?? []);
       await prepareWait(client, given);
       if (given.dryRun) {
@@ -130,7 +130,8 @@ export const importCommand = defineCommand({
   },
 });
 
-async function refuseContradiction(
+/** An import overwrites nothing, so a rollout is no reason to refuse it. */
+async function warnOfRollout(
   context: CommandContext,
   client: ApiClient,
   leader: NodeStatus,
@@ -142,8 +143,8 @@ async function refuseContradiction(
   const wanted = entitiesByKind(source)
     .values()
     .flatMap((ofKind) => ofKind);
-  const refusal = contradiction(context, unfinished, pendingEntities(unfinished, entities, wanted));
-  if (refusal !== null) throw refusal;
+  const found = contradiction(context, unfinished, pendingEntities(unfinished, entities, wanted));
+  if (found !== null) context.out.warn(clean(found.message));
 }
 
 const unreadable = { code: 'import-invalid', remedy: 'Correct the path; - reads standard input.' } as const;

@@ -4,7 +4,7 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { checkPolicy, policyText } from '../../../../messaging/policy/settings.js';
 import { namesText } from '../../../../messaging/rollout.js';
 import type { PolicyView, RolloutPolicy } from '../../../../messaging/schemas/rollout-policy.js';
-import { defaultBakeMs, parseStages } from '../../../../messaging/stage-sizes.js';
+import { defaultBakeMs, withoutFinalAll } from '../../../../messaging/stage-sizes.js';
 import { formatDuration, plural } from '../../../../messaging/util/words.js';
 import { allOfKind } from '../../../admin/auth/model-mark.js';
 import { formatTime } from '../../../presentation/format.js';
@@ -68,11 +68,12 @@ export const rolloutPolicyCommand = defineCommand({
       const { gates } = await out.during('Asking the leader', client.request('status.get', {}, { node: 'leader' }));
       if (!gates.includes('rollout-policy'))
         throw new QuorateError('gate-closed', 'a policy needs the feature rollout-policy, which is not enabled yet');
-      if (policy !== null) await warnOfUnmatched(context, client, policy);
       const view =
         action === 'show'
           ? (await client.request('rollout.get', { policy: true })).policy
-          : await client.request('rollout.set-policy', { policy });
+          : await client.request('rollout.set-policy', {
+              policy: policy && (await policyForFleet(context, client, given)),
+            });
       const { current = null, changes = [] } = view ?? {};
       if (out.json) return out.printJson({ current, changes });
       const done = `${out.style('good', '✔')} The rollout policy is ${action === 'set' ? 'set' : 'cleared'}${inTarget(context)}`;
@@ -98,18 +99,21 @@ function policyOf({
 }
 
 /** A policy may be set before its routers exist, so a probable typo is no error. */
-async function warnOfUnmatched(
+async function policyForFleet(
   { out }: CommandContext,
   client: ApiClient,
-  { stages, spread }: RolloutPolicy,
-): Promise<void> {
-  const selectors = (parseStages(stages) ?? []).filter((size) => size.type === 'selector');
-  if (selectors.length === 0 && spread === undefined) return;
+  given: SettingValues<typeof policySettings>,
+): Promise<RolloutPolicy> {
+  const { spread } = given;
+  if (!given.stages?.some(({ type }) => type === 'selector') && spread === undefined) return policyOf(given);
   const routers = await allOfKind(client, 'router');
+  const stages = withoutFinalAll(given.stages ?? [], routers);
+  const selectors = stages.filter((size) => size.type === 'selector');
   for (const { text, selects } of selectors)
     if (!routers.some(selects)) out.warn(`the stage ${clean(text)} selects no router`);
   if (spread !== undefined && !routers.some(({ tags }) => Object.hasOwn(tags, spread)))
     out.warn(`no router has the tag ${clean(spread)}`);
+  return policyOf({ ...given, stages });
 }
 
 function stateLines(context: CommandContext, current: PolicyView['current']): readonly string[] {

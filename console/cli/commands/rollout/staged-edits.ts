@@ -1,8 +1,11 @@
 /** Rolls out the edits of `quorate model update` and `quorate model edit` in stages. */
 
 import type { ApiClient } from '../../../../messaging/api-client.js';
+import { toQuorateError } from '../../../../messaging/errors.js';
 import { routerEffects } from '../../../../messaging/router-effects.js';
+import type { Entity } from '../../../../messaging/schemas/model.js';
 import type { CurrentPolicy } from '../../../../messaging/schemas/rollout-policy.js';
+import { clean } from '../../../presentation/text.js';
 import { type Edit, inputOfEdits, stepsOfEdits } from '../../../rollout/edit-plan.js';
 import type { StageInput } from '../../../rollout/stage-plan.js';
 import { unfinishedRollout } from '../../../rollout/start.js';
@@ -41,7 +44,9 @@ export function stagingOfEdits(
   );
 }
 
-/** Returns false, and writes nothing, if the edits need no stages. */
+const unstageableCodes = ['check-failed', 'too-large', 'gate-closed', 'rollout-running'];
+
+/** Returns false, and writes nothing, if the edits need no stages, or if preferred stages cannot reassign their configs. */
 export async function rollOutEdits(
   context: CommandContext,
   client: ApiClient,
@@ -51,32 +56,56 @@ export async function rollOutEdits(
   const { out, signal } = context;
   const leader = await client.request('status.get', {}, { node: 'leader' });
   const [unfinished, input] = [await unfinishedRollout(client, leader), inputOfEdits(edits)];
-  const report = async (completed: CompletedRollout): Promise<true> => {
-    const [{ kind = '', id = '' } = {}] = edits;
-    printCompleted(context, completed, { entity: (await client.request('model.get', { kind, id })).entity });
+  const report = async (completed: CompletedRollout, hasNewData: boolean): Promise<true> => {
+    const entities: Entity[] = [];
+    for (const { kind, id } of out.json ? edits : [])
+      entities.push((await client.request('model.get', { kind, id })).entity);
+    // Default stages keep the output that an update of routers has without them: one line for each entity.
+    if (entities.length > 1 && staging.isDefault && !hasNewData)
+      for (const entity of entities) out.printJsonLine({ entity, position: completed.rollout.position, ...completed });
+    else printCompleted(context, completed, { entity: entities[0], ...(entities.length > 1 && { entities }) });
     return true;
   };
-  if (unfinished?.rollout.input === input) return report(await continueRollout(context, client, unfinished, staging));
-  const change = await out.during('Reading the model', stepsOfEdits(client, edits, signal));
+  const hasConfig = edits.some(({ kind }) => kind === 'config');
+  if (unfinished?.rollout.input === input)
+    return report(await continueRollout(context, client, unfinished, staging), hasConfig);
+  const change = await out.during('Reading the model', stepsOfEdits(client, edits, signal)).catch((error: unknown) => {
+    // The command may be repeated under its request id, which only the single writes can tell.
+    if (!staging.isPreference || hasConfig || toQuorateError(error).code !== 'version-mismatch') throw error;
+  });
+  if (change === undefined) return false;
   const { steps, before, after } = change;
   refuseConflict(context, unfinished, steps, false);
   if (!needsStages(change, staging)) {
     if (!staging.isOptional) out.note('No stages: the change gives no router another config.');
     return false;
   }
-  const staged = await StagedChange.plan(context, client, leader, change, staging);
-  if (staged === null) return false;
-  refuseConflict(context, unfinished, steps, true);
+  const hasNewData = changesField(steps, 'spec.data');
+  let staged: StagedChange | null;
+  try {
+    const mayStop = staging.isPreference && hasNewData;
+    staged = await StagedChange.plan(context, client, leader, { ...change, mayStop }, staging);
+    if (staged === null) return false;
+    refuseConflict(context, unfinished, steps, true);
+  } catch (error) {
+    const { code, message } = toQuorateError(error);
+    if (!unstageableCodes.includes(code) || !staging.isPreference || hasNewData) throw error;
+    out.warn(clean(`the default stages are not used: ${message}`));
+    return false;
+  }
   const view = new PlanView({ steps, writes: steps, unchanged: 0, notes: [], after }, before);
   if (!out.json) out.print([...view.lines(out), ...staged.lines()].join('\n'));
-  return report(await staged.run(context, client, input));
+  return report(await staged.run(context, client, input), hasNewData);
 }
 
 export function needsStages(
   { steps, before, after }: Pick<StageInput, 'steps' | 'before' | 'after'>,
   { isDefault }: Pick<Staging, 'isDefault'>,
 ): boolean {
-  const changes = (name: string): boolean => steps.some(({ fields }) => fields.some(({ field }) => field === name));
-  if (changes('spec.data')) return true;
-  return routerEffects(before, after).size > 0 && (!isDefault || changes('spec.configs'));
+  if (changesField(steps, 'spec.data')) return true;
+  return routerEffects(before, after).size > 0 && (!isDefault || changesField(steps, 'spec.configs'));
+}
+
+function changesField(steps: StageInput['steps'], name: string): boolean {
+  return steps.some(({ fields }) => fields.some(({ field }) => field === name));
 }

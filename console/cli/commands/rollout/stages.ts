@@ -108,6 +108,8 @@ export interface Staging extends DriveSettings {
   readonly policy: CurrentPolicy | null;
   /** True if only the policy asks for stages. They are then used only for routers that get new data. */
   readonly isOptional: boolean;
+  /** True if only the config file asks for stages. */
+  readonly isPreference: boolean;
 }
 
 /**
@@ -140,6 +142,7 @@ export function stagingOf(
     spread: spread ?? policy?.spread,
     policy,
     isOptional: policy !== null && !hasOptions && (given.stages ?? given.bakeMs) === undefined,
+    isPreference: policy === null && !hasOptions && given.stages === undefined,
     untilStage,
     detach,
   };
@@ -195,7 +198,7 @@ export class StagedChange {
     { out }: CommandContext,
     client: ApiClient,
     leader: NodeStatus,
-    change: Pick<StageInput, 'steps' | 'before' | 'after'>,
+    change: Pick<StageInput, 'steps' | 'before' | 'after' | 'mayStop'>,
     staging: Staging | null,
   ): Promise<StagedChange | null> {
     if (staging === null || change.steps.length === 0) return null;
