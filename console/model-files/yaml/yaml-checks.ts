@@ -64,7 +64,7 @@ const knownTag = /^tag:yaml\.org,2002:(?:str|int|float|bool|null|map|seq|merge)$
 export const inTypographicQuotes = /^[“”„‘‚].*[“”‘’]$/su;
 
 /**
- * Rejects duplicate keys, aliases without an anchor, unknown YAML tags, and values that YAML has read as comments.
+ * Rejects duplicate keys, aliases without an anchor, unknown YAML tags, and values of entities that YAML has read as comments.
  * @param hasRoles whether the text has entities, in which a word that begins with `#` is a common value
  * @throws YamlProblem
  */
@@ -104,8 +104,9 @@ export function checkDocument(
       const role = hasRoles ? commentForValue(node, text, isTag(ancestors)) : undefined;
       if (role !== undefined) throw problem(node, readAsComment(role), quoteRoles);
       const lost = textInComment(node, text);
-      if (lost !== undefined) throw problem(node, readAsComment(lost), quoteText);
-      const word = wordInComment(node, text);
+      // A refused settings file would keep a service from starting, so a comment there gets only a warning.
+      if (lost !== undefined && hasRoles) throw problem(node, readAsComment(lost), quoteText);
+      const word = lost ?? wordInComment(node, text);
       if (word !== undefined) warn(node, `${readAsComment(word)}; quote the text if the word belongs to it`);
     },
   });

@@ -33,9 +33,17 @@ export function roleInComment(
     const role = onlyRoles.exec(found)?.[1];
     if (role === undefined) continue;
     const offset = keyEnd + index;
+    if ((isSeq(value) ? value.items : [value]).some((item) => isInBlockText(item, offset))) continue;
     const before = text.slice(lineStartOf(offset), offset);
     const isBelowKey = before.trim() === '' && before.length > keyStart - lineStartOf(keyStart);
     if (isInBrackets || isBelowKey || /[:-]$/.test(before.trimEnd())) return { role, offset };
   }
   return undefined;
+}
+
+/** Within a text that begins with `|` or `>`, a `#` begins no comment. */
+function isInBlockText(node: unknown, offset: number): boolean {
+  if (!isScalar(node) || node.type?.startsWith('BLOCK') !== true) return false;
+  const [start = 0, end = 0] = node.range ?? [];
+  return start < offset && offset < end;
 }

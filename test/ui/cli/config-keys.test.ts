@@ -72,7 +72,7 @@ test('a setting that Quorate rewrites is replaced in each spelling', (t) => {
       t.is(load(withSettings(text, 'f', { 'node.backup.dir': value })).get('node.backup.dir'), value ?? undefined);
 });
 
-for (const value of ['! grep -q x', '! [ -s f ]', '! "x"', '!', '!x y', '#admin', 'Rack #12', 'grep "a # b" f', '&a'])
+for (const value of ['! grep -q x', '! [ -s f ]', '! "x"', '!', '!x y', '&a'])
   test.serial(`every kind of file refuses the unquoted value ${value}`, async (t) => {
     const readers = [
       async () => load(`router.apply.a.check: ${value}\n`),
@@ -99,9 +99,22 @@ test('durations are read as people type them and as Quorate prints them', (t) =>
     t.is(parseDuration(text), null, text);
 });
 
-test('an item that YAML reads as a comment is refused, and a word after a text gets a warning', (t) => {
-  for (const list of ['[ #canary,\n  b]', '[a, #,\n  b]'])
-    t.throws(() => load(`nats: ${list}\n`), { message: /as a comment/ });
+test('a comment that may be part of a value gets a warning in settings, and is refused in an entity', (t) => {
+  const values = {
+    '#debug': undefined,
+    '/b #7 days': '/b',
+    'grep "a # b" f': 'grep "a',
+    '[ #canary,\n    b]': ['b'],
+    '[a, #,\n    b]': ['a', 'b'],
+  };
+  for (const [text, value] of Object.entries(values)) {
+    const file = load(`nats: ${text}\n`);
+    t.deepEqual(file.get('nats'), value);
+    t.regex(file.warnings?.join() ?? '', /:1: YAML reads .* as a comment/);
+    t.throws(() => readEntityFile(`name: a\nspec:\n  rule: ${text}\n`, 'f.yaml', undefined), {
+      message: /as a comment/,
+    });
+  }
   t.deepEqual(load('nats: [a, # near, fast\n  #b,\n  c]\n').get('nats'), ['a', 'c']);
   t.regex(load('node.name: red #ff0000\n').warnings?.join() ?? '', /reads #ff0000 as a comment/);
 });

@@ -110,6 +110,7 @@ test('YAML that would be misread is refused with its line', (t) => {
     [`spec: ${'['.repeat(20_000)}`, /^f:1: /],
   ] as const)
     t.throws(() => parseDocuments(text, 'f'), { code: 'invalid-config', message }, text.slice(0, 80));
+  t.like(parseDocuments('spec:\n  serviceRoles:\n    - >-\n      #db\n', 'f'), [{ spec: { serviceRoles: ['#db'] } }]);
   const commented = 'name: a #b\nspec:\n  cost: # back to the default\n  roleAttributes: #new\n    - x';
   t.like(parseDocuments(commented, 'f'), [{ name: 'a', spec: { cost: null, roleAttributes: ['x'] } }]);
   const older =
