@@ -86,12 +86,17 @@ test('--set parses keys as paths within the spec and values as YAML', (t) => {
     '---',
     '--- x',
     '...',
+    'one line\n',
+    '\none line\r\n\n',
+    '%h %l\n',
+    '>5\n',
     '-----BEGIN X-----\nMII\n-----END X-----\n',
   ])
     t.deepEqual([parseSets([`data.a=${text}`]), unquotedInSets([`data.a=${text}`])], [{ data: { a: text } }, []]);
   t.deepEqual(parseSets(['data.a="red #1"', 'data.b=red#1', 'data.c=x: 1 # note\ny: 2']), {
     data: { a: 'red #1', b: 'red#1', c: { x: 1, y: 2 } },
   });
+  t.deepEqual(parseSets(['cost=05\n', 'data.a=5\n', 'data.b="x"\n']), { cost: 5, data: { a: 5, b: 'x' } });
   t.throws(() => parseSets(['__proto__.x=1']), { message: /not a path/ });
 });
 

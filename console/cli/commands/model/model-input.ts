@@ -132,7 +132,7 @@ function parseField(field: string, value: string, given: string): unknown {
   // Most roles begin with #, which would start a comment in YAML, so split such lists at commas instead. Their items
   // never contain a comma.
   if (type === 'texts' && !/["'\n]|^- /.test(value)) return itemsOf(value);
-  return specValue(field, parseValue(value, given));
+  return specValue(field, parseValue(type === undefined ? value : value.trimEnd(), given));
 }
 
 function itemsOf(value: string): readonly string[] {
@@ -144,15 +144,15 @@ function itemsOf(value: string): readonly string[] {
 }
 
 /** Matches one line that YAML would read as a directive, an anchor, the head of a block, or a document marker. */
-const yamlMarkup = /^\s*(?:[%&|>]|(?:---|\.\.\.)(?!\S))[^\n]*$/;
+const yamlMarkup = /^\s*(?:[%&|>]|(?:---|\.\.\.)(?!\S))[^\n]*\n*$/;
 
 const isLiteral = (value: string): boolean => value === '' || value.startsWith('#') || yamlMarkup.test(value);
 
 function parseValue(value: string, given: string, within?: string): unknown {
   if (isLiteral(value)) return value;
   const parsed = parseAsYaml(value, given, within);
-  // YAML would join the lines of a text without quotes, such as a certificate.
-  if (typeof parsed === 'string' && value.trim().includes('\n') && !/^\s*["'|>]/.test(value)) return value;
+  // YAML would join the lines of a text without quotes, such as a certificate, and drop its final newline.
+  if (typeof parsed === 'string' && value.includes('\n') && !/^\s*(?:["'|>]|!!)/.test(value)) return value;
   // Reject a YAML comment in a single-line value, because it is never intended as a comment. A multi-line value comes
   // from a file, which may have real comments.
   const comment = value.includes('\n') ? undefined : [...new Lexer().lex(value)].find((token) => token.startsWith('#'));
