@@ -26,8 +26,8 @@ type Reading = (format: FormatName, text: string) => boolean;
 /** None of these formats has white space in its RFC, but the library allows any between a date and a time. */
 const byRfc: Reading = (format, text) => !/\s/.test(text) && matches(fullFormats[format], text);
 
-/** A browser drops these from a URL, but a router would write them into its files. */
-const droppedByBrowsers = /[\p{Cc}\p{Zl}\p{Zp}]|^\s|\s$/u;
+/** A browser drops or encodes these in a URL, but a router would write them into its files, where they can end a value. */
+const unsafeInFiles = /[\p{Cc}\s"'`]/u;
 
 export class Formats {
   #reading = byRfc;
@@ -40,7 +40,7 @@ export class Formats {
   /**
    * Whether a validation that uses the definitions succeeds under any reading. Each is also tried alone, because with
    * `oneOf` or `not`, a format that accepts more can make the data invalid.
-   * @param stored data that a cluster already holds; its texts may have control characters
+   * @param stored data that a cluster already holds; its URLs may have any character that a browser accepts
    */
   accepts(validate: () => boolean, stored: unknown): boolean {
     let storedTexts: ReadonlySet<string> | undefined;
@@ -49,7 +49,7 @@ export class Formats {
       return storedTexts.has(text);
     };
     const byBrowsers: Reading = (format, text) =>
-      (!droppedByBrowsers.test(text) || isStored(text)) && webFormats[format].safeParse(text).success;
+      (format !== 'uri' || !unsafeInFiles.test(text) || isStored(text)) && webFormats[format].safeParse(text).success;
     // This reading comes last, so that the reported error is not about a value that one of the others accepts.
     const byEither: Reading = (format, text) => byRfc(format, text) || byBrowsers(format, text);
     return [byRfc, byBrowsers, byEither].some((reading) => {

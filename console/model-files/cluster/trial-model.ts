@@ -92,7 +92,10 @@ export class TrialModel implements ModelLookup {
    * @param exported the entity as another cluster has stored it, if it comes from an export
    * @throws QuorateError `already-exists` | `name-taken` | `reference-missing` | `invalid-entity`
    */
-  tryCreate({ kind, name, tags, spec, id = defaultId(kind, name) }: Draft, exported: Entity | null = null): Entity {
+  tryCreate(
+    { kind, name, tags, spec, id = defaultId(kind, name) }: Draft,
+    exported: Pick<Entity, 'spec'> | null = null,
+  ): Entity {
     // If the leader will assign the id, use a placeholder. It is not a valid id, so nothing can refer to it.
     const planned = id ?? `(new ${++this.#placeholders})`;
     const entity = { kind, id: planned, name, version: 1, createdAt: 0, updatedAt: 0, tags, spec };
@@ -122,7 +125,7 @@ export class TrialModel implements ModelLookup {
     this.remove(entity);
   }
 
-  #checkData(config: Entity, stored: Entity | null): void {
+  #checkData(config: Entity, stored: Pick<Entity, 'spec'> | null): void {
     const type = this.get('configType', typeOfConfig(config));
     if (type !== undefined) this.#rules.checkData(type, config.spec['data'] ?? {}, stored?.spec['data']);
   }

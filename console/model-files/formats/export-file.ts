@@ -109,15 +109,36 @@ function pieces(entities: readonly Entity[]): readonly (readonly Entity[])[] {
 
 /** Returns the documents of a file: one for JSON, one or more for YAML. @throws QuorateError `import-invalid` */
 export function parseFile(text: string, where: string): readonly unknown[] {
-  if (/^\s*[{[]/.test(text)) {
-    const value = parseJson(text, where);
-    const repeated = repeatedJsonKey(text);
-    if (repeated === null) return [value];
-    throw invalidImport(
-      `${where}:${repeated.line}: the key ${JSON.stringify(repeated.key)} is given twice`,
-      'Remove one of them.',
-    );
+  if (!/^\s*[{[]/.test(text)) return parseYamlFile(text, where);
+  let value: unknown;
+  try {
+    value = parseJson(text, where);
+  } catch (error) {
+    return parseFlowStyle(text, where, error);
   }
+  const repeated = repeatedJsonKey(text);
+  if (repeated === null) return [value];
+  throw invalidImport(
+    `${where}:${repeated.line}: the key ${JSON.stringify(repeated.key)} is given twice`,
+    'Remove one of them.',
+  );
+}
+
+/** The YAML parser would need minutes to find that a large JSON file is damaged. */
+const looseJsonLengthMax = 1024 * 1024;
+
+/** YAML in flow style begins like JSON. If a text is neither, its first key shows which of them it was meant to be. */
+function parseFlowStyle(text: string, where: string, jsonError: unknown): readonly unknown[] {
+  if (!/^[\s{[]*(?:"|$)/.test(text) || /^---/m.test(text)) return parseYamlFile(text, where);
+  if (text.length > looseJsonLengthMax) throw jsonError;
+  try {
+    return parseYamlFile(text, where);
+  } catch {
+    throw jsonError;
+  }
+}
+
+function parseYamlFile(text: string, where: string): readonly unknown[] {
   try {
     return Array.from(yamlDocuments(text, { hasRoles: true }), ({ value }) => value).filter((value) => value !== null);
   } catch (error) {

@@ -5,6 +5,8 @@ import type { Entity } from '../../../messaging/schemas/model.js';
 
 /** An entity that the import must create. */
 export interface Wanted {
+  /** Set for a row of an exported table. A cluster has held its values, but the table has no version and no times. */
+  readonly wasStored?: boolean;
   readonly kind: string;
   readonly id: string;
   readonly name: string;

@@ -43,3 +43,6 @@ function valueCell(value: unknown): string {
   if (Array.isArray(value)) return value.length === 0 ? '' : textCell(value.join(' '));
   return textCell(typeof value === 'string' ? value : toJson(value));
 }
+
+/** Whether a table begins with the columns that an export has. */
+export const isExportedTable = (text: string): boolean => /^\ufeff?kind,id,name,/.test(text);

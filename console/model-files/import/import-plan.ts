@@ -140,7 +140,7 @@ class ImportPlanning {
     const { kind, id, name, spec } = wanted;
     const isReferred = this.#referred.of(kind).has(id);
     try {
-      const entity = this.#trial.tryCreate(wanted, wanted.entity);
+      const entity = this.#trial.tryCreate(wanted, wanted.wasStored === true ? wanted : wanted.entity);
       if (isReferred) this.#trial.put(entity);
       return null;
     } catch (error) {

@@ -1,4 +1,5 @@
 /** Recognises the format of a file to import, and reads it. */
+
 import { byKindAndId, EntityHash } from '../../../messaging/entity-hash.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import { formatPosition } from '../../../messaging/position.js';
@@ -18,6 +19,7 @@ import { invalidImport } from '../formats/invalid-import.js';
 import type { AnySource, Wanted } from '../formats/source.js';
 import { readTable } from '../formats/table.js';
 import { isTable } from '../formats/table-header.js';
+import { isExportedTable } from '../formats/write-table.js';
 import { isOpenZiti, openZitiKeys, readOpenZiti } from './openziti.js';
 import { PackedList } from './packed-list.js';
 
@@ -32,7 +34,7 @@ const exportKey = new RegExp(
 const sniffedCharactersMax = 65_536;
 
 export function looksLikeTable(text: string, where: string): boolean {
-  const isDocument = /^\s*\{/.test(text) || exportKey.test(text.slice(0, sniffedCharactersMax));
+  const isDocument = /^[\s[-]*\{/.test(text) || exportKey.test(text.slice(0, sniffedCharactersMax));
   return /\.[ct]sv$/i.test(where) || (!isDocument && isTable(text));
 }
 
@@ -43,7 +45,11 @@ export function looksLikeTable(text: string, where: string): boolean {
  */
 export async function readSource(text: string, where: string, kind: string | undefined): Promise<AnySource> {
   if (text.trim() === '') throw invalidImport(`${where} is empty`, 'Export again: the export may have failed.');
-  if (looksLikeTable(text, where)) return readTable(text, where, kind);
+  if (looksLikeTable(text, where)) {
+    const table = readTable(text, where, kind);
+    if (isExportedTable(text)) for (const row of table.wanted) Object.assign(row, { wasStored: true });
+    return table;
+  }
   if (kind !== undefined)
     throw new QuorateError('usage', '--kind is for tables (CSV)', {
       remedy: 'Omit --kind: this file gives the kind of each entity.',

@@ -71,7 +71,13 @@ async function importOne(client: ApiClient, wanted: Wanted, options: RequestOpti
   try {
     return (await client.request('model.create', { kind, id, name, tags, spec }, options)).position;
   } catch (error) {
-    if (toQuorateError(error).code !== 'already-exists') throw error;
+    const { code } = toQuorateError(error);
+    // Only `model.import` takes the values that an earlier release has stored, and that are refused as new ones.
+    if (code === 'invalid-entity' && kind === 'config' && wanted.wasStored === true) {
+      const stored = { kind, id, name, tags, spec, version: 1, createdAt: Date.now(), updatedAt: Date.now() };
+      return importOne(client, { ...wanted, entity: stored }, options);
+    }
+    if (code !== 'already-exists') throw error;
     const held = await client.request('model.get', { kind, id }, { signal: options.signal });
     if (!isSame(wanted, held.entity)) throw error;
     return null;

@@ -54,7 +54,8 @@ export class SchemaChecks {
     const config = command.type === 'update' ? store.get(kind, id) : { spec };
     const type = config === undefined ? undefined : store.get('configType', typeOfConfig(config));
     if (type === undefined || !isJsonMap(type.spec['schema'])) return command;
-    const held = command.type === 'update' ? config?.spec['data'] : undefined;
+    // The spec also has the data that a rollout has staged.
+    const held = command.type === 'update' ? config?.spec : undefined;
     const problem = await this.#ask({
       schema: type.spec['schema'],
       data: spec['data'],

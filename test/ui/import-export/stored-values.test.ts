@@ -8,7 +8,7 @@ import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
-test('a stored URL with a line break survives an update, an apply, an undo, an export and an import', async (t) => {
+test('a stored URL with spaces, quotes and a line break survives an update, an apply, an undo, an export and an import', async (t) => {
   const cluster = await startCluster({ controllers: 1 });
   await cluster.waitUntil((all) => all.get('n1')?.gates.includes('typed-config') === true, 'typed configs');
   const { api } = cluster;
@@ -17,7 +17,7 @@ test('a stored URL with a line break survives an update, an apply, an undo, an e
     t.is(code, 0, stderr);
     return stdout;
   };
-  const url = 'https://example.org/\n';
+  const url = 'https://example.org/a "b"\n';
   const specWith = (port: number) => ({ type: 'app', data: { url, port } });
   const schema = { properties: { url: { format: 'uri' } } };
   await api.request('model.create', { kind: 'configType', name: 'app', spec: { schema } });
@@ -32,8 +32,10 @@ test('a stored URL with a line break survives an update, an apply, an undo, an e
   await succeeds('apply', '-f', file, '--yes');
   const { position } = await api.request('model.update', { kind: 'config', id: 'web', patch: { spec: { data: {} } } });
   await succeeds('model', 'undo', formatPosition(position), '--yes');
-  writeFileSync(file, await succeeds('export'));
-  await api.request('model.delete', { kind: 'config', id: 'web' });
-  await succeeds('import', file, '--yes');
-  t.deepEqual((await api.request('model.get', { kind: 'config', id: 'web' })).entity.spec, specWith(3));
+  for (const exported of ['json', 'yaml', 'csv'].map((syntax) => `${file}.${syntax}`)) {
+    await succeeds('export', '--file', exported);
+    await api.request('model.delete', { kind: 'config', id: 'web' });
+    await succeeds('import', exported, '--yes');
+    t.deepEqual((await api.request('model.get', { kind: 'config', id: 'web' })).entity.spec, specWith(3));
+  }
 });
