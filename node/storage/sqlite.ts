@@ -24,7 +24,7 @@ function explain(cause: unknown): [message: string, options: { remedy: string; c
         'A controller needs the package better-sqlite3, which is not installed.',
         {
           remedy:
-            'Install it beside quorate: `npm install better-sqlite3`, with --global if quorate is global. If `npm ci` left it out, use `npm ci --ignore-scripts`.',
+            'npm leaves it out under a Node older than 22: if you have upgraded Node since, repeat the command that installed quorate. Or install it beside quorate: `npm install better-sqlite3`, with --global if quorate is global. If `npm ci` left it out, use `npm ci --ignore-scripts`.',
           cause,
         },
       ]

@@ -1,13 +1,17 @@
 /** The README's command installs a working `quorate`. It needs the npm registry. */
+
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { shellWord } from '../../../messaging/util/shell-word.js';
 import { checkoutRoot } from '../../support/checkout.js';
+import { runProcess } from '../../support/process.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { installWith, pack } from './installed.js';
 import { firstSteps } from './journey.js';
 
-const [line = ''] = /^npm install --global .*/m.exec(readFileSync(path.join(checkoutRoot, 'README.md'), 'utf8')) ?? [];
+const [line = ''] =
+  /^.*npm install --global .*/m.exec(readFileSync(path.join(checkoutRoot, 'README.md'), 'utf8')) ?? [];
 const sources = { 'a package': () => pack(), 'a git URL': async () => `git+file://${checkoutRoot}` };
 
 for (const [name, source] of Object.entries(sources))
@@ -16,3 +20,14 @@ for (const [name, source] of Object.entries(sources))
     const installed = await installWith(line.replace('SOURCE', shellWord(await source())));
     await t.notThrowsAsync(firstSteps(installed));
   });
+
+test("the README's command names a mistyped source, and stops there", async (t) => {
+  const cwd = temporaryDirectory('mistyped');
+  const { code, stderr } = await runProcess('sh', ['-c', line.replace('SOURCE', './quorat.tgz')], {
+    cwd,
+    env: { npm_config_prefix: cwd },
+  });
+  t.not(code, 0);
+  t.regex(stderr, /no such file.*quorat\.tgz/);
+  t.notRegex(stderr, /usage/i);
+});

@@ -33,5 +33,5 @@ test('the package starts with an empty HOME and no compiler: version, controller
   t.is(typeof library.connectRouter, 'function');
   const controller = await installed.run(['snapshot', 'inspect', 'any']);
   t.is(controller.code, 1);
-  t.regex(controller.stderr, /needs the package better-sqlite3.*\n.*`npm install better-sqlite3`/);
+  t.regex(controller.stderr, /needs the package better-sqlite3.*\n.*upgraded Node.*`npm install better-sqlite3`/);
 });
