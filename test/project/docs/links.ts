@@ -1,6 +1,5 @@
 /** Checks the documents for broken links, and for traces of a developer's machine. */
-import { execFileSync } from 'node:child_process';
-import { existsSync, lstatSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, lstatSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { checkoutRoot } from '../../support/checkout.js';
 
@@ -10,15 +9,11 @@ export interface Document {
   readonly text: string;
 }
 
-/** All Markdown files that belong to the repository, also those that are not committed yet, but no symbolic links. */
+/** All Markdown files of the project, but no symbolic links. */
 export function documents(): readonly Document[] {
-  const names = execFileSync('git', ['ls-files', '--cached', '--others', '--exclude-standard', '*.md'], {
-    cwd: checkoutRoot,
-    encoding: 'utf8',
-  });
-  return names
-    .split('\n')
-    .filter((name) => name !== '' && lstatSync(path.join(checkoutRoot, name), { throwIfNoEntry: false })?.isFile())
+  const exclude = ['**/node_modules', 'dist'];
+  return globSync('**/*.md', { cwd: checkoutRoot, exclude })
+    .filter((name) => lstatSync(path.join(checkoutRoot, name)).isFile())
     .map((name) => ({ name, text: readFileSync(path.join(checkoutRoot, name), 'utf8') }));
 }
 

@@ -1,0 +1,64 @@
+/** The tests of earlier releases that judge this build. Files are named as below `test/` of the release. */
+import type { Release } from './sources.js';
+
+export interface OwnTests {
+  readonly release: Release;
+  /** The files that CI runs. Where two releases have nearly the same file, it runs one of them. */
+  readonly chosen: readonly string[];
+  /** The other files that use the product as its users do. `npm run test:released` runs them too. */
+  readonly others: readonly string[];
+  /** By the beginning of its title, each excluded test, with the wrong result that it expected. */
+  readonly excluded: Readonly<Record<string, string>>;
+}
+
+const within = (folder: string, names: string): string[] => names.split(' ').map((name) => `${folder}/${name}`);
+
+const ofBoth = [
+  ...within('ui/cli', 'cluster config check-nats nats-ecosystem operator-files process streams terminal timeout'),
+  ...within('ui/import-export', 'any-key apply config-gate prune round-trip whole-file'),
+  ...within('ui/operator', 'advice doctor recover reset snapshot-save snapshots verify'),
+  ...within('system/agent', 'command encrypted-values.long'),
+  ...within('system/router', 'example nginx.long on-config stages'),
+  ...within('system/e2e', 'adoption events history membership migration standalone'),
+  ...within('system/restore', 'new-cluster running-cluster'),
+  'system/messaging/api-client',
+];
+
+const noSecondAttempt = 'A router that went back never tried the data again, so a brief outage rejected it for good.';
+
+export const ownTests: readonly OwnTests[] = [
+  {
+    release: '0.5.0',
+    chosen: [
+      ...within('ui/cli', 'config-keys'),
+      ...within('ui/import-export', 'prune stored-values'),
+      ...within('ui/operator', 'snapshots'),
+      ...within('system/agent', 'command dry-run.long'),
+      ...within('system/router', 'drift policy'),
+      'system/restore/standalone',
+    ],
+    others: [
+      ...ofBoth,
+      'system/agent/haproxy.long',
+      ...within('system/router', 'deleted leader-rollouts.long metered-rollouts.long policy-overrides.long'),
+    ],
+    excluded: {},
+  },
+  {
+    release: '0.4.0',
+    chosen: [
+      ...within('ui/cli', 'cluster config'),
+      ...within('ui/import-export', 'apply whole-file'),
+      'system/agent/command',
+      'system/messaging/api-client',
+      ...within('system/router', 'stages testing on-config promises parts program-data contact saved-model'),
+    ],
+    others: ofBoth,
+    excluded: {
+      'a router goes back from unhealthy data': noSecondAttempt,
+      'if the data that a router went back to fails too': noSecondAttempt,
+      'a restart during a probation': noSecondAttempt,
+    },
+  },
+  { release: '0.3.0', chosen: ['system/router/parts'], others: [], excluded: {} },
+];

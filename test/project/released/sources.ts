@@ -1,0 +1,27 @@
+/** The sources of the releases, from the history of this repository. */
+import { execFileSync } from 'node:child_process';
+import { globSync, symlinkSync } from 'node:fs';
+import path from 'node:path';
+import { build } from 'esbuild';
+import { checkoutRoot } from '../../support/checkout.js';
+import { temporaryDirectory } from '../../support/temporary-directory.js';
+
+export const commits = {
+  '0.1.0': 'd8a2f00',
+  '0.2.0': 'a2108b19',
+  '0.3.0': 'f709e193',
+  '0.4.0': '0180e59e',
+  '0.5.0': '8cfd55f5',
+} as const;
+export type Release = keyof typeof commits;
+
+/** Compiles a release into `dist` of a temporary folder, with this checkout's libraries and tools. Returns the folder. */
+export async function compileRelease(release: Release, folders = 'messaging,node,console,test'): Promise<string> {
+  const cwd = temporaryDirectory('release');
+  execFileSync('git', ['archive', '--output', path.join(cwd, 'source.tar'), commits[release]], { cwd: checkoutRoot });
+  execFileSync('tar', ['-xf', 'source.tar'], { cwd });
+  const entryPoints = globSync(`{${folders}}/**/*.{ts,tsx,js}`, { cwd });
+  await build({ absWorkingDir: cwd, entryPoints, outbase: '.', outdir: 'dist', platform: 'node' });
+  for (const name of ['node_modules', '.tools']) symlinkSync(path.join(checkoutRoot, name), path.join(cwd, name));
+  return cwd;
+}
