@@ -20,9 +20,10 @@ export async function recheckForOlderLeader(
   if (plan.mayRun) refuseChanged(confirmed, plan);
 }
 
-/** An undo grows while its command is still writing. Conflicts with other changes are refused by the leader. */
+/** An undo grows while its command is still writing, and may overwrite only the changes that were made before its plan. */
 export function undoDifferences(shown: UndoPlan, now: UndoPlan): readonly string[] {
-  if (now.counts.length === 0) return [];
+  const conflicts = now.obstacles.flatMap(({ later, error }) => (later ? error.message : []));
+  if (conflicts.length > 0 || now.counts.length === 0) return conflicts;
   const [before, after] = [countsText(shown.counts), countsText(now.counts)];
   return [
     ...(before === after ? [] : [`the result would be "${after}" instead of "${before}"`]),

@@ -112,7 +112,7 @@ export async function planUndo(
     // `overwrite` 0 means that nothing may be overwritten. It needs its own test, because rows of earlier timelines may
     // have negative indexes.
     if (since !== undefined && (params.overwrite === 0 || since.index > params.overwrite))
-      hinder(() => changedSince(since, metaOf(store)), since);
+      hinder(() => changedSince(since, metaOf(store), params.overwrite > 0), since);
     try {
       // Validate the old data again, because the config's type may have been replaced since.
       if (needsSchemaCheck(command)) command = await schemas.checked(overlay, command, true);
@@ -304,13 +304,15 @@ class LaterChanges {
   }
 }
 
-function changedSince({ entity, type, by, index }: ChangeRow, meta: ModelMeta): QuorateError {
+function changedSince({ entity, type, by, index }: ChangeRow, meta: ModelMeta, overwrites: boolean): QuorateError {
   const at = formatPosition(positionOfRow(meta, index));
   return new QuorateError(
     'version-mismatch',
     `the ${entity.kind} ${entity.name} was ${type} after that change, by ${by} at ${at}`,
     {
-      remedy: `Undo the later change of this ${entity.kind} first (\`quorate model undo ${at} --only\`), or overwrite it with --overwrite.`,
+      remedy: overwrites
+        ? 'That write was made after the undo was planned. Repeat the undo to overwrite it too.'
+        : `Undo the later change of this ${entity.kind} first (\`quorate model undo ${at} --only\`), or overwrite it with --overwrite.`,
     },
   );
 }

@@ -88,6 +88,8 @@ test('a later change of the entity blocks an undo, and overwriting it reverts on
 
   const seen = model.index;
   model.update('router', 'r1', { tags: { site: 'oslo' } }, { by: 'carol' });
+  const outdated = await plan(model, change, { overwrite: seen });
+  t.regex(outdated.plan.obstacles[0]?.error.remedy ?? '', /after the undo was planned\. Repeat/);
   await t.throwsAsync(undo(model, change, { overwrite: seen }), { message: /by carol/ }, 'what was not seen stays');
   await undo(model, change, { overwrite: model.index });
   t.like(model.store.get('router', 'r1'), { tags: { site: 'oslo' }, spec: { cost: 5, disabled: true } });
