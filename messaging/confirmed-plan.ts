@@ -3,10 +3,6 @@ import * as z from 'zod';
 import { canonicalJson } from './entity-hash.js';
 import { QuorateError, type WireError } from './errors.js';
 import { type ConfirmedPlan, type Finding, type OperationPlan, operationPlanSchema } from './schemas/operations.js';
-import { formatCount } from './util/words.js';
-
-/** A restore that was confirmed with a loss may revert this many more entities. Its prompt says so. */
-export const furtherEntitiesMax = 10;
 
 /** The checks of a restore that become worse while clients write. */
 const writeChecks: readonly string[] = ['what-is-lost', 'routers-affected'];
@@ -97,7 +93,6 @@ function worsening(
   if (severity(outcome) > severity(confirmed.outcomes[check])) return `new warning: ${sentence}`;
   if (confirmed.coversWrites && writeChecks.includes(check)) return null;
   const [shown, now] = [confirmed.losses?.[check], plan.losses?.[check]];
-  const allowed = check === 'what-is-lost' ? furtherEntitiesMax : 0;
-  if (shown === undefined || now === undefined || now <= shown + allowed) return null;
-  return `${formatCount(now)} ${check === 'routers-affected' ? 'routers' : 'entities'} are affected instead of ${formatCount(shown)}`;
+  if (shown === undefined || now === undefined || now === shown) return null;
+  return check === 'what-is-lost' ? 'the model has been written since the checks' : `changed: ${sentence}`;
 }

@@ -3,7 +3,6 @@
  * lay them out. A state or an outcome that only a newer version knows is shown as neutral. Pure.
  */
 
-import { furtherEntitiesMax } from '../../messaging/confirmed-plan.js';
 import type { ClusterFacts } from '../../messaging/health/members.js';
 import type { Finding, Impact, OperationPlan, OperationView, StepRecord } from '../../messaging/schemas/operations.js';
 import { type Moment, wallTime } from '../../messaging/util/steady-time.js';
@@ -154,10 +153,10 @@ export function shownStep({ state, detail, startedAt, finishedAt }: StepRecord, 
 
 /** Says which writes after the checks a confirmation of a restore covers, if it covers any. */
 export function laterWritesTexts({ findings, losses }: OperationPlan, coversWrites = false): readonly string[] {
-  if (coversWrites) return ['Clients are writing. Confirming also discards all further writes until the restore.'];
+  if (coversWrites) return ['Confirming also discards all further writes until the restore.'];
   if (!findings.some(({ check, outcome }) => check === 'what-is-lost' && outcome !== 'ok')) return [];
-  const limit = losses === undefined ? '' : ` (up to ${furtherEntitiesMax} more entities)`;
-  return [`Confirming also discards later writes${limit}.`];
+  // A leader before 0.6.0 does not notice later writes.
+  return losses === undefined ? ['Confirming also discards later writes.'] : [];
 }
 
 /** How a failed operation would continue. */

@@ -272,8 +272,8 @@ export const operationPlanSchema = z.object({
     .optional(),
   /** For a restore, the time at which the snapshot was written. */
   snapshotAt: z.number().optional(),
-  /** The number of entities or routers that each check for losses has counted. Leaders before 0.6.0 do not send it. */
-  losses: z.record(z.string(), z.int()).optional(),
+  /** For each check for losses, an opaque value that changes whenever the loss does. Leaders before 0.6.0 do not send it. */
+  losses: z.record(z.string(), z.string()).optional(),
 });
 export type OperationPlan = z.infer<typeof operationPlanSchema>;
 
@@ -284,7 +284,7 @@ export const confirmedPlanSchema = z.object({
   outcomes: z.record(z.string(), z.string()),
   before: impactSchema,
   after: impactSchema,
-  losses: z.record(z.string(), z.int()).optional(),
+  losses: z.record(z.string(), z.string()).optional(),
   how: z.string().optional(),
   /** Whether the operator has accepted that a restore also discards all writes that were made after the plan. */
   coversWrites: z.boolean(),

@@ -101,6 +101,7 @@ export interface AdoptionFacts {
     /** The clusters that the router's cluster had replaced. Offline routers may still belong to them. */
     readonly predecessors?: readonly string[];
     readonly epoch: number;
+    readonly index?: number;
     /** Number of entities in the router's model. Null if the router does not report it. */
     readonly entities: number | null;
   }[];
@@ -120,6 +121,8 @@ export interface RestoreFacts {
         readonly countByKind: Readonly<Record<string, number>>;
         /** The changes that a restore would make, for each kind that differs. */
         readonly differences: readonly KindDifference[];
+        /** Identifies the state of the model that was compared. Every write of an entity changes it. */
+        readonly comparedAt: string;
         /** The online routers that would run something else. */
         readonly routers?: AffectedRouters;
       };
@@ -231,6 +234,14 @@ export function inabilityIn(facts: Facts, id: string): Inability | null {
   const progress = leads ? status?.raft?.progress.find((each) => each.id === id) : progressOf(facts, id);
   if (!leads && (progress?.lastContactMs ?? Number.POSITIVE_INFINITY) > contactHealthyMs) return 'away';
   return inabilityOf({ progress, status, leads });
+}
+
+/** The same facts, in which the members that have not answered are unreachable. */
+export function withAnswersOnly(facts: Facts, hasAnswered: (id: string) => boolean): Facts {
+  return {
+    ...facts,
+    progress: facts.progress.map((each) => (hasAnswered(each.id) ? each : { ...each, active: false })),
+  };
 }
 
 /** Reasons why some voters do not count as healthy, as text that follows a number of voters; empty if all are healthy. */

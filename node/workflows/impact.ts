@@ -1,4 +1,5 @@
 /** The effect of an operation in numbers: the failures that the cluster tolerates before and after it, and its losses. */
+import { createHash } from 'node:crypto';
 import type { Impact } from '../../messaging/index.js';
 import { votersOf } from '../raft/index.js';
 import { type Facts, isHealthy, isMemberNow } from './facts.js';
@@ -33,15 +34,18 @@ export function impactWith(
   return impactOf(voters.size, [...voters.values()].filter(Boolean).length);
 }
 
-/** The size of each loss, by the check that warns of it. A warning can become worse without changing its outcome. */
-export function lossesOf({ restore, adoption }: Facts): Record<string, number> {
-  // An older router does not report its number of entities, but must still count.
-  if (adoption)
-    return { 'what-routers-lose': adoption.routers.reduce((sum, { entities }) => sum + (entities ?? 1), 0) };
+/** Identifies each loss, by the check that warns of it. A loss can change while its size stays the same. */
+export function lossesOf({ restore, adoption }: Facts): Record<string, string> {
+  if (adoption) {
+    const held = adoption.routers.map((each) => [each.id, each.otherClusterId, each.epoch, each.index, each.entities]);
+    return { 'what-routers-lose': digestOf([held.map(String).sort(), adoption.diverged]) };
+  }
   if (restore?.file.type !== 'whole') return {};
-  const { differences, routers } = restore.file;
+  const { comparedAt, routers } = restore.file;
   return {
-    'what-is-lost': differences.reduce((sum, { added, changed, removed }) => sum + added + changed + removed, 0),
-    'routers-affected': (routers?.stopped.length ?? 0) + (routers?.changed.length ?? 0),
+    'what-is-lost': digestOf(comparedAt),
+    'routers-affected': digestOf([routers?.stopped.toSorted(), routers?.changed.toSorted()]),
   };
 }
+
+const digestOf = (value: unknown): string => createHash('sha256').update(JSON.stringify(value)).digest('hex');

@@ -23,6 +23,7 @@ export function gatherAdoption({ storage, routers }: WorkflowSources): AdoptionF
       otherClusterId: reason === 'other-cluster' ? clusterId : null,
       predecessors: succeeds,
       epoch: position.timeline.epoch,
+      index: position.index,
       entities,
     })),
   };

@@ -62,10 +62,10 @@ export function createRestoreActions(
     if (manifest === undefined) return { type: 'missing', reason: `${nodeId} does not have the file` };
     const { clusterName, createdAt, countByKind } = manifest;
     const { position, clusterId } = manifest.meta;
-    const { differences, routers: all } = await restoreFiles.differences(sha256);
+    const { routers: all, ...compared } = await restoreFiles.differences(sha256);
     const online = (ids: readonly string[]) => ids.filter((id) => sources.routers()?.reports.presence.mayBeOnline(id));
     const routers = { changed: online(all.changed), stopped: online(all.stopped) };
-    return { type: 'whole', cluster: clusterName, clusterId, position, createdAt, countByKind, differences, routers };
+    return { type: 'whole', cluster: clusterName, clusterId, position, createdAt, countByKind, ...compared, routers };
   }
 
   async function gather(file: RestoreFile): Promise<RestoreFacts> {

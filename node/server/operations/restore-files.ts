@@ -18,6 +18,8 @@ import type { BackupCatalogue } from '../backups/catalogue.js';
 import { OperationBackups } from '../backups/operation-backups.js';
 import type { Context } from '../context/index.js';
 
+type DatedComparison = RestoreComparison & { readonly comparedAt: string };
+
 type State = 'receiving' | 'verifying' | 'ready' | 'failed';
 
 interface Held {
@@ -47,7 +49,7 @@ export class RestoreFiles {
   #differences:
     | {
         readonly held: Held;
-        readonly counted: Promise<RestoreComparison>;
+        readonly counted: Promise<DatedComparison>;
         readonly index: number | undefined;
         isDone: boolean;
       }
@@ -143,7 +145,7 @@ export class RestoreFiles {
   }
 
   /** The changes that restoring the file would make. They are counted again whenever the model has changed. */
-  async differences(sha256: string): Promise<RestoreComparison> {
+  async differences(sha256: string): Promise<DatedComparison> {
     const held = this.#held;
     if (held?.meta.sha256 !== sha256) throw new QuorateError('not-found', 'this controller does not have the file');
     const { storage } = this.#context;
@@ -152,7 +154,10 @@ export class RestoreFiles {
     // Reuse a count that is in progress. For a large model, counting takes longer than a client waits before it
     // retries.
     if (kept?.held === held && (!kept.isDone || kept.index === index)) return kept.counted;
-    const counted = storage.compareRestore();
+    const lastWrite = () => `${storage.model.meta()?.position.timeline.id}/${storage.model.meta()?.lastChangeIndex}`;
+    const before = lastWrite();
+    // A comparison may miss the writes made while it runs, so it is identified by both its start and its end.
+    const counted = storage.compareRestore().then((found) => ({ ...found, comparedAt: `${before} ${lastWrite()}` }));
     const counting = { held, counted, index, isDone: false };
     this.#differences = counting;
     counted.then(

@@ -37,7 +37,12 @@ export const whatRoutersLose: Check = {
       );
     const ids = routers.slice(0, namedMax).map(({ id }) => id);
     if (routers.length > namedMax) ids.push(`${formatCount(routers.length - namedMax)} more`);
-    if (!givenUp && routers.every(({ entities }) => entities === 0))
+    const others = [...new Set(routers.flatMap(({ otherClusterId }) => otherClusterId ?? []))];
+    const replaced =
+      others.length === 0
+        ? ''
+        : `. If their own controllers (cluster id ${listed(others)}) return, those stand aside for good, and never serve their model again`;
+    if (!givenUp && !replaced && routers.every(({ entities }) => entities === 0))
       return ok(`nothing is lost: the model of ${listed(ids)} is empty`);
     const counts = routers.flatMap(({ entities }) => entities ?? []);
     const most = counts.reduce((highest, count) => Math.max(highest, count), 0);
@@ -47,7 +52,7 @@ export const whatRoutersLose: Check = {
     const unknown = routers.length - counts.length;
     const rest = unknown > 0 && counts.length > 0 ? `; ${plural(unknown, 'older router')} may hold more` : '';
     return warn(
-      `${listed(ids)} will replace ${held} with the ${formatCount(adoption?.entities ?? 0)} of this cluster${rest}. Offline routers follow when they return${givenUp ? `. Also, ${givenUp}` : ''}`,
+      `${listed(ids)} will replace ${held} with the ${formatCount(adoption?.entities ?? 0)} of this cluster${rest}. Offline routers follow when they return${replaced}${givenUp ? `. Also, ${givenUp}` : ''}`,
     );
   },
 };

@@ -16,3 +16,6 @@ export const rechecks = {
 } satisfies Record<string, readonly Check[]>;
 
 export type RecheckName = keyof typeof rechecks;
+
+/** These steps change no voters, and run while writes are paused. All others wait for new answers of the voters. */
+export const rechecksInPause: readonly RecheckName[] = ['switch', 'count-by-raft', 'count-by-legacy'];

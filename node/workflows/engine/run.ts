@@ -8,8 +8,7 @@ import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { isAsked, type Operation } from '../../../messaging/schemas/operations.js';
 import type { OperationRecord } from '../../model/index.js';
 import type { Actions } from '../actions.js';
-import type { Check } from '../checks/index.js';
-import { rechecks } from '../checks/rechecks.js';
+import { type RecheckName, rechecks, rechecksInPause } from '../checks/rechecks.js';
 import {
   Cancelled,
   progressIntervalMs,
@@ -18,7 +17,8 @@ import {
   type Work,
   type Workflow,
 } from '../definition.js';
-import { failed, isPassing } from '../steps/waits.js';
+import { type Facts, withAnswersOnly } from '../facts.js';
+import { failed, isPassing, memberProgress, waitUntil } from '../steps/waits.js';
 import { attemptOf } from './control.js';
 import { evaluate } from './plan.js';
 import { finished, type Part, stepOf, stepsOf, withOperationId, withStep } from './record.js';
@@ -33,6 +33,8 @@ class OwnershipLost extends Error {
 
 /** Delay before retrying a failed write of the record. Retries continue as long as this controller is the leader. */
 export const putRetryMs = 100;
+/** A recheck waits this long, plus an election timeout, for a voter. It covers two syncs of the slowest supported disk. */
+const answerMaxMs = 5_000;
 
 export class Run {
   readonly id: string;
@@ -71,7 +73,7 @@ export class Run {
       },
       checkpoint: () => this.checkpoint(),
       say: (detail) => this.say(detail),
-      recheck: (name) => this.recheck(rechecks[name]),
+      recheck: (name) => this.recheck(name),
       pause: (durationMs) => actions.sleep(durationMs, signal),
     };
   }
@@ -183,14 +185,41 @@ export class Run {
     }
   }
 
-  private async recheck(checks: readonly Check[]): Promise<void> {
+  private async recheck(name: RecheckName): Promise<void> {
     const { parameters } = this.operation;
     if (!isAsked(parameters)) throw new TypeError(`${parameters.workflow} has no checks that a leader runs`);
     const facts = await this.actions.gather(parameters, 'quick');
     this.checkpoint();
-    const failure = checks.map((check) => evaluate(check, facts, parameters)).find(({ outcome }) => outcome === 'fail');
+    const failureIn = (known: Facts) =>
+      rechecks[name].map((check) => evaluate(check, known, parameters)).find(({ outcome }) => outcome === 'fail');
+    let failure = failureIn(facts);
+    if (failure === undefined && !rechecksInPause.includes(name))
+      failure = failureIn(await this.awaitAnswers(facts, (known) => failureIn(known) === undefined));
     if (failure !== undefined)
       throw failed(`the check ${failure.check} fails now: ${failure.sentence}`, failure.remedy);
+  }
+
+  /**
+   * A member that was heard recently may have died since. So this appends an entry, and returns facts in which only the
+   * members that stored it are healthy. It waits only until those suffice.
+   */
+  private async awaitAnswers(facts: Facts, suffice: (known: Facts) => boolean): Promise<Facts> {
+    await this.write(this.operation);
+    const { lastIndex } = this.actions.log();
+    const members = facts.progress.map(({ id }) => id);
+    const stored = memberProgress(this.work, members);
+    const known = () =>
+      withAnswersOnly(facts, (id) => {
+        const progress = this.actions.progress(id);
+        return progress?.active === true && progress.match >= lastIndex;
+      });
+    await waitUntil(this.work, {
+      forMs: answerMaxMs + facts.leader.electionTimeoutMs,
+      progress: () => ({ ...stored(), isWorking: false }),
+      until: () => suffice(known()) || 'waiting for the voters to answer',
+      otherwise: 'continue',
+    });
+    return known();
   }
 
   // ------------------------------------------------------------------------------------------------------ the record

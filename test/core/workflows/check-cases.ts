@@ -611,7 +611,10 @@ const adoptionCases: typeof cases = {
     ['fail', adopt, { gates: [], ...holding('old', 5) }, /not enabled yet/],
   ],
   'what-routers-lose': [
-    ['ok', adopt, holding('old', 0), /nothing is lost/],
+    ['ok', adopt, holding(null, 0), /nothing is lost/],
+    ['warn', adopt, holding('old', 0), /cluster id old.* stand aside for good/],
+    ['warn', adopt, holding('old', 5, 5), /\(cluster id old\).* stand aside for good/],
+    ['warn', adopt, holding(null, 5), /follow when they return$/],
     ['warn', adopt, holding('old', 20, 20), /^r0 and r1 will replace 20 entities with the 2 of this cluster\./],
     ['warn', adopt, holding('old', 3, 20, null, 1), /r2 and 1 more will replace at most 20 .* 1 older router may/],
     ['warn', adopt, holding(null, null), /an unknown number of entities/],

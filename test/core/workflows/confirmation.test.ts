@@ -11,8 +11,11 @@ import { toQuorateError } from '../../../messaging/errors.js';
 import type { Finding } from '../../../messaging/index.js';
 import { inWords, workflows } from '../../../node/workflows/all.js';
 import { judgeCancel } from '../../../node/workflows/engine/control.js';
+import { planFrom } from '../../../node/workflows/engine/plan.js';
+import type { AdoptionFacts } from '../../../node/workflows/facts.js';
 import { impactOf } from '../../../node/workflows/impact.js';
-import { World } from './world.js';
+import { whole } from './check-cases.js';
+import { healthyFile, World } from './world.js';
 
 const finding = (check: string, outcome: Finding['outcome'], remedy = ''): Finding => ({
   check,
@@ -33,8 +36,19 @@ const base: ShownPlan = {
 const loses = (count: number, check = 'what-is-lost'): ShownPlan => ({
   ...base,
   findings: [finding(check, count === 0 ? 'ok' : 'warn')],
-  losses: { [check]: count },
+  losses: { [check]: String(count) },
 });
+
+function restoring(comparedAt: string, ...changed: string[]): ShownPlan {
+  const file = { ...healthyFile(), comparedAt, routers: { changed, stopped: [] } };
+  return planFrom(parameters, { ...whole(parameters), restore: { file, members: [] } });
+}
+
+function adopting(changes: Partial<AdoptionFacts['routers'][number]>[], more: Partial<AdoptionFacts> = {}): ShownPlan {
+  const adopt = workflows.adopt.example;
+  const routers = changes.map((each) => ({ id: 'r1', otherClusterId: 'old', epoch: 1, entities: 5, ...each }));
+  return planFrom(adopt, { ...whole(adopt), adoption: { entities: 0, routers, ...more } });
+}
 
 function changeOf(shown: ShownPlan, now: ShownPlan, coversWrites: boolean) {
   try {
@@ -48,10 +62,17 @@ function changeOf(shown: ShownPlan, now: ShownPlan, coversWrites: boolean) {
 /** The last two columns are the verdicts for a first confirmation, and for one that covers further writes. */
 const rows: readonly (readonly [string, ShownPlan, ShownPlan, string, string])[] = [
   ['the same plan', loses(5), loses(5), 'starts', 'starts'],
-  ['a loss that has gone', loses(5), loses(0), 'starts', 'starts'],
+  ['a loss that has gone', loses(5), loses(0), 'asks', 'starts'],
   ['a first loss', loses(0), loses(1), 'asks', 'starts'],
-  ['a loss within the announced margin', loses(5), loses(15), 'starts', 'starts'],
-  ['a loss beyond that margin', loses(5), loses(16), 'asks', 'starts'],
+  ['one more lost entity', loses(5), loses(6), 'asks', 'starts'],
+  ['an unwritten model', restoring('1', 'r1', 'r2'), restoring('1', 'r2', 'r1'), 'starts', 'starts'],
+  ['another loss of the same size', restoring('1'), restoring('2'), 'asks', 'starts'],
+  ['as many other routers', restoring('1', 'r1'), restoring('1', 'r2'), 'asks', 'starts'],
+  ['the same adoption', adopting([{}, { id: 'r2' }]), adopting([{ id: 'r2' }, {}]), 'starts', 'starts'],
+  ['writes to the adopting cluster', adopting([{}]), adopting([{}], { entities: 1 }), 'starts', 'starts'],
+  ['the adoption of another router', adopting([{}]), adopting([{ id: 'r2' }]), 'asks', 'asks'],
+  ['a router with another model', adopting([{ index: 1 }]), adopting([{ index: 2 }]), 'asks', 'asks'],
+  ['lost changes that were not shown', adopting([{}]), adopting([{}], { diverged: 'lost' }), 'asks', 'asks'],
   ['a first router', loses(0, 'routers-affected'), loses(1, 'routers-affected'), 'asks', 'asks'],
   ['more routers', loses(1, 'routers-affected'), loses(2, 'routers-affected'), 'asks', 'starts'],
   ['a larger adoption', loses(1, 'what-routers-lose'), loses(2, 'what-routers-lose'), 'asks', 'asks'],

@@ -253,13 +253,14 @@ test('a membership change whose commit is delayed is committed only once', async
 
 test('a change that is not committed in time is given up, and the record says that it may still happen', async (t) => {
   const world = new World();
-  const ending = world.run(removeFollower);
+  // `run` would advance the clock too, and might commit the change before this test sees it.
+  await world.ask((engine) => engine.start(removeFollower, { id: 'operation-1', requestedBy: 'olga', origin: null }));
   await world.clock.until(() => world.actionsTaken.includes('a change remove c'), 'the change is proposed');
   world.committing = false;
   await world.clock.pass(60_000);
   world.committing = true;
   world.commit();
-  const ended = await ending;
+  const ended = await world.run(removeFollower);
   t.is(ended.state, 'failed');
   t.regex(
     ended.error?.message ?? '',

@@ -101,6 +101,42 @@ for (const [step, { of, passes, checks }] of Object.entries(recheckRows))
       }
     });
 
+const never = Number.POSITIVE_INFINITY;
+/** All members were heard a moment ago. Each row gives the delays of their next answers, and the check that fails. */
+const answerRows: readonly (readonly [RecheckName, Record<string, number>, string])[] = [
+  ['remove-member', { b: never }, 'quorum-after'],
+  ['remove-member', { b: 3_000 }, passed],
+  ['remove-member', { c: never }, passed],
+  ['demote-member', { b: never }, 'quorum-after'],
+  ['exchange', { b: never, c: never }, 'quorum-healthy'],
+  ['exchange', { c: never }, passed],
+  ['promote', { b: never, c: never }, 'quorum-healthy'],
+  ['promote', { b: never }, passed],
+  ['remove-others', { b: never, c: never }, 'quorum-healthy'],
+  ['check-quorum', { b: never }, 'quorum-remains'],
+  ['check-quorum', { c: never }, passed],
+  ['switch', { b: never, c: never }, passed],
+];
+for (const [step, delaysMs, expected] of answerRows)
+  for (const workflow of recheckRows[step].of)
+    test(`${workflow}: ${step} counts only new answers, with delays of ${Object.entries(delaysMs).join(' ')}`, async (t) => {
+      let now = 0;
+      const outcome = await outcomeOf(requests[workflow], step, {
+        ...recheckRows[step].passes,
+        now: () => now,
+        sleep: async (durationMs) => {
+          now += durationMs;
+        },
+        progress: (id) => {
+          const recent = healthyScene.progress?.(id);
+          return recent && now < (delaysMs[id] ?? 0) ? { ...recent, match: 8, active: now < 1_000 } : recent;
+        },
+      });
+      t.regex(outcome, new RegExp(expected));
+      if (expected === passed && step !== 'exchange')
+        t.is(now, Math.max(0, ...Object.values(delaysMs).filter(Number.isFinite)), 'it waits only for needed voters');
+    });
+
 const healthy = whole(requests.join);
 /** The cases of `check-cases.ts` name other targets, with which these failures do not occur. */
 const moreFailures: readonly Partial<Facts>[] = [

@@ -728,6 +728,7 @@ export function healthyFile(): Extract<RestoreFacts['file'], { type: 'whole' }> 
     clusterId: 'cluster-one',
     position: { timeline, indexType: 'raft', index: 17 },
     createdAt: 0,
+    comparedAt: '',
     countByKind: { service: 3 },
     differences: [
       {

@@ -34,7 +34,7 @@ async function write(count: number): Promise<void> {
 }
 
 for (const place of ['command line', 'console'])
-  withTerminal(`${place}: a restore of a local file asks again for a larger loss, but only once`, async (t) => {
+  withTerminal(`${place}: a restore of a local file asks again for another loss, but only once`, async (t) => {
     await write(1);
     const { path } = await cluster.api.request('snapshot.create', {}, { node: await cluster.leader() });
     await write(1);
@@ -45,11 +45,12 @@ for (const place of ['command line', 'console'])
       await terminal.waitForText(/The snapshot is .* old/);
     }
     await terminal.waitForText('Type "restore');
-    await write(11);
+    await cluster.api.request('model.delete', { kind: 'service', id: `s${written - 1}` });
+    await write(1);
     await enter(terminal, `restore ${cluster.name}`);
     t.regex(
       await terminal.waitForText(/all further writes.*Type "restore/s),
-      /12 entities are affected instead of 1.*deletes 12/s,
+      /the model has been written.*deletes 1 /s,
     );
     await write(11);
     await enter(terminal, `restore ${cluster.name}`);
@@ -66,6 +67,21 @@ withTerminal('a deletion asks again if the entity has changed', async (t) => {
   await enter(terminal, `delete ${id}`);
   await terminal.waitForText(/version 2 instead of 1.*Type "delete/s);
   await enter(terminal, `delete ${id}`);
+  t.is(await terminal.waitForExit(), 0);
+});
+
+withTerminal('an undo with --overwrite asks again for a write that it has not shown', async (t) => {
+  const id = `s${written}`;
+  await write(1);
+  const tag = (a: string) => cluster.api.request('model.update', { kind: 'service', id, patch: { tags: { a } } });
+  const { position } = await tag('first');
+  await tag('second');
+  const terminal = await start('model', 'undo', formatPosition(position), '--overwrite');
+  await terminal.waitForText('Type "undo');
+  await tag('third');
+  await enter(terminal, `undo ${cluster.name}`);
+  await terminal.waitForText(/was updated after.*Type "undo/s);
+  await enter(terminal, `undo ${cluster.name}`);
   t.is(await terminal.waitForExit(), 0);
 });
 

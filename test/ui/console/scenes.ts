@@ -187,7 +187,7 @@ function withSnapshots(size: Size): State {
 
 const restorePlan: OperationPlan = {
   snapshotAt: startAt - 3 * 3_600_000,
-  losses: { 'what-is-lost': 3 },
+  losses: { 'what-is-lost': '3' },
   parameters: { workflow: 'restore', sha256: 'ab'.repeat(32), sizeBytes: 4_311_040, name: 'n1-18102.snapshot' },
   findings: [
     { check: 'snapshot-is-whole', outcome: 'ok', sentence: 'The leader has read the whole file.', remedy: '' },
