@@ -23,6 +23,8 @@ const replaced = [
   'messaging/index.js',
   'messaging/api-client.js',
   'messaging/errors.js',
+  'messaging/feature-gates.js',
+  'messaging/protocol.js',
   'messaging/version.js',
   'messaging/router/client.js',
   'messaging/testing/index.js',

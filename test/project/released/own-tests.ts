@@ -18,12 +18,13 @@ const ofBoth = [
   ...within('ui/import-export', 'any-key apply config-gate prune round-trip whole-file'),
   ...within('ui/operator', 'advice doctor recover reset snapshot-save snapshots verify'),
   ...within('system/agent', 'command encrypted-values.long'),
-  ...within('system/router', 'example nginx.long on-config stages'),
+  ...within('system/router', 'nginx.long on-config stages'),
   ...within('system/e2e', 'adoption events history membership migration standalone'),
   ...within('system/restore', 'new-cluster running-cluster'),
   'system/messaging/api-client',
 ];
 
+const commentRefused = 'A comment in the settings kept a service from starting.';
 const noSecondAttempt = 'A router that went back never tried the data again, so a brief outage rejected it for good.';
 
 export const ownTests: readonly OwnTests[] = [
@@ -42,7 +43,11 @@ export const ownTests: readonly OwnTests[] = [
       'system/agent/haproxy.long',
       ...within('system/router', 'deleted leader-rollouts.long metered-rollouts.long policy-overrides.long'),
     ],
-    excluded: {},
+    excluded: {
+      'every kind of file refuses the unquoted value *#': commentRefused,
+      'an item that YAML reads as a comment is refused': commentRefused,
+      'files that a rollout is about to depart from': 'An import that overwrote nothing failed during a rollout.',
+    },
   },
   {
     release: '0.4.0',
