@@ -4,7 +4,7 @@
  */
 
 import type { Place } from '../schemas/hosts.js';
-import type { ConfigurationView } from '../schemas/status.js';
+import type { ConfigurationView, NodeStatus } from '../schemas/status.js';
 import { joinPhrases, type Phrase, volatile } from '../util/phrase.js';
 import { shellOperands } from '../util/shell-word.js';
 import { formatCount, formatDuration, inOrder, listed, plural } from '../util/words.js';
@@ -24,6 +24,7 @@ import {
 import { placeOf } from './places.js';
 import { type Reason, statementOf } from './reason.js';
 import { howTo, replaceCommand } from './remedies.js';
+import { isLeftBehind, leftBehindRemedy } from './removed.js';
 import { versionReasons } from './version-reasons.js';
 import { isStalled, isUnheard } from './voters.js';
 
@@ -155,19 +156,7 @@ function outsiderReasons(row: MemberRow, leader: Leader | null, commands: Remedy
         about(row, 'waits-to-join', 'info', 'is blank and can join the cluster.', `Join it: ${commands.join(row.id)}`),
       ];
     case 'removed':
-      return [
-        about(
-          row,
-          'removed-runs',
-          'info',
-          'was removed from the cluster, but is still running.',
-          !isLed
-            ? 'Keep its data directory while there is no leader: it may have the newest data. Compare with `quorate recover --dry-run`.'
-            : status.host?.platform === 'systemd'
-              ? `Stop it${howTo([status.host], 'stop')}. If it is still in the plan: \`quorate deploy remove ${shellOperands(row.id)}\``
-              : `Stop it, or reset its data directory${reset} and join it again.`,
-        ),
-      ];
+      return [removedReason(row, status, isLed ? leader : null, reset)];
     case 'damaged':
       if (hasLostFiles(row)) return [];
       return [
@@ -205,6 +194,29 @@ function outsiderReasons(row: MemberRow, leader: Leader | null, commands: Remedy
     default:
       return [newerStateReason(row, status.state)];
   }
+}
+
+/** @param leader the leader of the controller's own cluster */
+function removedReason(row: MemberRow, status: NodeStatus, leader: Leader | null, reset: string): Reason {
+  const removed = (remedy: string) =>
+    about(row, 'removed-runs', 'info', 'was removed from the cluster, but is still running.', remedy);
+  if (leader === null) {
+    const keep =
+      'Keep its data directory while there is no leader: it may have the newest data. Compare with `quorate recover --dry-run`.';
+    return { ...removed(keep), shellOnly: true };
+  }
+  if (isLeftBehind(status)) {
+    const remedy = leftBehindRemedy(status, leader.record.status);
+    return {
+      ...about(row, 'removed-runs', 'warn', 'was left behind by a recovery, and is still running.', remedy),
+      shellOnly: true,
+    };
+  }
+  return removed(
+    status.host?.platform === 'systemd'
+      ? `Stop it${howTo([status.host], 'stop')}. If it is still in the plan: \`quorate deploy remove ${shellOperands(row.id)}\``
+      : `Stop it, or reset its data directory${reset} and join it again.`,
+  );
 }
 
 /**

@@ -4,6 +4,7 @@
  */
 
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { reuseRemedy } from '../../../messaging/health/removed.js';
 import type { Timeline } from '../../../messaging/position.js';
 import type { NodeState } from '../../../messaging/schemas/status.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
@@ -26,7 +27,6 @@ import {
   refuseToBeTwin,
 } from '../start/initialize.js';
 import type { StartMode } from '../start/start-mode.js';
-import { reuseOf } from '../watch/data-loss.js';
 import type { Watches } from '../watch/index.js';
 import type { Services } from './services.js';
 import { createParts, type Parts } from './wiring.js';
@@ -339,7 +339,10 @@ export class Controller {
   #onRemoved(by: string): void {
     if (this.#state.now === 'removed') return;
     const { config, log } = this.#context;
-    log.warn('removed', 'removed from the cluster', { by, remedy: reuseOf(config.dataDirectory) });
+    log.warn('removed', 'removed from the cluster', {
+      by,
+      remedy: reuseRemedy(config.nodeId, this.#context.state.isLeftBehind, config.dataDirectory),
+    });
     this.#leave();
   }
 

@@ -142,7 +142,7 @@ export const logCodes = {
     level: 'warn',
     meaning: 'This controller was removed from its cluster, and no longer serves requests.',
     remedy:
-      'Stop the controller. To reuse its machine, make its directory blank with `quorate reset --data-dir DIR`, and join it again.',
+      'Once `quorate status` shows a leader, stop the controller. To reuse its machine, make its directory blank with `quorate reset --data-dir DIR`, and join it again.',
   },
   'standing-aside': {
     level: 'warn',
@@ -156,7 +156,7 @@ export const logCodes = {
     meaning:
       'The cluster was recovered on another controller after a loss of quorum. Entries that exist only in the log of this controller are lost.',
     remedy:
-      'Stop the controller, make its directory blank with `quorate reset --data-dir DIR` (a backup is kept), and join it again.',
+      'Save its model with `quorate snapshot save FILE --node ID`. Then stop the controller, make its directory blank with `quorate reset --data-dir DIR`, and join it again.',
   },
   'recovery-begun': {
     level: 'warn',

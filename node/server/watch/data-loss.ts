@@ -9,6 +9,7 @@ import { QuorateError } from '../../../messaging/errors.js';
 import { callBackAdvice } from '../../../messaging/health/call-back.js';
 import { silentAfterMs } from '../../../messaging/health/limits.js';
 import { replaceCommand } from '../../../messaging/health/remedies.js';
+import { reuseRemedy } from '../../../messaging/health/removed.js';
 import type { Timeline } from '../../../messaging/position.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
@@ -45,10 +46,6 @@ function describeLoss(
     message: `${lost}; there is no leader, and it must not vote until it reaches ${missing.join(', ')}, which may have them`,
     remedy: `${callBackAdvice(missing, running)} If that is not possible, use \`quorate recover\`: it finds the member with the newest data, and shows what would be lost.`,
   };
-}
-
-export function reuseOf(dataDirectory: string): string {
-  return `to use this machine again: stop it, then \`quorate reset --data-dir ${shellWord(dataDirectory)}\`, start it, and join it`;
 }
 
 /**
@@ -169,7 +166,7 @@ export class DataLossWatch {
     this.stop();
     const index = storage.model.meta()?.position.index ?? 0;
     writeWhenRoom(clock, () => storage.raft.markRemoved({ by, index, leftBehindBy }));
-    const remedy = `newer entries of this log are not in the cluster; ${reuseOf(dataDirectory)} (a backup is kept)`;
+    const remedy = reuseRemedy(this.#context.nodeId, true, dataDirectory);
     log.warn('left-behind', 'left behind by a recovery', { by, epoch: leftBehindBy.epoch, remedy });
   }
 

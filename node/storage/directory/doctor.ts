@@ -6,6 +6,7 @@
  * The doctor cannot detect a row of the model that was changed but is still well-formed. Only a comparison of the members shows
  * that (`quorate verify`).
  */
+
 import {
   existsSync,
   readdirSync,
@@ -19,6 +20,7 @@ import {
 import { join } from 'node:path';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { fail, ok, warn } from '../../../messaging/finding.js';
+import { reuseRemedy } from '../../../messaging/health/removed.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import { shellOperands, shellOption, shellWord } from '../../../messaging/util/shell-word.js';
@@ -267,7 +269,7 @@ function examineMembership({ directory, raft }: DirectoryFacts): readonly Findin
     warn(
       'removed',
       `The controller was removed from its cluster (reported by ${raft.removed.by}, index ${raft.removed.index}) and serves no requests.`,
-      `To use the machine again: \`quorate reset --data-dir ${shellWord(directory)}\`, then join it again.`,
+      reuseRemedy(raft.identity?.nodeId ?? 'ID', raft.removed.leftBehindBy != null, directory),
     ),
   ];
 }

@@ -49,6 +49,8 @@ export interface DirectoryContents {
   readonly clusterId: string | null;
   readonly node: string | null;
   readonly membership: Membership;
+  /** Set if a recovery has continued without this removed member. */
+  readonly leftBehind?: true;
   readonly position: Position | null;
   /** Number of voters in the configuration that this directory stores, or 0 if it stores none. */
   readonly voters: number;
@@ -80,6 +82,7 @@ export function contentsOf(facts: DirectoryFacts): DirectoryContents {
     clusterId: raft.identity?.clusterId ?? model.meta?.clusterId ?? null,
     node: raft.identity?.nodeId ?? null,
     membership: membershipOf(facts),
+    ...(raft.removed?.leftBehindBy != null && { leftBehind: true }),
     position: model.meta?.position ?? null,
     voters: model.meta?.configuration.voters.length ?? 0,
     damage: [...raft.damage, ...model.damage],

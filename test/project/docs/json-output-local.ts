@@ -219,6 +219,8 @@ const contentsSchema = z.object({
   clusterId: z.string().nullable(),
   node: z.string().nullable(),
   membership: z.enum(['blank', 'contacted', 'joining', 'voter', 'learner', 'removed', 'standalone', 'unknown']),
+  /** Set if a recovery has continued without this removed member. */
+  leftBehind: z.literal(true).optional(),
   position: positionSchema.nullable(),
   /** Number of voters, according to this directory; 0 if it knows none. */
   voters: z.int(),

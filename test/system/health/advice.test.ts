@@ -1,10 +1,12 @@
 import test from 'ava';
 import { factsOf } from '../../../console/admin/cluster-view.js';
+import { quickFixesOf } from '../../../console/tui/state/actions/quick-fixes.js';
+import { takeStatus } from '../../../console/tui/state/data/store.js';
 import { judgeHealth } from '../../../messaging/health/judge.js';
 import { entityCountsOf, heard } from '../../../messaging/health/members.js';
 import { remedyAmong } from '../../../messaging/health/two-clusters.js';
 import type { NodeStatus } from '../../../messaging/index.js';
-import { blankStatus, type NodeOptions, statusOf } from '../../ui/console/fixtures.js';
+import { blankStatus, freshState, type NodeOptions, statusOf } from '../../ui/console/fixtures.js';
 
 const storing = (service: number) => ({ storage: { raftBytes: 0, modelBytes: 0, entities: { service } } });
 const standalone = (node: string, services: number, more: NodeOptions = {}): NodeStatus =>
@@ -65,4 +67,24 @@ test('entities are counted by a controller that has a model, and are otherwise u
   t.deepEqual(entityCountsOf(factsWith([spare, standalone('s1', 3)])), { service: 3 });
   t.deepEqual(entityCountsOf(factsWith([standalone('s1', 3)], [leader(9)])), { service: 3 });
   t.is(entityCountsOf(factsWith([spare])), null);
+});
+
+test('a member that a recovery has left behind is saved before it is reset, and the console does not offer the reset', (t) => {
+  const removed = (epoch: number) =>
+    statusOf('n4', { state: 'removed', raft: null, logTimeline: { id: 't', epoch }, ...storing(200) });
+  const fixFor = (...statuses: readonly NodeStatus[]) => {
+    const processes = [{ id: 'n4', kind: 'controller', isRunning: true, logFile: '' }] as const;
+    return quickFixesOf({ ...statuses.reduce(takeStatus, freshState()), processes }).find(
+      ({ reason }) => reason.node === 'n4',
+    );
+  };
+  const empty = statusOf('n1', storing(0));
+  t.like(fixFor(empty, removed(2)), { command: 'member n4', reason: { level: 'warn' } });
+  t.regex(
+    fixFor(empty, removed(2))?.reason.remedy ?? '',
+    /holds 200 entities.*is empty.*snapshot save FILE --node n4.*quorate reset/,
+  );
+  t.like(fixFor(empty, removed(1)), { command: 'reset n4' });
+  t.like(fixFor({ ...empty, clusterId: 'other' }, removed(1)), { command: 'member n4' });
+  t.like(fixFor(removed(1)), { command: 'member n4' });
 });

@@ -1,6 +1,8 @@
 /** `quorate reset`: empties the data directory of a stopped controller. */
+
 import { basename, resolve } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
+import { beforeReset } from '../../../../messaging/health/removed.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { shellOperands, shellWord } from '../../../../messaging/util/shell-word.js';
 import { dataDirectorySetting, dryRunSetting, setting, understoodSetting, yesSetting } from '../../config/common.js';
@@ -171,7 +173,8 @@ function warningsOf(directory: string, found: Contents): readonly string[] {
       ];
     case 'blank':
     case 'contacted':
-    case 'removed':
       return [];
+    case 'removed':
+      return [beforeReset(node, found.leftBehind === true)];
   }
 }

@@ -1,6 +1,6 @@
 /** Maps each reason that needs attention to the command that repairs it, or shows more about it. */
 
-import { leaderOf, mayJoin, membersOf } from '../../../../messaging/health/members.js';
+import { mayJoin, membersOf } from '../../../../messaging/health/members.js';
 import type { Reason } from '../../../../messaging/health/reasons.js';
 import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { withOperation } from '../../../presentation/operation-reasons.js';
@@ -60,16 +60,13 @@ export function quickFixCommands(state: State): readonly string[] {
 }
 
 /** The fix for a process that the console can start or reset. */
-function processCommandFor(state: State, { code, node }: Reason): string | undefined {
-  const { processes } = state;
+function processCommandFor({ processes }: State, { code, node, shellOnly }: Reason): string | undefined {
   const start = ([id]: readonly string[]): string | undefined => id && `start ${id}`;
   const stopped = stoppedIds(processes, 'controller');
   if (code === 'member-silent' || code === 'no-quorum') return start(stopped.filter((id) => id === node));
   if (code === 'all-silent' || code === 'nobody-heard' || code === 'no-cluster') return start(stopped);
   if (code === 'routers-offline') return start(stoppedIds(processes, 'router'));
-  return code === 'removed-runs' && leaderOf(state) !== null
-    ? findProcess(processes, node) && `reset ${node}`
-    : undefined;
+  return code === 'removed-runs' && shellOnly !== true ? findProcess(processes, node) && `reset ${node}` : undefined;
 }
 
 function commandFor(state: State, { code, node, operation, resumable, change, shellOnly }: Reason): string | null {
