@@ -27,6 +27,8 @@ interface Call extends Omit<ShellOptions, 'env' | 'timeoutMs'> {
   readonly directory?: string;
 }
 
+/** The least time that `render` gets while the program runs harmful files. */
+const urgentRenderMinMs = 3_000;
 const newFileMode = 0o644;
 /** Leaves room for the words around the output, within the 256 characters of a reason. */
 const saidCharactersMax = 170;
@@ -39,6 +41,7 @@ export class RuleCommands {
   readonly #directory: string;
   /** The data and the revision of the last `render` of this process. */
   #lastInput: unknown;
+  #lastRenderMs = 0;
 
   /** @throws QuorateError `invalid-config` */
   constructor(rule: ApplyRule, context: RuleContext) {
@@ -53,6 +56,7 @@ export class RuleCommands {
   async render(data: unknown, present: FileSet, call: Call): Promise<FileSet> {
     const rendered: Record<string, FileVersion> = {};
     this.#lastInput = [data, call.revision];
+    const beganAt = performance.now();
     for (const file of this.#files) {
       const held = present[file.path];
       rendered[file.path] = {
@@ -62,16 +66,22 @@ export class RuleCommands {
         gid: file.gid ?? held?.gid ?? -1,
       };
     }
+    this.#lastRenderMs = performance.now() - beganAt;
     return rendered;
   }
 
-  hasRenderedOther(data: unknown, revision: string): boolean {
-    return this.#lastInput !== undefined && !isDeepStrictEqual(this.#lastInput, [data, revision]);
+  /** A time limit for a `render` that may hang because of the very change that is being taken back. */
+  urgentLimit(): AbortSignal {
+    return AbortSignal.timeout(Math.ceil(Math.max(urgentRenderMinMs, 3 * this.#lastRenderMs)));
   }
 
-  /** Renders a saved set only for the files that `render` writes itself. A failure must not prevent going back. */
-  async repeatRender(set: SavedSet | undefined, signal?: AbortSignal): Promise<void> {
-    if (set?.data !== undefined) await this.render(set.data, {}, { signal, revision: set.revision }).catch(() => {});
+  hasRenderedLast(data: unknown, revision: string): boolean {
+    return isDeepStrictEqual(this.#lastInput, [data, revision]);
+  }
+
+  /** Renders a saved set only for the files that `render` writes itself. Returns false if that fails. */
+  async repeatRender(set: SavedSet | undefined, signal?: AbortSignal): Promise<boolean> {
+    return set?.data === undefined || succeeds(this.render(set.data, {}, { signal, revision: set.revision }));
   }
 
   /** Whether `data` renders to something other than `files`, or is refused. Running out of time shows neither. */
@@ -154,4 +164,11 @@ function commonFolder(one: string, other: string): string {
 
 function endOf(text: string): string {
   return text.length <= saidCharactersMax ? text : `…${text.slice(-saidCharactersMax).toWellFormed()}`;
+}
+
+export function succeeds(work: Promise<unknown>): Promise<boolean> {
+  return work.then(
+    () => true,
+    () => false,
+  );
 }

@@ -19,6 +19,11 @@ export class EditKeeper {
     this.folder = join(context.folder, 'edits');
   }
 
+  /** Makes the next write copy these files, whatever they contain. */
+  distrust(files: FileSet): void {
+    this.expected = [Object.fromEntries(Object.keys(files).map((path) => [path, null]))];
+  }
+
   /** Replaces nothing if an edit cannot be copied. */
   async write(files: FileSet): Promise<void> {
     const present = await readSet(Object.keys(files));

@@ -13,7 +13,7 @@ import type { RouterLogCodeName } from '../../messaging/router/log-codes.js';
 import { SerialQueue } from '../../messaging/util/serial-queue.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { reasonOf } from '../../messaging/util/text-file.js';
-import { RuleCommands, type RuleContext } from './commands.js';
+import { RuleCommands, type RuleContext, succeeds } from './commands.js';
 import { EditKeeper } from './edit-keeper.js';
 import { effectsOf, effectsOfOneType } from './effects.js';
 import { differingPaths, type FileSet, hasOtherContents, readSet } from './file-version.js';
@@ -58,7 +58,7 @@ export class ManagedFiles {
       if (data === undefined) return this.#release(call);
       const { sets } = this.#record;
       const saved = call.passed.includes(call.key) ? (sets[call.key] ?? sets[legacyKeyOf(data)]) : undefined;
-      return saved === undefined ? this.#change(data, call) : this.#restore(call.key, { ...saved, data });
+      return saved === undefined ? this.#change(data, call) : this.#restore(call.key, { ...saved, data }, call.signal);
     });
   }
 
@@ -141,7 +141,7 @@ export class ManagedFiles {
     const effects = await this.#effectsOf({ data, revision, files: first }, isNew, call);
     const hadFiles = Object.keys(existing(loaded?.files ?? present)).length > 0;
     const wasRunning = isNew && (await this.#isRunning(hadFiles, signal));
-    const files = this.#commands.hasRenderedOther(data, revision) ? await render() : first;
+    const files = this.#commands.hasRenderedLast(data, revision) ? first : await render();
     if (hasOtherContents(files, first)) await this.#commands.check(files, { signal, revision });
     const set = { data, revision, files, ...effects };
     const parts = changedPartKeys(types, data, previousData);
@@ -165,6 +165,8 @@ export class ManagedFiles {
       isReloadDue: isNew || this.#record.isReloadDue,
       suspects: wasRunning ? suspects : known,
     });
+    // Release 0.4.0 did not record what it had written, so a set without a revision may contain an edit.
+    if (loaded?.revision === '') this.#keeper.distrust(loaded.files);
     try {
       await this.#load(key, 'wrote', signal);
       await this.#saveIfPossible({ ...this.#record, suspects });
@@ -176,7 +178,7 @@ export class ManagedFiles {
       const isSuspect =
         (mayHaveHarmed === true && hadFiles) || own.some((each) => this.#record.suspects?.includes(each));
       const fix = this.#isUnhealthy && !isSuspect ? set : undefined;
-      throw await this.#takeBack(fix, () => this.#restore(previousKey, previous), error, signal);
+      throw await this.#takeBack(fix, () => this.#restore(previousKey, previous, signal), error, signal);
     }
   }
 
@@ -234,8 +236,8 @@ export class ManagedFiles {
     return this.#deadProgram;
   }
 
-  /** Puts a saved set back. This cannot be aborted, so that a stopping agent leaves files that have worked. */
-  async #restore(key: string, set: SavedSet): Promise<void> {
+  /** Puts a saved set back. The signal aborts only `render`, so that a stopping agent leaves files that have worked. */
+  async #restore(key: string, set: SavedSet, signal?: AbortSignal): Promise<void> {
     const [record, files, present] = [this.#record, this.#filesOf(set), await this.#read()];
     const isOther = [present, this.#filesOf(this.#loaded() ?? set)].some((each) => hasOtherContents(files, each));
     await this.#saveIfPossible({
@@ -245,9 +247,19 @@ export class ManagedFiles {
       loaded: key,
       isReloadDue: record.isReloadDue || isOther,
     });
-    if (this.#record.isReloadDue || this.#commands.hasRenderedOther(set.data, set.revision))
-      await this.#commands.repeatRender(set);
-    await this.#load(key, Object.values(files).every((each) => each === null) ? 'removed' : 'restored', undefined);
+    const verb = Object.values(files).every((each) => each === null) ? 'removed' : 'restored';
+    const load = () => this.#load(key, verb, undefined);
+    if (!this.#record.isReloadDue) {
+      if (!this.#commands.hasRenderedLast(set.data, set.revision)) await this.#commands.repeatRender(set, signal);
+      return load();
+    }
+    if (await this.#commands.repeatRender(set, this.#commands.urgentLimit())) return load();
+    // The change may have broken what `render` needs. Load the saved files without it, and then try it again.
+    const first = load();
+    await succeeds(first);
+    if (signal?.aborted || !(await this.#commands.repeatRender(set, signal))) return first;
+    await this.#saveIfPossible({ ...this.#record, isReloadDue: true });
+    await load();
   }
 
   /** Ends the management of the files. After a failed first config, they return to what that config found. */
@@ -320,13 +332,6 @@ export class ManagedFiles {
     );
     this.#record = record;
   }
-}
-
-function succeeds(work: Promise<unknown>): Promise<boolean> {
-  return work.then(
-    () => true,
-    () => false,
-  );
 }
 
 function existing(files: FileSet): FileSet {

@@ -440,3 +440,37 @@ test('an edit that cannot be copied stays in place', async (t) => {
   await t.throwsAsync(start().apply('two'), { message: /edits/ });
   t.is(site(), 'edited');
 });
+
+for (const failure of ['exit 1', 'sleep 600'])
+  test(`a change that breaks render (${failure}) is taken back without it, and its further files follow`, async (t) => {
+    const { start, read } = machine({
+      render: `if grep -qs harm "$HERE/running"; then ${failure}; fi; tee "$HERE/key"`,
+      reload: 'cp "$QUORATE_FILE" "$HERE/running"; cat "$QUORATE_FILE" "$HERE/key" >"$HERE/pair"',
+      timeout: 600_000,
+    });
+    const { apply } = start();
+    for (const word of ['one', 'harm', 'one']) await apply(word);
+    t.is(read('pair'), '"one"\n"one"\n');
+  });
+
+test('a further file that a reboot has deleted returns with the last good data', async (t) => {
+  const { start, read, at } = machine(withKey);
+  await start().apply('one');
+  fs.rmSync(at('key'));
+  await start().apply('one');
+  t.is(read('key'), '"one"\n');
+});
+
+test('a file of release 0.4.0 is copied before it is replaced, because it may have been edited', async (t) => {
+  const { start, writeByHand, at, read, file } = machine();
+  writeByHand('edited');
+  fs.mkdirSync(at('data'));
+  const record = { path: file, original: null, hash: legacyKeyOf('one'), previous: null, isReloadDue: false };
+  fs.writeFileSync(at('data/record.json'), JSON.stringify(record));
+  const { apply } = start();
+  for (const word of ['one', 'two']) await apply(word);
+  t.deepEqual(
+    fs.readdirSync(at('data/edits')).map((time) => read(`data/edits/${time}${file}`)),
+    ['edited'],
+  );
+});
