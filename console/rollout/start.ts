@@ -1,4 +1,5 @@
 /** Finds an unfinished rollout, and starts a new one. */
+import { createHash } from 'node:crypto';
 import type { ApiClient } from '../../messaging/api-client.js';
 import { QuorateError } from '../../messaging/errors.js';
 import { newRequestId } from '../../messaging/identifiers.js';
@@ -44,11 +45,36 @@ export function startRollout(
   steps: readonly Step[],
   { plan }: StagePlan,
   given: { readonly input: string; readonly bakeMs: number; readonly tolerate?: string },
+  requestId?: string,
 ): Promise<StagedRollout> {
   // The rollout is named after a shared config if it has one, because that is the change that the stages protect from.
   const shared = plan.writes.findIndex((write) => write.shared === true);
   const step = steps[Math.max(0, shared)];
   const more = steps.length > 1 ? ` and ${plural(steps.length - 1, 'other change')}` : '';
   const title = `${step?.kind} ${step?.entity.name}${more}`;
-  return client.request('rollout.start', { id: newRequestId(), title, plan, ...given });
+  const id = requestId === undefined ? newRequestId() : rolloutIdFor(requestId, newRequestId());
+  return client.request('rollout.start', { id, title, plan, ...given });
+}
+
+/** Ends a new id with a hash of the command's request id. A repeat after a failed rollout still gets an id of its own. */
+function rolloutIdFor(requestId: string, id: string): string {
+  const head = id.slice(0, -12);
+  return (
+    head +
+    createHash('sha256')
+      .update(head + requestId)
+      .digest('hex')
+      .slice(0, 12)
+  );
+}
+
+/** The last rollout, if a command with this request id has completed it. */
+export async function completedUnder(
+  client: ApiClient,
+  { lastRollout }: NodeStatus,
+  requestId: string | undefined,
+): Promise<StagedRollout | null> {
+  if (requestId === undefined || lastRollout === undefined) return null;
+  const { rollout } = await client.request('rollout.get', {});
+  return rollout?.state === 'completed' && rollout.id === rolloutIdFor(requestId, rollout.id) ? rollout : null;
 }

@@ -55,7 +55,7 @@ export function resolveSettings<Table extends SettingTable>(table: Table, source
 }
 
 function find(setting: Setting<unknown>, { flags, env, file, fallback }: Sources): Given | undefined {
-  const flag = setting.flag === undefined ? undefined : withoutLineEnd(flags[setting.flag]);
+  const flag = setting.flag === undefined ? undefined : withoutLineEnd(flags[setting.flag], setting.keepsNewline);
   if (flag !== undefined) return { raw: flag, source: `--${setting.flag}` };
   const variable = setting.env === undefined ? undefined : withoutLineEnd(env[setting.env]);
   if (variable !== undefined && variable !== '') return { raw: variable, source: setting.env ?? '' };
@@ -69,8 +69,8 @@ function find(setting: Setting<unknown>, { flags, env, file, fallback }: Sources
  * Removes trailing line breaks, because an environment file saved on Windows leaves an invisible carriage return at the
  * end of each value.
  */
-function withoutLineEnd(raw: unknown): unknown {
-  return typeof raw === 'string' ? raw.replace(/[\r\n]+$/, '') : raw;
+function withoutLineEnd(raw: unknown, keepsNewline = false): unknown {
+  return typeof raw === 'string' ? raw.replace(keepsNewline ? /\r+$/ : /[\r\n]+$/, '') : raw;
 }
 
 interface Source {

@@ -20,6 +20,8 @@ export interface Setting<T> {
   /** Further values that turn a boolean flag on, in lower case. */
   readonly alsoTrue?: readonly string[];
   readonly repeatable?: boolean;
+  /** Set if the flag carries the user's own text, whose final newline belongs to it. */
+  readonly keepsNewline?: boolean;
   /** One sentence without a full stop. */
   readonly describe: string;
   readonly group: SettingGroup;

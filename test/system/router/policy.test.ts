@@ -103,9 +103,11 @@ test.serial('default stages print each updated router, and do not refuse an upda
       .split('\n')
       .map((line) => JSON.parse(line));
   t.like(
-    linesOf(await update('other')),
+    linesOf(await update('other', ' --request-id reassign-1')),
     ids.map((id) => ({ entity: { id }, rollout: { stages: [1, 2] } })),
   );
+  await quorate(`model update router ${ids[0]} --set configs=[web] --wait`);
+  t.like(linesOf(await update('other', ' --request-id reassign-1'))[0], { entity: { spec: { configs: ['web'] } } });
   t.like(
     JSON.parse((await update('web', ' --stages 1')).stdout).entities,
     ids.map((id) => ({ id })),

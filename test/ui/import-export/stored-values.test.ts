@@ -27,6 +27,7 @@ test('a stored URL with spaces, quotes and a line break survives an update, an a
   await api.request('model.import', { entity: { ...entity('config', 'web'), name: 'web', spec: specWith(1) } });
 
   await succeeds('model', 'update', 'config', 'web', '--set', 'data.port=2');
+  t.regex(await succeeds('model', 'update', 'config', 'web', '--set', 'data.line=abc\n', '--json'), /"abc\\n"/);
   const file = path.join(temporaryDirectory('files'), 'model.json');
   writeFileSync(file, JSON.stringify([{ kind: 'config', name: 'web', spec: specWith(3) }]));
   await succeeds('apply', '-f', file, '--yes');

@@ -85,7 +85,11 @@ export function parseSets(given: readonly string[]): Record<string, unknown> {
     const [field = ''] = path;
     const within = Object.values(documentFields).find((name) => name === field);
     const isField = path.length === 1 && within === undefined;
-    putIn(spec, path, isField ? parseField(field, value, each) : parseValue(value, each, within));
+    putIn(
+      spec,
+      path,
+      isField ? parseField(field, value.replace(/[\r\n]+$/, ''), each) : parseValue(value, each, within),
+    );
   }
   return spec;
 }
@@ -132,7 +136,7 @@ function parseField(field: string, value: string, given: string): unknown {
   // Most roles begin with #, which would start a comment in YAML, so split such lists at commas instead. Their items
   // never contain a comma.
   if (type === 'texts' && !/["'\n]|^- /.test(value)) return itemsOf(value);
-  return specValue(field, parseValue(type === undefined ? value : value.trimEnd(), given));
+  return specValue(field, parseValue(value, given));
 }
 
 function itemsOf(value: string): readonly string[] {

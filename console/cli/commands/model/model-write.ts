@@ -64,6 +64,7 @@ const inputSettings = {
   }),
   sets: setting({
     flag: 'set',
+    keepsNewline: true,
     placeholder: 'KEY=VALUE',
     repeatable: true,
     group: 'Options',
@@ -201,7 +202,10 @@ export const modelUpdateCommand = defineCommand({
         );
       if (await abortForEdits(context, client, given, () => Promise.all(updates.map(editAt))))
         updates = updates.map((update) => ({ ...update, version: undefined }));
-      if (staging !== null && (await rollOutEdits(context, client, await Promise.all(updates.map(editAt)), staging)))
+      if (
+        staging !== null &&
+        (await rollOutEdits(context, client, await Promise.all(updates.map(editAt)), staging, given.requestId))
+      )
         return;
       const writes = updates.map(({ kind, ref, patch }) => ({ type: 'updated' as const, kind, id: ref, patch }));
       const stopping = updates.length > 1 ? await check.ofWrites(writes) : [];

@@ -8,7 +8,7 @@ import type { CurrentPolicy } from '../../../../messaging/schemas/rollout-policy
 import { clean } from '../../../presentation/text.js';
 import { type Edit, inputOfEdits, stepsOfEdits } from '../../../rollout/edit-plan.js';
 import type { StageInput } from '../../../rollout/stage-plan.js';
-import { unfinishedRollout } from '../../../rollout/start.js';
+import { completedUnder, unfinishedRollout } from '../../../rollout/start.js';
 import type { SettingValues } from '../../config/setting.js';
 import { type CommandContext, usageError } from '../command.js';
 import { PlanView } from '../model/apply-view.js';
@@ -52,6 +52,7 @@ export async function rollOutEdits(
   client: ApiClient,
   edits: readonly Edit[],
   staging: Staging,
+  requestId?: string,
 ): Promise<boolean> {
   const { out, signal } = context;
   const leader = await client.request('status.get', {}, { node: 'leader' });
@@ -69,6 +70,8 @@ export async function rollOutEdits(
   const hasConfig = edits.some(({ kind }) => kind === 'config');
   if (unfinished?.rollout.input === input)
     return report(await continueRollout(context, client, unfinished, staging), hasConfig);
+  const earlier = await completedUnder(client, leader, requestId);
+  if (earlier?.input === input) return report({ rollout: earlier, routers: undefined }, hasConfig);
   const change = await out.during('Reading the model', stepsOfEdits(client, edits, signal)).catch((error: unknown) => {
     // The command may be repeated under its request id, which only the single writes can tell.
     if (!staging.isPreference || hasConfig || toQuorateError(error).code !== 'version-mismatch') throw error;
@@ -95,7 +98,7 @@ export async function rollOutEdits(
   }
   const view = new PlanView({ steps, writes: steps, unchanged: 0, notes: [], after }, before);
   if (!out.json) out.print([...view.lines(out), ...staged.lines()].join('\n'));
-  return report(await staged.run(context, client, input), hasNewData);
+  return report(await staged.run(context, client, input, requestId), hasNewData);
 }
 
 export function needsStages(

@@ -226,9 +226,9 @@ export class StagedChange {
   }
 
   /** @param input a hash of the command's input */
-  async run(context: CommandContext, client: ApiClient, input: string): Promise<CompletedRollout> {
+  async run(context: CommandContext, client: ApiClient, input: string, requestId?: string): Promise<CompletedRollout> {
     const { bakeMs, tolerate } = this.#staging;
-    const rollout = await startRollout(client, this.#steps, this.#planned, { input, bakeMs, tolerate });
+    const rollout = await startRollout(client, this.#steps, this.#planned, { input, bakeMs, tolerate }, requestId);
     return followRollout(context, client, { rollout, stages: this.#planned.plan.stages }, this.#staging);
   }
 }
