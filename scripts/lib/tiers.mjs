@@ -54,7 +54,7 @@ export const mainPaths = [
 ];
 
 /** Long files that run one at a time after the others, because they saturate the machine and expect no election. */
-export const alone = ['faults/fuzz/fuzz.test.ts'];
+export const alone = ['faults/fuzz/fuzz.test.ts', 'project/released/own-tests.long.test.ts'];
 
 /** The position in `long` of the first entry that covers the file, or -1. */
 export const rankOf = (file) => long.findIndex((entry) => file.startsWith(entry));

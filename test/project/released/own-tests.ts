@@ -25,6 +25,7 @@ const ofBoth = [
 ];
 
 const commentRefused = 'A comment in the settings kept a service from starting.';
+const olderProtocol = 'The newest protocol version was that of the release.';
 const noSecondAttempt = 'A router that went back never tried the data again, so a brief outage rejected it for good.';
 
 export const ownTests: readonly OwnTests[] = [
@@ -46,6 +47,7 @@ export const ownTests: readonly OwnTests[] = [
     excluded: {
       'every kind of file refuses the unquoted value *#': commentRefused,
       'an item that YAML reads as a comment is refused': commentRefused,
+      '--version prints the version': olderProtocol,
       'files that a rollout is about to depart from': 'An import that overwrote nothing failed during a rollout.',
     },
   },
@@ -62,6 +64,13 @@ export const ownTests: readonly OwnTests[] = [
     excluded: {
       'a router goes back from unhealthy data': noSecondAttempt,
       'if the data that a router went back to fails too': noSecondAttempt,
+      '--version prints the version': olderProtocol,
+      'commands end when the controllers freeze':
+        'An interrupted import gave an exact count, although it knew only a lower bound.',
+      '*a read-only operator is refused before any prompt':
+        'Saving a snapshot, which changes nothing, counted as a write.',
+      'keys from `quorate auth` pass the check':
+        'A read-only key passed without the subjects that its role has gained since.',
       'a restart during a probation': noSecondAttempt,
     },
   },
