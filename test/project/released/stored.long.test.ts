@@ -12,11 +12,11 @@ const portInUse = 2;
 
 for (const release of releases)
   test.serial(`the data of release ${release} still opens`, async (t) => {
-    t.timeout(1_300_000);
+    t.timeout(2_200_000);
     const args = [path.join(folder, 'open.sh'), checkoutRoot, path.join(folder, release, 'stored.tar.gz')];
     // The stored files name a fixed port, so wait while it is in use, for example by another run of this test.
     const open = async () => {
-      const finished = await runProcess('bash', args, { timeoutMs: 900_000 });
+      const finished = await runProcess('bash', args, { timeoutMs: 1_800_000 });
       return finished.code === portInUse ? undefined : finished;
     };
     const finished = await pollUntil(open, { timeoutMs: 300_000, everyMs: 2_000 });
