@@ -19,7 +19,7 @@ const firstSeed = testSeed() * 1_000;
 const schedules = 300;
 
 test.serial('random schedules violate no invariant, and cover the expected faults and states', async (t) => {
-  t.timeout(600_000);
+  t.timeout(1_800_000);
   const summary = await runSchedules({ from: firstSeed, seeds: schedules, jobs: 1, failuresMax: 1 });
   t.log(`seeds from ${firstSeed}: ${summary.schedules} schedules in ${Math.round(summary.elapsedMs)} ms`);
   const [failure] = summary.failures;

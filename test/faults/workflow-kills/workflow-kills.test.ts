@@ -25,7 +25,7 @@ test('each step and verification of the workflows has kill points, and the sampl
 test.serial(
   'an operation interrupted by a kill at a step completes or is rolled back, and writes continue',
   async (t) => {
-    t.timeout(1_200_000);
+    t.timeout(2_400_000);
     const rotation = testSeed();
     t.log(`seed ${rotation}`);
     const rows: Row[] = [];

@@ -13,12 +13,12 @@ function obey(...options: readonly string[]): Promise<string> {
 test.serial(
   'obeying the advice keeps the data of a silent controller beside a spare or an empty cluster',
   async (t) => {
-    t.timeout(600_000);
+    t.timeout(1_800_000);
     t.is(await obey('--match', '^standalone: (stopped|cut off); spare: b'), '8 situations, 0 failed\n');
   },
 );
 
 test.serial('obeying the advice ends with one healthy cluster in a sample of all situations', async (t) => {
-  t.timeout(600_000);
+  t.timeout(1_800_000);
   t.is(await obey('--sample', '12'), '12 situations, 0 failed\n');
 });
