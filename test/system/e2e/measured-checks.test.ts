@@ -33,7 +33,7 @@ const candidates: readonly Candidate[] = [
   {
     check: 'candidate-disk-latency',
     machine: 'slow-disk',
-    says: /takes 4\d\d ms: too long for the default election timeout/,
+    says: /takes 4\d\d ms: too long for the election timeout of/,
   },
   { check: 'candidate-disk-space', machine: 'full-disk', says: /are free, 256.0 MiB are needed/ },
   { check: 'candidate-clock', machine: 'late-clock', says: /6\d\.\d s behind the leader's/ },

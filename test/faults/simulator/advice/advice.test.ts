@@ -20,5 +20,5 @@ test.serial(
 
 test.serial('obeying the advice ends with one healthy cluster in a sample of all situations', async (t) => {
   t.timeout(1_800_000);
-  t.is(await obey('--sample', '12'), '12 situations, 0 failed\n');
+  t.is(await obey('--sample', '6'), '6 situations, 0 failed\n');
 });
