@@ -256,9 +256,9 @@ async function agreeToBegin(context: Context, bootstrapper: Founders, setting: s
       await Promise.all([listenForOthers(context, remedy), whole]);
     });
   } catch (error) {
-    const { code, message, details } = toQuorateError(error);
-    // The refusal of `listenForOthers` already has the remedy that fits the other cluster.
-    throw code === 'cluster-exists' && details?.['isMember'] === undefined
+    const { code, message, details, remedy: given } = toQuorateError(error);
+    // The refusal of `listenForOthers` already has the remedy that fits the other cluster. The default one names no id.
+    throw code === 'cluster-exists' && (details?.['isMember'] === undefined || given === new QuorateError(code).remedy)
       ? new QuorateError('cluster-exists', message, { remedy, details })
       : error;
   }

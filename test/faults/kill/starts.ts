@@ -36,7 +36,7 @@ export interface StartsOptions {
 }
 
 const togetherMaxMs = 1_000;
-const beginsWithinMs = 150_000;
+const beginsWithinMs = 60_000;
 const hangsMaxMs = 2_500;
 
 export async function startTogether(options: StartsOptions): Promise<StartsRound> {

@@ -13,7 +13,7 @@ import { testSeed } from '../../support/seed.js';
 import { eventually } from '../../support/wait.js';
 
 test.serial('three controllers that start at once form one cluster, even if one is killed meanwhile', async (t) => {
-  t.timeout(480_000);
+  t.timeout(180_000);
   const seed = testSeed();
   t.log(`seed ${seed}`);
   const [nats, random] = [await startNatsServer(), seededRandom(seed)];
@@ -26,7 +26,7 @@ test.serial('three controllers that start at once form one cluster, even if one 
 test.serial(
   'of three controllers started with --bootstrap at once, one founds the cluster and the others can join it',
   async (t) => {
-    t.timeout(480_000);
+    t.timeout(180_000);
     const [nats, random] = [await startNatsServer(), seededRandom(1)];
     const { problems } = await startTogether({ nats, random, name: 'rivals', alone: true, hangOne: true });
     t.deepEqual(problems, []);
@@ -37,7 +37,7 @@ test.serial(
 test.serial(
   'late controllers are joined automatically, and a member that lost its volume rejoins with the same flags',
   async (t) => {
-    t.timeout(480_000);
+    t.timeout(180_000);
     const cluster = await startCluster({ controllers: 1, nodeArguments: ['--bootstrap-expect', '3'] });
     // A controller may be a member before this test has seen it blank.
     await Promise.allSettled(['n2', 'n3'].map((id) => cluster.startBlank(id)));
