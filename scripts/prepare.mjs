@@ -12,7 +12,7 @@ const hasCompiler = exists('node_modules/typescript') && exists('node_modules/es
 // For a global install, npm omits the packages that the build needs, and would then install a package without a program.
 if (process.env.npm_config_global === 'true' && !isBuilt && !hasCompiler)
   fail(
-    'npm cannot build Quorate during a global install. Pack it first: package=$(npm pack --loglevel=error SOURCE) && npm install --global "./$package"',
+    'npm cannot build Quorate during a global install. Pack it first: package=$(npm pack --loglevel=error --foreground-scripts=false SOURCE) && npm install --global "./$package"',
   );
 
 if (process.env[setupVariable] === undefined && !isBuilt && hasCompiler)
