@@ -9,7 +9,7 @@ import type { FileSet, FileVersion } from './file-version.js';
 import { checkFileRule, type Owner } from './machine-check.js';
 import type { SavedSet } from './record.js';
 import type { ApplyRule, FileRule } from './rule.js';
-import { runShell, type ShellOptions } from './shell.js';
+import { runShell, type Shell, type ShellOptions, type ShellResult } from './shell.js';
 
 export interface RuleContext {
   readonly name: string;
@@ -18,6 +18,8 @@ export interface RuleContext {
   readonly routerId: string;
   readonly env: NodeJS.ProcessEnv;
   readonly log: RouterLog;
+  /** Runs the commands. Default: `/bin/sh`. */
+  readonly shell?: Shell;
 }
 
 interface Call extends Omit<ShellOptions, 'env' | 'timeoutMs'> {
@@ -72,7 +74,7 @@ export class RuleCommands {
 
   /** A time limit for a `render` that may hang because of the very change that is being taken back. */
   urgentLimit(): AbortSignal {
-    return AbortSignal.timeout(Math.ceil(Math.max(urgentRenderMinMs, 3 * this.#lastRenderMs)));
+    return abortAfter(Math.max(urgentRenderMinMs, 3 * this.#lastRenderMs));
   }
 
   hasRenderedLast(data: unknown, revision: string): boolean {
@@ -90,10 +92,7 @@ export class RuleCommands {
       if (render === undefined) return true;
       if (call.signal?.aborted) return false;
       this.#lastInput = [data, call.revision];
-      const result = await runShell(
-        render,
-        this.#optionsFor({ ...call, file: path, input: `${JSON.stringify(data)}\n` }),
-      );
+      const result = await this.#shell(render, { ...call, file: path, input: `${JSON.stringify(data)}\n` });
       if (!result.isOk) return result.ending.startsWith('exit code');
       if (result.output.toString('base64') !== files[path]?.base64) return true;
     }
@@ -127,7 +126,7 @@ export class RuleCommands {
   }
 
   async health(call: Call): Promise<void> {
-    const result = await runShell(this.#rule.health ?? 'true', this.#optionsFor(call));
+    const result = await this.#shell(this.#rule.health ?? 'true', call);
     if (!result.isOk) throw new Error(endOf(result.said) || result.ending);
   }
 
@@ -141,7 +140,7 @@ export class RuleCommands {
   }
 
   async #run(name: string, line: string, call: Call): Promise<Buffer> {
-    const result = await runShell(line, this.#optionsFor(call));
+    const result = await this.#shell(line, call);
     if (result.isOk) return result.output;
     const failure = `${name} failed (${result.ending})`;
     this.#context.log('info', failure, { type: this.#context.name, output: result.said });
@@ -149,12 +148,17 @@ export class RuleCommands {
     throw new Error(said === '' ? failure : `${failure}: ${said}`);
   }
 
-  #optionsFor({ revision, file = this.paths[0], directory = this.#directory, ...options }: Call): ShellOptions {
-    const { env, routerId } = this.#context;
+  #shell(line: string, call: Call): Promise<ShellResult> {
+    const { revision, file = this.paths[0], directory = this.#directory, ...options } = call;
+    const { env, routerId, shell = runShell } = this.#context;
     // These variables can hold the router's credentials, and the output of a command is sent to the controllers.
     const inherited = Object.entries(env).filter(([name]) => !/^(QUORATE|NATS)_/.test(name));
     const own = { QUORATE_ROUTER_ID: routerId, QUORATE_FILE: file, QUORATE_DIR: directory, QUORATE_REVISION: revision };
-    return { ...options, env: { ...Object.fromEntries(inherited), ...own }, timeoutMs: this.#rule.timeout };
+    return shell(line, {
+      ...options,
+      env: { ...Object.fromEntries(inherited), ...own },
+      timeoutMs: this.#rule.timeout,
+    });
   }
 }
 
@@ -171,4 +175,11 @@ export function succeeds(work: Promise<unknown>): Promise<boolean> {
     () => true,
     () => false,
   );
+}
+
+/** Unlike `AbortSignal.timeout`, this follows simulated time. */
+export function abortAfter(delayMs: number): AbortSignal {
+  const limit = new AbortController();
+  setTimeout(() => limit.abort(), delayMs).unref();
+  return limit.signal;
 }

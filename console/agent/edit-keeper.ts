@@ -28,7 +28,7 @@ export class EditKeeper {
   async write(files: FileSet): Promise<void> {
     const present = await readSet(Object.keys(files));
     const paths = differingPaths(files, present);
-    const time = new Date().toISOString().replaceAll(/[-:]/g, '');
+    const time = new Date(Date.now()).toISOString().replaceAll(/[-:]/g, '');
     for (const path of paths) {
       const base64 = present[path]?.base64;
       const known = this.expected.filter((each) => path in each);

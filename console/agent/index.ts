@@ -6,15 +6,13 @@
  */
 import { resolve } from 'node:path';
 import type { RenderingHandler } from '../../messaging/router/config/config-handler.js';
-import type { RouterClient, RouterLog } from '../../messaging/router/index.js';
+import type { RouterClient } from '../../messaging/router/index.js';
+import type { RuleContext } from './commands.js';
 import { ManagedFiles } from './managed-files.js';
 import type { ApplyRules } from './rule.js';
 
-export interface AgentOptions {
-  readonly routerId: string;
+export interface AgentOptions extends Omit<RuleContext, 'name' | 'folder'> {
   readonly dataDirectory: string;
-  readonly env: NodeJS.ProcessEnv;
-  readonly log: RouterLog;
 }
 
 /** One attempt reloads at most the previous files, the new ones twice, and the previous ones again. */

@@ -13,7 +13,7 @@ import type { RouterLogCodeName } from '../../messaging/router/log-codes.js';
 import { SerialQueue } from '../../messaging/util/serial-queue.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { reasonOf } from '../../messaging/util/text-file.js';
-import { RuleCommands, type RuleContext, succeeds } from './commands.js';
+import { abortAfter, RuleCommands, type RuleContext, succeeds } from './commands.js';
 import { EditKeeper } from './edit-keeper.js';
 import { effectsOf, effectsOfOneType } from './effects.js';
 import { differingPaths, type FileSet, hasOtherContents, readSet } from './file-version.js';
@@ -185,7 +185,7 @@ export class ManagedFiles {
   async #effectsOf(set: SavedSet, hasNewFiles: boolean, { signal, previousData: previous = null }: Call) {
     const [{ types }, { data, revision, files }] = [this, set];
     if (typeof types === 'string') return effectsOfOneType(types, set, hasNewFiles, this.#loaded());
-    const limit = AbortSignal.timeout(this.rule.files.length * this.rule.timeout);
+    const limit = abortAfter(this.rule.files.length * this.rule.timeout);
     const differs = (other: unknown) =>
       this.#commands.rendersOther(other, files, { signal: AbortSignal.any([signal, limit]), revision });
     return effectsOf({ types, data, previous, hasNewFiles, differs }, this.#loaded());

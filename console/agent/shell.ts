@@ -19,6 +19,8 @@ export type ShellResult =
   /** `ending` is a phrase such as `exit code 1`. `said` is the end of the error output, or else of the output. */
   | { readonly isOk: false; readonly ending: string; readonly said: string };
 
+export type Shell = (line: string, options: ShellOptions) => Promise<ShellResult>;
+
 const outputMebibytesMax = 16;
 export const outputBytesMax = outputMebibytesMax * 1024 * 1024;
 const tailBytesMax = 4096;
