@@ -53,7 +53,7 @@ export async function withSession<T>(
       `${context.out.style('bad', `INSECURE: NATS is used ${lackSentence(missing)}`, context.out.io.stderr)}\n`,
     );
   const what = `Waiting up to ${given.timeoutMs / 1_000} s for a NATS server at ${given.nats.join(', ')}`;
-  const connection = await context.out.during(what, openPastLeafNodes(options));
+  const connection = await context.out.during(what, (context.out.io.connect ?? openPastLeafNodes)(options));
   try {
     const client = createApiClient({
       connection,

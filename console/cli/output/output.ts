@@ -4,6 +4,7 @@
  */
 import { styleText } from 'node:util';
 import { type QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import type { ConnectionOptions, NatsConnection } from '../../../messaging/nats/connection.js';
 import { toJson, toYaml } from '../../model-files/formats/serialize.js';
 import type { Emphasis } from '../../presentation/operation.js';
 import { clean, harmless, harmlessLines, wrap } from '../../presentation/text.js';
@@ -24,6 +25,8 @@ export interface Io {
   readonly stdoutLost?: AbortSignal;
   /** Waits until everything that was written has left the process. */
   readonly flush?: () => Promise<void>;
+  /** Opens the connection of a session, in place of the NATS client. */
+  readonly connect?: (options: ConnectionOptions) => Promise<NatsConnection>;
 }
 
 export type Style = 'good' | 'warn' | 'bad' | 'dim' | 'bold' | 'accent';

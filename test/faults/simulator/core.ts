@@ -7,7 +7,13 @@ import type { Coverage } from './coverage.js';
 import type { Profile } from './plan.js';
 import type { Outcome } from './simulation.js';
 
-export type World = Profile | 'core' | 'fleet';
+export type World = Profile | UnplannedWorld;
+
+/** The worlds whose schedules cannot be reduced. */
+export const unplannedWorlds = ['core', 'fleet', 'agents'] as const;
+export type UnplannedWorld = (typeof unplannedWorlds)[number];
+export const isUnplanned = (name: string | undefined): name is UnplannedWorld =>
+  unplannedWorlds.some((each) => each === name);
 
 const stepsEach = 1_000;
 

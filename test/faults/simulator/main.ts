@@ -2,16 +2,16 @@
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { readArguments, refuse, type Usage } from '../../support/options.js';
-import { simulateCore, type World } from './core.js';
+import { isUnplanned, simulateCore, type UnplannedWorld, unplannedWorlds, type World } from './core.js';
 import { type Coverage, describeCoverage, neverReached } from './coverage.js';
-import type { Episode } from './fleet/fleet.js';
+import { agentScripts } from './fleet/agents/scripts.js';
 import { simulateFleet } from './fleet/index.js';
 import { scripts } from './fleet/scripts.js';
 import { keptSchedules } from './kept.js';
 import { makePlan, type Plan, type Profile, profiles } from './plan.js';
 import { minimise, type Reduction, reduce } from './reduction.js';
 import { type Failure, runSchedules, type Summary, sumOf } from './runner.js';
-import { simulate } from './simulation.js';
+import { type Outcome, simulate } from './simulation.js';
 
 const progressEveryMs = 10_000;
 const usage: Usage = {
@@ -23,6 +23,7 @@ const usage: Usage = {
     ['--seeds 10000 --from 1', 'run the seeds 1 to 10000'],
     ['--minutes 10 --seeds 1000000', 'stop after ten minutes'],
     ['--profile fleet --seeds 100', 'simulate whole controllers with their routers and clients'],
+    ['--profile agents --seeds 100', 'simulate a pipeline that applies changes to agents in trouble'],
     ['--seeds 50000 --json > 1.json', 'save the summary of one part of a long run'],
     ['--sum 1.json 2.json', 'add up the saved summaries'],
     ['--seed 42 --trace', 'run one schedule, and print every event'],
@@ -38,7 +39,10 @@ const { values, positionals } = readArguments(usage, {
     number: 'whole',
     describe: 'number of schedules to run in parallel; by default, one for each core',
   },
-  profile: { type: 'string', describe: `one of ${profiles.join(', ')}, core, fleet; by default, chosen by the seed` },
+  profile: {
+    type: 'string',
+    describe: `one of ${[...profiles, ...unplannedWorlds].join(', ')}; by default, chosen by the seed`,
+  },
   failures: { type: 'string', number: 'whole', default: '5', describe: 'stop after this many failures' },
   minutes: { type: 'string', number: 'any', describe: 'stop after this many minutes' },
   json: { type: 'boolean', default: false, describe: 'print the summary as JSON' },
@@ -47,20 +51,20 @@ const { values, positionals } = readArguments(usage, {
   trace: { type: 'boolean', default: false, describe: 'with --seed: print every event' },
   minimise: { type: 'boolean', default: false, describe: 'with --seed: reduce a failing schedule' },
   kept: { type: 'string', number: 'whole', describe: 'run only this line of failed-schedules.jsonl' },
-  script: { type: 'string', describe: 'with --profile fleet --seed: run this script of fleet/scripts.ts' },
+  script: { type: 'string', describe: 'with --seed: run this script of the profile fleet or agents' },
   reduce: { type: 'string', describe: 'with --seed: apply a reduction that --minimise printed' },
 });
 
 function profileNamed(name: string | undefined): World | undefined {
-  if (name === 'core' || name === 'fleet') return name;
+  if (isUnplanned(name)) return name;
   const profile = profiles.find((each) => each === name);
   if (name !== undefined && profile === undefined) refuse(usage, `there is no profile ${name}`);
   return profile;
 }
 
-function scriptNamed(name: string | undefined): Episode | undefined {
-  if (name === undefined) return undefined;
-  return scripts.find(({ bug }) => bug.name === name)?.play ?? refuse(usage, `there is no script ${name}`);
+function chosenScript<Script>(find: (name: string) => Script | undefined): Script | undefined {
+  const { script: name } = values;
+  return name === undefined ? undefined : (find(name) ?? refuse(usage, `there is no script ${name}`));
 }
 
 async function runOne(whole: Plan, profile: Profile | undefined): Promise<boolean> {
@@ -178,17 +182,24 @@ function perSecond({ schedules, elapsedMs }: Summary): string {
   return ((schedules / Math.max(1, elapsedMs)) * 1_000).toFixed(0);
 }
 
-/** Runs one schedule of the profile `core` or `fleet`, which have no plan. */
-async function runUnplanned(world: 'core' | 'fleet', seed: number): Promise<boolean> {
+async function simulateUnplanned(world: UnplannedWorld, seed: number): Promise<Outcome> {
   const onTrace = values.trace ? console.log : undefined;
-  const { violation } =
-    world === 'core' ? simulateCore(seed) : await simulateFleet(seed, onTrace, scriptNamed(values.script));
+  if (world === 'core') return simulateCore(seed);
+  if (world === 'fleet')
+    return simulateFleet(seed, onTrace, chosenScript((name) => scripts.find(({ bug }) => bug.name === name))?.play);
+  const script = chosenScript((name) => agentScripts[name]);
+  // Imported lazily, because only this profile needs the command line.
+  return (await import('./fleet/agents/index.js')).simulateAgents(seed, onTrace, script);
+}
+
+async function runUnplanned(world: UnplannedWorld, seed: number): Promise<boolean> {
+  const { violation } = await simulateUnplanned(world, seed);
   console.log(violation === undefined ? 'nothing is wrong' : `${violation.check}: ${violation.text}`);
   return violation === undefined;
 }
 
 function showCoverage(coverage: Coverage): void {
-  const prefix = /^(core|fleet): /;
+  const prefix = /^(core|fleet|agents): /;
   const own = Object.entries(coverage).filter(([what]) => prefix.test(what));
   if (own.length > 0) return console.log(own.map(([what, times]) => `${what.replace(prefix, '')} ${times}`).join(', '));
   for (const line of describeCoverage(coverage)) console.log(line);
@@ -199,8 +210,7 @@ function showCoverage(coverage: Coverage): void {
 async function showFailures(failures: readonly Failure[], profile: World | undefined): Promise<void> {
   for (const { seed, check, text } of failures) {
     console.log(`\nseed ${seed}: ${check}: ${text}\n  ${commandFor(seed, profile)} --trace`);
-    if (check !== 'no answer' && profile !== 'core' && profile !== 'fleet')
-      await showMinimal(makePlan(seed, profile), profile, check);
+    if (check !== 'no answer' && !isUnplanned(profile)) await showMinimal(makePlan(seed, profile), profile, check);
   }
   console.log(failures.length === 0 ? 'nothing is wrong' : `${failures.length} failed`);
 }
@@ -213,8 +223,7 @@ else {
   const one = values.kept === undefined ? undefined : keptPlan(Number(values.kept));
   const seed = values.seed === undefined ? undefined : Number(values.seed);
   let isWell: boolean;
-  if (profile === 'core' || profile === 'fleet')
-    isWell = seed === undefined ? await runMany(profile) : await runUnplanned(profile, seed);
+  if (isUnplanned(profile)) isWell = seed === undefined ? await runMany(profile) : await runUnplanned(profile, seed);
   else {
     const plan = seed === undefined ? one : makePlan(seed, profile);
     isWell = plan === undefined ? await runMany(profile) : await runOne(plan, profile);

@@ -6,9 +6,7 @@ import type { Mutation } from './mutations.js';
 
 const built = join(import.meta.dirname, '..', '..', '..');
 const copied = [
-  'console/model-files',
-  'console/presentation',
-  'console/rollout',
+  'console',
   'messaging',
   'node/member',
   'node/model',

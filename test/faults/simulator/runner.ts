@@ -35,7 +35,7 @@ export interface Summary {
 }
 
 /** The number of seeds that a worker receives at once. */
-const rangeSizeOf = (profile: World | undefined): number => (profile === 'fleet' ? 5 : 50);
+const rangeSizeOf = (profile: World | undefined): number => (profile === 'fleet' || profile === 'agents' ? 5 : 50);
 /** A schedule that uses this much CPU time is considered stuck in a loop. A normal one takes milliseconds. */
 const hangCpuMs = 60_000;
 /**

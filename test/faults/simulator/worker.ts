@@ -29,8 +29,9 @@ const { currentSeed } = workerData as { readonly currentSeed: Float64Array };
 
 async function runOne(seed: number, profile: World | undefined): Promise<Outcome> {
   if (profile === 'core') return simulateCore(seed);
-  // Imported lazily, because only this profile needs the code of whole controllers.
+  // Imported lazily, because only these profiles need the code of whole controllers.
   if (profile === 'fleet') return (await import('./fleet/index.js')).simulateFleet(seed);
+  if (profile === 'agents') return (await import('./fleet/agents/index.js')).simulateAgents(seed);
   return simulate(makePlan(seed, profile));
 }
 

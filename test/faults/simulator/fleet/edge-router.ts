@@ -1,11 +1,8 @@
 /** A real router client whose program runs a config, for the episodes with staged rollouts. It can be killed. */
-import { join } from 'node:path';
-import { QuorateError } from '../../../../messaging/errors.js';
 import { supportedVersions } from '../../../../messaging/protocol.js';
-import { connectRouterWith, type RouterClient } from '../../../../messaging/router/client.js';
-import type { BusConnection } from './bus.js';
-import { clusterName, type Site } from './site.js';
-import { SimulatedProcess } from './virtual-time.js';
+import type { RouterClient } from '../../../../messaging/router/client.js';
+import { RouterProcess } from './router-process.js';
+import type { Site } from './site.js';
 
 export const configType = 'edge.v1';
 
@@ -26,14 +23,7 @@ const olderProtocol = { min: supportedVersions.min, max: 7 };
 const healthIntervalMs = 200;
 const healthyForMs = 500;
 
-interface Incarnation {
-  readonly process: SimulatedProcess;
-  readonly connections: BusConnection[];
-  readonly client: Promise<RouterClient>;
-}
-
-export class EdgeRouter {
-  readonly id: string;
+export class EdgeRouter extends RouterProcess {
   readonly program: Program;
   /** The id of the config that the router refers to. */
   readonly config: string;
@@ -41,66 +31,19 @@ export class EdgeRouter {
   onOffer: (data: EdgeData) => void = () => undefined;
   /** The data that the program runs, and since when. */
   running: { readonly data: EdgeData; readonly sinceMs: number } | undefined;
-  readonly #site: Site;
-  readonly #scope: 'own' | 'whole';
-  #incarnation: Incarnation | undefined;
-  #isConnected = true;
 
   constructor(site: Site, id: string, program: Program, config: string) {
-    this.#site = site;
-    this.#scope = site.random.pick(['own', 'whole']);
-    this.id = id;
+    super(site, id, program === 'onConfig' ? {} : { protocol: olderProtocol });
     this.program = program;
     this.config = config;
   }
 
-  async start(): Promise<void> {
-    if (this.#incarnation !== undefined) return;
-    const { time, bus, directory, trace, violate } = this.#site;
-    const process = new SimulatedProcess((error) => violate('router ends', `${this.id}: ${String(error)}`));
-    const connections: BusConnection[] = [];
-    const open: Parameters<typeof connectRouterWith>[0] = async ({ inbox = '' }) => {
-      if (!this.#isConnected) throw new QuorateError('nats-unreachable');
-      const connection = bus.connect({ owner: process, inbox });
-      connections.push(connection);
-      return connection.asNats;
-    };
-    const client = time.within(process, async () => {
-      const connected = await connectRouterWith(open, {
-        cluster: clusterName,
-        id: this.id,
-        servers: ['nats://localhost'],
-        dataDirectory: join(directory, this.id),
-        scope: this.#scope,
-        ...(this.program !== 'onConfig' && { protocol: olderProtocol }),
-        log: (level, message) => trace?.(`${this.id} ${level} ${message}`),
-      });
-      this.#runProgram(connected);
-      return connected;
-    });
-    this.#incarnation = { process, connections, client };
-    await client;
-  }
-
-  async stop(): Promise<void> {
-    await (await this.#incarnation?.client)?.close();
-    this.kill();
-  }
-
-  kill(): void {
-    if (this.#incarnation === undefined) return;
-    this.#incarnation.process.isAlive = false;
-    for (const connection of this.#incarnation.connections) void connection.close();
-    this.#incarnation = undefined;
+  override kill(): void {
+    super.kill();
     this.running = undefined;
   }
 
-  setConnected(isConnected: boolean): void {
-    this.#isConnected = isConnected;
-    for (const connection of this.#incarnation?.connections ?? []) connection.setUp(isConnected);
-  }
-
-  #runProgram(client: RouterClient): void {
+  protected attach(client: RouterClient): void {
     const read = () => client.config<EdgeData>(configType);
     if (this.program === 'events') client.on('change', () => this.#apply(read(), () => false));
     else if (this.program === 'onApply')
@@ -123,12 +66,12 @@ export class EdgeRouter {
     this.onOffer(data);
     if (rejects(data)) throw new Error('the data has a flaw');
     if (data.revision === this.running?.data.revision) return;
-    this.#site.trace?.(`${this.id} runs the ${data.revision} data`);
-    this.running = { data, sinceMs: this.#site.time.now };
+    this.site.trace?.(`${this.id} runs the ${data.revision} data`);
+    this.running = { data, sinceMs: this.site.time.now };
   }
 
   #isHealthy(): boolean {
     if (this.running?.data.flaw === undefined) return true;
-    return this.running.data.flaw === 'unhealthy later' && this.#site.time.now - this.running.sinceMs < healthyForMs;
+    return this.running.data.flaw === 'unhealthy later' && this.site.time.now - this.running.sinceMs < healthyForMs;
   }
 }

@@ -126,6 +126,17 @@ export class Fleet {
     for (const each of machines) each.start();
   }
 
+  get leader(): Machine {
+    return this.members.find(({ facts }) => facts?.status.raft?.role === 'leader') ?? this.members[0];
+  }
+
+  async restartLeader(): Promise<void> {
+    const { leader } = this;
+    await leader.kill();
+    await this.wait(0, 2);
+    leader.start();
+  }
+
   wait(secondsMin: number, secondsMax: number): Promise<void> {
     return this.site.time.sleep(this.site.random.between(secondsMin * 1_000, secondsMax * 1_000));
   }

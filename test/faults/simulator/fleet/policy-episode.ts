@@ -41,7 +41,7 @@ export const writesUnderPolicy: Episode = async (fleet) => {
   await writers[0]?.write('start a rollout', routers.slice(0, 1));
   await Promise.all([
     repeat(() => watch.look()),
-    repeat(() => changeLeader(fleet)),
+    repeat(() => fleet.wait(5, 40).then(() => fleet.restartLeader())),
     ...writers.map((writer) => repeat(() => writer.write().then(() => fleet.wait(0, 3)))),
   ]);
   await Promise.all(writers.map((writer) => writer.close()));
@@ -69,14 +69,6 @@ async function createRouters(fleet: Fleet, routers: readonly EdgeRouter[]): Prom
   for (const { id, config } of routers) await create('router', id, { configs: [config] });
   await Promise.all(routers.map((router) => router.start()));
   await fleet.until(() => (routers.every(({ running }) => running) ? undefined : 'a router does not serve'));
-}
-
-async function changeLeader(fleet: Fleet): Promise<void> {
-  await fleet.wait(5, 40);
-  const leader = fleet.members.find(({ facts }) => facts?.status.raft?.role === 'leader') ?? fleet.members[0];
-  await leader.kill();
-  await fleet.wait(0, 2);
-  await leader.start();
 }
 
 class ExposureWatch {

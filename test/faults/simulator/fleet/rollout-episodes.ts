@@ -41,7 +41,7 @@ async function writeBeside(fleet: Fleet): Promise<void> {
 
 function faultsOf(fleet: Fleet, trial: RolloutTrial): Readonly<Record<string, () => unknown>> {
   const { random } = fleet.site;
-  const leader = fleet.members.find(({ facts }) => facts?.status.raft?.role === 'leader') ?? fleet.members[0];
+  const { leader } = fleet;
   const lostRouter = () => {
     trial.excuses.add('router lost');
     return random.pick(trial.routers);

@@ -184,6 +184,7 @@ class Timer {
 /** Replacements for the asynchronous file calls of controllers and routers. They do their work synchronously. */
 const blockingFileCalls = {
   readFile: async (path: string, encoding: BufferEncoding) => fs.readFileSync(path, encoding),
+  writeFile: async (path: string, text: string, options?: fs.WriteFileOptions) => fs.writeFileSync(path, text, options),
   readdir: async (path: string) => fs.readdirSync(path),
   stat: async (path: string) => fs.statSync(path),
   rm: async (path: string, options?: fs.RmOptions) => fs.rmSync(path, options),
@@ -193,6 +194,7 @@ const blockingFileCalls = {
   open: async (path: string, flags: string) => {
     const file = fs.openSync(path, flags);
     return {
+      fd: file,
       read: async (buffer: Buffer, offset: number, length: number, position: number) => ({
         buffer,
         bytesRead: fs.readSync(file, buffer, offset, length, position),

@@ -1,0 +1,28 @@
+/** A few schedules of real agents and the real `apply`. `npm run faults simulate -- --profile agents` runs more. */
+import { join } from 'node:path';
+import test from 'ava';
+import { checkoutRoot } from '../../../../support/checkout.js';
+import { simulateIn } from '../../mutant-copy.js';
+import { runSchedules } from '../../runner.js';
+import { agentScripts } from './scripts.js';
+
+const run = (from: number, seeds: number) => runSchedules({ from, seeds, jobs: 1, profile: 'agents', failuresMax: 1 });
+
+for (const name of Object.keys(agentScripts)) {
+  test.serial(`a fleet of agents withstands ${name}`, async (t) => {
+    t.timeout(600_000);
+    const ended = await simulateIn(join(checkoutRoot, 'dist'), '--profile', 'agents', '--seed', '1', '--script', name);
+    t.deepEqual(ended, { code: 0, output: 'nothing is wrong\n' });
+  });
+}
+
+test.serial('a fleet of agents withstands random changes and troubles', async (t) => {
+  t.timeout(1_800_000);
+  t.deepEqual((await run(2, 8)).failures, []);
+});
+
+test.serial('a seed repeats its schedule of agents exactly', async (t) => {
+  t.timeout(600_000);
+  const [first, second] = [await run(1, 1), await run(1, 1)];
+  t.deepEqual([first.events, first.virtualMs, first.failures], [second.events, second.virtualMs, []]);
+});

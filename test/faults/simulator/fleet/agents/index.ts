@@ -1,0 +1,38 @@
+/**
+ * The profile `agents`: a pipeline runs the real `quorate apply` under a rollout policy, against whole controllers and real
+ * agents. Only the agents' programs are models. `harm-watch.ts` checks safety, and `trial.ts` checks progress.
+ */
+import type { Outcome } from '../../simulation.js';
+import { Fleet } from '../fleet.js';
+import { simulateSite } from '../site.js';
+import { type AgentPlan, randomPlan } from './plan.js';
+import { AgentTrial } from './trial.js';
+
+/** @param script runs in place of a random plan */
+export async function simulateAgents(
+  seed: number,
+  onTrace?: (line: string) => void,
+  script?: AgentPlan,
+): Promise<Outcome> {
+  const coverage: Outcome['coverage'] = {};
+  let operations = 0;
+  const outcome = await simulateSite(seed, onTrace, (site, random) => {
+    const [fleet, plan] = [new Fleet(site), script ?? randomPlan(random)];
+    site.trace?.(`plan: ${JSON.stringify(plan)}`);
+    for (const { before = [], during = [], change, runs } of plan.rounds) {
+      operations += runs;
+      for (const name of [...Object.keys(change), ...[...before, ...during].map(({ kind }) => kind)])
+        coverage[`agents: ${name}`] = (coverage[`agents: ${name}`] ?? 0) + 1;
+    }
+    return {
+      play() {
+        fleet.startAll();
+        return new AgentTrial(fleet, plan).play();
+      },
+      close() {
+        for (const machine of fleet.members) machine.abandon();
+      },
+    };
+  });
+  return { ...outcome, operations, coverage };
+}

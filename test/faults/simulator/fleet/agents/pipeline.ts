@@ -1,0 +1,61 @@
+/** A pipeline that runs the real command line on the files of a fleet. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { runCli } from '../../../../../console/cli/index.js';
+import { clusterName, type Site } from '../site.js';
+import { type Part, types } from './program.js';
+// The commands load these modules on demand, which would take real time in the middle of a schedule.
+import '../../../../../console/cli/commands/index.js';
+import '../../../../../console/cli/commands/patience.js';
+import '../../../../../console/cli/commands/request-ids.js';
+import '../../../../../messaging/kinds/json-schema.js';
+import '../../../../../messaging/nats/past-leaf-nodes.js';
+
+export interface FleetFiles {
+  readonly shared: Part;
+  /** The site config of each router that is in the files. A router with null has no configs at all. */
+  readonly sites: ReadonlyMap<string, Part | null>;
+}
+
+export interface Ending {
+  readonly code: number;
+  readonly output: string;
+}
+
+export async function quorate({ bus, directory, trace, violate }: Site, ...words: readonly string[]): Promise<Ending> {
+  let output = '';
+  const write = (text: string): void => {
+    output += text;
+    trace?.(`| ${text.trimEnd()}`);
+  };
+  trace?.(`$ quorate ${words.join(' ')}`);
+  const code = await runCli([...words, '--cluster', clusterName, '--as', 'pipeline'], {
+    stdin: { isTTY: false } as NodeJS.ReadStream,
+    stdout: { write },
+    stderr: { write },
+    env: { HOME: directory, XDG_CONFIG_HOME: directory },
+    connect: async ({ inbox = '' }) => bus.connect({ owner: undefined, inbox }).asNats,
+  });
+  if (code > 1 || output.includes('(internal)')) violate('command crashes', output);
+  return { code, output };
+}
+
+export function apply(site: Site, files: FleetFiles): Promise<Ending> {
+  const path = join(site.directory, 'fleet.yaml');
+  const documents = entitiesOf(files).map((entity) => JSON.stringify(entity));
+  writeFileSync(path, documents.join('\n---\n'));
+  return quorate(site, 'apply', '-f', path, '--applyset', 'fleet', '--prune', '--yes', '--wait-timeout', '30s');
+}
+
+function entitiesOf({ shared, sites }: FleetFiles): readonly object[] {
+  const [sharedType, siteType] = types;
+  const config = (name: string, type: string, data: Part) => ({ kind: 'config', name, spec: { type, data } });
+  const router = (name: string, configs: readonly string[]) => ({ kind: 'router', name, spec: { configs } });
+  return [
+    ...types.map((name) => ({ kind: 'configType', name, spec: { schema: { type: 'object' } } })),
+    config('shared', sharedType, shared),
+    ...[...sites].flatMap(([id, data]) =>
+      data === null ? [router(id, [])] : [config(`site-${id}`, siteType, data), router(id, ['shared', `site-${id}`])],
+    ),
+  ];
+}

@@ -1,0 +1,78 @@
+/** A schedule of the profile `agents`, as data. Routers are given by their numbers. */
+import type { Random } from '../../../../support/random.js';
+import { type Flaw, flaws } from './program.js';
+
+export const everyRouter: readonly number[] = [1, 2, 3, 4, 5, 6];
+
+const routerTroubles = ['offline', 'stopped', 'killed', 'restarting', 'sick'] as const;
+
+export type Trouble =
+  | { readonly kind: (typeof routerTroubles)[number]; readonly routers: readonly number[] }
+  | { readonly kind: 'backend dies' | 'leader changes' };
+
+export type Quality = Flaw | 'good';
+
+/** One commit to the files. At most one of its parts is harmful. */
+export interface Change {
+  /** A new shared config also names the backend that is alive. */
+  readonly shared?: Quality;
+  readonly sites?: { readonly quality: Quality; readonly routers: readonly number[] };
+  readonly pruned?: readonly number[];
+}
+
+export interface Round {
+  readonly before?: readonly Trouble[];
+  /** The time between those troubles and the change, in which the leader may or may not notice them. */
+  readonly delaySeconds?: number;
+  readonly change: Change;
+  /** How often the pipeline applies the change. */
+  readonly runs: number;
+  readonly during?: readonly Trouble[];
+}
+
+export interface AgentPlan {
+  /** The stages of the policy. The first one is a count. */
+  readonly stages: string;
+  readonly metered?: readonly number[];
+  /** If set, the programs begin with hand-written files, and the routers without configs. */
+  readonly isTakeover?: boolean;
+  readonly rounds: readonly Round[];
+}
+
+export function randomPlan(random: Random): AgentPlan {
+  const isTakeover = random.chance(0.2);
+  return {
+    stages: random.pick(['1,50%,100%', '1,100%', '2,100%']),
+    metered: everyRouter.filter(() => random.chance(0.15)),
+    isTakeover,
+    rounds: [randomRound(random, isTakeover), randomRound(random, false)],
+  };
+}
+
+function randomRound(random: Random, isTakeover: boolean): Round {
+  const some = (counts = [1, 1, 2, 3, 5, 6, 6]) => random.shuffle(everyRouter).slice(0, random.pick(counts)).sort();
+  const trouble = (): Trouble =>
+    random.chance(0.25) ? { kind: 'leader changes' } : { kind: random.pick(routerTroubles), routers: some() };
+  const troubles = (counts: readonly number[]) => Array.from({ length: random.pick(counts) }, trouble);
+  const sites = (quality: Quality) => ({ quality, routers: isTakeover ? everyRouter : some([1, 3, 4, 5, 6]) });
+  const flaw = random.pick(flaws);
+  const good: readonly Change[] = [{ shared: 'good' }, { shared: 'good', sites: sites('good') }];
+  const changes: readonly Change[] = [
+    ...good,
+    { shared: flaw },
+    { shared: flaw, sites: sites('good') },
+    { shared: 'good', sites: sites(flaw) },
+    { sites: sites(flaw) },
+    { sites: sites('good') },
+    { pruned: some(), ...(random.chance(0.3) && { shared: 'good' }) },
+  ];
+  const isOutage = random.chance(0.2);
+  const outage: readonly Trouble[] = [{ kind: 'backend dies' }, { kind: 'sick', routers: some([0, 1, 2]) }];
+  return {
+    before: [...(isOutage ? outage : []), ...troubles([0, 0, 1, 1, 2])],
+    delaySeconds: random.pick([0, 6, 20, 20]),
+    change: random.pick((isOutage && random.chance(0.7) ? good : changes).filter((each) => !isTakeover || each.sites)),
+    runs: random.between(1, 3),
+    during: troubles([0, 0, 0, 1, 2]),
+  };
+}

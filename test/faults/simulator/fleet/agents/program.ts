@@ -1,0 +1,109 @@
+/** A model of a proxy that an agent configures, with the commands of the agent's rule. It outlives the agent's process. */
+import { existsSync, readFileSync } from 'node:fs';
+import type { ShellOptions, ShellResult } from '../../../../../console/agent/shell.js';
+import type { Site } from '../site.js';
+
+export const types = ['proxy.v1', 'site.v1'] as const;
+
+/**
+ * `invalid` fails the check, and with `ignored` the program silently keeps its previous file. It dies of `fatal`, cannot
+ * serve with `broken`, and serves for only a few seconds with `leaking`. `wedging` makes the machine sick.
+ */
+export const flaws = ['invalid', 'ignored', 'fatal', 'broken', 'leaking', 'wedging'] as const;
+export type Flaw = (typeof flaws)[number];
+
+/** The data of one config. Only the shared config names a backend. */
+export interface Part {
+  readonly version: string;
+  readonly backend?: string;
+  readonly flaw?: Flaw | undefined;
+}
+
+export interface ProgramFile {
+  readonly revision?: string | undefined;
+  readonly parts: readonly Part[];
+}
+
+export const versionsOf = (parts: readonly Part[] = []): string => parts.map(({ version }) => version).join('+');
+
+const leaksForMs = 2_000;
+const restartAfterMs = 2_000;
+const commandMaxMs = 100;
+
+export class Program {
+  readonly path: string;
+  /** A fault of this machine, which only an operator can correct. */
+  isSick = false;
+  /** Called whenever the program has read its file, even if it died of it. */
+  onLoad: (file: ProgramFile, wasServing: boolean) => void = () => undefined;
+  /** Undefined while the program is down. */
+  running: ProgramFile | undefined;
+  readonly #site: Site;
+  readonly #deadBackends: ReadonlySet<string>;
+  /** If so, `reload` does not see the outcome, and only a supervisor starts the program. */
+  readonly #reloadsBySignal: boolean;
+  #loadedAtMs = 0;
+
+  constructor(site: Site, path: string, deadBackends: ReadonlySet<string>) {
+    this.path = path;
+    this.#site = site;
+    this.#deadBackends = deadBackends;
+    this.#reloadsBySignal = site.random.chance(0.5);
+    this.#load();
+  }
+
+  get isServing(): boolean {
+    if (this.running === undefined || this.isSick || has(this.running, 'broken')) return false;
+    if (has(this.running, 'leaking') && this.#site.time.now - this.#loadedAtMs > leaksForMs) return false;
+    return this.running.parts.some(({ backend }) => backend !== undefined && !this.#deadBackends.has(backend));
+  }
+
+  /** Takes the place of the shell. The agent can be killed before or after a command has its effect. */
+  async run(line: string, options: ShellOptions): Promise<ShellResult> {
+    const { time, random } = this.#site;
+    await time.sleep(random.between(1, commandMaxMs));
+    if (options.signal?.aborted) return { isOk: false, ending: 'interrupted', said: '' };
+    const result = this.#perform(line, options);
+    await time.sleep(random.between(1, commandMaxMs));
+    return result;
+  }
+
+  #perform(line: string, { env, input = '{}' }: ShellOptions): ShellResult {
+    const revision = env['QUORATE_REVISION'];
+    switch (line) {
+      case 'render': {
+        const data: Readonly<Record<string, Part>> = JSON.parse(input);
+        return success(JSON.stringify({ revision, parts: types.flatMap((type) => data[type] ?? []) }));
+      }
+      case 'check':
+        return has(read(env['QUORATE_FILE'] ?? ''), 'invalid') ? failure('syntax error') : success();
+      case 'reload':
+        if (this.#reloadsBySignal && this.running === undefined) return failure('no such process');
+        this.#load();
+        return this.#reloadsBySignal || this.running !== undefined ? success() : failure('the program has exited');
+      case 'health':
+        if (!this.isServing) return failure(this.running === undefined ? 'connection refused' : 'bad gateway');
+        return !revision || revision === this.running?.revision ? success() : failure('another revision runs');
+      default:
+        throw new Error(`the rule has no command ${line}`);
+    }
+  }
+
+  #load(): void {
+    const { time } = this.#site;
+    const [file, wasServing] = [read(this.path), this.isServing];
+    if (!has(file, 'invalid') && !has(file, 'ignored')) {
+      this.running = has(file, 'fatal') ? undefined : file;
+      this.#loadedAtMs = time.now;
+      this.isSick ||= has(file, 'wedging');
+      this.onLoad(file, wasServing);
+    }
+    if (this.running === undefined && this.#reloadsBySignal)
+      time.within(undefined, () => time.after(restartAfterMs, () => this.#load()));
+  }
+}
+
+const has = ({ parts }: ProgramFile, flaw: Flaw): boolean => parts.some((part) => part.flaw === flaw);
+const read = (path: string): ProgramFile => (existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : { parts: [] });
+const success = (output = ''): ShellResult => ({ isOk: true, output: Buffer.from(output) });
+const failure = (said: string): ShellResult => ({ isOk: false, ending: 'exit code 1', said });

@@ -1,0 +1,34 @@
+/** Fixed plans for situations in which a rollout once harmed a fleet. */
+import { type AgentPlan, everyRouter, type Round } from './plan.js';
+
+const planOf = (round: Round): AgentPlan => ({ stages: '1,50%,100%', rounds: [round] });
+
+export const agentScripts: Readonly<Record<string, AgentPlan>> = {
+  'a bad change while all routers are offline': planOf({
+    before: [{ kind: 'offline', routers: everyRouter }, { kind: 'leader changes' }],
+    delaySeconds: 30,
+    change: { shared: 'broken' },
+    runs: 1,
+  }),
+  'a prune while the agents restart': planOf({
+    before: [{ kind: 'stopped', routers: everyRouter }],
+    delaySeconds: 6,
+    change: { pruned: everyRouter },
+    runs: 1,
+  }),
+  'a fix that fails on one sick router': planOf({
+    before: [{ kind: 'backend dies' }, { kind: 'sick', routers: [3] }],
+    delaySeconds: 10,
+    change: { shared: 'good' },
+    runs: 1,
+  }),
+  'a pipeline that repeats a bad change': planOf({ change: { shared: 'wedging' }, runs: 4 }),
+  'bad site configs behind a good shared one': planOf({
+    change: { shared: 'good', sites: { quality: 'broken', routers: [4, 5, 6] } },
+    runs: 1,
+  }),
+  'bad first configs over hand-written files': {
+    ...planOf({ change: { shared: 'broken', sites: { quality: 'good', routers: everyRouter } }, runs: 1 }),
+    isTakeover: true,
+  },
+};

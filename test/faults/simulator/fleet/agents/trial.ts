@@ -1,0 +1,192 @@
+/** Plays a plan: each round has troubles and a change, and ends with a good change on a fleet without troubles. */
+import type { Fleet } from '../fleet.js';
+import { AgentRouter } from './agent-router.js';
+import { bakeMs, HarmWatch } from './harm-watch.js';
+import { apply, type FleetFiles, quorate } from './pipeline.js';
+import { type AgentPlan, type Change, everyRouter, type Quality, type Round, type Trouble } from './plan.js';
+import { type Part, versionsOf } from './program.js';
+
+/** A run may be refused while the routers of an earlier change still count against the policy. */
+const goodRunsMax = 3;
+
+export class AgentTrial {
+  readonly #fleet: Fleet;
+  readonly #plan: AgentPlan;
+  readonly #deadBackends = new Set<string>();
+  readonly #routers: readonly AgentRouter[];
+  readonly #watch: HarmWatch;
+  /** The routers that have had a trouble in this round. */
+  readonly #troubled = new Set<AgentRouter>();
+  #files: FleetFiles;
+  #commits = 0;
+
+  constructor(fleet: Fleet, plan: AgentPlan) {
+    this.#fleet = fleet;
+    this.#plan = plan;
+    const [backend, deadBackends] = [this.#liveBackend, this.#deadBackends];
+    const handWritten = plan.isTakeover ? { parts: [{ version: 'hand-written', backend }] } : undefined;
+    this.#routers = everyRouter.map((number) => {
+      const isMetered = plan.metered?.includes(number) === true;
+      return new AgentRouter(fleet.site, `edge-${number}`, { isMetered, handWritten, deadBackends });
+    });
+    this.#watch = new HarmWatch(fleet.site, this.#routers, Number.parseInt(plan.stages, 10));
+    this.#files = {
+      shared: { ...this.#part('shared', 'good'), backend },
+      sites: new Map(this.#routers.map(({ id }) => [id, plan.isTakeover ? null : this.#part(id, 'good')])),
+    };
+  }
+
+  async play(): Promise<void> {
+    const { site, clients } = this.#fleet;
+    await this.#fleet.until(async () => {
+      const { gates } = await clients.api.request('status.get', {}, { node: 'leader' });
+      return gates.includes('rollout-policy') ? undefined : 'policies are not enabled';
+    });
+    void this.#watch.watch();
+    await this.#applyGood();
+    await this.#endTroubles();
+    const policy = ['--stages', this.#plan.stages, '--bake', `${bakeMs}ms`];
+    const { code, output } = await quorate(site, 'rollout', 'policy', 'set', ...policy);
+    if (code !== 0) throw new Error(output);
+    for (const round of this.#plan.rounds) {
+      site.trace?.(`round: ${JSON.stringify(round)}`);
+      await this.#playRound(round);
+      await this.#endTroubles();
+      await this.#fleet.until(() => this.#falseReport(), 1_000);
+      await this.#repair(round.change);
+    }
+  }
+
+  async #playRound({ before = [], delaySeconds = 0, change, runs, during = [] }: Round): Promise<void> {
+    const fleet = this.#fleet;
+    for (const trouble of before) await this.#cause(trouble);
+    await fleet.wait(delaySeconds, delaySeconds);
+    this.#commit(change);
+    this.#watch.beginChange(this.#numbered(change.pruned));
+    const disturb = async (): Promise<void> => {
+      for (const trouble of during)
+        await fleet.wait(0, fleet.site.random.pick([1, 15])).then(() => this.#cause(trouble));
+    };
+    const repeat = async (): Promise<void> => {
+      for (let run = 1; run <= runs; run += 1) {
+        if ((await apply(fleet.site, this.#files)).code === 0) this.#checkSuccess();
+        if (run < runs) await fleet.wait(0, (2 * bakeMs) / 1_000);
+      }
+    };
+    await Promise.all([disturb(), repeat()]);
+  }
+
+  async #cause(trouble: Trouble): Promise<void> {
+    const fleet = this.#fleet;
+    fleet.site.trace?.(`trouble: ${JSON.stringify(trouble)}`);
+    if (trouble.kind === 'backend dies') this.#deadBackends.add(this.#liveBackend);
+    if (trouble.kind === 'leader changes') await fleet.restartLeader();
+    if (!('routers' in trouble)) return;
+    const afflict = async (router: AgentRouter): Promise<void> => {
+      this.#troubled.add(router);
+      if (trouble.kind === 'sick') router.program.isSick = true;
+      else if (trouble.kind === 'offline') router.setConnected(false);
+      else if (trouble.kind === 'stopped') await router.stop();
+      else router.kill();
+      if (trouble.kind === 'restarting') await fleet.wait(0, 3).then(() => router.start());
+    };
+    await Promise.all(this.#numbered(trouble.routers).map(afflict));
+  }
+
+  /** A dead backend stays dead. Routers get the time to return, and to suffer from whatever they have missed. */
+  async #endTroubles(): Promise<void> {
+    const { site } = this.#fleet;
+    site.trace?.('the troubles end');
+    for (const router of this.#routers) {
+      router.program.isSick = false;
+      router.setConnected(true);
+      await router.start();
+    }
+    await this.#fleet.until(async () => {
+      const { routers } = await this.#fleet.clients.api.request('routers.list', {}, { node: 'leader' });
+      const away = routers.find(({ id, online }) => !online && this.#files.sites.has(id));
+      return away && `${away.id} stays offline`;
+    }, 1_000);
+    await site.time.sleep(2 * bakeMs);
+    await this.#fleet.until(() => (this.#watch.hasOutage ? 'a router keeps a harmful file' : undefined));
+    this.#troubled.clear();
+  }
+
+  /** Commits a change that corrects the previous one. It must reach every router, and stay there. */
+  async #repair({ sites, pruned = [] }: Change): Promise<void> {
+    const { site } = this.#fleet;
+    this.#commit({ shared: 'good', sites: { quality: 'good', routers: sites?.routers ?? pruned } });
+    await this.#applyGood();
+    // A router that was deleted is offline until its next attempt to connect.
+    if (pruned.length > 0) await this.#fleet.until(() => this.#otherFile());
+    this.#checkSuccess();
+    await site.time.sleep(bakeMs);
+    const down = this.#routers.find(({ program }) => !program.isServing);
+    const problem = this.#otherFile() ?? (down && `${down.id} does not serve`);
+    if (problem !== undefined) site.violate('good change does not stay', problem);
+  }
+
+  async #applyGood(): Promise<void> {
+    const { site } = this.#fleet;
+    for (let run = 1; ; run += 1) {
+      const { code, output } = await apply(site, this.#files);
+      if (code === 0) return;
+      if (run === goodRunsMax) return site.violate('good change fails', output.slice(output.indexOf('error')));
+      await site.time.sleep(bakeMs);
+    }
+  }
+
+  #checkSuccess(): void {
+    const problem = this.#otherFile();
+    if (problem !== undefined) this.#fleet.site.violate('success without effect', problem);
+  }
+
+  /** Names a router without troubles whose program does not run what the files say. */
+  #otherFile(): string | undefined {
+    const { shared, sites } = this.#files;
+    for (const { id, program } of this.#routers.filter((router) => !this.#troubled.has(router))) {
+      const [own, running] = [sites.get(id), versionsOf(program.running?.parts)];
+      if (own != null && running !== versionsOf([shared, own]))
+        return `${id} runs ${running || 'nothing'} instead of ${versionsOf([shared, own])}`;
+    }
+    return undefined;
+  }
+
+  /** Names a router that reports no rejection, although its program does not run the configs in the model. */
+  async #falseReport(): Promise<string | undefined> {
+    const { api } = this.#fleet.clients;
+    const { routers } = await api.request('routers.list', {}, { node: 'leader' });
+    const { entities } = await api.request('model.list', { kind: 'config' });
+    for (const { id, program } of this.#routers) {
+      const configs = ['shared', `site-${id}`].flatMap((name) => entities.filter((each) => each.name === name));
+      if (configs.length < 2 || routers.find((view) => view.id === id)?.applied?.rejectedCount !== 0) continue;
+      const [applied, running] = [configs.map(({ spec }) => spec['data'] as Part), program.running?.parts];
+      if (versionsOf(applied) !== versionsOf(running))
+        return `${id} reports ${versionsOf(applied)} as applied, and runs ${versionsOf(running) || 'nothing'}`;
+    }
+    return undefined;
+  }
+
+  #commit({ shared, sites, pruned }: Change): void {
+    this.#commits += 1;
+    const next = new Map(this.#files.sites);
+    if (sites) for (const { id } of this.#numbered(sites.routers)) next.set(id, this.#part(id, sites.quality));
+    for (const { id } of this.#numbered(pruned)) next.delete(id);
+    this.#files = {
+      shared: shared ? { ...this.#part('shared', shared), backend: this.#liveBackend } : this.#files.shared,
+      sites: next,
+    };
+  }
+
+  #part(name: string, quality: Quality): Part {
+    return { version: `${name}.${this.#commits}.${quality}`, flaw: quality === 'good' ? undefined : quality };
+  }
+
+  get #liveBackend(): string {
+    return `backend-${this.#deadBackends.size}`;
+  }
+
+  #numbered(numbers: readonly number[] = []): readonly AgentRouter[] {
+    return this.#routers.filter((_router, at) => numbers.includes(at + 1));
+  }
+}
