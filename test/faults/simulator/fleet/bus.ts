@@ -96,6 +96,7 @@ export class BusConnection {
   readonly #interests = new Set<Interest>();
   readonly #statuses = new EventEmitter().setMaxListeners(0);
   readonly #flushes = new Set<(error: Error) => void>();
+  readonly #closing = Promise.withResolvers<void>();
   readonly #arrivals = { up: 0, down: 0 };
   /** Counts disconnects and reconnects. A message is lost if the count changes while it is in flight. */
   #cuts = 0;
@@ -245,11 +246,11 @@ export class BusConnection {
   async close(): Promise<void> {
     this.setUp(false);
     this.#isClosed = true;
+    this.#bus.time.after(0, this.#closing.resolve, this.#options.owner);
   }
 
-  /** Never resolves. The real promise resolves when the library gives up reconnecting, which is not simulated. */
   closed(): Promise<void> {
-    return new Promise(() => undefined);
+    return this.#closing.promise;
   }
 
   isClosed(): boolean {

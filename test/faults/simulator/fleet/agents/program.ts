@@ -7,7 +7,7 @@ export const types = ['proxy.v1', 'site.v1'] as const;
 
 /**
  * `invalid` fails the check, and with `ignored` the program silently keeps its previous file. It dies of `fatal`, cannot
- * serve with `broken`, and serves for only a few seconds with `leaking`. `wedging` makes the machine sick.
+ * serve with `broken`, and serves for only a few seconds with `leaking`. `wedging` is like `broken`, and leaves the machine sick.
  */
 export const flaws = ['invalid', 'ignored', 'fatal', 'broken', 'leaking', 'wedging'] as const;
 export type Flaw = (typeof flaws)[number];
@@ -34,6 +34,8 @@ export class Program {
   readonly path: string;
   /** A fault of this machine, which only an operator can correct. */
   isSick = false;
+  /** Set while an operator corrects such faults at once. */
+  isAttended = false;
   /** Called whenever the program has read its file, even if it died of it. */
   onLoad: (file: ProgramFile, wasServing: boolean) => void = () => undefined;
   /** Undefined while the program is down. */
@@ -53,7 +55,8 @@ export class Program {
   }
 
   get isServing(): boolean {
-    if (this.running === undefined || this.isSick || has(this.running, 'broken')) return false;
+    if (this.running === undefined || this.isSick || has(this.running, 'broken') || has(this.running, 'wedging'))
+      return false;
     if (has(this.running, 'leaking') && this.#site.time.now - this.#loadedAtMs > leaksForMs) return false;
     return this.running.parts.some(({ backend }) => backend !== undefined && !this.#deadBackends.has(backend));
   }
@@ -95,7 +98,7 @@ export class Program {
     if (!has(file, 'invalid') && !has(file, 'ignored')) {
       this.running = has(file, 'fatal') ? undefined : file;
       this.#loadedAtMs = time.now;
-      this.isSick ||= has(file, 'wedging');
+      this.isSick ||= !this.isAttended && has(file, 'wedging');
       this.onLoad(file, wasServing);
     }
     if (this.running === undefined && this.#reloadsBySignal)

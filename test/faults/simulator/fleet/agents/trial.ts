@@ -59,6 +59,7 @@ export class AgentTrial {
 
   async #playRound({ before = [], delaySeconds = 0, change, runs, during = [] }: Round): Promise<void> {
     const fleet = this.#fleet;
+    for (const { program } of this.#routers) program.isAttended = false;
     for (const trouble of before) await this.#cause(trouble);
     await fleet.wait(delaySeconds, delaySeconds);
     this.#commit(change);
@@ -99,6 +100,7 @@ export class AgentTrial {
     site.trace?.('the troubles end');
     for (const router of this.#routers) {
       router.program.isSick = false;
+      router.program.isAttended = true;
       router.setConnected(true);
       await router.start();
     }
