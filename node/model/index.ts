@@ -27,7 +27,6 @@ export * from './journal.js';
 export * from './journal-trim.js';
 export { keyEntries } from './keys.js';
 export { isUnderWay, operationsKeptMax } from './operations.js';
-export { OverlayStore } from './overlay-store.js';
 export * from './prepare.js';
 export { type ModelRecovery, recoverModel } from './recovery.js';
 export * from './restore.js';

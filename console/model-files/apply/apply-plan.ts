@@ -255,7 +255,7 @@ class ApplyPlanning {
     for (const entity of this.#pruned.values()) {
       const { version } = this.#current(entity);
       try {
-        this.#trial.delete(entity);
+        this.#trial.deleteUnused(entity);
       } catch (error) {
         throw atPlace('--prune', toQuorateError(error));
       }

@@ -5,8 +5,10 @@ import { ModelGraph } from '../../../messaging/model/graph.js';
 import { checkVersion } from '../../../messaging/model/rules.js';
 import type { Entity, EntityPatch } from '../../../messaging/schemas/model.js';
 import { byText } from '../../presentation/format.js';
+import { impactOf, readPolicy } from '../../rollout/policy.js';
 import { type Draft, entityRules } from './entity-rules.js';
 import { readModel } from './read-model.js';
+import { allRouters } from './read-routers.js';
 import { TrialModel } from './trial-model.js';
 
 type Versioned = Pick<Entity, 'kind' | 'id' | 'version'>;
@@ -21,6 +23,8 @@ export interface Reach {
   readonly concerned: readonly string[];
   /** Number of routers in the model. */
   readonly routers: number;
+  /** Why the rollout policy forbids making the write at once, if it does. */
+  readonly forbidden?: string;
 }
 
 /** @throws QuorateError the error with which the leader would refuse the write, or that of reading the model */
@@ -39,7 +43,14 @@ export async function checkWrite(client: ApiClient, write: EntityWrite, signal: 
   const concerned = new Set([...routersOf(entities, before), ...routersOf(trial.all(), after)]);
   const routers = [...entities, after ?? []].flat().filter((entity) => entity.kind === 'router');
   const names = new Map(routers.map(({ id, name }) => [id, name]));
-  return { concerned: [...concerned].map((id) => names.get(id) ?? id).sort(byText), routers: names.size };
+  const policy = await readPolicy(client, status);
+  const impact =
+    policy && impactOf({ before: entities, after: trial.all(), policy, routers: await allRouters(client) });
+  return {
+    concerned: [...concerned].map((id) => names.get(id) ?? id).sort(byText),
+    routers: names.size,
+    ...(impact?.refusal && { forbidden: impact.refusal.message }),
+  };
 }
 
 function tryChange(
@@ -52,6 +63,6 @@ function tryChange(
   if (write.verb === 'model.update') return { before, after: trial.tryUpdate(before, write.params.patch, version) };
   const outdated = checkVersion(before, version);
   if (outdated !== undefined) throw new QuorateError(outdated.code, outdated.message);
-  trial.delete(before);
+  trial.deleteUnused(before);
   return { before, after: null };
 }

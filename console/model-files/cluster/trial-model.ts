@@ -9,9 +9,8 @@
  */
 import { QuorateError } from '../../../messaging/errors.js';
 import { typeOfConfig } from '../../../messaging/kinds/config.js';
-import type { EntityReference } from '../../../messaging/kinds/kind.js';
 import { defaultId } from '../../../messaging/kinds/labels.js';
-import { entityKey, nameKey } from '../../../messaging/model/entity-key.js';
+import { ModelOverlay } from '../../../messaging/model/overlay.js';
 import { patched } from '../../../messaging/model/patch.js';
 import {
   checkDeletion,
@@ -19,7 +18,6 @@ import {
   checkUnique,
   checkUpdate,
   checkVersion,
-  type ModelLookup,
   type Refusal,
   referencesOf,
 } from '../../../messaging/model/rules.js';
@@ -37,54 +35,13 @@ export function byReferences(a: string, b: string): number {
   return placeOf(a) - placeOf(b);
 }
 
-export class TrialModel implements ModelLookup {
+export class TrialModel extends ModelOverlay {
   readonly #rules: EntityRules;
-  readonly #byId = new Map<string, Entity>();
-  readonly #byName = new Map<string, Entity>();
-  /** The entities that refer to each entity. Built on first use, and dropped when an entity is added or replaced. */
-  #referrers: Map<string, Entity[]> | null = null;
   #placeholders = 0;
 
   constructor(rules: EntityRules, held: Iterable<Entity> = []) {
+    super(held);
     this.#rules = rules;
-    for (const entity of held) this.put(entity);
-  }
-
-  get(kind: string, id: string): Entity | undefined {
-    return this.#byId.get(entityKey({ kind, id }));
-  }
-
-  named(kind: string, name: string): Entity | undefined {
-    return this.#byName.get(nameKey({ kind, name }));
-  }
-
-  idOfName(kind: string, name: string): string | undefined {
-    return this.named(kind, name)?.id;
-  }
-
-  /** This requires a complete copy of the model. */
-  referrers(kind: string, id: string, limit: number): readonly EntityReference[] {
-    this.#referrers ??= referrersIn(this.#byId.values());
-    const known = this.#referrers.get(entityKey({ kind, id })) ?? [];
-    return known.filter((each) => this.#byId.has(entityKey(each))).slice(0, limit);
-  }
-
-  all(): readonly Entity[] {
-    return [...this.#byId.values()];
-  }
-
-  put(entity: Entity): void {
-    this.remove(entity);
-    this.#referrers = null;
-    this.#byId.set(entityKey(entity), entity);
-    this.#byName.set(nameKey(entity), entity);
-  }
-
-  remove({ kind, id }: Pick<Entity, 'kind' | 'id'>): void {
-    const held = this.get(kind, id);
-    if (held === undefined) return;
-    this.#byId.delete(entityKey(held));
-    this.#byName.delete(nameKey(held));
   }
 
   /**
@@ -120,27 +77,15 @@ export class TrialModel implements ModelLookup {
   }
 
   /** Removes the entity from a complete copy of the model. @throws QuorateError `still-referenced` */
-  delete(entity: Entity): void {
+  deleteUnused(entity: Entity): void {
     refuse(entity.kind, checkDeletion(this, entity));
-    this.remove(entity);
+    this.delete(entity.kind, entity.id);
   }
 
   #checkData(config: Entity, stored: Pick<Entity, 'spec'> | null): void {
     const type = this.get('configType', typeOfConfig(config));
     if (type !== undefined) this.#rules.checkData(type, config.spec['data'] ?? {}, stored?.spec['data']);
   }
-}
-
-function referrersIn(entities: Iterable<Entity>): Map<string, Entity[]> {
-  const referrers = new Map<string, Entity[]>();
-  for (const entity of entities) {
-    for (const key of referencesOf(entity.kind, entity.spec).map(entityKey)) {
-      const known = referrers.get(key) ?? [];
-      referrers.set(key, known);
-      known.push(entity);
-    }
-  }
-  return referrers;
 }
 
 function refuse(kind: string, refusal: Refusal | undefined): void {

@@ -7,6 +7,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { isErrorCode, QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { nthRequestId } from '../../../messaging/identifiers.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
+import { ModelOverlay } from '../../../messaging/model/overlay.js';
 import { formatPosition, type Position } from '../../../messaging/position.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
 import type { UndoObstacle, UndoPlan, UndoStep } from '../../../messaging/schemas/changes.js';
@@ -26,7 +27,6 @@ import {
   type ModelStore,
   type NetChange,
   netChanges,
-  OverlayStore,
   positionOfRow,
   rolloutConflict,
   type Stamp,
@@ -78,7 +78,7 @@ export async function planUndo(
   const nets = netChanges(rows, await changeBefore(store, rows));
   const later = new LaterChanges(store, nets, stamp.requestId);
   await later.readPast();
-  const overlay = new OverlayStore(store);
+  const overlay = new ModelOverlay([], store);
   const [commands, steps, obstacles]: [EntityCommand[], UndoStep[], UndoObstacle[]] = [[], [], []];
   const counts = new Counts();
   const room = new AnswerRoom();

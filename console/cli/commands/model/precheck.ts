@@ -84,7 +84,7 @@ export async function precheckCreates(drafts: readonly Draft[], options: Prechec
     const { kind, name, id = defaultId(kind, name) } = draft;
     const key = entityKey({ kind, id: id ?? '' });
     // A repeated command may have created the entity already, and other documents may refer to it.
-    if (repeats && id !== undefined && !seen.has(key)) trial.remove({ kind, id });
+    if (repeats && id !== undefined && !seen.has(key)) trial.delete(kind, id);
     seen.add(key);
     trial.put(trial.tryCreate(draft));
   });
