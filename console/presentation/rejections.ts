@@ -10,7 +10,7 @@ import type { RolloutSummary } from '../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { shellOperands } from '../../messaging/util/shell-word.js';
 import { plural } from './format.js';
-import { stageText } from './stages.js';
+import { pausedText, stageText } from './stages.js';
 
 /** The status of the leader, or of the standalone controller. */
 export function servingStatus(facts: ClusterFacts): NodeStatus | undefined {
@@ -71,8 +71,8 @@ export function withRouterReasons(
     );
   if (notServing !== undefined) found.push(notServingReason(notServing, commands));
   if (drifted !== undefined) found.push(driftReason(drifted, commands));
-  const rollout = servingStatus(facts)?.rollout;
-  if (rollout !== undefined) found.unshift(rolloutReason(rollout, commands));
+  const leader = servingStatus(facts);
+  if (leader?.rollout !== undefined) found.unshift(rolloutReason(leader.rollout, leader.at, commands));
   return found.length === 0 ? reasons : worstFirst([...reasons, ...found]);
 }
 
@@ -103,10 +103,8 @@ function driftReason({ count, routers }: NonNullable<RouterTroubles['drifted']>,
   };
 }
 
-function rolloutReason(
-  { title, startedBy, undoing, stage, stages, driven, paused }: RolloutSummary,
-  { rollout }: RouterCommands,
-): Reason {
+function rolloutReason(summary: RolloutSummary, nowMs: number, { rollout }: RouterCommands): Reason {
+  const { title, startedBy, undoing, stage, stages, driven, paused } = summary;
   const what = `The rollout of ${title} by ${startedBy}`;
   const about = { code: 'rollout-stopped', level: 'warn', node: null } as const;
   if (undoing)
@@ -117,7 +115,7 @@ function rolloutReason(
       code: 'rollout-running',
       level: 'info',
       node: null,
-      sentence: `${what} is ${paused ? 'paused after' : 'at'} ${at}.`,
+      sentence: paused ? `${what} is paused after ${at}${pausedText(summary, nowMs)}.` : `${what} is at ${at}.`,
       remedy: paused ? `Continue it: ${rollout('resume')}` : `Follow it: ${rollout('status')}`,
     };
   return {

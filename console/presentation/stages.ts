@@ -6,7 +6,7 @@ import { outcomeText } from '../../messaging/rollout.js';
 import type { StagedRollout, StageProgress } from '../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { formatDuration } from '../../messaging/util/words.js';
-import { plural } from './format.js';
+import { formatAge, plural } from './format.js';
 import { clean } from './text.js';
 
 /** `stage 2 of 3`. A rollout that has not begun its first stage is shown as being at that stage. */
@@ -54,4 +54,9 @@ export function policyNote(leader: NodeStatus | undefined): string | null {
   if (leader?.rolloutPolicy === undefined) return null;
   if (leader.rolloutPolicy !== null) return `Rollout policy: ${clean(policyText(leader.rolloutPolicy))}`;
   return leader.routers.online < 2 ? null : 'No rollout policy limits a change: see `quorate rollout policy`.';
+}
+
+/** ` (5 min so far)`, to follow a statement that the rollout is paused. Empty if the leader did not record when the pause began. */
+export function pausedText({ passedAt }: Pick<StagedRollout, 'passedAt'>, nowMs: number): string {
+  return passedAt === undefined ? '' : ` (${formatAge(nowMs - passedAt)} so far)`;
 }

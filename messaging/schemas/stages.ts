@@ -97,8 +97,9 @@ export const stagedRolloutSchema = z.object({
   reservation: reservationSchema.optional(),
   /** Set if an operator started or promoted the rollout in spite of the policy. */
   overridesPolicy: z.boolean().optional(),
-  /** The newest stage that has passed. */
+  /** The newest stage that has passed, and when it did. */
   passed: z.int().optional(),
+  passedAt: z.number().optional(),
   /** The state of the routers when each stage passed. */
   results: z.array(z.object({ stage: z.int(), routers: rolloutSchema })).optional(),
   excused: z.array(excusedSchema).optional(),
@@ -191,6 +192,7 @@ export const rolloutSummarySchema = z.object({
   driven: z.boolean(),
   /** True if the stage has passed, and the rollout waits for `quorate rollout resume`. */
   paused: z.boolean().optional(),
+  passedAt: z.number().optional(),
 });
 export type RolloutSummary = z.infer<typeof rolloutSummarySchema>;
 

@@ -3,7 +3,7 @@ import type { Conflict } from '../../model-files/apply/merge-edit.js';
 import type { Reach } from '../../model-files/cluster/check-write.js';
 import { entityYaml } from '../../model-files/formats/entity-document.js';
 import { type FieldChange, fieldChanges, inDetail } from '../../presentation/field-changes.js';
-import { formatCount, plural } from '../../presentation/format.js';
+import { capital, formatCount, plural } from '../../presentation/format.js';
 import { glyphs } from '../../presentation/tones.js';
 import { textLines } from '../../presentation/yaml.js';
 import { confirmationOf, nameOf } from '../state/actions/change.js';
@@ -30,7 +30,13 @@ function promptSpans(viewport: Viewport, target: Target, dialog: ChangeOverlay):
   if (dialog.phase.step !== 'shown') return null;
   const { barred } = target;
   if (barred !== null) return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${barred}`, tone: 'warn' }];
-  return confirmationSpans(viewport, target, confirmationOf(dialog), purposes[dialog.aim], dialog.input);
+  return confirmationSpans(
+    viewport,
+    target,
+    confirmationOf(dialog, target.cluster),
+    purposes[dialog.aim],
+    dialog.input,
+  );
 }
 
 const titles = { create: 'Create', update: 'Change', delete: 'Delete' } as const;
@@ -62,6 +68,7 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
           },
         ]),
         ...sentenceLines(glyphs.ok, reachText(phase.reach), width, 'plain', 'ok'),
+        ...(phase.reach.forbidden === undefined ? [] : overrideLines(phase.reach.forbidden, width)),
         ...(offersStages(dialog)
           ? [keyLine(viewport.keyOf('stages'), 'roll it out in stages, instead of to all routers at once')]
           : []),
@@ -98,6 +105,11 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
         ...retryLines(viewport, dialog, phase.requestId !== null),
       ];
   }
+}
+
+export function overrideLines(refusal: string, width: number): readonly Spans[] {
+  const sentence = `${capital(refusal)}. In an emergency, you can override the policy; the history records that.`;
+  return sentenceLines(glyphs.warn, sentence, width, 'warn');
 }
 
 function conflictLines({ field, base, theirs, yours }: Conflict, width: number): readonly Spans[] {

@@ -14,7 +14,7 @@ import {
 import { glyphs } from '../../presentation/tones.js';
 import { mayOverwrite, mayTypeUndo, undoConfirmation } from '../state/actions/undo.js';
 import type { UndoOverlay } from '../state/overlays.js';
-import { changeOfField } from './change.js';
+import { changeOfField, overrideLines } from './change.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
 import { Dialog } from './components/dialog.js';
 import { headingSpans, waitingSpan } from './components/heading.js';
@@ -70,10 +70,10 @@ export function Undo({ dialog, target }: { readonly dialog: UndoOverlay; readonl
   return <Dialog lines={undoLines(viewport, dialog)} top={dialog.top} prompt={prompt} />;
 }
 
-function promptSpans(viewport: Viewport, target: Target, { input }: UndoOverlay): Spans {
+function promptSpans(viewport: Viewport, target: Target, dialog: UndoOverlay): Spans {
   const { barred } = target;
   if (barred !== null) return [{ text: ` ${glyphs.warn} Nothing can be changed now: ${barred}`, tone: 'warn' }];
-  return confirmationSpans(viewport, target, undoConfirmation(target.cluster), 'undo it', input);
+  return confirmationSpans(viewport, target, undoConfirmation(dialog, target.cluster), 'undo it', dialog.input);
 }
 
 function undoLines(viewport: Viewport, dialog: UndoOverlay): readonly Spans[] {
@@ -91,6 +91,9 @@ function undoLines(viewport: Viewport, dialog: UndoOverlay): readonly Spans[] {
             tone: phase.plan.mayRun ? 'dim' : 'bad',
           },
         ]),
+        ...(phase.plan.exceedsPolicy
+          ? overrideLines('the rollout policy forbids this undo without stages', width)
+          : []),
         ...planLines(viewport, phase.plan, mayOverwrite(dialog)),
       ];
     case 'undoing':

@@ -14,7 +14,7 @@ import {
   type StagedRollout,
 } from '../../../messaging/schemas/stages.js';
 import { formatCount, formatTime, plural } from '../../presentation/format.js';
-import { causeText, rollCallText, stageStateText, stageText } from '../../presentation/stages.js';
+import { causeText, pausedText, rollCallText, stageStateText, stageText } from '../../presentation/stages.js';
 import { glyphs } from '../../presentation/tones.js';
 import { outcomeRows } from '../state/layout.js';
 import { type RolloutState, rolloutLevels } from '../state/lists/rollout-rows.js';
@@ -76,7 +76,9 @@ export function RolloutScreen({ pane, rollout, what, routers, ended, isUndo, pol
       <Line spans={running === null ? overall : stageSpans(running)} width={width} />
       <Line spans={value === null ? [] : countSpans(value, !spoken && !isUndo, isUndo)} width={width} />
       <Line
-        spans={running === null || rollout.staged === undefined ? policySpans : stateSpans(rollout.staged)}
+        spans={
+          running === null || rollout.staged === undefined ? policySpans : stateSpans(rollout.staged, viewport.now)
+        }
         width={width}
       />
       <ListScreen pane={pane} title="Routers" info={routersInfo} />
@@ -116,14 +118,17 @@ function stageSpans(
 }
 
 /** What the unfinished rollout is doing. */
-function stateSpans({ rollout, driven, progress }: RolloutView): Spans {
+function stateSpans({ rollout, driven, progress }: RolloutView, nowMs: number): Spans {
   if (rollout === null || !isUnfinished(rollout)) return [];
   const line = (level: 'info' | 'warn', text: string): Spans => [{ text: ` ${glyphs[level]} ${text}`, tone: level }];
   if (rollout.state === 'undoing') return line('warn', `Being undone: ${causeText(rollout)}`);
   if (!driven) return line('warn', 'Standing still: no command is driving it. The palette can continue or abort it.');
   const excused = progress?.excused ? `; ${excusedText(progress.excused)}` : '';
   if (isPaused(rollout))
-    return line('info', `Paused: the stage has passed${excused}. The palette can continue or abort it.`);
+    return line(
+      'info',
+      `Paused${pausedText(rollout, nowMs)}: the stage has passed${excused}. The palette can continue it.`,
+    );
   if (rollout.stage === 0) return line('info', rollCallText);
   return line('info', progress === null ? 'writing' : stageStateText(progress) + excused);
 }

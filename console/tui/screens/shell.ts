@@ -360,6 +360,7 @@ async function ask(
     return client.request(request.verb, request.params, {
       timeoutMs,
       requestId: 'requestId' in request ? request.requestId : undefined,
+      overridePolicy: 'overridePolicy' in request ? request.overridePolicy : undefined,
       node: 'node' in request ? request.node : undefined,
     });
   });

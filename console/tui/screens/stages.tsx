@@ -44,15 +44,7 @@ function dialogLines(viewport: Viewport, { aim, phase, form, isDetached }: Stage
   if (form !== null) return [title([{ text: 'nothing is changed yet', tone: 'dim' }]), ...formLines(form, width)];
   const back =
     aim.type === 'start'
-      ? [
-          settingsLine(viewport, aim.settings),
-          keyLine(
-            viewport.keyOf('back'),
-            aim.edit.kind === 'undo'
-              ? 'see all steps of the undo'
-              : 'return to your edit, which you can save without stages',
-          ),
-        ]
+      ? [settingsLine(viewport, aim.settings), keyLine(viewport.keyOf('back'), backText(aim.edit))]
       : [];
   switch (phase.step) {
     case 'planning':
@@ -79,6 +71,11 @@ function dialogLines(viewport: Viewport, { aim, phase, form, isDetached }: Stage
         ...(aim.type === 'start' ? [[], ...changeLines(aim.edit, width)] : []),
       ];
   }
+}
+
+function backText(edit: ChangeOverlay | UndoOverlay): string {
+  if (edit.kind === 'undo') return 'see all steps of the undo, or override the policy';
+  return `return to your edit, ${edit.exceedsPolicy ? 'or override the policy' : 'which you can save without stages'}`;
 }
 
 function changeLines(dialog: ChangeOverlay | UndoOverlay, width: number): readonly Spans[] {

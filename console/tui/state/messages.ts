@@ -91,6 +91,7 @@ interface Changing<Verb extends ApiVerb> {
   readonly params: ApiParams<Verb>;
   readonly number: number;
   readonly requestId: string;
+  readonly overridePolicy?: string;
 }
 
 export type RequestVerb = Request['verb'];

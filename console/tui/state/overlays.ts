@@ -1,7 +1,7 @@
 /** The state of everything that covers a screen: help, palette, menus, and the dialogs that change something. */
 
 import type { PlanChange, ShownPlan } from '../../../messaging/confirmed-plan.js';
-import type { Entity, ParametersView, UndoPlan, WireError, WorkflowParameters } from '../../../messaging/index.js';
+import type { Entity, ParametersView, WireError, WorkflowParameters } from '../../../messaging/index.js';
 import type { ApiResult } from '../../../messaging/schemas/api.js';
 import type { StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { StageSize } from '../../../messaging/stage-sizes.js';
@@ -123,6 +123,8 @@ export interface ChangeOverlay {
   readonly input: TextInput;
   readonly top: number;
   readonly phase: ChangePhase;
+  /** Set if the last check found that the rollout policy forbids the change, so that confirming it is an override. */
+  readonly exceedsPolicy?: boolean;
 }
 
 export type ChangePhase =
@@ -160,12 +162,12 @@ export interface UndoOverlay {
 export type UndoPhase =
   | { readonly step: 'planning'; readonly since: number }
   | { readonly step: 'planned'; readonly plan: ApiResult<'model.plan-undo'> }
-  | ({ readonly step: 'undoing'; readonly plan: UndoPlan } & SentRequest)
+  | ({ readonly step: 'undoing'; readonly plan: ApiResult<'model.plan-undo'> } & SentRequest)
   /** `retry` is set if the change may have been undone. A repeated request with its id undoes the change only once. */
   | {
       readonly step: 'refused';
       readonly error: WireError;
-      readonly retry: { readonly plan: UndoPlan; readonly requestId: string } | null;
+      readonly retry: { readonly plan: ApiResult<'model.plan-undo'>; readonly requestId: string } | null;
     };
 
 /** Starts the rollout of an edited config or of an undo, or continues, completes or aborts the unfinished rollout. */

@@ -97,7 +97,7 @@ export class StagedRollouts {
         stage,
         stages: stages.length,
         driven: this.#isDriven(rollout),
-        ...(isPaused(rollout) && { paused: true }),
+        ...(isPaused(rollout) && { paused: true, passedAt: rollout.passedAt }),
       },
     };
   }
@@ -225,7 +225,8 @@ export class StagedRollouts {
         return this.#undo(leading, rollout, step.reason?.slice(0, reasonCharactersMax));
       case 'pass': {
         const [{ stage, results = [] }, { routers, excused }] = [rollout, step.progress];
-        return this.#update(leading, rollout, { passed: stage, results: [...results, { stage, routers }], excused });
+        const passing = { passed: stage, passedAt: this.#clock.now() };
+        return this.#update(leading, rollout, { ...passing, results: [...results, { stage, routers }], excused });
       }
       case 'add-canaries': {
         const { stage, reservation } = rollout;

@@ -74,7 +74,7 @@ test.serial('a rollout pauses for approval, and finishes detached under another 
   t.regex((await rollOut('--stages 1,2,3 --bake 100ms --until-stage 1')).stdout, /✔ .* is paused after stage 1 of 4/);
   t.like(await api.request('status.get', {}, { node: 'leader' }), { rollout: { paused: true, driven: true } });
   t.deepEqual([(await quorate('rollout resume --until-stage 2')).code, offered()], [0, 'ab']);
-  t.regex((await quorate('rollout status --watch')).stdout, /paused after stage 2 of 4/);
+  t.regex((await quorate('rollout status --watch')).stdout, /paused after stage 2 of 4 \(.+ so far\)/);
   t.regex((await quorate('rollout resume --detach')).stdout, /continues on the leader/);
   await cluster.transfer();
   t.deepEqual([(await quorate('rollout status --watch')).code, offered()], [0, 'abcde']);

@@ -1,11 +1,14 @@
 /** The rollout policy in the console. */
 import test from 'ava';
+import { entityYaml } from '../../../console/model-files/formats/entity-document.js';
+import { beginUpdate } from '../../../console/tui/state/actions/change.js';
 import { beginUndo } from '../../../console/tui/state/actions/undo.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import type { State } from '../../../console/tui/state/state.js';
+import { QuorateError } from '../../../messaging/errors.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { config } from '../rollout/support.js';
-import { healthyState, keys, stateAfter } from './fixtures.js';
+import { healthyState, keys, stateAfter, typing } from './fixtures.js';
 import { frameOf } from './frame.js';
 
 function under(rolloutPolicy: NodeStatus['rolloutPolicy']): State {
@@ -16,6 +19,44 @@ function under(rolloutPolicy: NodeStatus['rolloutPolicy']): State {
   return { ...state, nodes: new Map(nodes) };
 }
 const policy = { stages: '2,100%', bakeMs: 5_000, spread: 'site' };
+
+function requestAfter(state: State, confirmation: string) {
+  const [, effects] = reduceAll(state, [...typing(confirmation), ...keys('enter')]);
+  return effects.find((effect) => effect.type === 'request')?.request;
+}
+
+function edited(forbidden?: string): State {
+  const [state] = beginUpdate(under(policy), config('web', 81));
+  const [number, reach] = [state.count, { concerned: ['a', 'b', 'c'], routers: 3, forbidden }];
+  return stateAfter(
+    state,
+    { type: 'edited', number, outcome: { ok: true, value: entityYaml(config('web', 82)) } },
+    { type: 'write-checked', number, outcome: { ok: true, value: reach } },
+    {
+      type: 'stages-planned',
+      number: number + 1,
+      outcome: { ok: false, error: new QuorateError('check-failed').toWire() },
+    },
+  );
+}
+
+test('an edit within the policy can be saved without stages, and without an override', (t) => {
+  t.regex(frameOf(edited()), /save without stages/);
+  t.like(requestAfter(stateAfter(edited(), ...keys('esc')), 'update web'), {
+    verb: 'model.update',
+    overridePolicy: undefined,
+  });
+});
+
+test('an edit that exceeds the policy is saved at once only by an override', (t) => {
+  const staging = edited('this changes 3 routers');
+  t.notRegex(frameOf(staging), /save without stages/);
+  const returned = stateAfter(staging, ...keys('esc'));
+  const { cluster } = returned;
+  t.regex(frameOf(returned), /This changes 3 routers\. In an emergency/);
+  for (const usual of ['update web', 'web', cluster]) t.is(requestAfter(returned, usual), undefined);
+  t.like(requestAfter(returned, `override ${cluster}`), { verb: 'model.update', overridePolicy: cluster });
+});
 
 test('the Rollout screen shows the policy, or that there is none', (t) => {
   const frame = (state: State) => frameOf(stateAfter(state, ...keys('f')));
@@ -40,7 +81,10 @@ test('an undo that exceeds the policy leads to its stages', (t) => {
     counts: [],
   };
   const writes = [{ type: 'updated' as const, kind: 'config', id: 'web', patch: {} }];
-  const plan = { change, counts: [], steps: [], obstacles: [], mayRun: true, position, writes };
+  const steps = [
+    { type: 'updated' as const, kind: 'config', id: 'web', before: config('web', 81), after: config('web', 80) },
+  ];
+  const plan = { change, counts: [], steps, obstacles: [], mayRun: true, position, writes };
   const answered = (exceedsPolicy: boolean) =>
     reduceAll(asking, [
       { type: 'answer', verb: 'model.plan-undo', request, outcome: { ok: true, value: { ...plan, exceedsPolicy } } },
@@ -49,4 +93,9 @@ test('an undo that exceeds the policy leads to its stages', (t) => {
   const [staging, effects] = answered(true);
   t.like(effects[0], { type: 'plan-stages', edit: { undo: writes }, sizes: [{ amount: 2 }], bakeMs: 5_000 });
   t.regex(frameOf(staging), /Roll out the undo of r9@1/);
+  const returned = stateAfter(staging, ...keys('esc'));
+  t.regex(frameOf(returned), /policy forbids this undo/);
+  t.is(requestAfter(returned, `undo ${returned.cluster}`), undefined);
+  t.like(requestAfter(returned, `override ${returned.cluster}`), { overridePolicy: returned.cluster });
+  t.like(requestAfter(answered(false)[0], returned.cluster), { verb: 'model.undo', overridePolicy: undefined });
 });

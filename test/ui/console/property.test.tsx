@@ -299,7 +299,7 @@ function purposeful(random: Random, state: State, asked: Request[]): readonly Me
       return [{ type: 'write-checked', number: overlay.number, outcome }];
     }
     return overlay.phase.step === 'shown'
-      ? confirmed(confirmationOf(overlay).words)
+      ? confirmed(confirmationOf(overlay, state.cluster).words)
       : keys(overlay.phase.step === 'refused' ? 'r' : 'e');
   }
   if (overlay?.kind === 'undo') {

@@ -82,6 +82,8 @@ test('the Rollout screen shows the stages and the bake time left, and says when 
   t.regex(frameOf(watching({ ...stagedView, driven: false })), /Standing still/u);
   const rollout = { ...stagedRollout, passed: 2, drive: { timeoutMs: 1, untilStage: 2 } };
   t.regex(frameOf(watching({ ...stagedView, rollout })), /Paused: the stage has passed/u);
+  const dated = { ...rollout, passedAt: watching(stagedView).now - 300_000 };
+  t.regex(frameOf(watching({ ...stagedView, rollout: dated })), /Paused \(5 min so far\)/u);
 });
 
 test('the undo key aborts a staged rollout, after the name of the cluster is typed', (t) => {

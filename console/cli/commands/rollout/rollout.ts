@@ -7,7 +7,15 @@ import { isPaused, isUnfinished, type RolloutView, type StagedRollout } from '..
 import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
 import { plural } from '../../../presentation/format.js';
-import { bakeText, causeText, progressText, sparedText, stageText, undoneText } from '../../../presentation/stages.js';
+import {
+  bakeText,
+  causeText,
+  pausedText,
+  progressText,
+  sparedText,
+  stageText,
+  undoneText,
+} from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
 import { endedElsewhereError, requestTimeoutMs } from '../../../rollout/drive-options.js';
 import { promoteRollout } from '../../../rollout/older-leader.js';
@@ -230,7 +238,7 @@ function statusLines(context: CommandContext, { rollout, driven, progress, detai
       index + 1 < stage || index + 1 === rollout.passed ? out.style('good', '✔') : index + 1 === stage ? '▶' : ' ';
     return `  ${mark} stage ${index + 1}: ${namesText(routers, routers.length) || 'no further routers'}`;
   });
-  const moving = isPaused(rollout) ? `paused after ${at}` : `running, ${at}`;
+  const moving = isPaused(rollout) ? `paused after ${at}${pausedText(rollout, Date.now())}` : `running, ${at}`;
   const how = state === 'undoing' ? 'being undone' : driven ? moving : `standing still at ${at}`;
   const verbs = state === 'undoing' ? ['abort'] : ['resume', 'promote', 'abort'];
   return [

@@ -44,7 +44,8 @@ export function nameOf({ base, document }: ChangeOverlay): string {
 }
 
 /** The name alone never confirms a deletion, which could be mistaken for an edit. */
-export function confirmationOf(dialog: ChangeOverlay): Confirmation {
+export function confirmationOf(dialog: ChangeOverlay, cluster: string): Confirmation {
+  if (dialog.exceedsPolicy) return confirmationFor('override', cluster);
   const name = nameOf(dialog);
   return confirmationFor(dialog.aim, name, dialog.aim === 'delete' ? undefined : name);
 }
@@ -147,7 +148,8 @@ export function takeChecked(
     const phase: ChangePhase = isMistake ? { step: 'invalid', error } : { step: 'refused', error, requestId: null };
     return [withChange(state, dialog, { phase }), []];
   }
-  const shown = { ...dialog, phase: { step: 'shown', reach: outcome.value } } as const;
+  const exceedsPolicy = outcome.value.forbidden !== undefined;
+  const shown = { ...dialog, exceedsPolicy, phase: { step: 'shown', reach: outcome.value } } as const;
   if (hasDefaultStages(state) && offersStages(shown)) return beginStages(state, shown);
   return [withView(state, { overlay: shown }), []];
 }
@@ -164,7 +166,7 @@ export function confirmChange(state: State, dialog: ChangeOverlay): Step<State> 
   if (dialog.phase.step !== 'shown') return [state, []];
   const barred = barredBy(state);
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
-  const confirmation = confirmationOf(dialog);
+  const confirmation = confirmationOf(dialog, state.cluster);
   if (!isConfirmed(dialog.input.text, confirmation))
     return [flash(state, 'info', `Type ${quotedConfirmation(confirmation)} to confirm.`), []];
   const count = state.count + 1;
@@ -174,7 +176,8 @@ export function confirmChange(state: State, dialog: ChangeOverlay): Step<State> 
 function write(state: State, dialog: ChangeOverlay, requestId: string): Step<State> {
   const wanted = writeOf(dialog);
   if (wanted === null) return [state, []];
-  const request: Request = { ...wanted, number: dialog.number, requestId };
+  const override = dialog.exceedsPolicy && { overridePolicy: state.cluster };
+  const request: Request = { ...wanted, ...override, number: dialog.number, requestId };
   const isRetry = dialog.phase.step === 'refused';
   const writing = withChange(state, dialog, {
     phase: { step: 'writing', since: state.now, requestId, isRetry },

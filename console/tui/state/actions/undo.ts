@@ -1,6 +1,6 @@
 import { isUncertainAfter } from '../../../../messaging/may-be-done.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
-import type { UndoPlan } from '../../../../messaging/schemas/changes.js';
+import type { ApiResult } from '../../../../messaging/schemas/api.js';
 import {
   type Confirmation,
   confirmationFor,
@@ -23,7 +23,8 @@ import { placeOf, type State, withView } from '../state.js';
 import { barredBy } from './offers.js';
 import { beginStages } from './stages.js';
 
-export function undoConfirmation(cluster: string): Confirmation {
+export function undoConfirmation({ phase }: UndoOverlay, cluster: string): Confirmation {
+  if (phase.step === 'planned' && phase.plan.exceedsPolicy) return confirmationFor('override', cluster);
   return confirmationFor('undo', cluster, cluster);
 }
 
@@ -119,16 +120,23 @@ function confirm(state: State, dialog: UndoOverlay): Step<State> {
   if (phase.step !== 'planned' || !mayTypeUndo(dialog)) return close(state, dialog);
   const barred = barredBy(state);
   if (barred !== null) return flashed(state, 'warn', `Nothing can be changed: ${barred}`);
-  const confirmation = undoConfirmation(state.cluster);
+  const confirmation = undoConfirmation(dialog, state.cluster);
   if (!isConfirmed(input.text, confirmation))
     return flashed(state, 'info', `Type ${quotedConfirmation(confirmation)} to confirm.`);
   return undo(state, dialog, phase.plan, `${state.nonce}-${dialog.number}`);
 }
 
-function undo(state: State, dialog: UndoOverlay, known: UndoPlan, requestId: string): Step<State> {
+function undo(state: State, dialog: UndoOverlay, known: ApiResult<'model.plan-undo'>, requestId: string): Step<State> {
   const isRetry = dialog.phase.step === 'refused';
   const phase = { step: 'undoing', plan: known, since: state.now, requestId, isRetry } as const;
-  const request = { verb: 'model.undo', params: pick(dialog), number: dialog.number, requestId, shown: known } as const;
+  const request = {
+    verb: 'model.undo',
+    params: pick(dialog),
+    number: dialog.number,
+    requestId,
+    shown: known,
+    ...(known.exceedsPolicy && { overridePolicy: state.cluster }),
+  } as const;
   return [put(state, dialog, { phase }), [{ type: 'request', timeoutMs: undoTimeoutMs, request, isRetry }]];
 }
 
