@@ -55,22 +55,24 @@ function randomRound(random: Random, isTakeover: boolean): Round {
     random.chance(0.25) ? { kind: 'leader changes' } : { kind: random.pick(routerTroubles), routers: some() };
   const troubles = (counts: readonly number[]) => Array.from({ length: random.pick(counts) }, trouble);
   const sites = (quality: Quality) => ({ quality, routers: isTakeover ? everyRouter : some([1, 3, 4, 5, 6]) });
-  const flaw = random.pick(flaws);
+  // Harm that outlasts its file changes the fleet for the next run, so it is chosen more often.
+  const flaw = random.chance(0.3) ? 'wedging' : random.pick(flaws);
   const good: readonly Change[] = [{ shared: 'good' }, { shared: 'good', sites: sites('good') }];
   const changes: readonly Change[] = [
-    ...good,
+    random.pick(good),
     { shared: flaw },
     { shared: flaw, sites: sites('good') },
     { shared: 'good', sites: sites(flaw) },
     { sites: sites(flaw) },
-    { sites: sites('good') },
+    { sites: sites(random.pick(['good', flaw])) },
     { pruned: some(), ...(random.chance(0.3) && { shared: 'good' }) },
   ];
   const isOutage = random.chance(0.2);
   const outage: readonly Trouble[] = [{ kind: 'backend dies' }, { kind: 'sick', routers: some([0, 1, 2]) }];
+  const silence: Trouble = { kind: random.pick(['offline', 'stopped', 'killed']), routers: some([5, 6, 6]) };
   return {
-    before: [...(isOutage ? outage : []), ...troubles([0, 0, 1, 1, 2])],
-    delaySeconds: random.pick([0, 6, 20, 20]),
+    before: [...(isOutage ? outage : []), ...(random.chance(0.2) ? [silence] : []), ...troubles([0, 0, 1, 1, 2])],
+    delaySeconds: random.pick([0, 6, 20, 30]),
     change: random.pick((isOutage && random.chance(0.7) ? good : changes).filter((each) => !isTakeover || each.sites)),
     runs: random.between(1, 3),
     during: troubles([0, 0, 0, 1, 2]),
