@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import type { RouterLog } from '../../messaging/router/index.js';
 import { makeDirectory } from '../../messaging/util/make-directory.js';
-import type { FileSet, FileVersion } from './file-version.js';
+import { type FileSet, type FileVersion, sha256Of } from './file-version.js';
 import { checkFileRule, type Owner } from './machine-check.js';
 import type { SavedSet } from './record.js';
 import type { ApplyRule, FileRule } from './rule.js';
@@ -41,7 +41,7 @@ export class RuleCommands {
   readonly #context: RuleContext;
   readonly #files: readonly (FileRule & Owner)[];
   readonly #directory: string;
-  /** The data and the revision of the last `render` of this process. */
+  /** The data and the revision of the last `render` of this process, if it was complete. */
   #lastInput: unknown;
   #lastRenderMs = 0;
 
@@ -54,20 +54,23 @@ export class RuleCommands {
     this.#directory = this.paths.map(dirname).reduce(commonFolder);
   }
 
-  /** A file keeps the mode and the owner that it has in `present`, unless the rule sets them. */
-  async render(data: unknown, present: FileSet, call: Call): Promise<FileSet> {
+  /** A file keeps the mode and the owner of the first `earlier` set that has it, unless the rule sets them. */
+  async render(data: unknown, earlier: readonly (FileSet | undefined)[], call: Call): Promise<FileSet> {
     const rendered: Record<string, FileVersion> = {};
-    this.#lastInput = [data, call.revision];
+    this.#lastInput = undefined;
     const beganAt = performance.now();
     for (const file of this.#files) {
-      const held = present[file.path];
+      const held = earlier.map((each) => each?.[file.path]).find(Boolean);
+      const bytes = await this.#renderOne(file, data, call);
       rendered[file.path] = {
-        base64: (await this.#renderOne(file, data, call)).toString('base64'),
+        sha256: sha256Of(bytes),
+        bytes,
         mode: file.mode ?? held?.mode ?? newFileMode,
         uid: file.uid ?? held?.uid ?? -1,
         gid: file.gid ?? held?.gid ?? -1,
       };
     }
+    this.#lastInput = [data, call.revision];
     this.#lastRenderMs = performance.now() - beganAt;
     return rendered;
   }
@@ -83,7 +86,7 @@ export class RuleCommands {
 
   /** Renders a saved set only for the files that `render` writes itself. Returns false if that fails. */
   async repeatRender(set: SavedSet | undefined, signal?: AbortSignal): Promise<boolean> {
-    return set?.data === undefined || succeeds(this.render(set.data, {}, { signal, revision: set.revision }));
+    return set?.data === undefined || succeeds(this.render(set.data, [], { signal, revision: set.revision }));
   }
 
   /** Whether `data` renders to something other than `files`, or is refused. Running out of time shows neither. */
@@ -91,10 +94,10 @@ export class RuleCommands {
     for (const { path, render } of this.#files) {
       if (render === undefined) return true;
       if (call.signal?.aborted) return false;
-      this.#lastInput = [data, call.revision];
+      this.#lastInput = undefined;
       const result = await this.#shell(render, { ...call, file: path, input: `${JSON.stringify(data)}\n` });
       if (!result.isOk) return result.ending.startsWith('exit code');
-      if (result.output.toString('base64') !== files[path]?.base64) return true;
+      if (sha256Of(result.output) !== files[path]?.sha256) return true;
     }
     return false;
   }
@@ -110,7 +113,7 @@ export class RuleCommands {
     try {
       for (const [path, version] of Object.entries(files)) {
         makeDirectory(dirname(copyOf(path)), 0o700);
-        await promises.writeFile(copyOf(path), version?.base64 ?? '', { encoding: 'base64', mode: 0o600 });
+        await promises.writeFile(copyOf(path), version?.bytes ?? '', { mode: 0o600 });
       }
       await this.#run('check', check, { ...call, directory, file: copyOf(this.paths[0]) });
     } finally {
@@ -127,7 +130,7 @@ export class RuleCommands {
 
   async health(call: Call): Promise<void> {
     const result = await this.#shell(this.#rule.health ?? 'true', call);
-    if (!result.isOk) throw new Error(endOf(result.said) || result.ending);
+    if (!result.isOk) throw new Error(endOf(result.said) || result.ending, { cause: result.ending });
   }
 
   async #renderOne({ path, render }: FileRule, data: unknown, call: Call): Promise<Buffer> {
@@ -135,7 +138,7 @@ export class RuleCommands {
     const name = this.paths.length === 1 ? 'render' : `render of ${basename(path)}`;
     const output = await this.#run(name, render, { ...call, file: path, input: `${JSON.stringify(data)}\n` });
     // A pipeline whose first command fails still exits with 0, and most programs accept an empty file.
-    if (!/\S/.test(output.toString('latin1'))) throw new Error(`${name} printed nothing`);
+    if (output.every((byte) => /\s/.test(String.fromCharCode(byte)))) throw new Error(`${name} printed nothing`);
     return output;
   }
 
@@ -145,7 +148,7 @@ export class RuleCommands {
     const failure = `${name} failed (${result.ending})`;
     this.#context.log('info', failure, { type: this.#context.name, output: result.said });
     const said = endOf(result.said.replaceAll(`${call.directory ?? this.#directory}${sep}`, ''));
-    throw new Error(said === '' ? failure : `${failure}: ${said}`);
+    throw new Error(said === '' ? failure : `${failure}: ${said}`, { cause: result.ending });
   }
 
   #shell(line: string, call: Call): Promise<ShellResult> {
@@ -170,12 +173,15 @@ function endOf(text: string): string {
   return text.length <= saidCharactersMax ? text : `…${text.slice(-saidCharactersMax).toWellFormed()}`;
 }
 
-export function succeeds(work: Promise<unknown>): Promise<boolean> {
+/** `ok`, or how the command has failed, such as `exit code 7`. */
+export function endingOf(work: Promise<unknown>): Promise<unknown> {
   return work.then(
-    () => true,
-    () => false,
+    () => 'ok',
+    (error: Error) => error.cause,
   );
 }
+
+export const succeeds = async (work: Promise<unknown>): Promise<boolean> => (await endingOf(work)) === 'ok';
 
 /** Unlike `AbortSignal.timeout`, this follows simulated time. */
 export function abortAfter(delayMs: number): AbortSignal {

@@ -40,17 +40,13 @@ export async function previewRule(
   const running = loaded !== null && dataKeyOf(loaded) === key ? sets[loaded]?.revision : undefined;
   const call = { signal: context.signal, revision: running || revisionOf(key) };
   try {
-    const rendered = await commands.render(data, present, call);
+    const rendered = await commands.render(data, [present], call);
     const differing = differingPaths(rendered, present);
     for (const [path, after] of Object.entries(rendered)) {
       const before = present[path] ?? null;
+      const change = before === null ? 'created' : 'updated';
       if (after === null || !differing.includes(path)) files.push({ path, change: 'none', diff: '' });
-      else
-        files.push({
-          path,
-          change: before === null ? 'created' : 'updated',
-          diff: await diffOf(before, after, context),
-        });
+      else files.push({ path, change, diff: await diffOf(before, after, context) });
     }
     await commands.check(rendered, call);
     return preview;
@@ -60,11 +56,11 @@ export async function previewRule(
 }
 
 async function diffOf(before: FileVersion | null, after: FileVersion, { folder, env }: RuleContext): Promise<string> {
-  if (before?.base64 === after.base64) return 'Only the mode or the owner differs.';
+  if (before?.sha256 === after.sha256) return 'Only the mode or the owner differs.';
   if ([before, after].some((version) => version !== null && (version.mode & 0o044) === 0))
     return 'The contents are not shown, because only the owner may read the file.';
   for (const [name, version] of Object.entries({ present: before, new: after }))
-    await promises.writeFile(join(folder, name), version?.base64 ?? '', 'base64');
+    await promises.writeFile(join(folder, name), version?.bytes ?? '');
   const line = 'cd "$FOLDER" && diff -u -L present -L new present new; status=$?; rm present new; test $status -le 1';
   const result = await runShell(line, { env: { PATH: env['PATH'], FOLDER: folder }, timeoutMs: 60_000, input: '' });
   return result.isOk ? result.output.toString().trimEnd() : `The difference cannot be shown: ${result.said}`;

@@ -5,6 +5,7 @@ import { replaceFile } from '../../messaging/util/atomic-file.js';
 import { makeDirectory } from '../../messaging/util/make-directory.js';
 import type { RuleContext } from './commands.js';
 import { differingPaths, type FileSet, readSet, writeVersion } from './file-version.js';
+import { lostPath, withContents } from './record.js';
 
 export const editsKeptMax = 20;
 
@@ -24,25 +25,27 @@ export class EditKeeper {
     this.expected = [Object.fromEntries(Object.keys(files).map((path) => [path, null]))];
   }
 
-  /** Replaces nothing if an edit cannot be copied. */
+  /** Replaces nothing if a saved copy is lost, or an edit cannot be copied. */
   async write(files: FileSet): Promise<void> {
+    const complete = await withContents(this.#context.folder, files);
+    if (lostPath(complete)) throw new Error(`the saved copy of ${lostPath(complete)} is missing or damaged`);
     const present = await readSet(Object.keys(files));
     const paths = differingPaths(files, present);
     const time = new Date(Date.now()).toISOString().replaceAll(/[-:]/g, '');
     for (const path of paths) {
-      const base64 = present[path]?.base64;
+      const { bytes, sha256 } = present[path] ?? {};
       const known = this.expected.filter((each) => path in each);
-      if (base64 !== undefined && known.length > 0 && known.every((each) => each[path]?.base64 !== base64))
-        await this.#keep(join(this.folder, time, path), base64);
+      if (bytes !== undefined && known.length > 0 && known.every((each) => each[path]?.sha256 !== sha256))
+        await this.#keep(join(this.folder, time, path), bytes);
     }
     this.expected = [present, files];
-    for (const path of paths) await writeVersion(path, files[path] ?? null);
+    for (const path of paths) await writeVersion(path, complete[path] ?? null);
     this.expected = [files];
   }
 
-  async #keep(copy: string, base64: string): Promise<void> {
+  async #keep(copy: string, bytes: Buffer): Promise<void> {
     makeDirectory(dirname(copy), 0o700);
-    await replaceFile(copy, [Buffer.from(base64, 'base64')], { mode: 0o600 });
+    await replaceFile(copy, [bytes]);
     this.#context.log('info', `kept an edit by hand as ${copy}`, { type: this.#context.name });
     const times = (await promises.readdir(this.folder)).filter((name) => /^\d+T[\d.]+Z$/.test(name));
     // If the clock was set back, the new copy sorts first.

@@ -1,13 +1,13 @@
 /** Finds the configs of a rule whose newest data has no effect on its files, so that this router is no test of them. */
 import { isDeepStrictEqual } from 'node:util';
-import type { ConfigTypes } from '../../messaging/router/config/effective-config.js';
-import { changedTypes, partOf, withPart } from '../../messaging/router/config/parts.js';
+import { partOf, withPart } from '../../messaging/router/config/parts.js';
+import { sha256Of } from './file-version.js';
 import type { SavedSet } from './record.js';
 
 type Effects = Pick<SavedSet, 'earlier' | 'unchanged'>;
 
 interface Change {
-  readonly types: ConfigTypes;
+  readonly types: readonly string[];
   readonly data: unknown;
   readonly previous: unknown;
   readonly hasNewFiles: boolean;
@@ -18,21 +18,22 @@ interface Change {
 /** With one type, no other data has to be rendered: it is enough to compare the files, apart from their revisions. */
 export function effectsOfOneType(type: string, set: SavedSet, hasNewFiles: boolean, before?: SavedSet): Effects {
   if (isDeepStrictEqual(set.data, before?.data)) return { unchanged: before?.unchanged ?? [] };
-  const isSame = (path: string): boolean =>
-    before?.files[path]?.base64 ===
-    btoa(atob(set.files[path]?.base64 ?? '').replaceAll(set.revision, before?.revision ?? ''));
+  const isSame = (path: string): boolean => {
+    const { bytes, sha256 } = set.files[path] ?? {};
+    if (!bytes?.includes(set.revision)) return before?.files[path]?.sha256 === sha256;
+    const text = bytes.toString('latin1').replaceAll(set.revision, before?.revision ?? '');
+    return before?.files[path]?.sha256 === sha256Of(Buffer.from(text, 'latin1'));
+  };
   return { unchanged: !hasNewFiles || Object.keys(set.files).every(isSame) ? [type] : [] };
 }
 
 export async function effectsOf(change: Change, before: Effects = {}): Promise<Effects> {
   const { types, data, previous, hasNewFiles } = change;
   const differs = (other: unknown) => other === null || change.differs(other);
-  const changed = changedTypes(types, data, previous);
-  const earlier = {
-    ...before.earlier,
-    ...Object.fromEntries(changed.map((type) => [type, partOf(types, previous, type)])),
-  };
-  const known = [types].flat().filter((type) => Object.hasOwn(earlier, type));
+  const changed = types.filter((type) => !isDeepStrictEqual(partOf(types, data, type), partOf(types, previous, type)));
+  const earlier = { ...before.earlier };
+  for (const type of changed) earlier[type] = partOf(types, previous, type);
+  const known = types.filter((type) => Object.hasOwn(earlier, type));
   if (!hasNewFiles || (changed.length > 0 && !(await differs(previous))))
     return { earlier, unchanged: known.filter((type) => changed.includes(type) || before.unchanged?.includes(type)) };
   // The configs of one rollout may arrive one by one, and a later one may override an earlier one, so all are judged again.

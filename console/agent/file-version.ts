@@ -1,15 +1,23 @@
 /** Reads and writes the file that the agent manages, with its mode and owner. */
+import assert from 'node:assert';
+import { createHash } from 'node:crypto';
 import { chmodSync, lstatSync, promises, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import * as z from 'zod';
 import { replaceFile, syncFolder } from '../../messaging/util/atomic-file.js';
 import { makeDirectory } from '../../messaging/util/make-directory.js';
 import { outputBytesMax } from './shell.js';
 
-/** The contents are kept as base64, so that a file in any encoding is restored exactly. */
-export const fileVersionSchema = z.object({ base64: z.string(), mode: z.int(), uid: z.int(), gid: z.int() });
 /** An id of -1 stands for the agent's own. Where a version can be null, null means that the file does not exist. */
-export type FileVersion = Readonly<z.infer<typeof fileVersionSchema>>;
+export interface FileVersion {
+  readonly sha256: string;
+  /** Absent if the contents are only in the data directory. */
+  readonly bytes?: Buffer | undefined;
+  readonly mode: number;
+  readonly uid: number;
+  readonly gid: number;
+}
+
+export const sha256Of = (contents: Buffer | string): string => createHash('sha256').update(contents).digest('hex');
 
 const folderMode = 0o755;
 
@@ -21,11 +29,12 @@ export function refuseUnmanageable(path: string): void {
   if (found.size > outputBytesMax) throw new Error(`${path} is larger than ${outputBytesMax / 1024 / 1024} MiB`);
 }
 
-export async function readVersion(path: string): Promise<FileVersion | null> {
+async function readVersion(path: string): Promise<FileVersion | null> {
   refuseUnmanageable(path);
   const found = statSync(path, { throwIfNoEntry: false });
   if (found === undefined) return null;
-  return { base64: await promises.readFile(path, 'base64'), mode: found.mode & 0o777, uid: found.uid, gid: found.gid };
+  const bytes = await promises.readFile(path);
+  return { sha256: sha256Of(bytes), bytes, mode: found.mode & 0o777, uid: found.uid, gid: found.gid };
 }
 
 /** Replaces or removes the file atomically. If the path is a symbolic link, the link stays, and its target changes. */
@@ -37,8 +46,9 @@ export async function writeVersion(path: string, version: FileVersion | null): P
   }
   // The program usually runs as another user, so the agent's umask must not close a new folder to it.
   for (const created of makeDirectory(dirname(target))) chmodSync(created, folderMode);
-  const { base64, mode, uid, gid } = version;
-  await replaceFile(target, [Buffer.from(base64, 'base64')], { mode, owner: permittedOwner(uid, gid) });
+  const { bytes, mode, uid, gid } = version;
+  assert(bytes !== undefined);
+  await replaceFile(target, [bytes], { mode, owner: permittedOwner(uid, gid) });
 }
 
 /** Follows symbolic links, even to a file that does not exist yet. */
@@ -67,16 +77,12 @@ export function differingPaths(wanted: FileSet, present: FileSet): readonly stri
   const isSame = (one: FileVersion | null = null, other: FileVersion | null = null): boolean => {
     if (one === null || other === null) return one === other;
     const { uid, gid } = permittedOwner(one.uid, one.gid);
-    return (
-      one.base64 === other.base64 &&
-      one.mode === other.mode &&
-      [-1, other.uid].includes(uid) &&
-      [-1, other.gid].includes(gid)
-    );
+    const hasOwner = [-1, other.uid].includes(uid) && [-1, other.gid].includes(gid);
+    return one.sha256 === other.sha256 && one.mode === other.mode && hasOwner;
   };
   return Object.keys(wanted).filter((path) => !isSame(wanted[path], present[path]));
 }
 
 export function hasOtherContents(wanted: FileSet, present: FileSet): boolean {
-  return Object.keys(wanted).some((path) => wanted[path]?.base64 !== present[path]?.base64);
+  return Object.keys(wanted).some((path) => wanted[path]?.sha256 !== present[path]?.sha256);
 }

@@ -19,8 +19,8 @@ export interface AgentOptions extends Omit<RuleContext, 'name' | 'folder'> {
 const reloadsMax = 4;
 /** It renders the new data up to three times, and the previous data twice. The comparison with earlier data counts once. */
 const rendersMax = 6;
-/** Besides the renders and the reloads, it runs `check` at most twice and `health` at most once. */
-const otherCommandsMax = 3;
+/** Besides the renders and the reloads, it runs `check` at most twice and `health` at most twice. */
+const otherCommandsMax = 4;
 /** Time for writing the files of one attempt, and for ending a command that has exceeded its limit. */
 const overheadMs = 15_000;
 
@@ -59,7 +59,7 @@ function handlerFor(managed: ManagedFiles): RenderingHandler {
     onRemove,
     applyTimeoutMs:
       (rendersMax * files.length + otherCommandsMax) * timeout + reloadsMax * (timeout + healthDelay) + overheadMs,
-    healthTimeoutMs: timeout + overheadMs,
+    healthTimeoutMs: (files.length + otherCommandsMax) * timeout + healthDelay + overheadMs,
     contactTimeoutMs: contactTimeout,
     healthIntervalMs: healthInterval,
     probationMs: probation,

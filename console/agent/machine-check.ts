@@ -3,14 +3,11 @@ import { QuorateError } from '../../messaging/errors.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { reasonOf } from '../../messaging/util/text-file.js';
 import { idOf } from '../deploy/system.js';
-import { permittedOwner, refuseUnmanageable } from './file-version.js';
+import { type FileVersion, permittedOwner, refuseUnmanageable } from './file-version.js';
 import type { FileRule } from './rule.js';
 
 /** The ids that a rule sets. */
-export interface Owner {
-  readonly uid: number | undefined;
-  readonly gid: number | undefined;
-}
+export type Owner = Partial<Pick<FileVersion, 'uid' | 'gid'>>;
 
 /** Returns the ids of the rule's owner. @throws QuorateError `invalid-config` */
 export function checkFileRule(rule: string, { path: file, owner = '' }: FileRule): Owner {

@@ -3,9 +3,8 @@
  * installed, so that going back depends on neither `render` nor `check`, nor on what is in the program's folder.
  * A `render` may write further files, so the last one before a check or a reload has the data that is being loaded.
  */
-import { createHash } from 'node:crypto';
 import { existsSync, statSync } from 'node:fs';
-import { isDeepStrictEqual } from 'node:util';
+import { blame } from '../../messaging/router/config/blame.js';
 import type { ApplyCall } from '../../messaging/router/config/config-handler.js';
 import { noConfig } from '../../messaging/router/config/guard-state.js';
 import { changedPartKeys, partKeys } from '../../messaging/router/config/parts.js';
@@ -13,11 +12,20 @@ import type { RouterLogCodeName } from '../../messaging/router/log-codes.js';
 import { SerialQueue } from '../../messaging/util/serial-queue.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';
 import { reasonOf } from '../../messaging/util/text-file.js';
-import { abortAfter, RuleCommands, type RuleContext, succeeds } from './commands.js';
+import { abortAfter, endingOf, RuleCommands, type RuleContext, succeeds } from './commands.js';
 import { EditKeeper } from './edit-keeper.js';
 import { effectsOf, effectsOfOneType } from './effects.js';
-import { differingPaths, type FileSet, hasOtherContents, readSet } from './file-version.js';
-import { emptyRecord, legacyKeyOf, type RuleRecord, readRecord, type SavedSet, writeRecord } from './record.js';
+import { differingPaths, type FileSet, type FileVersion, hasOtherContents, readSet, sha256Of } from './file-version.js';
+import {
+  emptyRecord,
+  legacyKeyOf,
+  lostPath,
+  type RuleRecord,
+  readRecord,
+  type SavedSet,
+  withContents,
+  writeRecord,
+} from './record.js';
 import type { ApplyRule } from './rule.js';
 
 type Call = ApplyCall & { readonly signal: AbortSignal };
@@ -26,6 +34,8 @@ const suspectsMax = 64;
 
 export class ManagedFiles {
   readonly rule: ApplyRule;
+  readonly types: ApplyRule['types'];
+  readonly editsFolder: string;
   readonly #context: RuleContext;
   readonly #commands: RuleCommands;
   readonly #keeper: EditKeeper;
@@ -34,6 +44,8 @@ export class ManagedFiles {
   #record = emptyRecord;
   #isOpen = false;
   #isUnhealthy = false;
+  /** Set after an operator's retry, or a reload without `render`: the program may run something other than its set. */
+  #isInDoubt = false;
   /** Set while new files stay in place although their reload has failed, because the previous ones do not work either. */
   #deadProgram: Error | undefined;
   #lastDrift: { readonly stamp: string; readonly paths: readonly string[] } | undefined;
@@ -44,6 +56,8 @@ export class ManagedFiles {
     this.#context = context;
     this.#commands = new RuleCommands(rule, context);
     this.#keeper = new EditKeeper(context);
+    this.types = rule.types;
+    this.editsFolder = this.#keeper.folder;
   }
 
   /** Reads the record. If the previous process was killed between two files, the set that was loaded last returns. */
@@ -58,16 +72,18 @@ export class ManagedFiles {
       if (data === undefined) return this.#release(call);
       const { sets } = this.#record;
       const saved = call.passed.includes(call.key) ? (sets[call.key] ?? sets[legacyKeyOf(data)]) : undefined;
-      return saved === undefined ? this.#change(data, call) : this.#restore(call.key, { ...saved, data }, call.signal);
+      const set = await this.#withContents(saved);
+      if (set === undefined || lostPath(set.files)) return this.#change(data, call);
+      return this.#restore(call.key, { ...set, data }, call.signal);
     });
   }
 
-  get types(): ApplyRule['types'] {
-    return this.rule.types;
+  retry(): void {
+    this.#isInDoubt = true;
   }
 
-  get editsFolder(): string {
-    return this.#keeper.folder;
+  get hasOriginals(): boolean {
+    return Object.values(this.#record.originals).some(Boolean);
   }
 
   get unchanged(): readonly string[] {
@@ -83,8 +99,12 @@ export class ManagedFiles {
     await this.open();
     if (this.#record.loaded === null && !this.#commands.paths.some((path) => existsSync(path))) return;
     this.#isUnhealthy = true;
-    await this.#commands.health({ signal, revision: this.#loaded()?.revision ?? '' });
+    await this.#health(signal).catch(async (error: unknown) => {
+      if (!this.#isInDoubt || this.#deadProgram || !(await this.#inTurn(() => this.#reloadLoaded(signal)))) throw error;
+      await this.#health(signal);
+    });
     this.#isUnhealthy = false;
+    this.#isInDoubt = false;
   }
 
   /** A hash of what the running data renders to now; undefined if that is what the program has. */
@@ -93,20 +113,16 @@ export class ManagedFiles {
       const { revision = '', files: loaded = {} } = this.#loaded() ?? {};
       const present = await this.#read();
       const files = await this.#commands
-        .render(data, { ...loaded, ...existing(present) }, { signal, revision })
+        .render(data, [present, loaded], { signal, revision })
         .catch((error: unknown) => {
           const code = 'router.file.kept' satisfies RouterLogCodeName;
           this.#context.log('warn', `kept ${this.#names()}: ${reasonOf(error)}`, { code, type: this.#context.name });
           throw error;
         });
-      const isCurrent = [files, this.#filesOf(this.#loaded())].every(
-        (each) => differingPaths(each, present).length === 0,
-      );
-      return isCurrent
-        ? undefined
-        : createHash('sha256')
-            .update(JSON.stringify([revision, files]))
-            .digest('hex');
+      if ([files, this.#filesOf(this.#loaded())].every((each) => differingPaths(each, present).length === 0)) return;
+      // The form is that of release 0.5.0, so that a rendering which it has given up is not tried again.
+      const encoded = ({ sha256, bytes, ...access }: FileVersion) => ({ base64: bytes?.toString('base64'), ...access });
+      return sha256Of(JSON.stringify([revision, files], (_key, value) => (value?.bytes ? encoded(value) : value)));
     });
   }
 
@@ -116,10 +132,8 @@ export class ManagedFiles {
     if (loaded === null || isReloadDue) return [];
     const { paths } = this.#commands;
     try {
-      const stamp = [
-        loaded,
-        ...paths.map((path) => statSync(path, { bigint: true, throwIfNoEntry: false })?.ctimeNs),
-      ].join();
+      const times = paths.map((path) => statSync(path, { bigint: true, throwIfNoEntry: false })?.ctimeNs);
+      const stamp = [loaded, ...times].join();
       if (stamp !== this.#lastDrift?.stamp)
         this.#lastDrift = { stamp, paths: differingPaths(this.#filesOf(this.#loaded()), await this.#read()) };
       return this.#lastDrift.paths;
@@ -130,56 +144,80 @@ export class ManagedFiles {
   }
 
   async #change(data: unknown, call: Call): Promise<void> {
-    const { key, revision, passed, signal, mayHaveHarmed, previousData = null } = call;
-    const { types } = this;
-    const present = await this.#read();
-    const loaded = this.#loaded();
-    const render = () => this.#commands.render(data, { ...loaded?.files, ...existing(present) }, { signal, revision });
+    const { key, revision, passed, signal } = call;
+    const [commands, present, loaded] = [this.#commands, await this.#read(), this.#loaded()];
+    const render = () => commands.render(data, [present, loaded?.files], { signal, revision });
     const first = await render();
     const isNew = hasOtherContents(first, present) || hasOtherContents(first, loaded?.files ?? present);
-    if (isNew) await this.#commands.check(first, { signal, revision });
+    if (isNew) await commands.check(first, { signal, revision });
     const effects = await this.#effectsOf({ data, revision, files: first }, isNew, call);
-    const hadFiles = Object.keys(existing(loaded?.files ?? present)).length > 0;
-    const wasRunning = isNew && (await this.#isRunning(hadFiles, signal));
-    const files = this.#commands.hasRenderedLast(data, revision) ? first : await render();
-    if (hasOtherContents(files, first)) await this.#commands.check(files, { signal, revision });
+    const hadFiles = Object.values(loaded?.files ?? present).some(Boolean);
+    const { wasRunning, health } = isNew ? await this.#probe(hadFiles, signal) : { wasRunning: false };
+    const files = commands.hasRenderedLast(data, revision) ? first : await render();
+    if (hasOtherContents(files, first)) await commands.check(files, { signal, revision });
     const set = { data, revision, files, ...effects };
-    const parts = changedPartKeys(types, data, previousData);
-    const own = parts.length > 0 ? parts : [key];
-    const cleared = [...passed, ...partKeys(types, previousData)];
-    const known = this.#record.suspects?.filter((each) => !cleared.includes(each)) ?? [];
-    const suspects = [...new Set([...known, ...own])].slice(-suspectsMax);
+    const { own, known, suspects } = this.#suspectsOf(data, call);
     signal.throwIfAborted();
     // A first config goes back to the files that it found.
     const isFirst = passed.every((each) => each === noConfig.key) && this.#record.sets[noConfig.key] === undefined;
     const previousKey = isFirst ? noConfig.key : (this.#record.loaded ?? noConfig.key);
-    const previous = loaded ?? { revision: '', files: present };
-    await this.#save({
+    const previous = (await this.#withContents(loaded)) ?? { revision: '', files: present };
+    this.#record = await writeRecord(this.#context.folder, {
       originals: { ...present, ...this.#record.originals },
-      sets: {
-        ...setsToKeep(this.#record.sets, passed),
-        [previousKey]: previous,
-        [key]: set,
-      },
+      sets: { ...setsToKeep(this.#record.sets, passed), [previousKey]: previous, [key]: set },
       loaded: previousKey,
       isReloadDue: isNew || this.#record.isReloadDue,
       suspects: wasRunning ? suspects : known,
     });
     // Release 0.4.0 did not record what it had written, so a set without a revision may contain an edit.
     if (loaded?.revision === '') this.#keeper.distrust(loaded.files);
+    const reload = () => commands.reload({ signal, revision });
     try {
       await this.#load(key, 'wrote', signal);
       await this.#saveIfPossible({ ...this.#record, suspects });
-      if (wasRunning && hadFiles && this.#isUnhealthy) await this.#confirmSurvival(call);
+      // A reload that only sends a signal succeeds even if the program dies of it, but the next one fails.
+      if (wasRunning !== false && hadFiles && this.#isUnhealthy) await this.#health(signal).catch(reload);
     } catch (error) {
-      if (!hadFiles && !wasRunning && (await this.#failsDifferently(error, call)))
-        await this.#saveIfPossible({ ...this.#record, suspects });
+      const ending = error instanceof Error && !signal.aborted ? error.cause : undefined;
+      // A program that was down all along gives each command the same exit code every time.
+      const isUnknown = wasRunning === undefined && ending !== undefined;
+      const hasReacted = isUnknown && (await endingOf(reload()).then((again) => again !== 'ok' && again !== ending));
+      // If this reload fails too, it stays due, and the next call repeats it.
+      const revertHelped = await succeeds(this.#restore(previousKey, previous, signal));
+      const hasDied = hasReacted || (isUnknown && !hadFiles && health !== (await endingOf(this.#health(signal))));
+      if (ending === undefined || signal.aborted) throw error;
+      if (hasDied) await this.#saveIfPossible({ ...this.#record, suspects });
       // Without any file, health passes unchecked, and the program may need its first files in order to start.
-      const isSuspect =
-        (mayHaveHarmed === true && hadFiles) || own.some((each) => this.#record.suspects?.includes(each));
-      const fix = this.#isUnhealthy && !isSuspect ? set : undefined;
-      throw await this.#takeBack(fix, () => this.#restore(previousKey, previous, signal), error, signal);
+      const wasSuspected =
+        (call.mayHaveHarmed && hadFiles) || own.some((each) => this.#record.suspects?.includes(each));
+      const isFix = blame({ workedBefore: !this.#isUnhealthy, wasSuspected }, revertHelped) === 'none';
+      throw isFix ? await this.#leaveAsFix(set, error, signal) : error;
     }
+  }
+
+  /** Finds out whether the program runs just before a change. `wasRunning` is undefined if nothing can show that. */
+  async #probe(hasFiles: boolean, signal: AbortSignal): Promise<{ wasRunning: boolean | undefined; health?: unknown }> {
+    // Health fails both for a program that is down and for one whose backend is, but only the latter can reload.
+    if (hasFiles) return { wasRunning: !this.#isUnhealthy || (await this.#reloadLoaded(signal)) };
+    const health = await endingOf(this.#health(signal));
+    return { wasRunning: health === 'ok' ? true : undefined, health };
+  }
+
+  /** The program was down before the change, so whoever starts it should find the new files. Returns the rejection. */
+  async #leaveAsFix(set: SavedSet, error: unknown, signal: AbortSignal): Promise<Error> {
+    await this.#commands.repeatRender(set, signal);
+    await this.#keeper.write(set.files);
+    this.#deadProgram = new Error(`the program is down, and will start with the new files; ${reasonOf(error)}`);
+    return this.#deadProgram;
+  }
+
+  /** The keys of the configs that the data changes, those of earlier suspects, and both together. */
+  #suspectsOf(data: unknown, { key, passed, previousData = null }: Call) {
+    const parts = changedPartKeys(this.types, data, previousData);
+    const own = parts.length > 0 ? parts : [key];
+    const cleared = [...passed, ...partKeys(this.types, previousData)];
+    const known = this.#record.suspects?.filter((each) => !cleared.includes(each)) ?? [];
+    return { own, known, suspects: [...new Set([...known, ...own])].slice(-suspectsMax) };
   }
 
   async #effectsOf(set: SavedSet, hasNewFiles: boolean, { signal, previousData: previous = null }: Call) {
@@ -191,49 +229,15 @@ export class ManagedFiles {
     return effectsOf({ types, data, previous, hasNewFiles, differs }, this.#loaded());
   }
 
-  /** Health fails both for a program that is down and for one whose backend is, but only the latter can reload. */
-  async #isRunning(hasFiles: boolean, signal: AbortSignal): Promise<boolean> {
-    const call = { signal, revision: this.#loaded()?.revision ?? '' };
-    if (!hasFiles) return this.rule.health === undefined || succeeds(this.#commands.health(call));
-    if (!this.#isUnhealthy) return true;
-    await this.#commands.repeatRender(this.#loaded(), signal);
+  /** Whether the program takes its loaded set again. Undefined if that set is incomplete, so that a reload could do harm. */
+  async #reloadLoaded(signal: AbortSignal): Promise<boolean | undefined> {
+    const set = this.#loaded();
+    if (!(await this.#commands.repeatRender(set, signal))) return undefined;
     // An edit by hand has passed no check, and must not be loaded.
-    await this.#keeper.write(this.#filesOf(this.#loaded()));
+    if (!(await succeeds(this.#keeper.write(this.#filesOf(set))))) return undefined;
     this.#deadProgram = undefined;
-    return succeeds(this.#commands.reload(call));
-  }
-
-  /** A reload that only sends a signal succeeds even if the program dies of it, but the next one fails. */
-  async #confirmSurvival({ signal, revision }: Call): Promise<void> {
-    if (!(await succeeds(this.#commands.health({ signal, revision }))))
-      await this.#commands.reload({ signal, revision });
-  }
-
-  /** A program that was down all along fails each reload in the same way, apart from times and process ids. */
-  async #failsDifferently(first: unknown, { signal, revision }: Call): Promise<boolean> {
-    if (signal.aborted || systemFailureOf(first) !== undefined) return false;
-    const textOf = (error: unknown): string => reasonOf(error).replace(/(?<!exit code \d*)\d+/g, '');
-    return this.#commands.reload({ signal, revision }).then(
-      () => false,
-      (second: unknown) => !signal.aborted && textOf(second) !== textOf(first),
-    );
-  }
-
-  /** Handles a set that could not be loaded, and returns the error to report. */
-  async #takeBack(
-    fix: SavedSet | undefined,
-    restore: () => Promise<void>,
-    error: unknown,
-    signal: AbortSignal,
-  ): Promise<unknown> {
-    // If this reload fails too, it stays due, and the next call repeats it.
-    const hasHelped = await succeeds(restore());
-    if (hasHelped || fix === undefined || signal.aborted || systemFailureOf(error) !== undefined) return error;
-    // The program was down before the change. Whoever starts it should find the new files, which may be the fix.
-    await this.#commands.repeatRender(fix, signal);
-    await this.#keeper.write(fix.files);
-    this.#deadProgram = new Error(`the program is down, and will start with the new files; ${reasonOf(error)}`);
-    return this.#deadProgram;
+    this.#isInDoubt = false;
+    return succeeds(this.#commands.reload({ signal, revision: set?.revision ?? '' }));
   }
 
   /** Puts a saved set back. The signal aborts only `render`, so that a stopping agent leaves files that have worked. */
@@ -257,7 +261,8 @@ export class ManagedFiles {
     // The change may have broken what `render` needs. Load the saved files without it, and then try it again.
     const first = load();
     await succeeds(first);
-    if (signal?.aborted || !(await this.#commands.repeatRender(set, signal))) return first;
+    this.#isInDoubt = !(await this.#commands.repeatRender(set, signal));
+    if (this.#isInDoubt) return first;
     await this.#saveIfPossible({ ...this.#record, isReloadDue: true });
     await load();
   }
@@ -277,6 +282,7 @@ export class ManagedFiles {
     this.#deadProgram = undefined;
     await this.#keeper.write(this.#filesOf(set));
     if (this.#record.isReloadDue) {
+      this.#isInDoubt = false;
       await this.#commands.reload({ signal, revision: set?.revision ?? '' });
       this.#context.log('info', `${verb} ${this.#names()} and reloaded`, { type: this.#context.name });
     }
@@ -289,8 +295,16 @@ export class ManagedFiles {
     return Object.fromEntries(all.filter(([path]) => this.#commands.paths.includes(path)));
   }
 
+  async #withContents(set: SavedSet | undefined): Promise<SavedSet | undefined> {
+    return set && { ...set, files: await withContents(this.#context.folder, set.files) };
+  }
+
   #loaded(): SavedSet | undefined {
     return this.#record.sets[this.#record.loaded ?? ''];
+  }
+
+  #health(signal: AbortSignal): Promise<void> {
+    return this.#commands.health({ signal, revision: this.#loaded()?.revision ?? '' });
   }
 
   #names(): string {
@@ -307,8 +321,8 @@ export class ManagedFiles {
         this.#record = await readRecord(this.#context.folder, this.#commands.paths);
         const sets = this.#record.isReloadDue ? Object.values(this.#record.sets) : [this.#loaded()];
         this.#keeper.expected = sets.map((set) => this.#filesOf(set));
-        if (this.#record.isReloadDue && this.#loaded() !== undefined)
-          await this.#keeper.write(this.#filesOf(this.#loaded()));
+        const due = this.#record.isReloadDue && (await this.#withContents(this.#loaded()));
+        if (due && !lostPath(due.files)) await this.#keeper.write(this.#filesOf(due));
         this.#isOpen = true;
       }
       return work();
@@ -319,23 +333,14 @@ export class ManagedFiles {
     });
   }
 
-  async #save(record: RuleRecord): Promise<void> {
-    if (!isDeepStrictEqual(record, this.#record)) await writeRecord(this.#context.folder, record);
-    this.#record = record;
-  }
-
   /** A full disk must neither prevent the return to good files, nor reject files that are already loaded. */
   async #saveIfPossible(record: RuleRecord): Promise<void> {
     const { folder, name, log } = this.#context;
-    await this.#save(record).catch((error: unknown) =>
-      log('info', `cannot write to ${folder}: ${reasonOf(error)}`, { type: name }),
-    );
-    this.#record = record;
+    this.#record = await writeRecord(folder, record).catch((error: unknown) => {
+      log('info', `cannot write to ${folder}: ${reasonOf(error)}`, { type: name });
+      return record;
+    });
   }
-}
-
-function existing(files: FileSet): FileSet {
-  return Object.fromEntries(Object.entries(files).filter(([, version]) => version !== null));
 }
 
 /** Sets from release 0.4.0 have no revision and other keys, so they stay while a content that has passed lacks its own set. */

@@ -1,12 +1,22 @@
-/** The file in which the agent keeps the sets of files that it may return to. */
-import { createHash } from 'node:crypto';
+/**
+ * The sets of files that the agent may return to. Large contents are files, named by their hash. Small ones are in the
+ * record itself, where they need no sync of their own, and where release 0.5.0 finds them.
+ */
 import { promises } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { isNotFound, parseOrUndefined, replaceFile } from '../../messaging/util/atomic-file.js';
 import { makeDirectory } from '../../messaging/util/make-directory.js';
-import { fileVersionSchema, readSet } from './file-version.js';
+import { type FileSet, type FileVersion, readSet, sha256Of } from './file-version.js';
 
+export const inlineBytesMax = 64 * 1024;
+
+const fileVersionSchema = z
+  .object({ sha256: z.hex().optional(), base64: z.string().optional(), mode: z.int(), uid: z.int(), gid: z.int() })
+  .transform(({ sha256, base64, ...access }): FileVersion => {
+    const bytes = base64 === undefined ? undefined : Buffer.from(base64, 'base64');
+    return { sha256: sha256 ?? (bytes === undefined ? '' : sha256Of(bytes)), bytes, ...access };
+  });
 const fileSetSchema = z.record(z.string(), fileVersionSchema.nullable());
 const savedSetSchema = z.object({
   revision: z.string(),
@@ -47,7 +57,7 @@ const legacySchema = z.object({
 
 /** The key under which a set from that record is found. */
 export function legacyKeyOf(data: unknown): string {
-  return createHash('sha256').update(JSON.stringify(data)).digest('hex');
+  return sha256Of(JSON.stringify(data));
 }
 
 export async function readRecord(folder: string, paths: readonly string[]): Promise<RuleRecord> {
@@ -70,7 +80,45 @@ export async function readRecord(folder: string, paths: readonly string[]): Prom
   return { originals: { [path]: original }, sets, loaded, isReloadDue };
 }
 
-export async function writeRecord(folder: string, record: RuleRecord): Promise<void> {
-  makeDirectory(folder, 0o700);
-  await replaceFile(join(folder, 'files.json'), JSON.stringify(record));
+/** Writes the contents before the record that names them, and then removes all others. Returns the record as stored. */
+export async function writeRecord(folder: string, record: RuleRecord): Promise<RuleRecord> {
+  const [contents, named] = [join(folder, 'contents'), new Set<string>()];
+  makeDirectory(contents, 0o700);
+  const store = async ({ bytes, ...version }: FileVersion) => {
+    if (bytes !== undefined && bytes.length <= inlineBytesMax) return { ...version, base64: bytes.toString('base64') };
+    named.add(version.sha256);
+    if (bytes !== undefined) await writeIfOther(join(contents, version.sha256), bytes);
+    return version;
+  };
+  const sets = await mapValues(record.sets, async (set) => ({ ...set, files: await mapValues(set.files, store) }));
+  const stored = { ...record, sets, originals: await mapValues(record.originals, store) };
+  await writeIfOther(join(folder, 'files.json'), Buffer.from(JSON.stringify(stored)));
+  for (const name of await promises.readdir(contents))
+    if (!named.has(name)) await promises.rm(join(contents, name), { recursive: true });
+  return recordSchema.parse(stored);
+}
+
+/** Takes the bytes of each file from its copy, or else from the file itself. They are absent unless their hash is right. */
+export function withContents(folder: string, files: FileSet): Promise<FileSet> {
+  return mapValues(files, async (version, path) => {
+    for (const source of [version.bytes, join(folder, 'contents', version.sha256), path]) {
+      const bytes = typeof source === 'string' ? await promises.readFile(source).catch(() => undefined) : source;
+      if (bytes !== undefined && sha256Of(bytes) === version.sha256) return { ...version, bytes };
+    }
+    return { ...version, bytes: undefined };
+  });
+}
+
+export function lostPath(files: FileSet): string | undefined {
+  return Object.keys(files).find((path) => files[path] && files[path].bytes === undefined);
+}
+
+async function writeIfOther(path: string, bytes: Buffer): Promise<void> {
+  if (!(await promises.readFile(path).catch(() => undefined))?.equals(bytes)) await replaceFile(path, [bytes]);
+}
+
+async function mapValues<From, To>(all: Record<string, From | null>, map: (value: From, key: string) => Promise<To>) {
+  const mapped: Record<string, To | null> = {};
+  for (const [key, value] of Object.entries(all)) mapped[key] = value === null ? null : await map(value, key);
+  return mapped;
 }

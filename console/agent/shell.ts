@@ -2,6 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { stripVTControlCharacters } from 'node:util';
 
 export interface ShellOptions {
@@ -41,12 +42,13 @@ export async function runShell(line: string, options: ShellOptions): Promise<She
   child.stdin.on('error', () => undefined).end(input);
   const exited = new Promise<void>((resolve) => child.once('exit', () => resolve()));
   const closed = new Promise<void>((resolve) => child.once('close', () => resolve()));
+  const closedWithin = (waitMs: number) => Promise.race([closed, sleep(waitMs, undefined, { ref: false })]);
   const stop = Promise.withResolvers<string>();
   const [errors, output] = [new Tail(tailBytesMax), new Tail(input === undefined ? tailBytesMax : outputBytesMax)];
   child.stderr.on('data', (chunk: Buffer) => errors.add(chunk));
-  child.stdout.on('data', (chunk: Buffer) => output.add(chunk));
-  const tooLarge = `more than ${outputMebibytesMax} MiB of output`;
-  if (input !== undefined) child.stdout.on('data', () => output.isCut && stop.resolve(tooLarge));
+  child.stdout.on('data', (chunk: Buffer) => {
+    if (!output.add(chunk) && input !== undefined) stop.resolve(`more than ${outputMebibytesMax} MiB of output`);
+  });
   const interrupt = (): void => stop.resolve('interrupted');
   signal?.addEventListener('abort', interrupt);
   const timer = setTimeout(() => stop.resolve(`timed out after ${timeoutMs / 1000} s`), timeoutMs);
@@ -57,11 +59,11 @@ export async function runShell(line: string, options: ShellOptions): Promise<She
   signal?.removeEventListener('abort', interrupt);
   if (stoppedFor !== undefined) {
     signalGroup(child, 'SIGTERM');
-    await atMost(terminateMaxMs, closed);
+    await closedWithin(terminateMaxMs);
   }
   const keepsChildren = mayStartDaemon && stoppedFor === undefined;
   if (!keepsChildren) signalGroup(child, 'SIGKILL');
-  await atMost(drainMaxMs, closed);
+  await closedWithin(drainMaxMs);
   release(child, keepsChildren);
 
   if (stoppedFor === undefined && child.exitCode === 0) return { isOk: true, output: output.bytes() };
@@ -88,35 +90,23 @@ function release(child: ChildProcess, keepsChildren: boolean): void {
   }
 }
 
-async function atMost(waitMs: number, event: Promise<void>): Promise<void> {
-  const late = Promise.withResolvers<void>();
-  const timer = setTimeout(late.resolve, waitMs);
-  await Promise.race([event, late.promise]);
-  clearTimeout(timer);
-}
-
 /** The last bytes of a stream. */
 class Tail {
   readonly #bytesMax: number;
-  #chunks: Buffer[] = [];
+  readonly #chunks: Buffer[] = [];
   #heldBytes = 0;
-  #seenBytes = 0;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
 
-  get isCut(): boolean {
-    return this.#seenBytes > this.#bytesMax;
-  }
-
-  add(chunk: Buffer): void {
+  /** Returns false once the stream is longer than the limit. */
+  add(chunk: Buffer): boolean {
     this.#chunks.push(chunk);
-    this.#seenBytes += chunk.length;
     this.#heldBytes += chunk.length;
-    if (this.#heldBytes <= 2 * this.#bytesMax) return;
-    this.#chunks = [this.bytes()];
-    this.#heldBytes = this.#bytesMax;
+    while (this.#heldBytes - (this.#chunks[0]?.length ?? 0) > this.#bytesMax)
+      this.#heldBytes -= this.#chunks.shift()?.length ?? 0;
+    return this.#heldBytes <= this.#bytesMax;
   }
 
   bytes(): Buffer {

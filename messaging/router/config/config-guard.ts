@@ -7,15 +7,9 @@ import { routerLimits as limits } from '../limits.js';
 import type { ApplyReason, HandlerCalls } from './config-handler.js';
 import type { ConfigRecord, ConfigStore, Content } from './config-store.js';
 import type { Outcome } from './config-versions.js';
-import { type CallResult, type GuardInput, nextTask, reduce, type Task, type Verdict } from './guard-reducer.js';
-import {
-  type GuardContext,
-  type GuardState,
-  initialState,
-  passedContents,
-  reportedHealth,
-  savedRecord,
-} from './guard-state.js';
+import { nextTask, plan, retry, type Task, takeResult, want } from './guard-reducer.js';
+import type { CallResult, Demand, GuardContext, GuardState } from './guard-state.js';
+import { initialState, passedContents, reportedHealth, withRecord } from './guard-state.js';
 import { dataKeyOf, revisionOf } from './variants.js';
 
 export interface ConfigGuardOptions {
@@ -30,11 +24,6 @@ export interface ConfigGuardOptions {
   readonly settle: (key: string, outcome: Outcome) => void;
   /** Called when the health has changed, or there is new work. */
   readonly onChange: () => void;
-}
-
-interface Work {
-  readonly atMs: number;
-  readonly run: () => Promise<unknown>;
 }
 
 export class ConfigGuard {
@@ -64,56 +53,52 @@ export class ConfigGuard {
   }
 
   /** Sets the data that the model asks for. */
-  want(content: Content, position: Position, router: 'enabled' | 'disabled' | 'absent', isStaged = false): void {
-    this.#reduce({ type: 'want', content, position, router, isStaged });
+  want(content: Content, position: Position, router: Demand['router'], isStaged = false): void {
+    this.#enter(want(this.#state, { content, position, router, isStaged }, this.#context()));
   }
 
   /** Tries rejected data again, at an operator's request. */
   retry(): void {
-    this.#reduce({ type: 'retry' });
+    this.#options.calls.rendering?.retry?.();
+    this.#enter(retry(this.#state));
   }
 
   stop(): void {
     this.#options.calls.stop();
-    this.#reduce({ type: 'stop' });
+    // A router that is stopped during a probation has not died.
+    if (this.#state.record.suspect?.isApplying === false) this.#enter(withRecord(this.#state, { suspect: null }));
   }
 
   /** Reports the verdict on the wanted data if there is one, and returns the most urgent work. */
-  next(): Work | undefined {
+  next(): { readonly atMs: number; readonly run: () => Promise<unknown> } | undefined {
     const { store, needsModel, settle } = this.#options;
     if (needsModel && this.#state.wanted === null && !store.disabled) return undefined;
-    for (const { key, outcome } of this.#reduce({ type: 'plan' })) settle(dataKeyOf(key), outcome);
+    const [state, ...verdicts] = plan(this.#state, this.#context());
+    this.#enter(state);
+    for (const { key, outcome } of verdicts) settle(dataKeyOf(key), outcome);
     const task = nextTask(this.#state, this.#context());
     return task && { atMs: task.atMs, run: () => this.#run(task) };
   }
 
   #context(): GuardContext {
     const { clock, calls, store } = this.#options;
-    const { times, renders, renderedTypes, keepsRemoved } = calls;
-    return {
-      nowMs: clock.now(),
-      random: this.#random,
-      times,
-      renders,
-      renderedTypes,
-      keepsRemoved,
-      isDisabled: store.disabled,
-    };
+    return { ...calls.traits, nowMs: clock.now(), random: this.#random, isDisabled: store.disabled };
   }
 
-  #reduce(input: GuardInput): readonly Verdict[] {
-    const [state, ...verdicts] = reduce(this.#state, input, this.#context());
+  #enter(state: GuardState): void {
     this.#state = state;
-    Object.assign(this.#options.record, savedRecord(state));
-    return verdicts;
+    const latest = state.resumed ?? state.probation.at(-1)?.content ?? null;
+    Object.assign(this.#options.record, state.record, { latest });
   }
 
   async #run(task: Task): Promise<void> {
     const { settle, onChange } = this.#options;
-    this.#reduce(task);
+    this.#enter(task.begin(this.#state, this.#context()));
     while (this.#state.phase.name !== 'idle') {
       const before = this.health;
-      const verdicts = this.#reduce({ type: 'result', ...(await this.#call(this.#state)) });
+      const result = await this.#call(this.#state);
+      const [state, ...verdicts] = takeResult(this.#state, result, this.#context());
+      this.#enter(state);
       await this.#save();
       for (const { key, outcome } of verdicts) settle(dataKeyOf(key), outcome);
       if (!isDeepStrictEqual(before, this.health)) onChange();
@@ -145,10 +130,6 @@ export class ConfigGuard {
         return this.#apply(phase.trial.content, phase.reason, phase.trial.mayHaveHarmed);
       case 'restoring':
         return this.#apply(phase.base, phase.reason);
-      case 'testing-health':
-        return this.#testHealth(phase.trial.content);
-      case 'testing-base':
-        return this.#testHealth(phase.base);
       case 'testing-contact':
       case 'confirming-cut-off':
         return { hasContact: await this.#regainsContact() };
@@ -159,17 +140,14 @@ export class ConfigGuard {
     await this.#save();
     const fallbacks = this.#state.record.fallbacks?.map(({ ran }) => ran) ?? [];
     const passed = [...fallbacks, ...passedContents(this.#state)].map((each) => each.key);
-    const previousData = this.#options.calls.renders ? passedContents(this.#state).at(-1)?.data : undefined;
+    const previousData = this.#options.calls.rendering ? passedContents(this.#state).at(-1)?.data : undefined;
     const call = { reason, revision: revisionOf(key), key, passed, previousData, mayHaveHarmed };
     const failure = await this.#options.calls.apply(data, call, () => {
-      this.#reduce({ type: 'overwritten' });
+      this.#enter({ ...this.#state, isOverwritten: true });
       this.#options.onChange();
     });
-    return { failure };
-  }
-
-  async #testHealth({ key, data }: Content): Promise<CallResult> {
-    return data === null ? {} : { health: await this.#options.calls.health(true, revisionOf(key)) };
+    if (failure !== null || data === null) return { failure };
+    return { health: await this.#options.calls.health(true, call.revision) };
   }
 
   async #regainsContact(): Promise<boolean> {

@@ -62,9 +62,13 @@ export interface RenderingHandler extends ConfigHandler {
     fingerprint(data: JsonMap, signal: AbortSignal): Promise<string | undefined>;
     /** The files that somebody else has changed. */
     drift(): Promise<readonly string[]>;
-    /** Where such files are copied before they are replaced. */
+    /** Loads the files again if the next health check fails. */
+    retry?(): void;
+    /** Where drifted files are copied before they are replaced. */
     readonly editsFolder?: string;
     readonly types?: ConfigTypes;
+    /** Whether the program had files of its own, to which it returns without a config. */
+    readonly hasOriginals?: boolean;
     /** The types whose running data gives the same files as their data before it. */
     readonly unchanged?: readonly string[];
   };
@@ -84,10 +88,20 @@ const timerMaxMs = 2 ** 31 - 1;
 
 export interface CallFailure {
   readonly reason: string;
-  readonly isTimeout: boolean;
+  readonly cause: 'threw' | 'timeout';
+}
+
+export interface HandlerTraits {
+  readonly times: Times;
+  readonly renders: boolean;
+  /** The types that are rendered together, if the handler has a list of them. */
+  readonly renderedTypes: readonly string[];
+  readonly hasOriginals: boolean;
+  readonly keepsRemoved: boolean;
 }
 
 export class HandlerCalls {
+  readonly rendering: RenderingHandler['rendering'];
   readonly times: Times = { ...defaultTimes };
   readonly #handler: RenderingHandler;
   readonly #clock: RouterClock;
@@ -105,28 +119,14 @@ export class HandlerCalls {
         throw invalid(`${name} must be a number from ${min} to ${timerMaxMs}`);
       this.times[name] = value;
     }
+    this.rendering = handler.rendering;
   }
 
-  get renders(): boolean {
-    return this.#handler.rendering !== undefined;
-  }
-
-  /** The types that are rendered together, if the handler has a list of them. */
-  get renderedTypes(): readonly string[] {
-    const types = this.#handler.rendering?.types ?? [];
-    return typeof types === 'string' ? [] : types;
-  }
-
-  get unchanged(): readonly string[] {
-    return this.#handler.rendering?.unchanged ?? [];
-  }
-
-  get editsFolder(): string | undefined {
-    return this.#handler.rendering?.editsFolder;
-  }
-
-  get keepsRemoved(): boolean {
-    return this.#handler.onRemove === 'keep';
+  get traits(): HandlerTraits {
+    const { types = [], hasOriginals = false } = this.rendering ?? {};
+    const renderedTypes = typeof types === 'string' ? [] : types;
+    const keepsRemoved = this.#handler.onRemove === 'keep';
+    return { times: this.times, renders: this.rendering !== undefined, renderedTypes, hasOriginals, keepsRemoved };
   }
 
   get isStopped(): boolean {
@@ -148,7 +148,7 @@ export class HandlerCalls {
       call = Promise.resolve(this.#handler.apply(structuredClone(data) ?? undefined, { ...context, ...about }));
       return call;
     });
-    if (failure?.isTimeout !== true) return failure;
+    if (failure?.cause !== 'timeout') return failure;
     // Let the aborted call clean up before the next one begins.
     const ended = call.catch(() => {}).then(() => true);
     if ((await this.within(limits.abortGraceMs, ended)) === undefined) void ended.then(onLateEnd);
@@ -178,15 +178,14 @@ export class HandlerCalls {
   async fingerprint(data: JsonMap): Promise<string | undefined> {
     let found: string | undefined;
     const failure = await this.#call('render', this.times.applyTimeoutMs, async ({ signal }) => {
-      found = await this.#handler.rendering?.fingerprint(data, signal);
+      found = await this.rendering?.fingerprint(data, signal);
     });
     // The trial renders again, and reports the cause.
     return failure === null ? found : 'failed';
   }
 
   async drift(): Promise<readonly string[]> {
-    const { rendering } = this.#handler;
-    return (rendering && (await this.within(this.times.healthTimeoutMs, rendering.drift()))) ?? [];
+    return (this.rendering && (await this.within(this.times.healthTimeoutMs, this.rendering.drift()))) ?? [];
   }
 
   /** Waits for `work`, and resolves to undefined if it has not ended in time. Without `work`, this is a pause. */
@@ -211,7 +210,7 @@ export class HandlerCalls {
     const own = new AbortController();
     const work = (async () => call({ signal: own.signal }))().then(
       () => null,
-      (error: unknown) => ({ reason: reasonOf(error), isTimeout: false }),
+      (error: unknown) => ({ reason: reasonOf(error), cause: 'threw' as const }),
     );
     let outcome: CallFailure | null | undefined;
     try {
@@ -220,7 +219,7 @@ export class HandlerCalls {
       if (outcome === undefined) own.abort();
     }
     if (outcome !== undefined) return outcome;
-    return { reason: `${name} did not finish within ${formatDuration(limitMs)}`, isTimeout: true };
+    return { reason: `${name} did not finish within ${formatDuration(limitMs)}`, cause: 'timeout' };
   }
 }
 

@@ -101,21 +101,17 @@ export class ConfigRunner {
     );
     if (merged === undefined) return undefined;
     const all = [...this.#handled];
-    const drift = all
-      .flatMap(([, { guard }]) => guard?.drift ?? [])
-      .slice(0, driftReportedMax)
-      .map(reasonOf);
-    const editsKeptIn = all
-      .flatMap(([, { guard, calls }]) => (guard?.drift.length ? (calls.editsFolder ?? []) : []))
-      .slice(0, driftReportedMax)
-      .map(reasonOf);
-    const unchanged = all.flatMap(([, { calls }]) => calls.unchanged);
+    const shortened = (paths: readonly string[]) => paths.slice(0, driftReportedMax).map(reasonOf);
+    const drifted = [...this.#handled.values()].filter(({ guard }) => guard?.drift.length);
+    const drift = shortened(drifted.flatMap(({ guard }) => guard?.drift ?? []));
+    const editsKeptIn = shortened(drifted.flatMap(({ calls }) => calls.rendering?.editsFolder ?? []));
+    const unchanged = all.flatMap(([, { calls }]) => calls.rendering?.unchanged ?? []);
     const notServing = all.flatMap(([types, { guard }]) => (guard?.hasLostConfig === true ? types : []));
     return {
       ...merged,
       configTypes: [...this.#handled.keys()].flat(),
       // Any other program may read further configs with `config()`.
-      ...(all.some(([, { calls }]) => calls.renders) && { ignoresOtherTypes: true }),
+      ...(all.some(([, { calls }]) => calls.rendering) && { ignoresOtherTypes: true }),
       ...(unchanged.length > 0 && { unchanged }),
       ...(drift.length > 0 && { drift }),
       ...(editsKeptIn.length > 0 && { editsKeptIn }),

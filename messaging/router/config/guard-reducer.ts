@@ -1,26 +1,24 @@
 /**
  * Decides which data a config handler runs, and goes back if new data does harm. Pure: the state names the call that
- * is to be made, and its result comes back as an input.
+ * is to be made, and its result goes to `takeResult`.
  *
  * New data is first *tried*: it must be applied, pass a health check, and leave the controllers reachable. It is then
- * reported as applied and is *on probation*, after which it becomes the *last good* data. Health and contact count
- * against new data only if the router had them just before the change, so a router in trouble always accepts a fix.
- * An agent keeps such data in place as *unverified*: it is not applied, and has no probation, until health passes.
- * Data is given up for its health only on evidence: it failed again in a second attempt, and going back helped.
- * If the earlier data fails as well, the model's data is tried again.
+ * reported as applied and is *on probation*, after which it becomes the *last good* data. If a test fails, blame.ts
+ * decides. An agent keeps data that is not to blame as *unverified*: it is not applied until health passes.
  * Before each call of `apply`, the file names the data as the suspect, so that a restart can count a death against it.
  */
-import type { Position } from '../../position.js';
 import type { RouterHealth } from '../../schemas/rollout.js';
 import { formatDuration } from '../../util/words.js';
 import { reasonOf } from '../apply/verdicts.js';
 import { routerLimits as limits } from '../limits.js';
-import type { ApplyReason, CallFailure } from './config-handler.js';
+import { blame, type Evidence } from './blame.js';
 import type { Content, Failure } from './config-store.js';
 import type { Outcome } from './config-versions.js';
 import { fallBack, fallbacksAfterChange, fallbacksAfterProbation } from './fallbacks.js';
 import {
   baseOf,
+  type CallResult,
+  type Demand,
   failureOf,
   type GuardContext,
   type GuardState,
@@ -36,7 +34,6 @@ import {
   wasTriedWhileHealthy,
   withAttempt,
   withFailure,
-  withFinal,
   withGood,
   withoutFailures,
   withoutWithdrawn,
@@ -46,86 +43,40 @@ import {
 import { changedPartKeys } from './parts.js';
 import { distinctFrom, hasSameData, isVariant, variantOf } from './variants.js';
 
-export type Task =
-  | { readonly type: 'restore' | 'check' | 'refresh' }
-  | { readonly type: 'try'; readonly content: Content };
+/** Work that takes the guard out of the phase `idle`. */
+export type Task = { readonly atMs: number; readonly begin: (state: GuardState, context: GuardContext) => GuardState };
 
-/** The result of the call of the current phase. Each phase fills in the fields that it has measured. */
-export interface CallResult {
-  readonly failure?: CallFailure | null;
-  readonly health?: RouterHealth | undefined;
-  readonly hasContact?: boolean;
-  readonly fingerprint?: string | undefined;
-}
-
-export type GuardInput =
-  | {
-      readonly type: 'want';
-      readonly content: Content;
-      readonly position: Position;
-      readonly router: 'enabled' | 'disabled' | 'absent';
-      readonly isStaged: boolean;
-    }
-  /** `retry` is an operator's request, and `plan` precedes the choice of the next task. */
-  | { readonly type: 'retry' | 'overwritten' | 'stop' | 'plan' }
-  | Task
-  | ({ readonly type: 'result' } & CallResult);
-
-export interface Verdict {
-  readonly key: string;
-  readonly outcome: Outcome;
-}
-
-type Step = readonly [GuardState, ...Verdict[]];
+/** The next state, and the verdicts to report. */
+export type Step = readonly [GuardState, ...{ readonly key: string; readonly outcome: Outcome }[]];
 
 const idle = (state: GuardState): GuardState => ({ ...state, phase: { name: 'idle' } });
+const trialOf = ({ probation }: GuardState, key?: string) => probation.find(({ content }) => content.key === key);
 
-export function reduce(state: GuardState, input: GuardInput, context: GuardContext): Step {
-  switch (input.type) {
-    case 'want':
-      return [want(state, input, context)];
-    case 'retry':
-      // Unverified data is tried from the earlier data again, which shows whether that works by now.
-      return [
-        {
-          ...withoutFailures(state),
-          probation: verifiedTrials(state),
-          isRefreshDue: true,
-          restore: { ...state.restore, atMs: 0 },
-        },
-      ];
-    case 'overwritten':
-      return [{ ...state, isOverwritten: true }];
-    case 'stop':
-      // A router that is stopped during a probation has not died.
-      return [state.record.suspect?.isApplying === false ? withRecord(state, { suspect: null }) : state];
-    case 'plan':
-      return plan(judgeRecovery(state, context), context);
-    case 'restore':
-      return [restore(state, restoreReason(state, context), null, context)];
-    case 'refresh':
-      return [{ ...state, isRefreshDue: false, phase: { name: 'refreshing', running: state.running ?? noConfig } }];
-    case 'check':
-      return [{ ...state, phase: { name: 'checking', candidate: null, isResumed: false } }];
-    case 'try': {
-      const isResumed = input.content === state.resumed && !state.rejected.has(input.content.key);
-      return [{ ...state, phase: { name: 'checking', candidate: input.content, isResumed } }];
-    }
-    case 'result':
-      return takeResult(state, input, context);
-  }
+/** An operator's request. Unverified data is tried from the earlier data again, which shows whether that works by now. */
+export function retry(state: GuardState): GuardState {
+  const due = { isRefreshDue: true, checkAtMs: 0, restore: { ...state.restore, atMs: 0 } };
+  return { ...withoutFailures(state), ...due, probation: verifiedTrials(state) };
+}
+
+function beginCheck(state: GuardState, candidate: Content | null): GuardState {
+  const isResumed = candidate !== null && candidate === state.resumed && !state.rejected.has(candidate.key);
+  return { ...state, phase: { name: 'checking', candidate, isResumed } };
+}
+
+function beginRefresh(state: GuardState): GuardState {
+  return { ...state, isRefreshDue: false, phase: { name: 'refreshing', running: state.running ?? noConfig } };
 }
 
 /** The first task that is due, or else the one that is due next. */
-export function nextTask(state: GuardState, context: GuardContext): (Task & { readonly atMs: number }) | undefined {
+export function nextTask(state: GuardState, context: GuardContext): Task | undefined {
   const base = baseOf(state, context);
-  const tasks: (Task & { readonly atMs: number })[] = [];
-  if (base !== null && base.key !== state.running?.key) tasks.push({ type: 'restore', atMs: state.restore.atMs });
-  if (context.renders && mayRefresh(state)) tasks.push({ type: 'refresh', atMs: 0 });
+  const tasks: Task[] = [];
+  if (base !== null && base.key !== state.running?.key) tasks.push({ begin: beginRestore, atMs: state.restore.atMs });
+  if (context.renders && mayRefresh(state)) tasks.push({ begin: beginRefresh, atMs: 0 });
   for (const content of context.isDisabled ? [] : [state.resumed, state.wanted])
     if (content !== null && content.key !== base?.key)
-      tasks.push({ type: 'try', content, atMs: state.rejected.get(content.key)?.atMs ?? 0 });
-  if (state.running !== null) tasks.push({ type: 'check', atMs: state.checkAtMs });
+      tasks.push({ begin: (now) => beginCheck(now, content), atMs: state.rejected.get(content.key)?.atMs ?? 0 });
+  if (state.running !== null) tasks.push({ begin: (now) => beginCheck(now, null), atMs: state.checkAtMs });
   return tasks.find(({ atMs }) => atMs <= context.nowMs) ?? tasks.sort((one, other) => one.atMs - other.atMs)[0];
 }
 
@@ -135,41 +86,48 @@ function mayRefresh({ isRefreshDue, running, wanted, record }: GuardState): bool
   return running.key === record.good?.key || !isVariant(running) || !record.deaths.includes(running.key);
 }
 
-function want(
+export function want(
   given: GuardState,
-  { content, position, router, isStaged }: Extract<GuardInput, { type: 'want' }>,
+  { content, position, router, isStaged }: Demand,
   context: GuardContext,
 ): GuardState {
   // A disabled router keeps its records, and continues with them when it is enabled again.
-  if (router === 'disabled') return { ...given, wanted: content, isDeleted: false };
+  if (router === 'disabled')
+    return { ...given, wanted: content, demand: given.demand === 'deleted' ? 'stable' : given.demand };
   const { key } = content;
   let state = given;
   if (state.record.wanted?.key !== key)
     state = withoutFailures(withRecord(fallbacksAfterChange(state, content, isStaged), { wanted: { key, position } }));
-  const isKept = content.data === null && context.keepsRemoved && passedContents(state).at(-1)?.data != null;
+  // Hand-written files are better than a first config that fails before it has become the last good data.
+  const isFailedTakeover = context.hasOriginals && state.record.good?.data === null && state.health?.healthy === false;
+  const isKept =
+    content.data === null && context.keepsRemoved && !isFailedTakeover && passedContents(state).at(-1)?.data != null;
   const isUndone = hasSameData(state.record.good, content) && !hasSameData(state.resumed, content);
   if (isUndone && !isKept) state = { ...state, resumed: null };
   const passed = passedContents(state);
   const asked = isKept ? (passed.at(-1) ?? content) : content;
   const known = [state.wanted, passed.at(-1)].find((each) => hasSameData(each, asked));
   const wanted = known ?? (context.renders && asked.data !== null ? distinctFrom(passed, asked) : asked);
-  return { ...state, wanted, isKept, isStaged, isDeleted: router === 'absent' && !isKept };
+  if (isKept || router === 'absent') return { ...state, wanted, demand: isKept ? 'kept' : 'deleted' };
+  return { ...state, wanted, demand: isStaged ? 'staged' : 'stable' };
 }
 
 /** Returns the verdict on the wanted data, if there is one. */
-function plan(given: GuardState, { isDisabled }: GuardContext): Step {
-  let state = given.isOverwritten ? { ...given, running: null } : given;
+export function plan(given: GuardState, context: GuardContext): Step {
+  const { isDisabled } = context;
+  let state = { ...judgeRecovery(given, context), running: given.isOverwritten ? null : given.running };
   // A deleted router must stop whatever the consequences, so it has nothing to go back to.
-  if (state.isDeleted || (state.record.good === null && state.wanted?.data === null)) state = withGood(state, noConfig);
+  if (state.demand === 'deleted' || (state.record.good === null && state.wanted?.data === null))
+    state = withGood(state, noConfig);
   const key = (isDisabled ? noConfig : state.wanted)?.key;
   if (key === undefined) return [state];
-  if (state.isKept && !isDisabled) return [state, { key: noConfig.key, outcome: null }];
-  const whileRunning = key === state.record.unverified ? state.unverifiedOutcome : null;
+  if (state.demand === 'kept' && !isDisabled) return [state, { key: noConfig.key, outcome: null }];
+  const whileRunning = key === state.record.unverified ? trialOf(state, key)?.outcome : null;
   const outcome = key === state.running?.key ? whileRunning : state.rejected.get(key)?.outcome;
   return outcome === undefined ? [state] : [state, { key, outcome }];
 }
 
-function takeResult(state: GuardState, result: CallResult, context: GuardContext): Step {
+export function takeResult(state: GuardState, result: CallResult, context: GuardContext): Step {
   const { phase } = state;
   const { failure = null, health, hasContact = false } = result;
   switch (phase.name) {
@@ -187,32 +145,25 @@ function takeResult(state: GuardState, result: CallResult, context: GuardContext
         fingerprint === undefined ? running : distinctFrom(passedContents(state), variantOf(running, fingerprint));
       return [idle({ ...state, wanted })];
     }
-    case 'applying':
-      if (failure === null) return [{ ...state, phase: { name: 'testing-health', trial: phase.trial } }];
-      return [goBack(state, phase.trial, failure.isTimeout ? 'timeout' : 'threw', failure.reason, context)];
-    case 'testing-health': {
+    case 'applying': {
       const { trial } = phase;
+      if (failure !== null) return [goBack(state, trial, failure.cause, failure.reason, context)];
       if (health?.healthy === false && mustBeHealthy(state, trial, context))
-        return [goBack(state, trial, 'unhealthy', unhealthyText(health), context)];
+        return [goBack(state, trial, 'unhealthy', `health check failed (${health.reason})`, context)];
       return trial.hadContact
         ? [{ ...state, phase: { name: 'testing-contact', trial, health } }]
         : pass(state, trial, health, context);
     }
     case 'testing-contact': {
       if (hasContact) return pass(state, phase.trial, phase.health, context);
-      const limit = formatDuration(context.times.contactTimeoutMs);
-      return [
-        goBack(state, phase.trial, 'cut-off', `no controller answered over a new connection within ${limit}`, context),
-      ];
+      const reason = `no controller answered over a new connection within ${formatDuration(context.times.contactTimeoutMs)}`;
+      return [goBack(state, phase.trial, 'cut-off', reason, context)];
     }
     case 'restoring':
-      if (failure === null)
-        return [{ ...state, phase: { name: 'testing-base', base: phase.base, revert: phase.revert } }];
-      return failRestore(state, phase, failure.reason, context);
-    case 'testing-base':
+      if (failure !== null) return failRestore(state, phase, failure.reason, context);
       return endRestore(withRunning(state, phase.base, health, context), phase.revert, context);
     case 'confirming-cut-off':
-      return reject(state, phase.failure, hasContact);
+      return reject(state, phase.revert.failure, blame(phase.revert, hasContact) === 'proven' ? Infinity : undefined);
   }
 }
 
@@ -220,7 +171,7 @@ function takeResult(state: GuardState, result: CallResult, context: GuardContext
 function takeCheck(given: GuardState, health: RouterHealth | undefined, context: GuardContext): GuardState {
   let state = given;
   const { running } = state;
-  const trial = state.probation.find(({ content }) => content.key === running?.key);
+  const trial = trialOf(state, running?.key);
   const isUnverified = running !== null && running.key === state.record.unverified;
   if (isUnverified && trial !== undefined && health?.healthy !== false) {
     const probation = [...verifiedTrials(state), { ...trial, wasHealthy: true }];
@@ -230,12 +181,13 @@ function takeCheck(given: GuardState, health: RouterHealth | undefined, context:
     // If the model's data was given up for its health, going back no longer helps, so it gets further attempts.
     const failure = failureOf(state, state.wanted?.key);
     const key = failure?.cause === 'unhealthy' ? failure.key : '';
-    if (failure?.final === true || state.health?.healthy !== false) state = withFinal(state, key, false);
+    if (failure?.final === true || state.health?.healthy !== false) state = withAttempt(state, key, { atMs: 0 });
     const isRetryDue = (state.rejected.get(key)?.atMs ?? Infinity) <= context.nowMs;
     // Data that has worked is not exchanged for no config at all, which could serve nothing.
     const hasEarlierData = state.probation.length > 1 || state.record.good?.data != null;
-    if (trial?.wasHealthy === true && hasEarlierData && !isRetryDue && state.probationEndsAtMs < Infinity)
-      return goBack(state, trial, 'unhealthy', unhealthyText(health), context);
+    const isSuspect = trial && blame({ workedBefore: trial.wasHealthy, wasSuspected: false }, 'unknown') !== 'none';
+    if (isSuspect && hasEarlierData && !isRetryDue && state.probationEndsAtMs < Infinity)
+      return goBack(state, trial, 'unhealthy', `health check failed (${health.reason})`, context);
   }
   if (running !== null && context.nowMs >= state.probationEndsAtMs) {
     const deaths = state.record.deaths.filter((key) => key !== running.key);
@@ -247,7 +199,7 @@ function takeCheck(given: GuardState, health: RouterHealth | undefined, context:
 }
 
 function becomesGood(state: GuardState, trial: Trial, { nowMs }: GuardContext): boolean {
-  if (state.isStaged || !withoutWithdrawn(state, state.wanted).probation.includes(trial)) return false;
+  if (state.demand === 'staged' || !withoutWithdrawn(state, state.wanted).probation.includes(trial)) return false;
   // If the probation has ended while the data was staged, the rollout must have kept the data.
   return state.probationEndsAtMs === Infinity
     ? hasSameData(trial.content, state.wanted)
@@ -272,7 +224,7 @@ function beginTrial(
   const parts = changedPartKeys(renderedTypes, content.data, (state.probation.at(-1)?.content ?? good).data);
   const trial = { content, wasHealthy, hadContact: hasContact, isRetry: cause === 'unhealthy', mayHaveHarmed, parts };
   const noted = renders && wasHealthy ? withTriedWhileHealthy(state, trial, true) : state;
-  return apply({ ...withRecord(noted, { good }), recovering: null }, content, {
+  return apply(withRecord(noted, { good }), content, {
     name: 'applying',
     trial,
     reason: isResumed ? 'start' : 'change',
@@ -286,19 +238,18 @@ function apply(state: GuardState, { key }: Content, phase: Phase): GuardState {
 function pass(given: GuardState, trial: Trial, health: RouterHealth | undefined, context: GuardContext): Step {
   const { content } = trial;
   const kept = verifiedTrials(withoutWithdrawn(given, content)).filter((each) => each.content.key !== content.key);
-  const probation = content.key === given.record.good?.key ? [] : [...kept, trial].slice(-limits.probationsMax);
+  const isGood = content.key === given.record.good?.key;
   const hasPassedBefore = content.key === given.resumed?.key && content.key !== given.record.unverified;
   // For other handlers, release 0.4.0 promises that an unhealthy router accepts any change.
-  const isUnverified = context.renders && health?.healthy === false && !hasPassedBefore && probation.length > 0;
+  const isUnverified = context.renders && health?.healthy === false && !hasPassedBefore && !isGood;
   const outcome = isUnverified
     ? { reason: `in place, but the health check still fails (${health.reason})`, unverified: true }
     : null;
   const cleared = withTriedWhileHealthy(withoutFailures(given, content.key), trial, false);
   const state = {
     ...withRecord(cleared, { unverified: isUnverified ? content.key : undefined }),
-    unverifiedOutcome: outcome,
     resumed: null,
-    probation,
+    probation: isGood ? [] : [...kept, { ...trial, outcome }].slice(-limits.probationsMax),
     isRefreshDue: content === given.resumed,
   };
   // A removal has no probation, or a restart would bring the removed config back for a moment.
@@ -316,16 +267,8 @@ function withRunning(
   const suspect = running.data === null ? null : { key: running.key, isApplying: false };
   const probationEndsAtMs = context.nowMs + context.times.probationMs;
   const restore = { atMs: 0, attempts: 0, reason: 'revert' } as const;
-  return withNextCheck(
-    {
-      ...withRecord(state, { suspect, ...(running.data !== null && { hasRun: true }) }),
-      running,
-      health,
-      probationEndsAtMs,
-      restore,
-    },
-    context,
-  );
+  const recorded = withRecord(state, { suspect, ...(running.data !== null && { hasRun: true }) });
+  return withNextCheck({ ...recorded, running, health, probationEndsAtMs, restore }, context);
 }
 
 function withNextCheck(state: GuardState, { nowMs, times }: GuardContext): GuardState {
@@ -356,23 +299,19 @@ function goBack(
   const hasHarmedAgain =
     trial.wasHealthy && trial.mayHaveHarmed && given.running === null && given.restore.error === undefined;
   const noted = context.renders && trial.wasHealthy ? withTriedWhileHealthy(state, trial, true) : state;
-  return restore(noted, 'revert', { failure, isRepeated: trial.wasHealthy && trial.isRetry, hasHarmedAgain }, context);
+  const workedBefore = cause === 'cut-off' ? trial.hadContact : trial.wasHealthy;
+  const wasSuspected = cause === 'cut-off' ? failure.attempts > 1 : trial.isRetry;
+  return beginRestore(noted, context, { failure, workedBefore, wasSuspected, hasHarmedAgain });
 }
 
-function restoreReason(state: GuardState, context: GuardContext): ApplyReason {
-  const { reason, error } = state.restore;
-  const isWanted = context.isDisabled || baseOf(state, context)?.key === state.wanted?.key;
-  return state.running !== null || (reason === 'revert' && error !== undefined && isWanted) ? 'change' : reason;
-}
-
-function restore(state: GuardState, reason: ApplyReason, revert: Revert | null, context: GuardContext): GuardState {
+function beginRestore(state: GuardState, context: GuardContext, revert: Revert | null = null): GuardState {
   const base = baseOf(state, context) ?? noConfig;
-  return apply({ ...state, isRefreshDue: state.isRefreshDue || reason !== 'revert' }, base, {
-    name: 'restoring',
-    base,
-    reason,
-    revert,
-  });
+  const { reason: planned, error } = state.restore;
+  const isWanted = context.isDisabled || base.key === state.wanted?.key;
+  const isChange = state.running !== null || (planned === 'revert' && error !== undefined && isWanted);
+  const reason = revert !== null ? 'revert' : isChange ? 'change' : planned;
+  const isRefreshDue = state.isRefreshDue || reason !== 'revert';
+  return apply({ ...state, isRefreshDue }, base, { name: 'restoring', base, reason, revert });
 }
 
 /** The base is tried for ever. */
@@ -393,21 +332,15 @@ function failRestore(
 /** Failing health and lost contact may be coincidences, such as an outage of a backend or of the network. */
 function endRestore(state: GuardState, revert: Revert | null, context: GuardContext): Step {
   if (revert === null) return [idle(state)];
-  const { failure, isRepeated } = revert;
-  if (failure.cause === 'cut-off' && failure.attempts > 1)
-    return [{ ...state, phase: { name: 'confirming-cut-off', failure } }];
+  const { failure } = revert;
   const { key, cause, final } = failure;
-  const retriedAt = (atMs: number): Step =>
-    reject(withAttempt(withFinal(state, key, false), key, { atMs }), { ...failure, final: false }, false);
-  if (awaitsRecovery(state, revert, context)) {
-    const [next, ...verdicts] = retriedAt(context.nowMs + limits.recoveryWaitMs);
-    return [{ ...next, recovering: revert }, ...verdicts];
-  }
+  if (cause === 'cut-off' && revert.wasSuspected) return [{ ...state, phase: { name: 'confirming-cut-off', revert } }];
+  if (awaitsRecovery(state, revert, context))
+    return reject(withAttempt(state, key, { undecided: revert }), failure, context.nowMs + limits.recoveryWaitMs);
   // A program that refuses the earlier data too, for example because it is not running, says nothing about the new data.
-  if (cause === 'threw' && final && state.running === null) return retriedAt(state.restore.atMs);
-  if (cause !== 'unhealthy' || reportedHealth(state)?.healthy === false) return reject(state, failure, false);
-  if (isRepeated) return reject(state, failure, true);
-  return retriedAt(secondAttemptAtMs(context));
+  if (cause === 'threw' && final && state.running === null) return reject(state, failure, state.restore.atMs);
+  const hasHelped = cause === 'unhealthy' && reportedHealth(state)?.healthy !== false;
+  return reject(state, failure, hasHelped ? attemptAfterRecoveryAtMs(revert, context) : undefined);
 }
 
 /** A program that the data has killed needs time to start again, so it is too early to say whether going back helps. */
@@ -417,24 +350,22 @@ function awaitsRecovery(state: GuardState, { failure, hasHarmedAgain }: Revert, 
   return state.running === null && baseOf(state, context)?.data != null;
 }
 
-function judgeRecovery(given: GuardState, context: GuardContext): GuardState {
-  if (given.recovering === null || given.running === null || reportedHealth(given)?.healthy === false) return given;
-  const { failure, hasHarmedAgain } = given.recovering;
-  const state = withAttempt({ ...given, recovering: null }, failure.key, { atMs: secondAttemptAtMs(context) });
-  return reject(state, { ...failure, final: false }, hasHarmedAgain)[0];
+function judgeRecovery(state: GuardState, context: GuardContext): GuardState {
+  const revert = [...state.rejected.values()].find(({ undecided }) => undecided)?.undecided;
+  if (revert === undefined || state.running === null || reportedHealth(state)?.healthy === false) return state;
+  // A late recovery may be the end of an outage, so it proves only a failure that followed the change at once.
+  const atMs = attemptAfterRecoveryAtMs({ ...revert, wasSuspected: revert.hasHarmedAgain }, context);
+  return reject(withAttempt(state, revert.failure.key, { undecided: undefined }), revert.failure, atMs)[0];
 }
 
 /** The second attempts of a fleet are spread out, so that bad data does not stop all routers at once again. */
-function secondAttemptAtMs({ nowMs, times, random }: GuardContext): number {
+function attemptAfterRecoveryAtMs(evidence: Evidence, { nowMs, times, random }: GuardContext): number {
+  if (blame(evidence, true) === 'proven') return Infinity;
   return nowMs + (times.healthIntervalMs * limits.healthIntervalsMax * (1 + random)) / 2;
 }
 
-function reject(state: GuardState, failure: Failure, isToBlame: boolean): Step {
-  const { key } = failure;
-  const outcome = outcomeOf({ ...failure, final: failure.final || isToBlame }, state.running !== null);
-  return [idle(withAttempt(isToBlame ? withFinal(state, key, true) : state, key, { outcome })), { key, outcome }];
-}
-
-function unhealthyText({ reason }: RouterHealth): string {
-  return `health check failed (${reason})`;
+/** Without `atMs`, the next attempt stays as it was planned. */
+function reject(state: GuardState, failure: Failure, atMs = state.rejected.get(failure.key)?.atMs ?? 0): Step {
+  const outcome = outcomeOf({ ...failure, final: atMs === Infinity }, state.running !== null);
+  return [idle(withAttempt(state, failure.key, { outcome, atMs })), { key: failure.key, outcome }];
 }

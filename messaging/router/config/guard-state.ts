@@ -1,8 +1,10 @@
 /** The state of the guard of one config handler, and the records that it keeps of failures. Pure. */
+import type { Position } from '../../position.js';
 import type { RouterHealth } from '../../schemas/rollout.js';
 import { reasonOf } from '../apply/verdicts.js';
 import { routerLimits as limits } from '../limits.js';
-import type { ApplyReason, HandlerCalls } from './config-handler.js';
+import { blame, type Evidence } from './blame.js';
+import type { ApplyReason, CallFailure, HandlerTraits } from './config-handler.js';
 import { type ConfigRecord, type Content, contentOf, type Failure } from './config-store.js';
 import type { Outcome } from './config-versions.js';
 import { hasSameData } from './variants.js';
@@ -20,15 +22,23 @@ export interface Trial {
   readonly mayHaveHarmed: boolean;
   /** The keys of the configs that this data changes, if an agent renders several together. */
   readonly parts: readonly string[];
+  /** The verdict with which the trial ended, if the data stayed in place. */
+  readonly outcome?: Outcome;
 }
 
 /** The failure because of which the router goes back. */
-export interface Revert {
+export interface Revert extends Evidence {
   readonly failure: Failure;
-  /** Whether the data has failed a health check before, and has now made a healthy router unhealthy. */
-  readonly isRepeated: boolean;
   /** Whether the data has now failed on an agent's healthy program for the second time in a row. */
   readonly hasHarmedAgain: boolean;
+}
+
+interface Rejected {
+  readonly outcome: Outcome;
+  /** The time of the next attempt; infinite if the data is given up. */
+  readonly atMs: number;
+  /** Set until the program has recovered, which shows that going back has helped. */
+  readonly undecided?: Revert | undefined;
 }
 
 /** In each phase but `idle`, the guard waits for the result of one call. */
@@ -39,13 +49,27 @@ export type Phase =
   /** Asks the handler whether the running data would now be rendered differently. */
   | { readonly name: 'refreshing'; readonly running: Content }
   | { readonly name: 'applying'; readonly trial: Trial; readonly reason: ApplyReason }
-  | { readonly name: 'testing-health'; readonly trial: Trial }
   | { readonly name: 'testing-contact'; readonly trial: Trial; readonly health: RouterHealth | undefined }
   /** Applies the base: the newest data on probation, or else the last good data. */
   | { readonly name: 'restoring'; readonly base: Content; readonly reason: ApplyReason; readonly revert: Revert | null }
-  | { readonly name: 'testing-base'; readonly base: Content; readonly revert: Revert | null }
   /** Finds out whether going back has ended a loss of contact. */
-  | { readonly name: 'confirming-cut-off'; readonly failure: Failure };
+  | { readonly name: 'confirming-cut-off'; readonly revert: Revert };
+
+/** The result of the call of the current phase. Each phase fills in the fields that it has measured. */
+export interface CallResult {
+  readonly failure?: CallFailure | null;
+  readonly health?: RouterHealth | undefined;
+  readonly hasContact?: boolean;
+  readonly fingerprint?: string | undefined;
+}
+
+/** The data that the model asks for. */
+export interface Demand {
+  readonly content: Content;
+  readonly position: Position;
+  readonly router: 'enabled' | 'disabled' | 'absent';
+  readonly isStaged: boolean;
+}
 
 export interface GuardState {
   readonly phase: Phase;
@@ -53,11 +77,8 @@ export interface GuardState {
   readonly record: Readonly<Omit<ConfigRecord, 'latest'>>;
   /** The data that the model asks for; null until a model is known. */
   readonly wanted: Content | null;
-  readonly isDeleted: boolean;
-  /** Whether `wanted` is earlier data, which is kept although the model has no config. */
-  readonly isKept: boolean;
-  /** Whether a rollout may still withdraw `wanted`, which therefore does not become the last good data yet. */
-  readonly isStaged: boolean;
+  /** `staged`: a rollout may still withdraw `wanted`. `kept`: its config is removed. `deleted`: the router is. */
+  readonly demand: 'stable' | 'staged' | 'kept' | 'deleted';
   readonly isRefreshDue: boolean;
   /** The data that the program runs; null if that is unknown. */
   readonly running: Content | null;
@@ -70,12 +91,7 @@ export interface GuardState {
   readonly probationEndsAtMs: number;
   /** Data that was on probation when the previous process ended. It runs first, even without a model. */
   readonly resumed: Content | null;
-  /** The verdict on each rejected content, and the time of the next attempt. */
-  readonly rejected: ReadonlyMap<string, { readonly outcome: Outcome; readonly atMs: number }>;
-  /** The verdict on the data that `record.unverified` names. */
-  readonly unverifiedOutcome?: Outcome;
-  /** Set until the program has recovered from a failure, which shows that going back has helped. */
-  readonly recovering: Revert | null;
+  readonly rejected: ReadonlyMap<string, Rejected>;
   /** The next attempt to apply the base, and the error of the last one. */
   readonly restore: {
     readonly atMs: number;
@@ -85,13 +101,9 @@ export interface GuardState {
   };
 }
 
-export interface GuardContext {
+export interface GuardContext extends HandlerTraits {
   readonly nowMs: number;
-  readonly times: HandlerCalls['times'];
   readonly isDisabled: boolean;
-  readonly renders: boolean;
-  readonly renderedTypes: readonly string[];
-  readonly keepsRemoved: boolean;
   /** From 0 to below 1. */
   readonly random: number;
 }
@@ -103,9 +115,7 @@ export function initialState({ latest, ...saved }: ConfigRecord, context: GuardC
     phase: { name: 'idle' },
     record: { ...saved, failures },
     wanted: null,
-    isDeleted: false,
-    isKept: false,
-    isStaged: false,
+    demand: 'stable',
     isRefreshDue: true,
     running: null,
     isOverwritten: false,
@@ -115,27 +125,18 @@ export function initialState({ latest, ...saved }: ConfigRecord, context: GuardC
     probationEndsAtMs: Infinity,
     resumed: latest,
     rejected: new Map(),
-    recovering: null,
     restore: { atMs: 0, attempts: 0, reason: 'start' },
   };
   for (const failure of failures) state = withRejection(state, failure, 0);
   for (const [key, { length }] of Map.groupBy(saved.deaths, (each) => each)) {
     if (length < limits.deathsMax) continue;
+    const reason = `the router stopped ${length} times while it tried this config`;
     // The last good data is never given up, but it waits for a moment, so that a fix can arrive first.
     if (key === saved.good?.key)
       state = { ...state, restore: { ...state.restore, atMs: context.nowMs + limits.fixWaitMs } };
-    else
-      [state] = withFailure(
-        state,
-        { key, cause: 'died', reason: `the router stopped ${length} times while it tried this config` },
-        context,
-      );
+    else [state] = withFailure(state, { key, cause: 'died', reason }, context);
   }
   return withRecord(state, { deaths: state.record.deaths.slice(-limits.deathsKeptMax) });
-}
-
-export function savedRecord({ record, resumed, probation }: GuardState): ConfigRecord {
-  return { ...record, latest: resumed ?? probation.at(-1)?.content ?? null };
 }
 
 /** Undefined if the program has no health check, runs no config, or is being given data that has made it unhealthy. */
@@ -143,7 +144,7 @@ export function reportedHealth({ restore: { error }, running, health, phase }: G
   const isOutdated =
     'trial' in phase
       ? phase.trial.isRetry && phase.trial.mayHaveHarmed
-      : 'revert' in phase && phase.revert?.isRepeated === true && phase.revert.hasHarmedAgain;
+      : phase.name === 'restoring' && phase.revert?.wasSuspected === true && phase.revert.hasHarmedAgain;
   if (error === undefined && isOutdated && health?.healthy === true) return undefined;
   if (error === undefined) return running?.data === null ? undefined : health;
   return { healthy: false, reason: reasonOf(`the last good config cannot be applied: ${error}`) };
@@ -189,12 +190,9 @@ export function withTriedWhileHealthy(state: GuardState, { content, parts }: Tri
 export function mustBeHealthy(state: GuardState, trial: Trial, context: GuardContext): boolean {
   // After an undo, going back would lead to this very data.
   if (baseOf(withoutWithdrawn(state, trial.content), context)?.key === trial.content.key) return false;
-  return (
-    trial.wasHealthy ||
-    trial.isRetry ||
-    trial.mayHaveHarmed ||
-    trial.parts.some((key) => wasTriedWhileHealthy(state, key))
-  );
+  const wasSuspected =
+    trial.isRetry || trial.mayHaveHarmed || trial.parts.some((key) => wasTriedWhileHealthy(state, key));
+  return blame({ workedBefore: trial.wasHealthy, wasSuspected }, 'unknown') !== 'none';
 }
 
 /** The probation without the data that has never passed a health check. */
@@ -249,15 +247,12 @@ function withRejection(state: GuardState, failure: Failure, retryAtMs: number): 
 }
 
 /** Changes a rejection, unless it was forgotten in the meantime. */
-export function withAttempt(state: GuardState, key: string, change: { atMs?: number; outcome?: Outcome }): GuardState {
+export function withAttempt(state: GuardState, key: string, change: Partial<Rejected>): GuardState {
   const held = state.rejected.get(key);
-  return held === undefined ? state : { ...state, rejected: new Map(state.rejected).set(key, { ...held, ...change }) };
-}
-
-/** Gives rejected data up, or allows it another attempt at once. */
-export function withFinal(state: GuardState, key: string, final: boolean): GuardState {
+  if (held === undefined) return state;
+  const final = (change.atMs ?? held.atMs) === Infinity;
   const failures = state.record.failures.map((each) => (each.key === key ? { ...each, final } : each));
-  return withAttempt(withRecord(state, { failures }), key, { atMs: final ? Infinity : 0 });
+  return { ...withRecord(state, { failures }), rejected: new Map(state.rejected).set(key, { ...held, ...change }) };
 }
 
 /** Forgets the failures of one content, or of all. */

@@ -1,5 +1,4 @@
 /** Takes the data of a handler apart into that of each config type. Pure. */
-import { isDeepStrictEqual } from 'node:util';
 import { isJsonMap } from '../../kinds/document.js';
 import { contentOf } from './config-store.js';
 import type { ConfigTypes } from './effective-config.js';
@@ -11,15 +10,10 @@ export function partOf(types: ConfigTypes, data: unknown, type: string): unknown
 }
 
 /** The data with another config of one type; null if no config is left. */
-export function withPart(types: ConfigTypes, data: unknown, type: string, part: unknown): unknown {
-  if (typeof types === 'string') return part;
+export function withPart(types: readonly string[], data: unknown, type: string, part: unknown): unknown {
   const parts = types.map((each) => [each, each === type ? part : partOf(types, data, each)]);
   const present = parts.filter(([, each]) => each !== null);
   return present.length === 0 ? null : Object.fromEntries(present);
-}
-
-export function changedTypes(types: ConfigTypes, data: unknown, previous: unknown): readonly string[] {
-  return [types].flat().filter((type) => !isDeepStrictEqual(partOf(types, data, type), partOf(types, previous, type)));
 }
 
 /** A hash for each type, which stays the same when the config of another type changes. */

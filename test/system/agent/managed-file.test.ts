@@ -3,69 +3,13 @@ import * as fs from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
 import { editsKeptMax } from '../../../console/agent/edit-keeper.js';
-import { ManagedFiles } from '../../../console/agent/managed-files.js';
 import { legacyKeyOf } from '../../../console/agent/record.js';
-import type { ApplyRule, FileRule } from '../../../console/agent/rule.js';
 import { noConfig } from '../../../messaging/router/config/guard-state.js';
 import { isAlive, signalIfThere } from '../../support/children.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
+import { type Given, load, machine, never } from './support/machine.js';
 
-const never = new AbortController().signal;
 const asRoot = process.getuid?.() === 0 ? test : test.skip;
-/** Appends the file that the program would load to `loads`. */
-const load = '{ cat "$QUORATE_FILE" || echo none; } >>"$HERE/loads" 2>&-';
-
-type Given = Partial<ApplyRule & FileRule>;
-
-function machine(rule: Given = {}) {
-  const here = temporaryDirectory('agent');
-  const at = (name: string): string => path.join(here, name);
-  const file = at('conf.d/site.conf');
-  const read = (name: string): string => (fs.existsSync(at(name)) ? fs.readFileSync(at(name), 'utf8') : '');
-  /** As with the guard, the last two values that were applied count as having passed. */
-  let passed = [noConfig.key];
-  /** Each call stands for a new start of the agent. */
-  const start = (changed: Given = {}) => {
-    const given = {
-      path: file,
-      render: "tr -d '\"'",
-      reload: load,
-      timeout: 60_000,
-      healthDelay: 0,
-      ...rule,
-      ...changed,
-    };
-    const env = { PATH: process.env['PATH'], HERE: here };
-    const managed = new ManagedFiles(
-      { types: 'site.v1', files: [given], ...given },
-      { name: 'site.v1', folder: at('data'), routerId: 'edge', env, log: () => undefined },
-    );
-    return {
-      managed,
-      async apply(data: unknown, signal = never, key = data === undefined ? noConfig.key : JSON.stringify(data)) {
-        const reason = data !== undefined && passed.includes(key) ? 'revert' : 'change';
-        await managed.apply(data, { signal, key, passed, reason, revision: 'r1' });
-        passed = passed.includes(key) ? passed.slice(0, passed.indexOf(key) + 1) : [...passed, key].slice(-2);
-      },
-      health: () => managed.checkHealth(never),
-    };
-  };
-  return {
-    at,
-    file,
-    read,
-    start,
-    site: () => read('conf.d/site.conf'),
-    loads: () => read('loads').split('\n').slice(0, -1),
-    pid: () => eventually(() => Number(read('pid')) || undefined, { what: 'the child to start' }),
-    writeByHand(contents: string | Buffer, mode = 0o644): void {
-      fs.mkdirSync(at('conf.d'), { recursive: true });
-      fs.writeFileSync(file, contents, { mode });
-    },
-  };
-}
-
 const ends = (pid: number) => eventually(() => !isAlive(pid), { what: 'the child to end' });
 
 test('the data is written as JSON, and an unchanged file causes no reload, even after a restart', async (t) => {
@@ -349,6 +293,7 @@ for (const [title, health, code, hasFile] of [
   ['an unhealthy program after its reload', 'false', 0, true],
   ['a healthy program without a file', isUp, 7, false],
   ['an unhealthy program without a file', 'false', 52, false],
+  ['a program without a file whose health then fails in another way', `${isUp} || exit 7; exit 22`, 7, false],
 ] as const)
   test(`a config that kills ${title} stays off the disk, even if another config changes`, async (t) => {
     const { change, site } = withTwoTypes({ health, reload: reloadThatKills(code) });
@@ -363,7 +308,7 @@ for (const [title, health, code, hasFile] of [
   });
 
 test('a program that has never run gets its first file', async (t) => {
-  const { change, site } = withTwoTypes({ health: 'false', reload: 'echo "$$: not running" >&2; false' });
+  const { change, site } = withTwoTypes({ health: 'false', reload: 'echo "$(mktemp -u): not running" >&2; false' });
   await t.throwsAsync(change('first', 'one'));
   await t.throwsAsync(change('first', 'one'), { message: /^the program is down/ });
   t.regex(site(), /first/);

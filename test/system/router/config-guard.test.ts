@@ -356,3 +356,20 @@ test('a harmful config does not stay as unverified when another config of its ru
   await program.want('sick+other', 20_000);
   t.like(program.outcomeOf('sick+other'), { reverted: true, unverified: undefined });
 });
+
+for (const router of ['enabled', 'absent'] as const)
+  test(`onRemove keep gives way to hand-written files if a failing first config is undone (${router} router)`, async (t) => {
+    for (const [hasOriginals, fails, ranMs, left] of [
+      [true, true, 5_000, 'none'],
+      [true, false, 5_000, 'first'],
+      [true, true, 70_000, 'first'],
+      [false, true, 5_000, 'first'],
+    ] as const) {
+      const program = new GuardedProgram({ renders: true, onRemove: 'keep', hasOriginals });
+      await program.want('first', ranMs);
+      if (fails) program.sick.add('first');
+      await program.pass(10_000);
+      await program.want('none', 10_000, router);
+      t.deepEqual([program.calls.at(-1), program.outcomeOf('none')], [left, null]);
+    }
+  });

@@ -17,6 +17,7 @@ const stepMs = 250;
 
 interface Options extends Pick<RenderingHandler, 'onRemove'> {
   readonly renders?: boolean;
+  readonly hasOriginals?: boolean;
 }
 
 export class GuardedProgram {
@@ -49,11 +50,11 @@ export class GuardedProgram {
   readonly #handler: Partial<RenderingHandler>;
   readonly #rendered = new Map<string, string>();
 
-  constructor({ renders = false, onRemove }: Options = {}) {
+  constructor({ renders = false, onRemove, hasOriginals }: Options = {}) {
     const fingerprint = async (data: JsonMap) => (this.#render(data) === this.#runs ? undefined : this.#render(data));
     this.#handler = {
       onRemove,
-      rendering: renders ? { types: ['is', 'other'], fingerprint, drift: async () => [] } : undefined,
+      rendering: renders ? { types: ['is', 'other'], hasOriginals, fingerprint, drift: async () => [] } : undefined,
     };
     this.guard = this.#start();
   }
