@@ -62,6 +62,11 @@ export function needsRetry(applied: RouterView['applied']): boolean {
   return Boolean(applied?.rejectedCount || applied?.drift?.length);
 }
 
+/** Its program may run another revision than its files have, which a retry repairs. */
+export function isUnhealthyAgent(applied: RouterView['applied']): boolean {
+  return applied?.ignoresOtherTypes === true && applied.health?.healthy === false;
+}
+
 export function healthReasonOf(applied: RouterView['applied']): string {
   return applied?.health?.reason || 'no reason was given';
 }

@@ -5,7 +5,7 @@
 
 import { entityKey } from '../../../messaging/model/entity-key.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
-import { type ApplyState, needsRetry, unhealthyOf } from '../../../messaging/rollout.js';
+import { type ApplyState, isUnhealthyAgent, needsRetry, unhealthyOf } from '../../../messaging/rollout.js';
 import type { RouterEvent } from '../../../messaging/schemas/events.js';
 import type { Rejection } from '../../../messaging/schemas/rollout.js';
 import type { RouterDirect } from '../../../messaging/schemas/router.js';
@@ -104,9 +104,12 @@ export class RouterReports {
     return counts;
   }
 
-  /** Asks those of the online routers that reject a change or have drifted for another attempt, and returns their ids. */
+  /** Asks those of the online routers that reject a change, have drifted or are unhealthy agents, and returns their ids. */
   retry(routers: readonly string[]): string[] {
-    const asked = [...new Set(routers)].filter((id) => needsRetry(this.#options.presence.appliedOf(id)));
+    const asked = [...new Set(routers)].filter((id) => {
+      const applied = this.#options.presence.appliedOf(id);
+      return needsRetry(applied) || isUnhealthyAgent(applied);
+    });
     for (const router of asked) this.#options.tell(router, { v: protocolVersion, what: 'retry' });
     return asked;
   }

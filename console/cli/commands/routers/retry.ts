@@ -3,7 +3,7 @@ import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { judgeReports } from '../../../../messaging/report-verdict.js';
-import { namesText, needsRetry, reasonsText } from '../../../../messaging/rollout.js';
+import { healthReasonOf, isUnhealthyAgent, namesText, needsRetry, reasonsText } from '../../../../messaging/rollout.js';
 import { retriedAtOnceMax } from '../../../../messaging/schemas/rollout.js';
 import type { RouterView } from '../../../../messaging/schemas/router.js';
 import { allRouters } from '../../../model-files/cluster/read-routers.js';
@@ -28,13 +28,15 @@ interface Outcome {
   readonly pending: string[];
   /** The pending routers that still report drift. The reason names the files. */
   readonly drifted: { readonly router: string; readonly reason: string }[];
+  /** The agents that were asked only to reload. They reject nothing, so they do not fail the command. */
+  readonly unhealthy: { readonly router: string; readonly reason: string }[];
 }
 
 export const routersRetryCommand = defineCommand({
   path: ['routers', 'retry'],
   summary: 'Ask routers to try a rejected change again, or to repair drift',
   description:
-    'A router does not keep retrying a config that has harmed it. Use this command after you have removed the cause. An agent also renders files again that were changed or deleted by hand, and keeps a copy of each edit; in a terminal, the command asks first. The command waits for the outcome, and does not change the model.',
+    'A router does not keep retrying a config that has harmed it. Use this command after you have removed the cause. An agent also renders files again that were changed or deleted by hand, and keeps a copy of each edit; in a terminal, the command asks first. An unhealthy agent that you name reloads its program. The command waits for the outcome, and does not change the model.',
   changes: always,
   args: {
     id: argument({
@@ -61,13 +63,14 @@ export const routersRetryCommand = defineCommand({
           async (elapsedMs) => {
             const result = outcomeOf(before, await allRouters(client));
             const dueInMs = timeoutMs - elapsedMs();
-            return result.pending.length === 0 || dueInMs <= 0 ? { result } : { dueInMs };
+            return result.pending.length + result.unhealthy.length === 0 || dueInMs <= 0 ? { result } : { dueInMs };
           },
           { signal, pauseMinMs },
         ),
       );
       refuseFailure(outcome, timeoutMs);
-      const { applied } = outcome;
+      const { applied, unhealthy } = outcome;
+      for (const { router, reason } of unhealthy) out.warn(clean(`${router} is still unhealthy: ${reason}`));
       const edits = editsOf(before);
       const repaired = edits.length > 0 ? '; the drift is gone' : '';
       if (out.json) out.printJson({ applied, ...(edits.length > 0 && { edits }) });
@@ -119,7 +122,7 @@ function routersToRetry(routers: readonly RouterView[], id: string | undefined):
   const named = routers.filter((each) => each.online && (id === undefined || each.id === id));
   if (id !== undefined && named.length === 0)
     throw new QuorateError('not-found', `no router with the id ${id} is online`, { remedy: 'See `quorate routers`.' });
-  return named.filter(({ applied }) => needsRetry(applied));
+  return named.filter(({ applied }) => needsRetry(applied) || (id !== undefined && isUnhealthyAgent(applied)));
 }
 
 async function ask(client: ApiClient, routers: readonly RouterView[]): Promise<void> {
@@ -131,7 +134,7 @@ async function ask(client: ApiClient, routers: readonly RouterView[]): Promise<v
 /** A router keeps a rejection in its report during the attempt, and then removes it or counts the attempt. */
 function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[]): Outcome {
   const reports = new Map(routers.filter(({ online }) => online).map(({ id, applied }) => [id, applied]));
-  const outcome: Outcome = { applied: [], rejected: [], pending: [], drifted: [] };
+  const outcome: Outcome = { applied: [], rejected: [], pending: [], drifted: [], unhealthy: [] };
   for (const { id: router, applied: before } of asked) {
     const report = reports.get(router);
     const again = report?.rejected.find(
@@ -139,6 +142,8 @@ function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[])
         !before?.rejected.some((each) => each.kind === kind && each.id === id && each.attempts === attempts),
     );
     if (again !== undefined) outcome.rejected.push({ router, reason: again.reason, reverted: again.reverted });
+    else if (!needsRetry(before) && report?.health?.healthy !== true)
+      outcome.unhealthy.push({ router, reason: healthReasonOf(report ?? before) });
     // A process that has just started reports no rejections until it has handled its model.
     else if (report?.position != null && !needsRetry(report)) outcome.applied.push(router);
     else {
@@ -156,7 +161,7 @@ function refuseFailure(outcome: Outcome, timeoutMs: number): void {
     // These routers have made the attempt that the command waits for.
     rejections: rejected.map((each) => ({ ...each, final: true })),
   });
-  const details = { ...outcome };
+  const details = { applied, rejected, pending, drifted };
   if (verdict === 'rejected')
     throw new QuorateError(
       'change-rejected',
