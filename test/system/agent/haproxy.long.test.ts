@@ -144,9 +144,24 @@ step('a bad template is taken back, and a retry renders the corrected one', asyn
   t.deepEqual(await berlin.answersUntil('second green new-berlin'), ['second green berlin']);
 });
 
+step('a dead TLS listener is unhealthy, and a retry reloads the correct file', async (t) => {
+  await paris.runEdited('frontend web', 'frontend web\n  disabled');
+  await reports(/connect to 127.0.0.2/);
+  t.regex((await quorate('routers', 'retry', 'paris')).said, /applied by paris/);
+  await paris.answersUntil('first green orly');
+});
+
+step('an expired certificate is taken back', async (t) => {
+  t.regex((await apply([berlin.config('expired', 'second')], '--wait')).said, /certificate has expired/);
+  t.like(await apply([berlin.config('second')], '--wait'), { code: 0 });
+  await berlin.answersUntil('second green new-berlin');
+});
+
 step('a dead HAProxy starts with the change that it could not reload', async (t) => {
   await paris.stopHaproxy();
   await reports(/"healthy": ?false/);
+  const { code, said } = await quorate('routers', 'retry', 'paris', '--wait-timeout', '1s');
+  t.deepEqual([code, said.includes('paris is still unhealthy')], [0, true], said);
   t.regex((await update('paris', 'data.name=fixed', '--wait')).said, /the program is down/);
   // Without the agent, only the files on disk can bring the change.
   await paris.stopAgent();

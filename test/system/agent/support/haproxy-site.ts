@@ -53,7 +53,8 @@ export class Site {
     this.#shell(`age-keygen -o age.key; age-keygen -y age.key >recipients.txt
       for name in first second; do
         openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=$name -out $name.crt -keyout $name.key
-      done`);
+      done
+      openssl x509 -in second.crt -signkey second.key -days -1 -out expired.crt`);
     const rules = exampleFile('agent.yaml', {
       8404: `${healthPort}`,
       '/etc/quorate/haproxy-': path.join(exampleFolder, 'haproxy-'),
@@ -77,6 +78,19 @@ export class Site {
   writeTemplate(changes: Readonly<Record<string, string>>): void {
     const local = { 8404: `${this.#options.healthPort}`, 'user haproxy\n  group haproxy': 'maxconn 100' };
     writeFileSync(this.#at('haproxy.jq'), exampleFile('haproxy.jq', { ...local, ...changes }));
+  }
+
+  /** Makes HAProxy run an edited config, and then puts the agent's file back. */
+  async runEdited(from: string, to: string): Promise<void> {
+    const file = this.#at('haproxy.cfg');
+    const written = readFileSync(file, 'utf8');
+    await this.stopAgent();
+    await this.stopHaproxy();
+    writeFileSync(file, written.replace(from, to));
+    await this.startHaproxy();
+    await this.#haproxy?.waitForLog('Loading success', waitMs);
+    writeFileSync(file, written);
+    await this.restartAgent();
   }
 
   reloads(): number {
