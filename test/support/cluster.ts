@@ -90,7 +90,9 @@ function isNewestVersion({ env, launch }: ClusterOptions): boolean {
 }
 
 const haveAllGates = (statuses: Statuses): boolean =>
-  membersOf(statuses).every(({ gates }) => gates.length === featureGateNames.length);
+  statuses
+    .values()
+    .every(({ state, gates }) => !['member', 'standalone'].includes(state) || gates.length === featureGateNames.length);
 
 /**
  * Starts the processes and bootstraps one cluster. Any controller may become the leader. Resolves when all controllers
@@ -104,10 +106,8 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
   const cluster = new RunningCluster(name, natsUrl, nats, connection, { requestTimeoutMs, ...options });
   try {
     await cluster.bootstrap(options.controllers ?? 3);
-    if (options.standalone !== true) {
-      if (isNewestVersion(options)) await cluster.waitUntil(haveAllGates, 'all feature gates to be raised');
-      await cluster.agrees();
-    }
+    if (isNewestVersion(options)) await cluster.waitUntil(haveAllGates, 'all feature gates to be raised');
+    if (options.standalone !== true) await cluster.agrees();
     await Promise.all(Array.from({ length: options.routers ?? 0 }, (_, index) => cluster.startRouter(`r${index + 1}`)));
   } catch (error) {
     await cluster.end();

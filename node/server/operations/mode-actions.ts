@@ -22,6 +22,8 @@ export interface ModeWork {
 
 /** After this many heartbeat intervals, every connected router has sent a heartbeat. */
 const heartbeatsToHearAll = 2.5;
+/** A request to reload can be lost, and a router ignores it between two sessions. */
+const reloadAgainMs = 15_000;
 
 export function createModeActions(sources: WorkflowSources): ModeWork {
   const { mode, storage, clock, events, connection, nodeId, board } = sources;
@@ -44,16 +46,19 @@ export function createModeActions(sources: WorkflowSources): ModeWork {
   }
 
   /** Routers that were told to fetch the whole model since the last change of mode. */
-  const reloaded = new Set<string>();
+  const reloaded = new Map<string, { readonly generation: number; readonly atMs: number }>();
 
   async function routersArrived(except: readonly string[]): Promise<RoutersArrived> {
     const seen = await arrival.look([...except, ...routersOfOtherClusters()]);
     // Reload routers that differ. A router keeps its model across the change of mode, even if that model was wrong.
-    const due = new Set(seen.different.filter((router) => !reloaded.has(router)));
+    const due = new Set(seen.different);
+    const atMs = clock.monotonicMs();
     for (const claim of sources.routers()?.positions() ?? []) {
       if (!due.has(claim.id) || !mayReload(claim)) continue;
+      const told = reloaded.get(claim.id);
+      if (told !== undefined && (told.generation !== claim.generation || atMs - told.atMs < reloadAgainMs)) continue;
       sources.routers()?.reload(claim.id);
-      reloaded.add(claim.id);
+      reloaded.set(claim.id, { generation: claim.generation, atMs });
     }
     if (seen.waitingFor.length === 0) arrival.end();
     return { ...seen, heardAll: mode.routersHeardForMs() >= sources.routerHeartbeatMs * heartbeatsToHearAll };

@@ -94,14 +94,20 @@ test('a migration and a rollback emit no changes; a router that is behind, or se
   t.like(client.counters, { resyncs: 1, continuations: 2 });
 });
 
-/** Turns `right` into `wrong` in events. A forged event would put the router ahead, which the leader may notice. */
+/**
+ * Turns `right` into `wrong` in events, and loses the first request to reload. A forged event would put the router ahead,
+ * which the leader may notice.
+ */
 const openGarbling: typeof openConnection = async (options) => {
   const connection = await openConnection(options);
   const subscribe: NatsConnection['subscribe'] = connection.subscribe.bind(connection);
+  let reloads = 0;
   connection.subscribe = (subject, given) => {
-    if (!subject.includes('entityChange')) return subscribe(subject, given);
+    if (!subject.includes('entityChange') && subject !== subjectsOf('test').routerDirect('edge'))
+      return subscribe(subject, given);
     return subscribe(subject, {
       callback: (error, message) => {
+        if (error === null && message.string().includes('"reload"') && reloads++ === 0) return;
         if (error === null) message.data.set(Buffer.from(message.string().replaceAll('"right"', '"wrong"')));
         given?.callback?.(error, message);
       },
