@@ -102,6 +102,10 @@ export const featureGates = {
     since: 11,
     summary: 'A disabled router stays refused if the restored snapshot no longer contains it.',
   },
+  'manual-retry': {
+    since: 11,
+    summary: 'A rollout policy can refuse a change that has failed before, until an operator retries it.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

@@ -3,8 +3,8 @@
  * use this verdict, on the leader and in clients. Pure.
  */
 import { isRetryable, QuorateError, toQuorateError } from './errors.js';
-import { lossOf, namesText, reasonsText } from './rollout.js';
-import type { ReportSummary } from './schemas/rollout.js';
+import { lossOf, namesText, reasonsText, unrecoveredText } from './rollout.js';
+import { type ReportSummary, rolloutListedMax } from './schemas/rollout.js';
 import type { ExcusedRouter, RolloutView, StageProgress } from './schemas/stages.js';
 import { hasStagePassed, type StagedRollout } from './schemas/stages.js';
 import { formatDuration } from './util/words.js';
@@ -85,6 +85,24 @@ export function excusable(
   return byRouter.size > room ? [] : [...byRouter.values()];
 }
 
+/** The listed routers that have failed a stage. Pending routers have failed only if nothing else has ended it. */
+export function failingRouters({ state, routers, excused = [] }: StageProgress, hasEnded: boolean): string[] {
+  const failed = excusable(routers, Infinity, { nowMs: 0, isOverdue: hasEnded && state === 'waiting' });
+  return [...new Set([...failed, ...routers.rejections, ...excused].map(({ router }) => router))].slice(
+    0,
+    rolloutListedMax,
+  );
+}
+
+/** Ends the wait of a client, also of one that does not know `halted`. @throws QuorateError `rollout-failed` */
+export function refuseHalted({ halted }: Pick<StagedRollout, 'halted'>): void {
+  if (halted === undefined) return;
+  throw new QuorateError('rollout-failed', `the rollout stands still: ${halted}`, {
+    remedy:
+      'Repair or retire the routers that failed, and run `quorate rollout resume`. `quorate rollout abort` undoes the change on all routers.',
+  });
+}
+
 /** `2 excused (edge-1: restarted; edge-7: went offline)` */
 export function excusedText(excused: readonly ExcusedRouter[]): string {
   const named = excused.flatMap(({ router, reason }) => (reason === undefined ? [] : `${router}: ${reason}`));
@@ -136,6 +154,8 @@ export function timeoutText(routers: ReportSummary, timeoutMs: number): string {
   const { counts, pending } = routers;
   const { verdict } = judgeReports(routers);
   if (verdict === 'retrying') return stageFailureText(routers);
+  if (verdict !== 'pending' && routers.unrecovered !== undefined)
+    return `no router has shown within ${formatDuration(timeoutMs)} that the change works; ${unrecoveredText(routers.unrecovered)}`;
   const who =
     verdict === 'pending' ? `${namesText(pending, counts.pending)} did not confirm` : 'no router was online to confirm';
   return `${who} the change within ${formatDuration(timeoutMs)}`;

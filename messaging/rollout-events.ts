@@ -21,6 +21,7 @@ export function rolloutEventOf(before: StagedRollout | undefined, now: StagedRol
     return event('rollout.started', `started by ${now.startedBy}: ${plan}`);
   }
   if (isPaused(now) && !isPaused(before)) return event('rollout.paused', `is paused after ${stageOf(now)}`);
+  if (now.halted && !before.halted) return event('rollout.failed', `stands still in ${stageOf(now)}: ${now.halted}`);
   if (before.state === now.state && before.stage === now.stage) return null;
   switch (now.state) {
     case 'running': {

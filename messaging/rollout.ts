@@ -85,6 +85,7 @@ export function outcomeText({
   pending,
   offline,
   lost = [],
+  unrecovered,
 }: Omit<ReportSummary, 'position'>): string {
   const causes = lost.map(lossOf);
   const away = counts.offline - (counts.disabled ?? 0);
@@ -96,11 +97,16 @@ export function outcomeText({
     part(counts.rejected, 'rejected', reasonsText(rejections, counts.rejected)),
     part(counts.lost ?? 0, 'lost', causes.length === 0 ? '' : reasonsText(causes, counts.lost ?? 0)),
     part(counts.pending, 'pending', namesText(pending, counts.pending)),
+    unrecoveredText(unrecovered),
     part(counts.disabled ?? 0, 'disabled', ''),
     part(away, 'offline', namesText(offline.slice(0, away), away)),
     part(counts.unconcerned ?? 0, 'not concerned', ''),
   ].flat();
   return parts.length === 0 ? 'no routers' : parts.join(', ');
+}
+
+export function unrecoveredText({ count, routers }: UnhealthyRouters = { count: 0, routers: [] }): readonly string[] {
+  return part(count, 'unhealthy as before', reasonsText(routers, count));
 }
 
 interface RouterReason {

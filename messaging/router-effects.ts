@@ -36,6 +36,25 @@ export function routerEffects(
   return effects;
 }
 
+/** A config of which a router gets new data, with that data as canonical JSON. */
+export type NewData = Readonly<Record<'id' | 'type' | 'data', string>>;
+
+export function newDataByRouter(
+  before: readonly Entity[],
+  after: readonly Entity[],
+  effects = routerEffects(before, after),
+): ReadonlyMap<string, readonly NewData[]> {
+  const readers = new Map(after.filter(({ kind }) => kind === 'config').map((each) => [each.id, dataReader(each)]));
+  const newDataOf = (router: Entity) =>
+    configIdsOf(router).flatMap((id) => {
+      const [type, data] = readers.get(id)?.(router.id) ?? ['', ''];
+      return effects.get(router.id)?.changedTypes.includes(type) ? { id, type, data } : [];
+    });
+  return new Map(
+    after.filter(({ kind, id }) => kind === 'router' && effects.has(id)).map((each) => [each.id, newDataOf(each)]),
+  );
+}
+
 /**
  * Returns the cause if a router reports that it serves neither a type that it has lost nor the replacement. Removing a
  * config without a replacement is a request to stop. Without a policy, so is every other stop that the plan names.

@@ -1,7 +1,7 @@
 /** Asks the leader to drive a rollout, and follows it. */
 import type { ApiClient } from '../../messaging/api-client.js';
 import { toQuorateError } from '../../messaging/errors.js';
-import { isRefusedWrite } from '../../messaging/report-verdict.js';
+import { isRefusedWrite, refuseHalted } from '../../messaging/report-verdict.js';
 import { earlyRouters, isPaused, isUnfinished, type StagedRollout } from '../../messaging/schemas/stages.js';
 import { driveStage, failRollout } from './client-drive.js';
 import { type DriveEvent, type DriveOptions, endedElsewhereError, requestTimeoutMs } from './drive-options.js';
@@ -75,6 +75,7 @@ export async function followLeader(
         );
         signal.throwIfAborted();
         if (rollout?.id !== begun.id) throw endedElsewhereError();
+        refuseHalted(rollout);
         const events = eventsBetween(known, rollout);
         for (const event of events) onEvent?.(event);
         if (events.length > 0 || isOver(rollout) || (wasBaking && !progress?.bakeLeftMs)) return { result: rollout };

@@ -1,4 +1,6 @@
 /** Describes the stages of a change before it is made, for the command line and the console. Pure. */
+
+import { exposedTo, repetitionText } from '../../messaging/policy/failed-changes.js';
 import { namesText } from '../../messaging/rollout.js';
 import { formatCount, plural } from '../presentation/format.js';
 import { bakeText } from '../presentation/stages.js';
@@ -6,7 +8,7 @@ import { clean } from '../presentation/text.js';
 import type { StagePlan } from './stage-plan.js';
 
 export function planLines(
-  { plan, unstaged, unable, unhealthy, stopped }: StagePlan,
+  { plan, unstaged, unable, unhealthy, stopped, repeated }: StagePlan,
   bakeMs: number,
 ): readonly string[] {
   const sizes = plan.stages.map((routers) => formatCount(routers.length)).join(' + ');
@@ -16,9 +18,13 @@ export function planLines(
     listed.length === 0 ? [] : [`${text}: ${namesText(listed, listed.length)}`];
   return [
     `${plural(plan.stages.length, 'stage')} (${sizes} ${routers}), ${bakeText(bakeMs)}`,
+    ...(repeated === undefined ? [] : [clean(repetitionText(repeated))]),
     ...note(names, 'not staged, and written for all routers with the last stage'),
     ...note(unable, 'in the last stage, because their programs do not take part in stages'),
     ...note(stopped, 'disabled, deleted or left without a config; their stage cannot notice if that does harm'),
-    ...note(unhealthy, 'unhealthy now; their stage fails unless the change corrects that'),
+    ...note(
+      unhealthy.filter((id) => !(plan.stages[0]?.includes(id) && exposedTo(repeated).includes(id))),
+      'unhealthy now; they are judged only if they recover',
+    ),
   ];
 }

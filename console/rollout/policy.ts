@@ -1,11 +1,16 @@
 /** Applies the rollout policy before a command's first write, with the rules that the cluster enforces. */
 import type { ApiClient } from '../../messaging/api-client.js';
 import { QuorateError } from '../../messaging/errors.js';
-import { admitRollout, type ProposedRollout } from '../../messaging/policy/admission.js';
+import { admitRollout, isWellIn, type ProposedRollout } from '../../messaging/policy/admission.js';
 import { type AffectedRouters, affectedRouters, allowanceRefusal } from '../../messaging/policy/allowance.js';
-import { ignoresSuccessor } from '../../messaging/rollout.js';
+import { repeatedChange, repetitionRefusal } from '../../messaging/policy/failed-changes.js';
+import { handlesType, ignoresSuccessor } from '../../messaging/rollout.js';
+import { routerEffects } from '../../messaging/router-effects.js';
 import type { CurrentPolicy } from '../../messaging/schemas/rollout-policy.js';
+import type { FailedChange } from '../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
+import { shellOption } from '../../messaging/util/shell-word.js';
+import { nounOf, stopRemedy } from './refusal-text.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 import { planStages, type StageInput, type StagePlan } from './stage-plan.js';
 
@@ -15,7 +20,12 @@ export async function readPolicy(client: ApiClient, leader: NodeStatus): Promise
   return (await client.request('rollout.get', { policy: true })).policy?.current ?? null;
 }
 
-/** What a change does to the online routers. */
+export async function readFailures(client: ApiClient, leader: NodeStatus): Promise<readonly FailedChange[]> {
+  if ((leader.lastRollout ?? leader.rollout) === undefined) return [];
+  return (await client.request('rollout.get', {})).rollout?.failures ?? [];
+}
+
+/** What a change does to the routers that the policy counts, or without one to the online routers. */
 export interface Impact extends AffectedRouters {
   /** Why the policy refuses to write the change at once, if it does. */
   readonly refusal: QuorateError | null;
@@ -24,20 +34,22 @@ export interface Impact extends AffectedRouters {
 }
 
 export function impactOf({ before, after, routers, policy }: Omit<FleetChange, 'sizes'>): Impact {
-  const { isOnline, appliedOf } = fleetOf(routers);
+  const { isOnline, isInService, appliedOf } = fleetOf(routers);
   const all = affectedRouters(before, after, ignoresSuccessor(appliedOf, policy != null));
-  const [changed, stopped] = [all.changed.filter(isOnline), all.stopped.filter(isOnline)];
+  const counts = policy ? isInService : isOnline;
+  const [changed, stopped] = [all.changed.filter(counts), all.stopped.filter(counts)];
+  const ids = [...stopped, ...changed];
   return {
     changed,
     stopped,
-    refusal: policy ? allowanceRefusal(policy.allowance, [...stopped, ...changed]) : null,
+    refusal: policy ? allowanceRefusal(policy.allowance, ids, nounOf(ids, routers)) : null,
     isStageable: changed.length > 0 && stopped.length < (policy?.allowance.limit ?? Infinity),
   };
 }
 
 /**
- * Whether a change is rolled out under a policy. If not, it is written at once or refused. A change that the policy
- * allows at once does not wait for another rollout, or for a router that can confirm a stage.
+ * Whether a change is rolled out under a policy. If not, it is written at once or refused. A change within the allowance
+ * does not wait for another rollout, or for a router that can confirm a stage.
  */
 export function usesStages(
   change: FleetChange & { readonly isOptional: boolean },
@@ -45,22 +57,45 @@ export function usesStages(
 ): boolean {
   const { changed, refusal, isStageable } = impactOf(change);
   if (refusal !== null) return isStageable;
-  const ids = new Set(changed);
-  const canConfirm = change.routers.some(({ id, applied }) => ids.has(id) && applied?.configTypes !== undefined);
-  return !change.isOptional || (canConfirm && leader.rollout === undefined);
+  // The policy allows a router's first config at once. But it may replace files that were written by hand.
+  const effects = routerEffects(change.before, change.after);
+  const able = change.routers.filter(({ id, online, applied }) => {
+    const replaces = (type: string) => handlesType(applied, type) && !applied?.notServing?.includes(type);
+    return (
+      online &&
+      applied?.configTypes !== undefined &&
+      (changed.includes(id) || effects.get(id)?.changedTypes.some(replaces))
+    );
+  });
+  return !change.isOptional || able.length > (leader.rollout === undefined ? 0 : (change.policy?.allowance.limit ?? 0));
+}
+
+interface Attempt extends Omit<ProposedRollout, 'plan'> {
+  readonly failures?: readonly FailedChange[];
+  /** A hash of the command's input. */
+  readonly input?: string;
+  readonly retry?: boolean;
 }
 
 /** Like {@link planStages}, and refuses a plan that the leader would refuse. @throws QuorateError `policy-violation` */
-export function planWithinPolicy(input: StageInput & Omit<ProposedRollout, 'plan'>): StagePlan | null {
-  const [planned, { policy }] = [planStages(input), input];
-  if (planned === null || !policy) return planned;
+export function planWithinPolicy(input: StageInput & Attempt): StagePlan | null {
+  const repeated = repeatedChange(input.failures ?? [], input, input.input);
+  const [planned, { policy }] = [planStages({ ...input, repeated }), input];
+  if (planned === null) return null;
   const fleet = { model: input.before, ...fleetOf(input.routers) };
+  const repetition = repetitionRefusal(repeated, { ...input, stages: planned.plan.stages, isWell: isWellIn(fleet) });
+  if (repetition !== null) throw repetition;
+  if (!policy) return planned;
   const { canaries, stopped } = admitRollout(policy, { ...input, plan: planned.plan }, fleet);
-  const refusal = allowanceRefusal(policy.allowance, [...canaries, ...stopped]);
+  const ids = [...canaries, ...stopped];
+  const refusal = allowanceRefusal(policy.allowance, ids, nounOf(ids, input.routers));
   if (refusal === null) return planned;
+  const remedy =
+    stopped.length > 0 && ids.length > policy.allowance.limit
+      ? `The change also stops routers. ${stopRemedy(stopped, input)}`
+      : 'Try again when no other change counts (`quorate rollout policy show`).';
   throw new QuorateError('policy-violation', refusal.message, {
-    remedy:
-      'Nothing was changed. Try again when no other change counts (`quorate rollout policy show`), and stop routers in a separate change. In an emergency, add `--i-understand CLUSTER`.',
+    remedy: `Nothing was changed. ${remedy} In an emergency, add \`${shellOption('stages', policy.stages)} --i-understand CLUSTER\`.`,
     details: refusal.details,
   });
 }

@@ -1,6 +1,9 @@
-/** Splits the stages that would break `--spread` or the rollout policy, by letting some of their routers go first. Pure. */
+/** Splits the stages that lack a canary, or would break `--spread` or the policy: some of their routers go first. Pure. */
 import { QuorateError } from '../../messaging/errors.js';
-import { type Fleet, type Groups, reachedBy, unspreadGroups, untriedGroups } from '../../messaging/policy/admission.js';
+import { type Fleet, type Groups, idsOf, reachedBy, unspreadGroups } from '../../messaging/policy/admission.js';
+import { isInService } from '../../messaging/policy/allowance.js';
+import { type Untried, untriedIn } from '../../messaging/policy/untried.js';
+import { namesText } from '../../messaging/rollout.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { CurrentPolicy } from '../../messaging/schemas/rollout-policy.js';
 import type { RouterView } from '../../messaging/schemas/router.js';
@@ -20,8 +23,13 @@ export interface FleetChange {
 }
 
 export function fleetOf(routers: readonly RouterView[]): Required<Omit<Fleet, 'model'>> {
-  const online = new Map(routers.filter((view) => view.online).map(({ id, applied }) => [id, applied]));
-  return { isOnline: (id) => online.has(id), appliedOf: (id) => online.get(id) };
+  const views = new Map(routers.map((view) => [view.id, view]));
+  const inService = new Set(idsOf(routers.filter(isInService)));
+  return {
+    isOnline: (id) => views.get(id)?.online === true,
+    isInService: (id) => inService.has(id),
+    appliedOf: (id) => views.get(id)?.applied,
+  };
 }
 
 type Stages = readonly (readonly string[])[];
@@ -32,7 +40,6 @@ type Stages = readonly (readonly string[])[];
  */
 export function splitStages(given: string[][], candidates: readonly string[], input: FleetChange): string[][] {
   const { before, after, routers, sizes, spread, policy } = input;
-  if (!policy && spread === undefined) return given;
   const reached = new Map(reachedBy(before, after, fleetOf(routers)).map((each) => [each.router.id, each]));
   const reachedIn = (stages: Stages) => stages.map((stage) => stage.flatMap((id) => reached.get(id) ?? []));
   const rank = new Map(candidates.map((id, at) => [id, at]));
@@ -50,14 +57,22 @@ export function splitStages(given: string[][], candidates: readonly string[], in
     // The policy's percentage counts only online routers. A first stage that the operator made too large is refused.
     const isOfPolicy = sizes[0]?.text === parseStages(policy.stages)?.[0]?.text;
     if (isOfPolicy && first.length > limit) stages = split(stages, [best(first, limit)]);
-    const canaryOf = ([config, ids]: Groups[number][number]): readonly string[] => {
-      const handlers = ids.filter((id) =>
-        reached.get(id)?.configs.some((each) => each.id === config && each.isHandled),
-      );
-      return best(handlers.length > 0 ? handlers : ids, 1);
-    };
-    const canaries = untriedGroups(reachedIn(stages), limit).map((groups) => groups.flatMap(canaryOf));
-    stages = split(stages, canaries.with(0, []));
+  }
+  const size = policy?.allowance.limit ?? given[0]?.length ?? 1;
+  while (stages.length <= stagesMax) {
+    const untried = untriedIn(reachedIn(stages), size).filter(({ isSite }) => policy || isSite);
+    const unreachable = untried.find((each) => !each.routers.some(({ isOnline }) => isOnline));
+    if (policy && unreachable !== undefined) throw unreachableError(unreachable);
+    const finer = split(
+      stages,
+      stages.map((stage, at) => {
+        const canaries = new Set(untried.flatMap((each) => (at > 0 && each.at === at ? best(testersOf(each), 1) : [])));
+        // The canaries of several configs may in turn be too many for what those configs have in common.
+        return best([...canaries], canaries.size < stage.length ? Infinity : 1);
+      }),
+    );
+    if (finer.length === stages.length) break;
+    stages = finer;
   }
   if (spread !== undefined) {
     if (spread !== policy?.spread && !after.some(({ kind, tags }) => kind === 'router' && Object.hasOwn(tags, spread)))
@@ -73,6 +88,18 @@ export function splitStages(given: string[][], candidates: readonly string[], in
   if (stages.length > stagesMax)
     throw refusal(`the change needs more than ${stagesMax} stages`, 'Roll it out in parts.');
   return stages;
+}
+
+function testersOf({ routers }: Untried): readonly string[] {
+  const handlers = routers.filter(({ isHandled }) => isHandled);
+  return idsOf(handlers.length > 0 ? handlers : routers);
+}
+
+function unreachableError({ subject, routers }: Untried): QuorateError {
+  return refusal(
+    `no router can try ${subject}: ${namesText(idsOf(routers), routers.length)} are offline, and would get it together when they return`,
+    'Wait until one of them is online, or leave that part out. To write it untried, add `--stages LIST --i-understand CLUSTER`.',
+  );
 }
 
 function split(stages: Stages, early: Stages): string[][] {

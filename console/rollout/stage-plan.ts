@@ -13,17 +13,20 @@ import { entityKey, nameKey } from '../../messaging/model/entity-key.js';
 import { ModelGraph } from '../../messaging/model/graph.js';
 import { ownValue, patchBetween } from '../../messaging/model/patch.js';
 import { routersById } from '../../messaging/policy/allowance.js';
+import { exposedTo, type RepeatedChange } from '../../messaging/policy/failed-changes.js';
 import { handlesType, ignoresSuccessor, ignoresType, namesText } from '../../messaging/rollout.js';
 import { type RouterEffect, routerEffects } from '../../messaging/router-effects.js';
 import { type PlannedWrite, type RolloutPlan, refuseLargePlan } from '../../messaging/schemas/stages.js';
 import { countOf, withoutFinalAll } from '../../messaging/stage-sizes.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
-import { type FleetChange, splitStages } from './split-stages.js';
+import { nounOf, stopRemedy } from './refusal-text.js';
+import { type FleetChange, fleetOf, splitStages } from './split-stages.js';
 
 export interface StageInput extends FleetChange {
   readonly steps: readonly Step[];
   /** Whether the steps may stop more routers than the first stage has. */
   readonly mayStop?: boolean;
+  readonly repeated?: RepeatedChange | undefined;
 }
 
 export interface StagePlan {
@@ -34,7 +37,8 @@ export interface StagePlan {
   readonly unable: readonly string[];
   /** Online routers whose health check already fails. */
   readonly unhealthy: readonly string[];
-  /** Online routers that the change leaves without a config that they run. No health check can object to that. */
+  readonly repeated?: RepeatedChange | undefined;
+  /** Routers in service that the change leaves without a config that they run. No health check can object to that. */
   readonly stopped: readonly string[];
 }
 
@@ -65,7 +69,7 @@ export function planStages(given: StageInput): StagePlan | null {
     placed.flatMap((each) => stagedRouters(each.placement).map((router) => ({ router, ...each }))),
     ({ router }) => router,
   );
-  const appliedOf = (id: string) => views.get(id)?.applied;
+  const { appliedOf, isInService } = fleetOf(input.routers);
   const ignores = (id: string, type: string): boolean => ignoresType(appliedOf(id), type);
   const effects = routerEffects(input.before, input.after, ignoresSuccessor(appliedOf, input.policy != null));
   const canTakePart = (id: string): boolean => {
@@ -81,27 +85,16 @@ export function planStages(given: StageInput): StagePlan | null {
   const witnesses = affected.length > 0 ? affected.filter((id) => canaries.has(id)) : online;
   if (!witnesses.some(canTakePart)) throw noCanaryError(witnesses.length, affected.length, withoutStages);
   const unhealthy = online.filter((id) => views.get(id)?.applied?.health?.healthy === false);
-  const changesOf = (id: string): string =>
+  const sharedOf = (id: string): string =>
     (staged.get(id) ?? []).flatMap(({ step, placement }) => (placement.type === 'shared' ? step.entity.id : [])).join();
-  const sick = new Set(unhealthy);
-  const entities = routersById(input.after);
-  const siteOf = (id: string): string => ownValue(entities.get(id)?.tags ?? {}, input.spread ?? '') ?? '';
-  // A router that already counts against the policy can be the canary again without a wait.
-  const counted = new Set(input.policy?.allowance.used.map(({ router }) => router));
-  const preferred = affected
-    .filter(canTakePart)
-    .sort((one, other) => Number(counted.has(other)) - Number(counted.has(one)));
-  const able = interleaved(preferred, siteOf);
-  const lacksHandler = (id: string): boolean =>
-    input.policy != null && !effects.get(id)?.changedTypes.every((type) => handlesType(appliedOf(id), type));
-  const ranked = Map.groupBy(able, (id) => 2 * Number(sick.has(id)) + Number(lacksHandler(id)));
-  const candidates = [0, 1, 2, 3].flatMap((rank) => interleaved(ranked.get(rank) ?? [], changesOf));
-  const away = all.filter((id) => staged.has(id) && views.get(id)?.online !== true && canTakePart(id));
+  const candidates = bestFirst(affected.filter(canTakePart), input, effects, sharedOf);
+  // Under a policy, offline routers go last, when others have tried their data.
+  const away = input.policy ? [] : all.filter((id) => staged.has(id) && !views.get(id)?.online && canTakePart(id));
   const bystanders = new Set(known.filter((id) => !canaries.has(id)));
-  const chosen = chooseStages(input, { all, candidates, away, bystanders });
-  const stopped = online.filter((id) => effects.get(id)?.stops);
-  if (!input.mayStop && stopped.length > firstStageSize(input, online))
-    throw tooManyStoppedError(stopped, withoutStages);
+  const chosen = withExposedFirst(chooseStages(input, { all, candidates, away, bystanders }), candidates, input);
+  const stopped = all.filter((id) => isInService(id) && effects.get(id)?.stops);
+  if (!input.mayStop && stopped.length > firstStageSize(input, all.filter(isInService)))
+    throw tooManyStoppedError(stopped, input);
   const stages = splitStages(chosen, candidates, input);
   const writes = assignStages(placed, stages);
   const plan = { stages, writes };
@@ -117,7 +110,29 @@ export function planStages(given: StageInput): StagePlan | null {
     unable: affected.filter((id) => !canTakePart(id)),
     unhealthy,
     stopped,
+    repeated: input.repeated,
   };
+}
+
+/** Orders the routers by how much they can show as canaries, and by how little is lost if they fail. */
+function bestFirst(
+  ids: readonly string[],
+  { after, routers, policy, spread = '', repeated }: StageInput,
+  effects: ReadonlyMap<string, RouterEffect>,
+  sharedOf: (id: string) => string,
+): readonly string[] {
+  const [entities, { appliedOf }] = [routersById(after), fleetOf(routers)];
+  // A router that already counts against the policy can be the canary again without a wait.
+  const counted = new Set(policy?.allowance.used.map(({ router }) => router));
+  const preferred = ids.toSorted((one, other) => Number(counted.has(other)) - Number(counted.has(one)));
+  const lacksHandler = (id: string): boolean =>
+    policy != null && !effects.get(id)?.changedTypes.every((type) => handlesType(appliedOf(id), type));
+  const ranked = Map.groupBy(
+    interleaved(preferred, (id) => ownValue(entities.get(id)?.tags ?? {}, spread) ?? ''),
+    (id) => 2 * Number(appliedOf(id)?.health?.healthy === false) + Number(lacksHandler(id)),
+  );
+  const exposed = exposedTo(repeated).filter((id) => ids.includes(id));
+  return [...new Set([...exposed, ...[0, 1, 2, 3].flatMap((rank) => interleaved(ranked.get(rank) ?? [], sharedOf))])];
 }
 
 /**
@@ -143,12 +158,12 @@ function canariesAmong(
  * The size that the operator gave the first stage. The planned first stage is no measure: it has all routers if none
  * can go early, as when they are all deleted.
  */
-function firstStageSize({ sizes: [size], before }: StageInput, online: readonly string[]): number {
-  const ids = new Set(online);
+function firstStageSize({ sizes: [size], before }: StageInput, routers: readonly string[]): number {
+  const ids = new Set(routers);
   return countOf(
     size,
     before.filter(({ kind, id }) => kind === 'router' && ids.has(id)),
-    online.length,
+    routers.length,
   );
 }
 
@@ -237,6 +252,15 @@ function chooseStages(
   return rest.length > 0 ? [...stages, rest] : stages;
 }
 
+/** A change that has failed begins on the routers that had it, whichever routers the first stage names. */
+function withExposedFirst(stages: string[][], candidates: readonly string[], { repeated }: StageInput): string[][] {
+  const exposed = repeated?.failedOn.length ? exposedTo(repeated) : [];
+  const first = candidates.filter((id) => exposed.includes(id)).slice(0, stages[0]?.length);
+  return [first, ...stages.map((stage) => stage.filter((id) => !first.includes(id)))].filter(
+    ({ length }) => length > 0,
+  );
+}
+
 /** Gives each step its stage. A step never comes before an earlier step that it depends on. */
 function assignStages(placed: readonly Placed[], stages: readonly (readonly string[])[]): PlannedWrite[] {
   const stageOfRouter = new Map(stages.flatMap((routers, at) => routers.map((id) => [id, at + 1] as const)));
@@ -281,13 +305,13 @@ function noCanaryError(online: number, affected: number, withoutStages: string):
   });
 }
 
-function tooManyStoppedError(routers: readonly string[], withoutStages: string): QuorateError {
+function tooManyStoppedError(routers: readonly string[], input: StageInput): QuorateError {
   const names = namesText(routers, routers.length);
   return new QuorateError(
     'check-failed',
-    `the change disables or deletes ${routers.length} online routers, or takes a config from them (${names}); no stage could notice if that does harm`,
+    `the change disables or deletes ${routers.length} ${nounOf(routers, input.routers)}s, or takes a config from them (${names}); no stage could notice if that does harm`,
     {
-      remedy: `Nothing was changed. If that is intended, make this part of the change with ${withoutStages}, or for fewer routers at a time.`,
+      remedy: `Nothing was changed. ${stopRemedy(routers, input)}`,
     },
   );
 }

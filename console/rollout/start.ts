@@ -44,7 +44,7 @@ export function startRollout(
   client: ApiClient,
   steps: readonly Step[],
   { plan }: StagePlan,
-  given: { readonly input: string; readonly bakeMs: number; readonly tolerate?: string },
+  given: { readonly input: string; readonly bakeMs: number; readonly tolerate?: string; readonly retry?: boolean },
   requestId?: string,
 ): Promise<StagedRollout> {
   // The rollout is named after a shared config if it has one, because that is the change that the stages protect from.

@@ -7,7 +7,7 @@ import { configIdsOf } from '../kinds/config.js';
 import { entityKey } from '../model/entity-key.js';
 import { ownValue } from '../model/patch.js';
 import { handlesType, ignoresSuccessor, namesText } from '../rollout.js';
-import { dataReader, routerEffects } from '../router-effects.js';
+import { newDataByRouter, routerEffects } from '../router-effects.js';
 import type { Entity } from '../schemas/model.js';
 import type { Applied } from '../schemas/rollout.js';
 import type { CurrentPolicy, Reservation } from '../schemas/rollout-policy.js';
@@ -18,6 +18,7 @@ import { exactDuration, plural } from '../util/words.js';
 import { limitedRouters, routersById } from './allowance.js';
 import { afterWrites } from './pending-writes.js';
 import { toleratedAmong } from './settings.js';
+import { type Recipient, untriedIn } from './untried.js';
 
 export interface ProposedRollout {
   readonly plan: RolloutPlan;
@@ -29,16 +30,20 @@ export interface Fleet {
   /** All routers, and at least the configs that the rollout changes, or gives to a router or takes from it. */
   readonly model: readonly Entity[];
   readonly isOnline: (router: string) => boolean;
+  readonly isInService: (router: string) => boolean;
   /** The router's last report, which names the config types that it handles. */
   readonly appliedOf?: (router: string) => Applied | undefined;
 }
 
-/** An online router that a stage changes. */
-export interface Reached {
+export const isWellIn =
+  (fleet: Omit<Fleet, 'model'>) =>
+  (router: string): boolean =>
+    fleet.isOnline(router) && fleet.appliedOf?.(router)?.health?.healthy !== false;
+
+/** A router that a stage changes. */
+export interface Reached extends Recipient {
   readonly router: Entity;
   readonly stops: boolean;
-  /** The configs of which it gets new data, with that data as canonical JSON. */
-  readonly configs: readonly { readonly id: string; readonly data: string; readonly isHandled: boolean }[];
 }
 
 /**
@@ -49,7 +54,7 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fl
   const { limit } = policy.allowance;
   const models = [fleet.model, ...rollout.plan.stages.map((_, at) => modelInStage(fleet.model, rollout.plan, at + 1))];
   const steps = models.slice(1).map((after, at) => [models[at] ?? [], after] as const);
-  const limited = new Set(steps.flatMap((step) => limitedRouters(...step)).filter(fleet.isOnline));
+  const limited = new Set(steps.flatMap((step) => limitedRouters(...step)).filter(fleet.isInService));
   const stages = steps.map((step) => reachedBy(...step, fleet));
   const hidden = rewritten(rollout.plan) ?? selfStaged(rollout.plan) ?? transient(rollout.plan, stages, fleet);
   if (limited.size === 0 && hidden === undefined) return { limit, canaries: [], stopped: [] };
@@ -57,7 +62,7 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fl
     hidden ??
     laxSetting(policy, rollout) ??
     unwatched(rollout.plan, stages) ??
-    oversized(policy, rollout.plan, stages, fleet) ??
+    oversized(policy, rollout.plan, stages.map(onlineOf), fleet) ??
     untried(stages, limit) ??
     together(stages, policy.spread);
   if (fault !== undefined) {
@@ -74,29 +79,28 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fl
   return { limit, canaries, stopped: [...limited].filter((id) => stopping.has(id) || !reached.has(id)) };
 }
 
+/** The online routers that a change reaches, and the offline ones that count against the allowance. */
 export function reachedBy(
   before: readonly Entity[],
   after: readonly Entity[],
-  { isOnline, appliedOf = () => undefined }: Omit<Fleet, 'model'>,
+  { isOnline, isInService, appliedOf = () => undefined }: Omit<Fleet, 'model'>,
 ): readonly Reached[] {
   const routers = routersById([...before, ...after]);
-  const readers = new Map(after.filter(({ kind }) => kind === 'config').map((each) => [each.id, dataReader(each)]));
   const effects = routerEffects(before, after, ignoresSuccessor(appliedOf, true));
-  return [...effects].flatMap(([id, { stops, changedTypes }]) => {
+  const limited = new Set(limitedRouters(before, after, effects).filter(isInService));
+  const newData = newDataByRouter(before, after, effects);
+  return [...effects].flatMap(([id, { stops }]) => {
     const router = routers.get(id);
-    if (router === undefined || !isOnline(id)) return [];
-    return {
-      router,
-      stops,
-      configs: configIdsOf(router).flatMap((config) => {
-        const [type, data] = readers.get(config)?.(id) ?? ['', ''];
-        return changedTypes.includes(type) ? { id: config, data, isHandled: handlesType(appliedOf(id), type) } : [];
-      }),
-    };
+    if (router === undefined || !(isOnline(id) || limited.has(id))) return [];
+    const configs = (newData.get(id) ?? []).map((each) => ({
+      ...each,
+      isHandled: handlesType(appliedOf(id), each.type),
+    }));
+    return { id, router, isOnline: isOnline(id), stops, configs };
   });
 }
 
-export const idsOf = (reached: readonly Reached[]): string[] => reached.map(({ router }) => router.id);
+export const idsOf = (routers: readonly { readonly id: string }[]): string[] => routers.map(({ id }) => id);
 
 function modelInStage(model: readonly Entity[], { stages, writes }: RolloutPlan, stage: number): readonly Entity[] {
   const routers = stages.slice(0, stage).flat();
@@ -108,6 +112,9 @@ function modelInStage(model: readonly Entity[], { stages, writes }: RolloutPlan,
 }
 
 type Stages = readonly (readonly Reached[])[];
+
+/** Offline routers cannot fill a stage, so they would block the rules about its size and its spread. */
+const onlineOf = (stage: readonly Reached[]) => stage.filter(({ isOnline }) => isOnline);
 
 /**
  * The other rules compare the ends of stages, and the leader keeps its evidence by config. Both need each config and
@@ -211,32 +218,13 @@ function totalsOf(sizes: readonly StageSize[], routers: readonly Entity[]): read
   });
 }
 
-/** The routers of each stage that break a rule together, with the name of the config or the value of the tag. */
+/** The routers of each stage that break a rule together, with the value of their tag. */
 export type Groups = readonly (readonly (readonly [name: string, routers: readonly string[]])[])[];
-
-/**
- * Finds the configs whose new data goes to more than `limit` routers although no earlier stage has tried it. A router
- * without a handler for the config tries nothing for those that have one.
- */
-export function untriedGroups(stages: Stages, limit: number): Groups {
-  const [byAny, byHandler] = [new Map<string, Set<string>>(), new Map<string, Set<string>>()];
-  return stages.map((stage) => {
-    const uses = stage.flatMap((each) =>
-      each.configs
-        .filter(({ id, data, isHandled }) => !(isHandled ? byHandler : byAny).get(id)?.has(data))
-        .map((config) => ({ ...each, ...config })),
-    );
-    for (const { id, data, isHandled } of uses)
-      for (const tried of isHandled ? [byAny, byHandler] : [byAny])
-        tried.set(id, (tried.get(id) ?? new Set<string>()).add(data));
-    const groups = [...Map.groupBy(uses, ({ id }) => id)];
-    return groups.filter(([, users]) => users.length > limit).map(([id, users]) => [id, idsOf(users)] as const);
-  });
-}
 
 /** Finds the values of a tag whose routers are all in one stage. */
 export function unspreadGroups(stages: Stages, tag: string): Groups {
-  const byValue = (reached: readonly Reached[]) => Map.groupBy(reached, ({ router }) => ownValue(router.tags, tag));
+  const byValue = (reached: readonly Reached[]) =>
+    Map.groupBy(onlineOf(reached), ({ router }) => ownValue(router.tags, tag));
   const all = byValue(stages.flat());
   return stages.map((stage) =>
     [...byValue(stage)].flatMap(([value, group]) =>
@@ -248,8 +236,9 @@ export function unspreadGroups(stages: Stages, tag: string): Groups {
 }
 
 function untried(stages: Stages, limit: number): string | undefined {
-  const [group] = untriedGroups(stages, limit).flat();
-  return group && `the config ${group[0]} reaches ${group[1].length} online routers before any stage has tried it`;
+  const [found] = untriedIn(stages, limit);
+  const noun = found?.routers.every(({ isOnline }) => isOnline) ? 'online routers' : 'routers';
+  return found && `${found.subject} reaches ${found.routers.length} ${noun} before any stage has tried it`;
 }
 
 function together(stages: Stages, tag: string | undefined): string | undefined {

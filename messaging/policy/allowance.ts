@@ -9,10 +9,18 @@ import { namesText } from '../rollout.js';
 import { isDisabledRouter, routerEffects } from '../router-effects.js';
 import type { Entity } from '../schemas/model.js';
 import type { Allowance } from '../schemas/rollout-policy.js';
+import type { RouterView } from '../schemas/router.js';
 import { formatDuration, plural } from '../util/words.js';
 
+const inServiceForMs = 86_400_000;
+
+/** A silent router still serves, and gets every change when it returns. It counts for a day after its last message. */
+export function isInService({ online, lastContactMs }: Pick<RouterView, 'online' | 'lastContactMs'>): boolean {
+  return online || lastContactMs < inServiceForMs;
+}
+
 /**
- * Returns the routers that count against the allowance if they are online. A revocation, a retirement and a router's
+ * Returns the routers that count against the allowance if they are in service. A revocation, a retirement and a router's
  * first config do not count. `before` and `after` are as for {@link routerEffects}.
  */
 export function limitedRouters(
@@ -50,15 +58,19 @@ export function routersById(model: readonly Entity[]): ReadonlyMap<string, Entit
 }
 
 /**
- * Returns the error that refuses to change or stop these online routers now, or null. `details.allowedInMs` is present
+ * Returns the error that refuses to change or stop these routers now, or null. `details.allowedInMs` is present
  * if waiting is enough.
  */
-export function allowanceRefusal({ limit, used }: Allowance, routers: readonly string[]): QuorateError | null {
+export function allowanceRefusal(
+  { limit, used }: Allowance,
+  routers: readonly string[],
+  noun = 'router',
+): QuorateError | null {
   const own = new Set(routers);
   const others = used.filter(({ router }) => !own.has(router));
   const excess = own.size + others.length - limit;
   if (own.size === 0 || excess <= 0) return null;
-  const what = `this would change or stop ${plural(own.size, 'online router')} (${namesText([...own], own.size)})`;
+  const what = `this would change or stop ${plural(own.size, noun)} (${namesText([...own], own.size)})`;
   const message = `${what}; the rollout policy allows ${limit} in one bake time`;
   const details = { routers: own.size, limit };
   if (own.size > limit) return new QuorateError('policy-violation', message, { details });

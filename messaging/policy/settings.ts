@@ -1,5 +1,6 @@
 /** Interprets the settings of a rollout policy. Pure. */
 import { QuorateError } from '../errors.js';
+import type { FeatureGate } from '../feature-gates.js';
 import type { RolloutPolicy } from '../schemas/rollout-policy.js';
 import { parseStages } from '../stage-sizes.js';
 import { formatDuration } from '../util/words.js';
@@ -19,6 +20,16 @@ export function checkPolicy({ stages, bakeMs }: RolloutPolicy): void {
   );
 }
 
+/** @throws QuorateError `gate-closed` if some member would not enforce the policy */
+export function requirePolicyGates(policy: RolloutPolicy | null, isRaised: (gate: FeatureGate) => boolean): void {
+  const [what, gate] =
+    policy?.retry === 'manual'
+      ? (['--retry manual', 'manual-retry'] as const)
+      : (['a policy', 'rollout-policy'] as const);
+  if (!isRaised(gate))
+    throw new QuorateError('gate-closed', `${what} needs the feature ${gate}, which is not enabled yet`);
+}
+
 /** The number of routers that may fail, among those that a rollout has reached. */
 export function toleratedAmong(reached: number, tolerate = '0'): number {
   const amount = Number.parseFloat(tolerate);
@@ -26,8 +37,8 @@ export function toleratedAmong(reached: number, tolerate = '0'): number {
 }
 
 /** `stages 1,25%,100%, bake 1m, tolerate 2%, spread site` */
-export function policyText({ stages, bakeMs, tolerate, spread }: RolloutPolicy): string {
-  return Object.entries({ stages, bake: formatDuration(bakeMs), tolerate, spread })
+export function policyText({ stages, bakeMs, tolerate, spread, retry }: RolloutPolicy): string {
+  return Object.entries({ stages, bake: formatDuration(bakeMs), tolerate, spread, retry })
     .flatMap(([name, value]) => (value === undefined ? [] : `${name} ${value}`))
     .join(', ');
 }

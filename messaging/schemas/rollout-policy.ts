@@ -2,6 +2,7 @@
 import * as z from 'zod';
 
 export const bakeMsMax = 86_400_000;
+export const retryModes = ['auto', 'manual'] as const;
 
 /** The routers that may fail without undoing a rollout: a count, or a percentage of the routers reached so far. */
 export const toleranceSchema = z
@@ -15,6 +16,8 @@ export const rolloutPolicySchema = z.object({
   tolerate: toleranceSchema.optional(),
   /** A tag. Routers that share a value of it are never all in one stage. */
   spread: z.string().min(1).max(256).optional(),
+  /** With `manual`, a change that has failed or was aborted needs `retry` to start again. */
+  retry: z.enum(retryModes).optional(),
 });
 export type RolloutPolicy = z.infer<typeof rolloutPolicySchema>;
 
@@ -29,7 +32,7 @@ export type PolicyChange = z.infer<typeof policyChangeSchema>;
 
 /** What the policy allows at present outside a rollout. */
 export const allowanceSchema = z.object({
-  /** Number of online routers that may be changed or stopped within one bake time. */
+  /** Number of routers that may be changed or stopped within one bake time. */
   limit: z.int(),
   /** The routers that already count, each with the remaining time. That is null if an unfinished rollout decides it. */
   used: z.array(z.object({ router: z.string(), forMs: z.number().nullable() })),
@@ -48,9 +51,9 @@ export type CurrentPolicy = NonNullable<PolicyView['current']>;
 /** The part of the allowance that a rollout uses. */
 export const reservationSchema = z.object({
   limit: z.int(),
-  /** The online routers that get new data first. They count until the first stage has passed. */
+  /** The routers that get new data first. They count until the first stage has passed. */
   canaries: z.array(z.string()),
-  /** The online routers that the rollout stops. They count until it ends. */
+  /** The routers that the rollout stops. They count until it ends. */
   stopped: z.array(z.string()),
 });
 export type Reservation = z.infer<typeof reservationSchema>;

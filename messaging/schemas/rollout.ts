@@ -172,6 +172,8 @@ export const rolloutSchema = z.object({
   lost: z.array(lostRouterSchema).optional(),
   /** The routers whose health check fails, whatever their state. Absent if there are none. */
   unhealthy: unhealthyRoutersSchema.optional(),
+  /** In a staged rollout: the routers that were unhealthy before the change, and have not recovered. Not in `counts`. */
+  unrecovered: unhealthyRoutersSchema.optional(),
   /** True if the change concerns routers, and none of them is online. */
   unconfirmed: z.boolean().optional(),
   /** The ids that `list` asked for. Absent if they exceed 256 KiB, or if the leader is older than 0.4.0. */

@@ -61,6 +61,8 @@ export const rolloutStartSchema = z.object({
   /** How long the routers of a stage must stay connected and healthy. */
   bakeMs: z.number().min(0).max(bakeMsMax),
   tolerate: toleranceSchema.optional(),
+  /** Set if an operator knowingly repeats a change that has failed. */
+  retry: z.boolean().optional(),
   plan: rolloutPlanSchema,
 });
 
@@ -86,6 +88,17 @@ const joinedSchema = z.object({
   /** How many of the routers joined with the latest addition. */
   latest: z.int(),
 });
+
+export const failedChangeSchema = z.object({
+  /** Hashes of the config data that may have done harm. For a change without such data, the `input` of its rollout. */
+  hashes: z.array(z.string()),
+  /** How its rollout ended, for operators. */
+  message: z.string(),
+  failedOn: z.array(z.string()),
+  /** Other routers that had the same data. */
+  reached: z.array(z.string()),
+});
+export type FailedChange = z.infer<typeof failedChangeSchema>;
 
 export const stagedRolloutSchema = z.object({
   id: z.string(),
@@ -124,6 +137,16 @@ export const stagedRolloutSchema = z.object({
   position: positionSchema.nullable(),
   /** The routers that were offline when their stage began. They are not waited for. */
   offline: z.array(z.string()),
+  /** The routers that were unhealthy when their stage began. They are no evidence unless they recover. */
+  unhealthy: z.array(z.string()).optional(),
+  /** Set if a stage has failed, but an undo would take a fix from routers. The rollout then stands still. */
+  halted: z.string().optional(),
+  /** The routers that were failing when the undo began. */
+  failedOn: z.array(z.string()).optional(),
+  /** The most recent changes that were undone, newest first. Each rollout takes them over from the one before. */
+  failures: z.array(failedChangeSchema).optional(),
+  /** The part of one of those changes that this rollout repeats. */
+  repeats: failedChangeSchema.optional(),
   /** The operator who ended the rollout, or began to undo it. */
   endedBy: z.string().optional(),
   /** Why the rollout was undone. */

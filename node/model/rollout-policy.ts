@@ -1,6 +1,6 @@
 /**
  * Enforces the rollout policy. The rule is applied with the log, so it holds for writes that are in flight together, and
- * across a change of leader. Only the leader knows which routers are online, and adds that to each command.
+ * across a change of leader. Only the leader knows which routers are in service, and adds that to each command.
  */
 import type { QuorateError } from '../../messaging/errors.js';
 import { configIdsOf } from '../../messaging/kinds/config.js';
@@ -10,6 +10,7 @@ import type { Entity } from '../../messaging/schemas/model.js';
 import type { Allowance, PolicyChange, RolloutPolicy } from '../../messaging/schemas/rollout-policy.js';
 import { type EntityCommand, type RolloutPutCommand, subjectOf } from './commands.js';
 import { commandIdOf } from './entity-history.js';
+import { isGateRaised } from './gates.js';
 import { rolloutKey, unfinishedRollout } from './rollout.js';
 import type { ModelStore } from './store.js';
 
@@ -59,16 +60,16 @@ export function configsOf(store: Entities, writes: readonly PendingWrite[]): rea
   return [...new Set(ids)].flatMap((id) => store.get('config', id) ?? []);
 }
 
-/** The online routers that count against the allowance if these commands are applied. */
+/** The routers in service that count against the allowance if these commands are applied. */
 export function limitedBy(
   store: Entities,
   commands: readonly EntityCommand[],
-  isOnline: (id: string) => boolean,
+  isInService: (id: string) => boolean,
 ): readonly string[] {
   const writes = commands.map(pendingWriteOf);
-  const ids = new Set(writes.flatMap((write) => routersOf(store, write)).filter(isOnline));
+  const ids = new Set(writes.flatMap((write) => routersOf(store, write)).filter(isInService));
   const before = [...[...ids].flatMap((id) => store.get('router', id) ?? []), ...configsOf(store, writes)];
-  return limitedRouters(before, afterWrites(before, writes)).filter(isOnline).sort();
+  return limitedRouters(before, afterWrites(before, writes)).filter(isInService).sort();
 }
 
 export function pendingWriteOf(command: EntityCommand): PendingWrite {
@@ -109,8 +110,10 @@ export function judgeWrite(store: ModelStore, policy: RolloutPolicy, command: En
   const away = new Set(offline);
   const routers = limitedBy(store, [command], (id) => !away.has(id));
   if (routers.length === 0) return { refusal: null };
+  // Until this gate is raised, the sentence is part of the hash that members of different versions compare.
+  const noun = isGateRaised(store, 'whole-comparison') ? 'router' : 'online router';
   return {
-    refusal: allowanceRefusal(allowanceAt(store, policy, limit, command.at), routers),
+    refusal: allowanceRefusal(allowanceAt(store, policy, limit, command.at), routers, noun),
     record: () => recordChanged(store, policy, routers, command.at),
   };
 }

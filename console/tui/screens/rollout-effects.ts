@@ -4,7 +4,7 @@ import { QuorateError } from '../../../messaging/errors.js';
 import { withClusterName } from '../../../messaging/policy/override-remedy.js';
 import { allRouters } from '../../model-files/cluster/read-routers.js';
 import { inputOfEdits, stepsOfEdits, stepsOfUndo } from '../../rollout/edit-plan.js';
-import { planWithinPolicy, readPolicy } from '../../rollout/policy.js';
+import { planWithinPolicy, readFailures, readPolicy } from '../../rollout/policy.js';
 import { requireStages } from '../../rollout/start.js';
 import type { Effect, PreparedEdit } from '../state/messages.js';
 
@@ -29,6 +29,9 @@ export async function prepareEdit(
       policy,
       tolerate,
       spread,
+      failures: await readFailures(client, leader),
+      // The dialog shows an earlier failure, so its confirmation is an operator's retry.
+      retry: true,
     });
     if (planned === null) throw new QuorateError('check-failed', 'the change concerns no router that has connected');
     return { steps: change.steps, planned, input: inputOfEdits('undo' in edit ? edit.undo : [edit]), bakeMs, tolerate };

@@ -312,7 +312,7 @@ async function performStaged(
       return {
         type: 'rollout-started',
         number: effect.number,
-        outcome: await outcomeOf(() => startRollout(client, steps, planned, given)),
+        outcome: await outcomeOf(() => startRollout(client, steps, planned, { ...given, retry: true })),
       };
     }
     case 'drive-rollout': {

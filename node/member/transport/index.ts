@@ -20,6 +20,8 @@ export interface Transport {
 export type PeerVerb =
   /** Asks for events that the sender may have missed. */
   | 'history.read'
+  /** Asks when the receiver last heard some routers. */
+  | 'routers.known'
   | 'stop.reserve'
   | 'stop.release'
   /** Asks for a description of the snapshot for this follower. */

@@ -15,10 +15,12 @@ import {
 import type { History } from '../history/index.js';
 import type { OperationService } from '../operations/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
+import type { RouterService } from '../routers/index.js';
 import { type Bootstrapper, promiseAskSchema } from '../start/bootstrap-expect.js';
 import type { Candidate } from '../start/candidate.js';
 import { clusterPlanSchema } from '../start/cluster-plan.js';
 import type { Recovery } from '../start/recovery.js';
+import { missedRoutersSchema } from '../watch/missed-routers.js';
 
 /** The parts of a controller that answer other controllers. */
 export interface PeerParts {
@@ -28,7 +30,7 @@ export interface PeerParts {
   readonly snapshotServer: SnapshotServer;
   readonly restoreFiles: RestoreFiles;
   readonly history: History;
-  readonly services: { readonly operations: OperationService | undefined };
+  readonly services: { readonly operations: OperationService | undefined; readonly routers: RouterService | undefined };
 }
 
 interface PeerRequest {
@@ -61,6 +63,7 @@ const peerHandlers: Readonly<Record<PeerVerb, PeerHandler>> = {
   'restore.ask': ({ restoreFiles }, { read }) => restoreFiles.ask(read(restoreAskSchema)),
   'restore.discard': ({ restoreFiles }, { read }) => restoreFiles.discard(read(restoreDiscardSchema).sha256),
   'restore.backup': ({ restoreFiles }, { read }) => restoreFiles.backups.answer(read(backupAskSchema)),
+  'routers.known': ({ services }, { read }) => services.routers?.lastHeard(read(missedRoutersSchema).routers) ?? [],
   'history.read': ({ history }, { body }) => history.answerPeer(body),
   'stop.reserve': (parts, { from, read }) => operationsOf(parts).reserveStop(read(reservationRequestSchema).id, from),
   'stop.release': (parts, { from, read }) => operationsOf(parts).releaseStop(read(reservationRequestSchema).id, from),

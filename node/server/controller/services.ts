@@ -33,6 +33,7 @@ import {
   readerOf,
 } from '../routers/index.js';
 import type { Watches } from '../watch/index.js';
+import { askForMissedRouters } from '../watch/missed-routers.js';
 
 /** After a restart, a new leader republishes at most this many of the most recent changes. */
 const republishedMax = 1_000;
@@ -94,6 +95,7 @@ export class Services {
   /** Republishes the changes whose events were lost with the connection. */
   connectionRestored(): void {
     this.#context.events.connectionRestored();
+    this.#askForMissedRouters();
     if (this.#leading) this.#duties?.publishChanges();
   }
 
@@ -198,7 +200,13 @@ export class Services {
     this.#duties?.compareModelsNow();
   }
 
+  #askForMissedRouters(): void {
+    // A damaged model raises its own alarm.
+    if (this.#routers !== undefined) askForMissedRouters(this.#context, this.#routers).catch(() => {});
+  }
+
   #caughtUp(): void {
+    this.#askForMissedRouters();
     this.#routers?.refresh();
     if (this.#catchUp.leads) this.#news.writable(this.#parts.replica.member?.heardLeader);
   }

@@ -1,10 +1,13 @@
 /**
  * Decides whether a stage has tested the new data of each of its configs, and which routers try it next if not. A router
- * tests nothing if its agent has rendered the same files as before, or if it was withdrawn.
+ * tests nothing if its agent has rendered the same files as before, if it was withdrawn, or if it is as unhealthy as
+ * before.
  */
 import { nthRequestId } from '../../../messaging/identifiers.js';
 import { configIdsOf, typeOfConfig } from '../../../messaging/kinds/config.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
+import { exposedTo } from '../../../messaging/policy/failed-changes.js';
+import { subjectsAmong } from '../../../messaging/policy/untried.js';
 import { handlesType } from '../../../messaging/rollout.js';
 import {
   earlyRouters,
@@ -15,27 +18,24 @@ import {
 import { contentBefore } from '../../model/index.js';
 import type { Progress, RouterReports } from '../routers/index.js';
 import { formerHolders, type Stage, withdrawnAmong } from './stage-reports.js';
-import type { EvidenceType } from './stage-watch.js';
+import type { Canaries, Evidence } from './stage-verdict.js';
 
-export interface Canaries {
-  readonly routers: readonly string[];
-  readonly writes: readonly number[];
+/** The routers of the stages so far, without those that were withdrawn. */
+export interface Participants {
+  readonly judged: readonly Progress[];
+  readonly excused: readonly string[];
+  readonly unrecovered: readonly string[];
 }
 
-export type Evidence =
-  | { readonly type: Exclude<EvidenceType, 'untested'> }
-  | {
-      readonly type: 'untested';
-      readonly next: Canaries;
-      /** Whether routers of the stage have changed. They must pass their bake time before others join them. */
-      readonly bakesFirst: boolean;
-    };
+/** A fix may fail on a router with a fault of its own. But a change that heals none must not pass through them all. */
+const unhealthyRoundsMax = 3;
 
 type PlannedStage = Omit<Stage, 'watch'>;
-type Reports = Pick<RouterReports, 'progress' | 'presence'>;
+type Reports = Pick<RouterReports, 'progress' | 'presence' | 'isInService'>;
 
 interface RouterChange {
   readonly id: string;
+  readonly stage: number;
   /** The configs of which the router gets new data if it is in the current stage. */
   readonly configs: readonly { readonly id: string; readonly type: string }[];
   /** The writes that concern this router alone. */
@@ -70,147 +70,169 @@ export function earlyWith({ stage, early = [] }: StagedRollout, { routers, write
   ];
 }
 
-/** @param judged the routers of the stages so far that are neither excused nor withdrawn */
-export function evidenceOf(
-  stage: PlannedStage,
-  judged: readonly Progress[],
-  excused: readonly string[],
+/** The rollout's field `unhealthy` once these routers join. A change cannot plead the harm of its own earlier attempt. */
+export function unhealthyWith(
+  rollout: StagedRollout,
+  joining: readonly string[],
   reports: Reports,
-): Evidence {
-  const { rollout, plan } = stage;
+): StagedRollout['unhealthy'] {
+  // Without drivers, the leader asks for no positive evidence.
+  const ids = new Set(rollout.drivers === undefined ? [] : joining);
+  for (const id of rollout.stage <= 1 && !rollout.passed ? exposedTo(rollout.repeats) : []) ids.delete(id);
+  const added = [...reports.progress((id) => ids.has(id))].filter(({ applied }) => applied?.health?.healthy === false);
+  return added.length === 0 ? rollout.unhealthy : [...(rollout.unhealthy ?? []), ...added.map(({ id }) => id)];
+}
+
+export function evidenceOf(stage: PlannedStage, participants: Participants, reports: Reports): Evidence {
+  const [{ rollout, plan }, { judged, excused, unrecovered }] = [stage, participants];
   const isOpen = !hasStagePassed(rollout) && (rollout.stage === 1 || rollout.stage < plan.stages.length);
   if (!isOpen && excused.length === 0) return { type: 'tested' };
-  const changeOf = changesIn(stage);
+  const { changeOf, later, subjectsOf } = changesOf(stage, reports);
   const witnesses = judged.filter(({ presence }) => presence === 'online');
-  const { testers, tested } = testsBy(witnesses, changeOf, needsHandlerIn(stage, reports));
-  if (isOpen && rollout.stage === 1 && testers.size === 0)
-    return excused.length > 0 ? { type: 'refuted' } : withoutAnyTest(stage, witnesses.length > 0, reports);
-
-  const untestedOf = (routers: readonly string[]): readonly string[] =>
-    routers.flatMap((router) => changeOf(router).configs.flatMap(({ id }) => (tested.has(id) ? [] : id)));
-  const offline = new Set(rollout.offline);
+  const tests = testsBy(witnesses, changeOf, rollout.reservation === undefined ? [] : handledTypes(later, reports));
+  const tested = new Set([...tests.values()].flatMap(subjectsOf));
+  const untestedOf = ({ configs }: RouterChange) => subjectsOf(configs).filter((each) => !tested.has(each));
+  const usersOf = (subjects: readonly string[], wanted = new Set(subjects)) =>
+    later.filter((change) => untestedOf(change).some((each) => wanted.has(each)));
   const current = isOpen ? (plan.stages[rollout.stage - 1] ?? []) : [];
-  const [failed, open] = [untestedOf(excused), untestedOf(current.filter((id) => !offline.has(id)))];
-  const hasGap = absentAmong(current, stage).length > 0 || (isOpen && formerHolders(stage).length > 0);
-  if (failed.length === 0 && open.length === 0 && !hasGap) return { type: 'tested' };
-  const later = laterChanges(stage);
-  if (usersOf(failed, later).flat().length > 0) return { type: 'refuted' };
-  // The model no longer says which configs a retired or reassigned router was to test.
-  const orphaned = hasGap ? withoutCanary(later, plannedSize(stage, 1)).filter((id) => !tested.has(id)) : [];
+  const offline = new Set(rollout.offline);
+  const hasGap = withdrawnAmong(current, stage).length > 0 || current.some((id) => offline.has(id));
   const latest = current.slice(
-    -(rollout.early?.find((joined) => joined.stage === rollout.stage)?.latest ?? current.length),
+    -(rollout.early?.find((each) => each.stage === rollout.stage)?.latest ?? current.length),
   );
-  const bakesFirst = latest.some((id) => testers.has(id) || excused.includes(id));
-  return chooseAmong(usersOf([...open, ...orphaned], later), stage, reports, bakesFirst);
-}
+  const bakesFirst = latest.some((id) => tests.has(id) || excused.includes(id) || unrecovered.includes(id));
+  const chooseAmong = (wanted: readonly RouterChange[], isNeeded = false): Evidence => {
+    const next = nextCanaries(wanted, stage, reports, current.filter((id) => unrecovered.includes(id)).length);
+    if (next.routers.length > 0) return { type: 'untested', next, bakesFirst };
+    return { type: isNeeded || mustWaitFor(wanted, stage, reports) ? 'missing' : 'tested' };
+  };
 
-/** The routers that cannot test their stage: they were withdrawn, or already offline when it began. */
-function absentAmong(ids: readonly string[], stage: PlannedStage): readonly string[] {
-  const offline = new Set(stage.rollout.offline);
-  return [...withdrawnAmong(ids, stage), ...ids.filter((id) => offline.has(id))];
+  // The first stage must test something, even if the change has no config data.
+  if (isOpen && rollout.stage === 1 && tests.size === 0) {
+    if (excused.length > 0) return { type: 'refuted' };
+    const withData = later.filter(({ configs }) => configs.length > 0);
+    if (witnesses.length > 0) return chooseAmong(withData);
+    // The rollout itself has disabled the routers of this stage.
+    if (!hasGap && unrecovered.length === 0) return { type: 'tested' };
+    const wanted = withData.length > 0 ? withData : later;
+    const isBound = rollout.repeats?.failedOn.some((id) => offline.has(id)) === true;
+    const allowed = wanted.filter(({ id }) => !isBound || exposedTo(rollout.repeats).includes(id));
+    return chooseAmong(allowed, wanted.length + unrecovered.length > 0);
+  }
+  if (usersOf(excused.map(changeOf).flatMap(untestedOf)).length > 0) return { type: 'refuted' };
+  const open = current.flatMap((id) => (offline.has(id) ? [] : untestedOf(changeOf(id))));
+  // The model no longer says what a retired or reassigned router was to test.
+  const isOrphaned = hasGap || (isOpen && formerHolders(stage).length > 0);
+  return chooseAmong(
+    usersOf([...open, ...(isOrphaned ? withoutCanary(later, untestedOf, plannedSize(stage, 1)) : [])]),
+  );
 }
-
-type LaterStages = readonly (readonly RouterChange[])[];
 
 /** Under a policy, only a handler tests a type that the routers of later stages will pass to their handlers. */
-function needsHandlerIn(stage: PlannedStage, reports: Reports): (type: string) => boolean {
-  if (stage.rollout.reservation === undefined) return () => false;
-  const handledLater = (): readonly string[] => {
-    const later = new Map(
-      laterChanges(stage)
-        .flat()
-        .map(({ id, configs }) => [id, configs]),
-    );
-    return [...reports.progress()]
-      .filter(({ presence }) => presence === 'online')
-      .flatMap(
-        ({ id, applied }) => later.get(id)?.flatMap(({ type }) => (handlesType(applied, type) ? type : [])) ?? [],
-      );
-  };
-  let types: ReadonlySet<string> | undefined;
-  return (type) => {
-    types ??= new Set(handledLater());
-    return types.has(type);
-  };
+function handledTypes(later: readonly RouterChange[], reports: Reports): readonly string[] {
+  const applied = new Map([...reports.progress()].map((each) => [each.id, each.applied]));
+  return [
+    ...new Set(
+      later.flatMap(({ id, configs }) =>
+        configs.flatMap(({ type }) => (handlesType(applied.get(id), type) ? type : [])),
+      ),
+    ),
+  ];
 }
 
-/** The routers that have tested something, and the configs that they have tested. */
+/** For each router that has tested something, the configs that it has tested. */
 function testsBy(
   witnesses: readonly Progress[],
   changeOf: (router: string) => RouterChange,
-  needsHandler: (type: string) => boolean,
+  handled: readonly string[],
 ) {
-  const [testers, tested] = [new Set<string>(), new Set<string>()];
-  for (const { id, applied } of witnesses) {
-    const { configs } = changeOf(id);
-    const changed = configs.filter(
-      ({ type }) => !applied?.unchanged?.includes(type) && (handlesType(applied, type) || !needsHandler(type)),
-    );
-    if (configs.length === 0 || changed.length > 0) testers.add(id);
-    for (const config of changed) tested.add(config.id);
-  }
-  return { testers, tested };
-}
-
-/** The first stage must test something, even if the change has no config data. */
-function withoutAnyTest(stage: PlannedStage, hasWitness: boolean, reports: Reports): Evidence {
-  // The rollout itself has disabled the routers of this stage.
-  if (!hasWitness && absentAmong(stage.plan.stages[0] ?? [], stage).length === 0) return { type: 'exhausted' };
-  const later = laterChanges(stage);
-  const withData = later.map((changes) => changes.filter(({ configs }) => configs.length > 0));
-  const wanted = withData.flat().length > 0 || hasWitness ? withData : later;
-  const evidence = chooseAmong(wanted, stage, reports, false);
-  return evidence.type === 'exhausted' && !hasWitness && wanted.flat().length > 0 ? { type: 'missing' } : evidence;
-}
-
-function chooseAmong(wanted: LaterStages, stage: PlannedStage, reports: Reports, bakesFirst: boolean): Evidence {
-  const online = new Map(
-    [...reports.progress()].flatMap((each) => (each.presence === 'online' ? [[each.id, each.applied]] : [])),
+  return new Map(
+    witnesses.flatMap(({ id, applied }) => {
+      const { configs } = changeOf(id);
+      const tested = configs.filter(
+        ({ type }) => !applied?.unchanged?.includes(type) && (handlesType(applied, type) || !handled.includes(type)),
+      );
+      return configs.length === 0 || tested.length > 0 ? [[id, tested] as const] : [];
+    }),
   );
-  const isAble = ({ id, configs }: RouterChange) =>
-    online.get(id) && configs.every(({ type }) => online.get(id)?.configTypes?.includes(type));
-  // A router that is already unhealthy would fail a good change, so it is the last resort.
-  const isHealthy = (change: RouterChange) => isAble(change) && online.get(change.id)?.health?.healthy !== false;
-  const isChosen = wanted.flat().some(isHealthy) ? isHealthy : isAble;
+}
+
+/** @param unrecovered the number of unhealthy routers in this stage that the change has not helped */
+function nextCanaries(
+  wanted: readonly RouterChange[],
+  stage: PlannedStage,
+  reports: Reports,
+  unrecovered: number,
+): Canaries {
+  const size = Math.min(
+    plannedSize(stage, 1),
+    plannedSize(stage, stage.rollout.stage),
+    stage.rollout.reservation?.limit ?? Infinity,
+  );
+  const online = onlineAmong(wanted, reports);
+  const able = wanted.filter(
+    ({ id, configs }) => online.get(id) && configs.every(({ type }) => handlesType(online.get(id), type)),
+  );
+  const healthy = able.filter(({ id }) => online.get(id)?.health?.healthy !== false);
+  const chosen = healthy.length > 0 || unrecovered >= unhealthyRoundsMax * size ? healthy : able;
   // Routers of different stages may be each other's redundancy, so they do not go together.
-  const able = wanted.find((changes) => changes.some(isChosen))?.filter(isChosen) ?? [];
-  const next = able.slice(
-    0,
-    Math.min(
-      plannedSize(stage, 1),
-      plannedSize(stage, stage.rollout.stage),
-      stage.rollout.reservation?.limit ?? Infinity,
+  const next = chosen.filter((each) => each.stage === chosen[0]?.stage).slice(0, size);
+  return { routers: next.map(({ id }) => id), writes: next.flatMap(({ writes }) => writes) };
+}
+
+/** Whether untested data has to wait, because one of its routers may yet answer, or too many of them cannot. */
+function mustWaitFor(wanted: readonly RouterChange[], { rollout }: PlannedStage, reports: Reports): boolean {
+  const online = onlineAmong(wanted, reports);
+  const silent = wanted.filter(({ id }) => !online.has(id));
+  const unhealthy = [...online.values()].filter((applied) => applied?.health?.healthy === false);
+  return (
+    silent.some(({ id }) => reports.presence.mayBeOnline(id)) ||
+    silent.length + unhealthy.length > (rollout.reservation?.limit ?? Infinity)
+  );
+}
+
+function onlineAmong(changes: readonly RouterChange[], reports: Reports) {
+  const ids = new Set(changes.map(({ id }) => id));
+  return new Map(
+    [...reports.progress((id) => ids.has(id))].flatMap((each) =>
+      each.presence === 'online' ? [[each.id, each.applied]] : [],
     ),
   );
-  if (next.length > 0)
-    return {
-      type: 'untested',
-      next: { routers: next.map(({ id }) => id), writes: next.flatMap(({ writes }) => writes) },
-      bakesFirst,
-    };
-  const isAwaited = wanted.flat().some(({ id }) => !online.has(id) && reports.presence.mayBeOnline(id));
-  return { type: isAwaited ? 'missing' : 'exhausted' };
 }
 
 function plannedSize({ rollout, plan }: PlannedStage, stage: number): number {
   return (plan.stages[stage - 1]?.length ?? 0) - earlyRouters(rollout, stage).length;
 }
 
-function laterChanges(stage: PlannedStage): LaterStages {
-  const later = stage.plan.stages.slice(stage.rollout.stage);
-  const [withdrawn, changeOf] = [new Set(withdrawnAmong(later.flat(), stage)), changesIn(stage)];
-  return later.map((ids) => ids.filter((id) => !withdrawn.has(id)).map(changeOf));
+/** The subjects whose next stage gives them to more than `limit` routers. */
+function withoutCanary(
+  later: readonly RouterChange[],
+  untestedOf: (change: RouterChange) => readonly string[],
+  limit: number,
+): readonly string[] {
+  const uses = later.flatMap((change) => untestedOf(change).map((subject) => ({ subject, stage: change.stage })));
+  return [...Map.groupBy(uses, ({ subject }) => subject)].flatMap(([subject, all]) =>
+    all[limit]?.stage === all[0]?.stage ? subject : [],
+  );
 }
 
-function usersOf(configIds: readonly string[], later: LaterStages): LaterStages {
-  const ids = new Set(configIds);
-  return later.map((changes) => changes.filter(({ configs }) => configs.some(({ id }) => ids.has(id))));
-}
-
-/** The configs whose next stage gives them to more than `limit` routers. */
-function withoutCanary(later: LaterStages, limit: number): readonly string[] {
-  const uses = later.flatMap((changes, at) => changes.flatMap(({ configs }) => configs.map(({ id }) => ({ id, at }))));
-  return [...Map.groupBy(uses, ({ id }) => id)].flatMap(([id, all]) => (all[limit]?.at === all[0]?.at ? id : []));
+function changesOf(stage: PlannedStage, reports: Reports) {
+  const changeOf = changesIn(stage);
+  const all = stage.plan.stages.flat().filter(reports.isInService).map(changeOf);
+  const later = all.filter((each) => each.stage > stage.rollout.stage);
+  const withdrawn = new Set(
+    withdrawnAmong(
+      later.map(({ id }) => id),
+      stage,
+    ),
+  );
+  const subjects = subjectsAmong(all);
+  return {
+    changeOf,
+    later: later.filter(({ id }) => !withdrawn.has(id)),
+    subjectsOf: (configs: RouterChange['configs']) =>
+      configs.map(subjects).flatMap(({ config, sort }) => [config, sort]),
+  };
 }
 
 function changesIn({ rollout, plan, model }: PlannedStage): (router: string) => RouterChange {
@@ -219,10 +241,12 @@ function changesIn({ rollout, plan, model }: PlannedStage): (router: string) => 
     entityKey,
   );
   const writesOf = (kind: string, id: string) => planned.get(entityKey({ kind, id })) ?? [];
+  const stages = new Map(plan.stages.flatMap((ids, at) => ids.map((id) => [id, at + 1])));
   return (router) => {
+    const stage = stages.get(router) ?? plan.stages.length;
     const own = writesOf('router', router);
     if (own.some(({ patch }) => patch.spec?.['disabled'] === true))
-      return { id: router, configs: [], writes: own.map(({ at }) => at) };
+      return { id: router, stage, configs: [], writes: own.map(({ at }) => at) };
     const assignment = own.findLast(({ patch }) => patch.spec?.['configs'] !== undefined);
     const done = assignment && model.outcomeOf(nthRequestId(rollout.id, assignment.at + 1));
     const before = done && done.type !== 'refused' ? contentBefore(done) : model.get('router', router);
@@ -239,6 +263,7 @@ function changesIn({ rollout, plan, model }: PlannedStage): (router: string) => 
     const changed = held.filter((id) => !had.includes(id) || edits.some((edit) => edit.id === id));
     return {
       id: router,
+      stage,
       configs: changed
         .flatMap((id) => model.get('config', id) ?? [])
         .map((config) => ({ id: config.id, type: typeOfConfig(config) })),

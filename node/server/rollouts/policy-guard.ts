@@ -1,11 +1,14 @@
-/** The leader's part of the rollout policy: it supplies what the rules need to know about the online routers. */
+/** The leader's part of the rollout policy: it supplies what the rules need to know about the routers. */
 import { QuorateError } from '../../../messaging/errors.js';
-import { admitRollout, type ProposedRollout } from '../../../messaging/policy/admission.js';
+import { admitRollout, isWellIn } from '../../../messaging/policy/admission.js';
 import { allowanceRefusal } from '../../../messaging/policy/allowance.js';
-import { checkPolicy, policyText } from '../../../messaging/policy/settings.js';
+import { type ModelChange, repeatedChange, repetitionRefusal } from '../../../messaging/policy/failed-changes.js';
+import { afterWrites } from '../../../messaging/policy/pending-writes.js';
+import { checkPolicy, policyText, requirePolicyGates } from '../../../messaging/policy/settings.js';
+import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { CurrentPolicy, PolicyView, RolloutPolicy } from '../../../messaging/schemas/rollout-policy.js';
-import type { StagedRollout } from '../../../messaging/schemas/stages.js';
+import { failedChangeSchema, type RolloutPlan, type StagedRollout } from '../../../messaging/schemas/stages.js';
 import { countOf, parseStages } from '../../../messaging/stage-sizes.js';
 import { unlessPaused } from '../../member/callers/pause.js';
 import { type RequestContext, readBarrier } from '../../member/callers/requests.js';
@@ -34,10 +37,10 @@ interface Parts {
   readonly model: ModelStore;
   readonly clock: Pick<Clock, 'now' | 'monotonicMs'>;
   readonly events: Pick<EventPublisher, 'cluster'>;
-  readonly reports: () => Pick<RouterReports, 'presence' | 'progress'>;
+  readonly reports: () => Pick<RouterReports, 'presence' | 'progress' | 'isInService'>;
 }
 
-/** Keeps a log entry within its limit. Further offline routers of one config count as online. */
+/** Keeps a log entry within its limit. Further routers of one config count as being in service. */
 const offlineListedMax = 2_000;
 /** A selector has to read all routers, so a batch of writes shares one result. */
 const selectedKeptMs = 1_000;
@@ -46,6 +49,7 @@ export class PolicyGuard {
   readonly #parts: Parts;
   #selected: { readonly text: string; readonly atMs: number; readonly count: number } | undefined;
   readonly #isOnline = (router: string): boolean => this.#parts.reports().presence.mayBeOnline(router);
+  readonly #isInService = (router: string): boolean => this.#parts.reports().isInService(router);
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -60,8 +64,7 @@ export class PolicyGuard {
     const { model, clock, events } = this.#parts;
     if (policy !== null) checkPolicy(policy);
     await readBarrier(replica);
-    if (!isGateRaised(model, 'rollout-policy'))
-      throw new QuorateError('gate-closed', 'a policy needs the feature rollout-policy, which is not enabled yet');
+    requirePolicyGates(policy, (gate) => isGateRaised(model, gate));
     if (policyChanges(model).some((change) => change.requestId === requestId)) return this.view();
     const data = encodeCommand({ type: 'policy.put', change: { requestId, at: clock.now(), by: from, policy } });
     const proposed = await new Promise<ProposalOutcome>((resolve) =>
@@ -97,28 +100,51 @@ export class PolicyGuard {
     const { model } = this.#parts;
     const policy = isJudged(command) ? policyOf(model) : null;
     if (policy === null || !isGateRaised(model, 'rollout-policy')) return command;
-    const offline = routersOf(model, subjectOf(command)).filter((id) => !this.#isOnline(id));
+    const offline = routersOf(model, subjectOf(command)).filter((id) => !this.#isInService(id));
     return { ...command, fleet: { limit: this.#limitOf(policy), offline: offline.slice(0, offlineListedMax) } };
   }
 
   /** Judges several writes together, so that they are not cut off halfway. */
   refusalOfAll(commands: readonly EntityCommand[]): QuorateError | null {
     const policy = commands.some(isJudged) ? this.#current() : null;
-    return policy && allowanceRefusal(policy.allowance, limitedBy(this.#parts.model, commands, this.#isOnline));
+    return policy && allowanceRefusal(policy.allowance, limitedBy(this.#parts.model, commands, this.#isInService));
   }
 
   /**
-   * Returns the fields that the record of a new rollout gets from the policy.
+   * Returns the fields that the record of a new rollout gets from the policy, and from earlier failures.
    * @throws QuorateError `policy-violation`
    */
-  admit(rollout: ProposedRollout, isOverridden: boolean): Pick<StagedRollout, 'reservation' | 'overridesPolicy'> {
-    const policy = this.#current();
-    if (policy === null) return {};
-    if (isOverridden) return { overridesPolicy: true };
-    const model = [...this.#routers(), ...configsOf(this.#parts.model, rollout.plan.writes)];
+  admit(
+    rollout: ApiParsedParams<'rollout.start'>,
+    failures: StagedRollout['failures'],
+    isOverridden: boolean,
+  ): Pick<StagedRollout, 'reservation' | 'overridesPolicy' | 'failures' | 'repeats'> {
+    const [policy, change] = [this.#current(), this.changeOf(rollout.plan)];
+    const repeated = repeatedChange(failures ?? [], change, rollout.input);
+    const remembered = { failures, repeats: repeated && failedChangeSchema.parse(repeated) };
+    if (policy === null) return remembered;
+    if (isOverridden) return { ...remembered, overridesPolicy: true };
     const reports = new Map([...this.#parts.reports().progress()].map(({ id, applied }) => [id, applied]));
-    const fleet = { model, isOnline: this.#isOnline, appliedOf: (id: string) => reports.get(id) };
-    return { reservation: admitRollout(policy, rollout, fleet) };
+    const fleet = {
+      model: change.before,
+      isOnline: this.#isOnline,
+      isInService: this.#isInService,
+      appliedOf: (id: string) => reports.get(id),
+    };
+    const refusal = repetitionRefusal(repeated, {
+      policy,
+      retry: rollout.retry,
+      stages: rollout.plan.stages,
+      isWell: isWellIn(fleet),
+    });
+    if (refusal !== null) throw refusal;
+    return { ...remembered, reservation: admitRollout(policy, rollout, fleet) };
+  }
+
+  /** What a plan would do to the routers and their configs. None of its writes may be in the model. */
+  changeOf({ writes }: RolloutPlan): ModelChange {
+    const before = [...this.#routers(), ...configsOf(this.#parts.model, writes)];
+    return { before, after: afterWrites(before, writes) };
   }
 
   /** Whether one of these routers was changed or stopped within the policy's bake time. */

@@ -11,10 +11,10 @@ import { lastChangeOf } from '../../model/transition.js';
 import { metaOf } from '../changes/past-changes.js';
 import type { RouterReports } from '../routers/index.js';
 import { evidenceOf } from './canaries.js';
-import type { JudgedStage } from './next-step.js';
 import type { PolicyGuard } from './policy-guard.js';
 import type { ReportCounter } from './report-counter.js';
 import { isLeftEmpty, reportsOfStage, type Stage, withdrawnAmong } from './stage-reports.js';
+import type { JudgedStage } from './stage-verdict.js';
 import { StageWatch } from './stage-watch.js';
 
 export interface JudgeContext {
@@ -65,24 +65,32 @@ export class StageJudge {
   async #judge(leading: JudgeContext, stage: Stage, drives: boolean): Promise<JudgedStage> {
     const { rollout, plan, watch } = stage;
     const nowMs = this.#clock.monotonicMs();
-    const { summary, routers } = await reportsOfStage(leading, stage, drives && watch.shouldPrompt(nowMs));
+    const { summary, routers, unrecovered } = await reportsOfStage(
+      leading,
+      stage,
+      drives && watch.shouldPrompt(nowMs),
+      nowMs,
+    );
     if (watch.excuse(rollout, summary, routers, nowMs)) return this.#judge(leading, stage, drives);
     const excused = watch.excusedIn(rollout).map(({ router }) => router);
     const needsEvidence = rollout.drivers !== undefined && summary.counts.pending === 0;
-    const evidence = needsEvidence ? evidenceOf(stage, routers, excused, leading.reports) : undefined;
-    const untested = evidence?.type === 'untested' ? evidence : undefined;
-    const timed = isLeftEmpty(stage) ? { ...rollout, bakeMs: 0 } : rollout;
-    const judged = watch.judge(timed, summary, routers, nowMs, untested?.bakesFirst ? 'tested' : evidence?.type);
+    const evidence = needsEvidence
+      ? evidenceOf(stage, { judged: routers, excused, unrecovered }, leading.reports)
+      : undefined;
+    const judged = watch.judge(
+      isLeftEmpty(stage) ? { ...rollout, bakeMs: 0 } : rollout,
+      summary,
+      routers,
+      nowMs,
+      evidence,
+    );
     if (drives) leading.reports.prompt(judged.unheard, 'heartbeat');
-    const canaries =
-      judged.progress.state === (untested?.bakesFirst ? 'passed' : 'baking') ? untested?.next : undefined;
-    const progress = canaries === undefined ? judged.progress : { ...judged.progress, state: 'baking' as const };
     // A canary that was deleted or disabled still counts against the policy, so its replacement has to wait.
     const mustWait =
-      canaries !== undefined &&
+      judged.canaries !== undefined &&
       rollout.reservation !== undefined &&
       leading.policy.hasJustChanged(withdrawnAmong(plan.stages[rollout.stage - 1] ?? [], stage));
-    return { progress, canaries: mustWait ? undefined : canaries, isOverdue: watch.isOverdue(rollout, nowMs) };
+    return mustWait ? { ...judged, canaries: undefined } : judged;
   }
 
   #model(): Stage['model'] {

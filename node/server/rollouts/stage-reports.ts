@@ -2,8 +2,9 @@
 
 import { nthRequestId } from '../../../messaging/identifiers.js';
 import { configIdsOf, nextOfConfig, typeOfConfig } from '../../../messaging/kinds/config.js';
-import { comparable } from '../../../messaging/position.js';
+import { comparable, type Position } from '../../../messaging/position.js';
 import { retiredTag, revokedTag } from '../../../messaging/revocation.js';
+import { unhealthyOf } from '../../../messaging/rollout.js';
 import { type ReportSummary, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
 import type { RolloutPlan, StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { ModelStore } from '../../model/index.js';
@@ -20,12 +21,14 @@ export interface Stage {
   readonly model: Pick<ModelStore, 'get' | 'outcomeOf' | 'referrers'>;
 }
 
-/** @param prompt whether to ask the pending routers for their reports */
-export async function reportsOfStage(
-  { counter, reports }: { readonly counter: ReportCounter; readonly reports: RouterReports },
-  stage: Stage,
-  prompt: boolean,
-): Promise<{ readonly summary: ReportSummary; readonly routers: readonly Progress[] }> {
+interface StageReports {
+  readonly summary: ReportSummary;
+  readonly routers: readonly Progress[];
+  readonly unrecovered: readonly string[];
+}
+
+/** The routers of the stages so far that can still fail them. */
+function watchedIn(stage: Stage, reports: RouterReports): Set<string> {
   const { rollout, plan, watch } = stage;
   const ids = new Set(plan.stages.slice(0, rollout.stage).flat());
   const newcomers = newcomersIn(stage);
@@ -36,6 +39,42 @@ export async function reportsOfStage(
     if (kind === 'router' && patch.spec?.['disabled'] === true) ids.delete(id);
   for (const { router } of watch.excusedIn(rollout)) ids.delete(router);
   for (const id of withdrawnAmong([...ids], stage)) ids.delete(id);
+  return ids;
+}
+
+/** The routers that were unhealthy before the change and have not recovered, and those of them that are still awaited. */
+function unrecoveredAmong(
+  ids: ReadonlySet<string>,
+  { rollout, plan, watch }: Stage,
+  reports: RouterReports,
+  { position, nowMs }: { readonly position: Position; readonly nowMs: number },
+) {
+  const unrecovered = new Set(rollout.unhealthy?.filter((id) => ids.has(id)));
+  const current = new Set(plan.stages[rollout.stage - 1]);
+  const [applying, others]: [Progress[], Progress[]] = [[], []];
+  for (const each of [...reports.progress((id) => unrecovered.has(id))]) {
+    const hasChange = !current.has(each.id) || stateAt(position, each) !== 'pending';
+    if (watch.hasRecovered(each, hasChange)) unrecovered.delete(each.id);
+    else if (!hasChange && each.presence === 'online' && watch.awaitsUnhealthy(rollout, nowMs)) applying.push(each);
+    else others.push(each);
+  }
+  return { unrecovered, applying, named: unhealthyOf(others, rolloutListedMax) };
+}
+
+/** @param prompt whether to ask the pending routers for their reports */
+export async function reportsOfStage(
+  { counter, reports }: { readonly counter: ReportCounter; readonly reports: RouterReports },
+  stage: Stage,
+  prompt: boolean,
+  nowMs = 0,
+): Promise<StageReports> {
+  const { rollout, watch } = stage;
+  // After a migration or a recovery, rejections can no longer be traced to the rollout's writes, so all of them count.
+  const written = rollout.position !== null && comparable(rollout.position, watch.position) ? rollout.position : null;
+  const position = written ?? watch.position;
+  const ids = watchedIn(stage, reports);
+  const { unrecovered, applying, named } = unrecoveredAmong(ids, stage, reports, { position, nowMs });
+  for (const id of unrecovered) ids.delete(id);
   const present = () => [...reports.progress((id) => ids.has(id))];
   const routers = present();
   const lost = watch.lostAmong(routers, rollout);
@@ -43,11 +82,12 @@ export async function reportsOfStage(
   const known = new Set([...routers.map(({ id }) => id), ...rollout.offline]);
   // A router that was online for its stage is awaited, even if this leader has not heard of it yet.
   const unproven = new Set(
-    [...[...ids].filter((id) => !known.has(id)), ...notUsingNext(stage, routers)].filter((id) => !gone.has(id)),
+    [
+      ...[...ids].filter((id) => !known.has(id)),
+      ...notUsingNext(stage, routers),
+      ...applying.map(({ id }) => id),
+    ].filter((id) => !gone.has(id)),
   );
-  // After a migration or a recovery, rejections can no longer be traced to the rollout's writes, so all of them count.
-  const written = rollout.position !== null && comparable(rollout.position, watch.position) ? rollout.position : null;
-  const position = written ?? watch.position;
   const isSettled = (each: Progress): boolean =>
     each.presence === 'online' && !gone.has(each.id) && !unproven.has(each.id) && stateAt(position, each) === 'applied';
   const settled = routers.filter(isSettled);
@@ -60,7 +100,7 @@ export async function reportsOfStage(
     routers: [...ids].filter((id) => !gone.has(id) && !unproven.has(id) && !stopped.has(id)),
   });
   if (prompt) {
-    const awaited = routers.filter(
+    const awaited = [...routers, ...applying].filter(
       (each) =>
         each.presence !== 'offline' && (stateAt(counted.position, each) === 'pending' || each.applied?.rejectedCount),
     );
@@ -74,7 +114,7 @@ export async function reportsOfStage(
       stage,
     ).length > 0
   )
-    return reportsOfStage({ counter, reports }, stage, false);
+    return reportsOfStage({ counter, reports }, stage, false, nowMs);
   const { counts } = counted;
   const isDisabled = (id: string): boolean => stage.model.get('router', id)?.spec['disabled'] === true;
   const summary = {
@@ -86,10 +126,11 @@ export async function reportsOfStage(
       ...(lost.length > 0 && { lost: lost.length }),
     },
     rejections: [...stops, ...counted.rejections].slice(0, rolloutListedMax),
+    unrecovered: named,
     pending: [...counted.pending, ...unproven].slice(0, rolloutListedMax),
     lost: lost.slice(0, rolloutListedMax).map((each) => (isDisabled(each.router) ? { ...each, disabled: true } : each)),
   };
-  return { summary, routers: present() };
+  return { summary, routers: present(), unrecovered: [...unrecovered] };
 }
 
 /** The routers outside the plan that refer to a changed config. They get its new data with the last stage. */

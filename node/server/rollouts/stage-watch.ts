@@ -1,34 +1,32 @@
 /**
- * Judges the current stage of a rollout by the routers' reports. The judgement exists only in the leader's memory, and
- * only while a command or the leader's timer keeps asking for it. A change of leader or a pause of the command therefore restarts the bake
+ * Records the facts about the current stage that depend on time. They exist only in the leader's memory, and only while
+ * a command or the leader's timer keeps asking. A change of leader or a pause of the command therefore restarts the bake
  * time.
  */
 
 import { toleratedAmong } from '../../../messaging/policy/settings.js';
 import type { Position } from '../../../messaging/position.js';
-import { excusable, hasFailed, type Judgement, judgeReports } from '../../../messaging/report-verdict.js';
+import { excusable, type Judgement, judgeReports } from '../../../messaging/report-verdict.js';
 import { hasReached, unhealthyOf } from '../../../messaging/rollout.js';
 import { type LostRouter, type ReportSummary, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
-import type { StagedRollout, StageProgress } from '../../../messaging/schemas/stages.js';
+import type { StagedRollout } from '../../../messaging/schemas/stages.js';
 import { type ExcusedRouter, hasStagePassed } from '../../../messaging/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
+import { type Evidence, type JudgedStage, stageVerdict } from './stage-verdict.js';
 
 /** A command that has not asked for this long no longer drives its rollout. */
 const drivenForMs = 10_000;
 /** Routers normally report without being asked. Once no report has come for this time, the leader prompts the rest. */
 const promptAfterMs = 1_000;
 
-/**
- * Whether the stage has tested the change. If not, other routers can (`untested`), none can at present (`missing`), there
- * is nothing to test (`exhausted`), or the only routers that have tested a part of it have failed (`refuted`).
- */
-export type EvidenceType = 'tested' | 'untested' | 'missing' | 'exhausted' | 'refuted';
-
 export class StageWatch {
   /** The model's newest change when this watch began. */
   readonly position: Position;
   /** Identifies the rollout, its stage and the leadership. */
   readonly #key: string;
+  readonly #startedAtMs: number;
+  /** The routers that were unhealthy before the change, and are no longer; true if they had the change by then. */
+  readonly #recovered = new Map<string, boolean>();
   #progressedAtMs: number;
   #pending = 0;
   /** The sessions of routers that had ended before this watch began. */
@@ -43,6 +41,7 @@ export class StageWatch {
 
   constructor(key: string, routers: Iterable<Progress>, start: { readonly atMs: number; readonly position: Position }) {
     this.#key = key;
+    this.#startedAtMs = start.atMs;
     this.#progressedAtMs = start.atMs;
     this.#askedAtMs = start.atMs;
     this.position = start.position;
@@ -80,6 +79,20 @@ export class StageWatch {
     });
   }
 
+  /** Whether a router that was unhealthy before has recovered. From then on, it is judged and bakes like any other. */
+  hasRecovered({ id, applied, ended }: Progress, hasChange: boolean): boolean {
+    if (this.#recovered.has(id) || applied?.health?.healthy !== true) return this.#recovered.has(id);
+    this.#recovered.set(id, hasChange);
+    for (const session of ended) this.#endedBefore.add(session);
+    this.#bakingSinceMs = undefined;
+    return true;
+  }
+
+  /** Unhealthy routers get half of the timeout to apply the change, so that they cannot make the stage overdue. */
+  awaitsUnhealthy({ drive }: StagedRollout, nowMs: number): boolean {
+    return nowMs - this.#startedAtMs < (drive?.timeoutMs ?? 0) / 2;
+  }
+
   isOverdue({ drive }: StagedRollout, nowMs: number): boolean {
     return nowMs - (this.#waitingSinceMs ?? Infinity) >= (drive?.timeoutMs ?? Infinity);
   }
@@ -112,39 +125,35 @@ export class StageWatch {
     summary: ReportSummary,
     routers: readonly Progress[],
     nowMs: number,
-    evidence: EvidenceType = 'tested',
-  ): { readonly progress: StageProgress; readonly unheard: readonly string[] } {
-    const { bakeMs } = rollout;
+    evidence: Evidence = { type: 'tested' },
+  ): JudgedStage & { readonly unheard: readonly string[] } {
     const online = routers.filter(({ presence }) => presence === 'online');
     const judged = withHealth(summary, online);
     if (summary.counts.pending < this.#pending) this.#progressedAtMs = nowMs;
     this.#pending = summary.counts.pending;
     this.#judgement = judgeReports(judged, nowMs, this.#judgement);
-    const verdict =
-      this.#judgement.verdict === 'confirmed' && evidence === 'missing' ? 'unconfirmed' : this.#judgement.verdict;
-    this.#bakingSinceMs = verdict === 'confirmed' ? (this.#bakingSinceMs ?? nowMs) : undefined;
-    this.#waitingSinceMs = verdict === 'confirmed' ? undefined : (this.#waitingSinceMs ?? nowMs);
-    const excused = this.excusedIn(rollout);
-    const bakeLeftMs = hasStagePassed(rollout)
-      ? 0
-      : Math.max(0, Math.ceil((this.#bakingSinceMs ?? nowMs) + bakeMs - nowMs));
-    const result = (state: StageProgress['state'], unheard: readonly string[] = []) => ({
-      progress: { state, bakeLeftMs, routers: judged, ...(excused.length > 0 && { excused: [...excused] }) },
-      unheard,
-    });
-    // All canaries were offline before the change, and others can take their place.
-    if (verdict === 'unconfirmed' && evidence === 'untested') return result('baking');
-    if (verdict === 'confirmed' && evidence === 'refuted') return result('failed');
-    if (verdict !== 'confirmed' || evidence === 'untested' || bakeLeftMs > 0) {
-      this.#heardAtEnd = undefined;
-      return result(verdict === 'confirmed' ? 'baking' : hasFailed(verdict) ? 'failed' : 'waiting');
-    }
-    if (bakeMs === 0) return result('passed');
+    const reports = this.#judgement.verdict;
+    const isBaking = reports === 'confirmed' && evidence.type !== 'missing';
+    this.#bakingSinceMs = isBaking ? (this.#bakingSinceMs ?? nowMs) : undefined;
+    this.#waitingSinceMs = isBaking ? undefined : (this.#waitingSinceMs ?? nowMs);
+    const bakedMs = hasStagePassed(rollout) ? Infinity : nowMs - (this.#bakingSinceMs ?? nowMs);
+    const bakeLeftMs = Math.max(0, Math.ceil(rollout.bakeMs - bakedMs));
     // A router that has died counts as online for three more heartbeats, so its silence proves nothing.
-    const heardAtEnd = this.#heardAtEnd ?? new Map(online.map(({ id, heardAt }) => [id, heardAt]));
-    this.#heardAtEnd = heardAtEnd;
-    const unheard = online.filter(({ id, heardAt }) => heardAt === heardAtEnd.get(id)).map(({ id }) => id);
-    return result(unheard.length === 0 ? 'passed' : 'baking', unheard);
+    if (!isBaking || bakeLeftMs > 0) this.#heardAtEnd = undefined;
+    else if (rollout.bakeMs > 0) this.#heardAtEnd ??= new Map(online.map(({ id, heardAt }) => [id, heardAt]));
+    const unheard = online.filter(({ id, heardAt }) => heardAt === this.#heardAtEnd?.get(id)).map(({ id }) => id);
+    const { state, canaries } = stageVerdict({ reports, evidence, isBaked: bakeLeftMs === 0 && unheard.length === 0 });
+    const excused = this.excusedIn(rollout);
+    const healed = routers.filter(
+      ({ id, applied }) => this.#recovered.get(id) && applied?.health?.healthy !== false && !applied?.rejectedCount,
+    );
+    return {
+      progress: { state, bakeLeftMs, routers: judged, ...(excused.length > 0 && { excused: [...excused] }) },
+      canaries,
+      unheard,
+      healed: healed.map(({ id }) => id),
+      isOverdue: this.isOverdue(rollout, nowMs),
+    };
   }
 }
 

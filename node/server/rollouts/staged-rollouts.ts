@@ -4,8 +4,15 @@
  */
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
+import { failuresAfter, failuresWith } from '../../../messaging/policy/failed-changes.js';
 import type { Position } from '../../../messaging/position.js';
-import { isRefusedWrite, promotionRefusal, skipRefusal } from '../../../messaging/report-verdict.js';
+import {
+  failingRouters,
+  isRefusedWrite,
+  promotionRefusal,
+  refuseHalted,
+  skipRefusal,
+} from '../../../messaging/report-verdict.js';
 import { endOfRollout, rolloutEventOf } from '../../../messaging/rollout-events.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import {
@@ -15,6 +22,7 @@ import {
   type RolloutView,
   refuseLargePlan,
   type StagedRollout,
+  type StageProgress,
 } from '../../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
@@ -33,12 +41,12 @@ import {
 } from '../../model/index.js';
 import { changesBack, firstOf, metaOf } from '../changes/past-changes.js';
 import type { EventPublisher } from '../publish/events.js';
-import { earlyWith, withCanaries } from './canaries.js';
-import { type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './next-step.js';
+import { earlyWith, unhealthyWith, withCanaries } from './canaries.js';
 import type { PolicyGuard } from './policy-guard.js';
 import { RollCall } from './roll-call.js';
 import { type JudgeContext, StageJudge } from './stage-judge.js';
 import { newcomersIn } from './stage-reports.js';
+import { type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './stage-verdict.js';
 import { commandOf, type StageWriteParts, StageWrites } from './stage-writes.js';
 
 /** What a request needs of the running controller. */
@@ -102,7 +110,7 @@ export class StagedRollouts {
     };
   }
 
-  start(leading: LeaderContext, { plan, ...given }: ApiParsedParams<'rollout.start'>): Promise<StagedRollout> {
+  start(leading: LeaderContext, { plan, retry, ...given }: ApiParsedParams<'rollout.start'>): Promise<StagedRollout> {
     return this.#inTurn(leading, async () => {
       if (this.#storage.model.record('gate', 'staged-rollouts') === undefined)
         throw new QuorateError('gate-closed', 'stages need the feature staged-rollouts, which is not enabled yet');
@@ -112,7 +120,9 @@ export class StagedRollouts {
       checkPlan(plan);
       for (const planned of plan.writes) commandOf(planned, { requestId: given.id, at: startedAt, by: startedBy });
       const isRepeated = this.#record()?.id === given.id;
-      const admitted = isRepeated ? {} : leading.policy.admit({ ...given, plan }, leading.overridesPolicy);
+      const admitted = isRepeated
+        ? {}
+        : leading.policy.admit({ ...given, plan, retry }, this.#record()?.failures, leading.overridesPolicy);
       const stages = plan.stages.map((routers) => routers.length);
       const begun = { revision: 1, state: 'running', stage: 0, written: 0, position: null } as const;
       const rollout = await this.#put(
@@ -138,7 +148,7 @@ export class StagedRollouts {
         const drivers = [...new Set([leading.by, ...(rollout.drivers ?? [])])].slice(0, driversMax);
         // A client of 0.4.0 knows no pause, and drives to the end.
         const kept = rollout.drive && { ...rollout.drive, untilStage: undefined };
-        rollout = await this.#update(leading, rollout, { drivers, drive: drive ?? kept });
+        rollout = await this.#update(leading, rollout, { drivers, drive: drive ?? kept, halted: undefined });
       }
       const isLeftToLeader = drive !== undefined && rollout.drive !== undefined && rollout.stage === 0;
       if (isLeftToLeader && this.#awaitsRollCall(leading, rollout, { type: 'write', stage })) return rollout;
@@ -153,7 +163,11 @@ export class StagedRollouts {
     return this.#inTurn(leading, async () => {
       const rollout = this.#named(id);
       if (!isUnfinished(rollout)) return rollout;
-      if (as === 'undone' || rollout.state === 'undoing') return this.#undo(leading, rollout, reason);
+      if (as === 'undone' || rollout.state === 'undoing') {
+        // An abort must work even if the stage cannot be judged.
+        const judged = await this.#judged(leading, rollout, false).catch(() => null);
+        return this.#undo(leading, rollout, reason, judged?.progress);
+      }
       if (unlessFailing === true) await this.#refuseFailing(leading, rollout);
       return this.#complete(leading, await this.#permitted(leading, rollout, rollout.stages.length));
     });
@@ -167,6 +181,7 @@ export class StagedRollouts {
     const stepped = isDriver ? await this.#queue.run(() => this.#drive(leading, found.id)) : null;
     const rollout = this.#record() ?? null;
     if (rollout === null || !isUnfinished(rollout)) return { rollout, driven: false, progress: null };
+    if (isDriver) refuseHalted(rollout);
     const { stages, writes } = this.#planOf(rollout);
     const judged = isDriver ? stepped : await this.#judged(leading, rollout, drives && rollout.drivers === undefined);
     const more = details ? { details: { stages, entities: writes.map(entityKey) } } : {};
@@ -222,7 +237,12 @@ export class StagedRollouts {
       case 'complete':
         return this.#complete(leading, rollout);
       case 'undo':
-        return this.#undo(leading, rollout, step.reason?.slice(0, reasonCharactersMax));
+        return this.#undo(leading, rollout, step.reason?.slice(0, reasonCharactersMax), step.progress);
+      case 'halt':
+        return this.#update(leading, rollout, {
+          halted: step.reason,
+          drive: { timeoutMs: rollout.drive?.timeoutMs ?? 0 },
+        });
       case 'pass': {
         const [{ stage, results = [] }, { routers, excused }] = [rollout, step.progress];
         const passing = { passed: stage, passedAt: this.#clock.now() };
@@ -234,6 +254,7 @@ export class StagedRollouts {
         const widened = await this.#update(leading, rollout, {
           written: stage - 1,
           early,
+          unhealthy: unhealthyWith(rollout, step.canaries.routers, leading.reports),
           stages: this.#planOf({ ...rollout, early }).stages.map((ids) => ids.length),
           reservation: reservation && { ...reservation, canaries: [...step.canaries.routers] },
         });
@@ -244,17 +265,41 @@ export class StagedRollouts {
 
   async #complete(leading: LeaderContext, rollout: StagedRollout): Promise<StagedRollout> {
     const written = await this.#writeThrough(leading, rollout, rollout.stages.length);
-    return this.#update(leading, written, { state: 'completed', endedBy: leading.by });
+    return this.#update(leading, written, {
+      state: 'completed',
+      endedBy: leading.by,
+      halted: undefined,
+      failures: failuresAfter(written),
+    });
   }
 
-  async #undo(leading: LeaderContext, given: StagedRollout, reason: string | undefined): Promise<StagedRollout> {
+  async #undo(
+    leading: LeaderContext,
+    given: StagedRollout,
+    reason: string | undefined,
+    progress?: StageProgress,
+  ): Promise<StagedRollout> {
+    const failedOn = progress && failingRouters(progress, reason !== undefined);
     const rollout =
       given.state === 'running'
-        ? await this.#update(leading, given, { state: 'undoing', endedBy: leading.by, reason })
+        ? await this.#update(leading, given, {
+            state: 'undoing',
+            endedBy: leading.by,
+            reason,
+            failedOn,
+            halted: undefined,
+          })
         : given;
     const kept = await this.#writesOf(leading, rollout).undo();
     const position = await this.#lastWrite(rollout);
-    return this.#update(leading, rollout, { state: 'undone', position, ...(kept.length > 0 && { kept: [...kept] }) });
+    const plan = this.#planOf(rollout);
+    const failures = failuresWith(rollout, plan, leading.policy.changeOf(plan));
+    return this.#update(leading, rollout, {
+      state: 'undone',
+      position,
+      failures,
+      ...(kept.length > 0 && { kept: [...kept] }),
+    });
   }
 
   /**
@@ -295,7 +340,11 @@ export class StagedRollouts {
       const online = new Set(present.map(({ id }) => id));
       const added = this.#planOf(rollout).stages.slice(rollout.stage, stage).flat();
       const offline = [...rollout.offline, ...added.filter((id) => !online.has(id))];
-      rollout = await this.#update(leading, rollout, { stage, offline });
+      rollout = await this.#update(leading, rollout, {
+        stage,
+        offline,
+        unhealthy: unhealthyWith(rollout, added, leading.reports),
+      });
     }
     if (rollout.written === stage) return rollout;
     await this.#writesOf(leading, rollout).writeStage();
@@ -309,7 +358,7 @@ export class StagedRollouts {
   }
 
   #isDriven(rollout: StagedRollout): boolean {
-    return needsNoClient(rollout) || this.#judge.isDriven;
+    return needsNoClient(rollout) || (rollout.halted === undefined && this.#judge.isDriven);
   }
 
   /** Position of the newest write of the rollout or of its undo. The model's newest change may be somebody else's. */

@@ -10,7 +10,7 @@ import type { EndpointList, RouterView } from '../../../messaging/schemas/router
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Subjects } from '../../../messaging/subjects.js';
 import type { ContentsReport } from './expected-contents.js';
-import type { KnownRouters } from './known.js';
+import type { KnownRouter, KnownRouters } from './known.js';
 import type { ReadGraph } from './model-copy.js';
 import type { RouterModelReader } from './model-reader.js';
 import type { Objection } from './objections.js';
@@ -99,6 +99,10 @@ export interface RouterService {
   readonly reports: RouterReports;
   /** Known routers with ids after `after`, ordered by id, at most `limit`. */
   routers(after?: string, limit?: number): readonly RouterView[];
+  /** The last contact of those of these routers that this controller knows. */
+  lastHeard(routers: readonly string[]): readonly KnownRouter[];
+  /** Takes over what another member knows. */
+  recall(known: readonly KnownRouter[]): void;
   /** A cheap subset of `routers`, in no particular order. */
   summaries(): Iterable<RouterSummary>;
   /** Positions of the online routers. */

@@ -7,7 +7,7 @@
 export { type ArrivalOptions, type ArrivalReport, RouterArrival } from './arrival.js';
 export type { RouterService, RouterServiceCounters, RouterServiceEvent, RouterServiceOptions } from './contract.js';
 export { type EndpointSource, endpointsOf, makeEndpointList } from './endpoint-list.js';
-export { knownRouters, knownRoutersFile } from './known.js';
+export { knownRouterSchema, knownRouters, knownRoutersFile } from './known.js';
 export { serviceLimits } from './limits.js';
 export { mayReload } from './mark-check.js';
 export { type RouterModelReader, readerOf } from './model-reader.js';

@@ -1,28 +1,24 @@
 /**
  * Persists the known routers and the time of their last contact, so that an absent router is still shown as away after
  * this controller restarts. Each controller keeps its own small file. A crash may lose the latest updates. If the file
- * is lost, the only effect is an incomplete list of absent routers.
+ * is lost, the other members fill the gap: see `missed-routers.ts`.
  */
 
 import { readFileSync } from 'node:fs';
 import * as z from 'zod';
 import { replaceFileSync } from '../../../messaging/util/atomic-file.js';
 
-const knownRoutersSchema = z.object({
-  clusterId: z.string(),
-  routers: z.array(
-    z.object({
-      id: z.string(),
-      version: z.string(),
-      heardAt: z.number(),
-      directed: z.boolean().optional(),
-      keepaliveMs: z.number().optional(),
-      offline: z.boolean().optional(),
-    }),
-  ),
+export const knownRouterSchema = z.object({
+  id: z.string(),
+  version: z.string(),
+  /** Milliseconds since 1970. */
+  heardAt: z.number(),
+  directed: z.boolean().optional(),
+  keepaliveMs: z.number().optional(),
+  offline: z.boolean().optional(),
 });
-/** `heardAt`: milliseconds since 1970. */
-export type KnownRouter = z.infer<typeof knownRoutersSchema>['routers'][number];
+export type KnownRouter = z.infer<typeof knownRouterSchema>;
+const knownRoutersSchema = z.object({ clusterId: z.string(), routers: z.array(knownRouterSchema) });
 
 export interface KnownRouters {
   read(): readonly KnownRouter[];

@@ -9,6 +9,7 @@
  */
 
 import type { WireError } from '../../../messaging/errors.js';
+import { isInService } from '../../../messaging/policy/allowance.js';
 import type { Position } from '../../../messaging/position.js';
 import { type ApplyState, applyStateOf, needsRetry } from '../../../messaging/rollout.js';
 import type { Applied } from '../../../messaging/schemas/rollout.js';
@@ -57,6 +58,8 @@ export interface Transition {
  */
 const holdingKnownMs = 20_000;
 
+const longAbsenceMs = 3_600_000;
+
 /** Number of heartbeats that prove that a process is alive. A single one may have been in flight when it exited. */
 const heardToLive = 2;
 
@@ -84,7 +87,7 @@ export class Presence {
     return this.#routers.size;
   }
 
-  /** Rises when a router with a long interval comes or goes, which the next start should know. */
+  /** Rises when a router with a long interval comes or goes, or any returns after a long absence. */
   get storedChanges(): number {
     return this.#storedChanges;
   }
@@ -362,6 +365,11 @@ export class Presence {
     return seen === undefined ? this.#liveness.isInTime(seen) : this.#liveness.presenceOf(seen) !== 'offline';
   }
 
+  isInService(router: string, nowMs: number): boolean {
+    const heardAt = this.#routers.get(router)?.heardAt ?? -Infinity;
+    return isInService({ online: this.mayBeOnline(router), lastContactMs: nowMs - heardAt });
+  }
+
   /** Number of online routers in each state of applying the model. */
   applyStates(standing: Standing): Readonly<Record<ApplyState, number>> {
     const states = { applied: 0, pending: 0, rejected: 0, received: 0 };
@@ -377,10 +385,12 @@ export class Presence {
     return this.#routers.get(router)?.left ?? false;
   }
 
-  /** Adds the routers that were known before this controller started. They count as away until they send a message. */
+  /** Adds the routers that an earlier run or another member has heard. They count as away until they send a message. */
   recall(known: readonly KnownRouter[], nowMs: number, now: number): void {
     for (const { id, version, heardAt, directed = false, keepaliveMs, offline } of known) {
-      if (this.#routers.has(id)) continue;
+      const [held, heardAtMs] = [this.#routers.get(id), nowMs - Math.max(0, now - heardAt)];
+      if (held?.online === false) held.heardAt = Math.max(held.heardAt, heardAtMs);
+      if (held !== undefined) continue;
       const seen = this.#hear(id, nowMs, false);
       if (seen !== null)
         Object.assign(seen, {
@@ -389,7 +399,7 @@ export class Presence {
           directed,
           keepaliveMs,
           storedOffline: offline,
-          heardAt: nowMs - Math.max(0, now - heardAt),
+          heardAt: heardAtMs,
         });
       this.ask(id, 'sent');
     }
@@ -459,6 +469,7 @@ export class Presence {
     const known = this.#routers.get(id);
     if (known !== undefined) {
       if (known.recalled) Object.assign(known, { recalled: false, published: byHeartbeat ? true : null });
+      if (nowMs - known.heardAt > longAbsenceMs) this.#storedChanges += 1;
       known.heardAt = nowMs;
       known.probe.answered();
       known.silentSince = this.#liveness.listeningAt(nowMs);

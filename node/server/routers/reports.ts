@@ -71,6 +71,8 @@ export class RouterReports {
     return this.#options.presence;
   }
 
+  readonly isInService = (router: string): boolean => this.#options.presence.isInService(router, this.#options.now());
+
   states(): Readonly<Record<ApplyState, number>> {
     return this.#options.presence.applyStates(this.#options.standing());
   }

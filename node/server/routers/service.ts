@@ -36,6 +36,7 @@ import { EndpointBroadcast } from './endpoint-broadcast.js';
 import type { ContentsReport } from './expected-contents.js';
 import { type HelloFacts, modelFactsOf, namesOthers, offersDirected, refusalByModel, refusalOf } from './hello.js';
 import { Keepalives } from './keepalives.js';
+import type { KnownRouter } from './known.js';
 import { serviceLimits as limits } from './limits.js';
 import { checkEndpoints } from './mark-check.js';
 import { kindOfHello, RouterMessages } from './messages.js';
@@ -114,7 +115,8 @@ class NatsRouterService implements RouterService {
     this.#alerts = new RouterAlerts({ ...shared, messages: this.#messages });
     this.#endpoints = new EndpointBroadcast({ ...options, holdings: () => this.#presence.holdings(this.#now()) });
     this.#subscribeAll();
-    this.#recallKnown();
+    this.recall(options.known?.read() ?? []);
+    this.#written = { count: this.#presence.known, changes: this.#presence.storedChanges, atMs: this.#now() };
     void this.#watchConnection();
     const every = options.every ?? everyInterval;
     this.#stopTicking = every(Math.max(20, this.#heartbeatMs / 4), () => this.#tick());
@@ -367,18 +369,23 @@ class NatsRouterService implements RouterService {
     this.#options.connection.publish(this.#options.subjects.routerDirect(router), JSON.stringify(direct));
   }
 
-  // ---- routers known from earlier runs
+  // ---- routers known from earlier runs and from other members
 
-  #recallKnown(): void {
+  lastHeard(routers: readonly string[]): readonly KnownRouter[] {
+    const ids = new Set(routers);
+    return this.#presence.lastHeard(this.#now(), Date.now(), Infinity).filter(({ id }) => ids.has(id));
+  }
+
+  recall(known: readonly KnownRouter[]): void {
+    if (this.#stopped) return;
     const now = Date.now();
-    const known = this.#options.known?.read() ?? [];
     const recent = known.filter(({ heardAt }) => now - heardAt < limits.knownForgottenMs);
     this.#presence.recall(recent, this.#now(), now);
     // The next keepalive of these routers may be minutes away.
     for (const { id, keepaliveMs } of recent)
       if (keepaliveMs !== undefined) this.#tell(id, { v: protocolVersion, what: 'heartbeat-again' });
-    for (const { id } of this.#presence.directed()) this.#directed.arrived(id);
-    this.#written = { count: this.#presence.known, changes: this.#presence.storedChanges, atMs: this.#now() };
+    for (const { id, directed } of recent)
+      if (directed && this.#presence.recipient(id)?.recalled) this.#directed.arrived(id);
   }
 
   #writeKnown(): void {

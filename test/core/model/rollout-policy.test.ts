@@ -40,9 +40,15 @@ const table: readonly (readonly [string, boolean, (model: FleetModel) => Outcome
   ['a new router', true, (model) => model.create('router', 'd', { configs: ['web'] })],
   ['a revocation', true, (model) => model.update('router', 'b', { spec: off, tags: { [revokedTag]: 'now' } })],
   ['a retirement', true, (model) => retire(model, 'b')],
-  ['an offline router', true, (model) => model.setSpec('router', 'b', off, { fleet: { limit: 1, offline: ['b'] } })],
+  [
+    'a router that is out of service',
+    true,
+    (model) => model.setSpec('router', 'b', off, { fleet: { limit: 1, offline: ['b'] } }),
+  ],
   ['a larger limit', true, (model) => model.setSpec('router', 'b', off, { fleet: { limit: 2, offline: [] } })],
   ['the end of the bake time', false, (model) => model.setSpec('router', 'b', off, { at: 59_999 })],
+  ['a clock that is slightly behind', false, (model) => model.setSpec('router', 'b', off, { at: -59_999 })],
+  ['a correct clock after one in the future', true, (model) => model.setSpec('router', 'b', off, { at: -60_000 })],
   ['the next bake time', true, (model) => model.setSpec('router', 'b', off, { at: 60_000 })],
 ];
 for (const [title, isAllowed, write] of table)

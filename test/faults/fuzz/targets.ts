@@ -29,6 +29,7 @@ const peerVerbs: readonly PeerVerb[] = [
   'restore.ask',
   'restore.discard',
   'restore.backup',
+  'routers.known',
   'membership.ask',
   'member.return',
   'history.read',

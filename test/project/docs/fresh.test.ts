@@ -67,6 +67,7 @@ test('docs/reference/protocol.md lists every verb that controllers send to each 
     'restore.ask': true,
     'restore.discard': true,
     'restore.backup': true,
+    'routers.known': true,
     'candidate.probe': true,
     'candidate.prepare': true,
     'candidate.release': true,

@@ -3,9 +3,8 @@ import test from 'ava';
 import { failureText, skipRefusal } from '../../../messaging/report-verdict.js';
 import { unintendedStop } from '../../../messaging/router-effects.js';
 import type { PlannedWrite } from '../../../messaging/schemas/stages.js';
-import { evidenceOf } from '../../../node/server/rollouts/canaries.js';
-import { nextStep } from '../../../node/server/rollouts/next-step.js';
 import { isLeftEmpty, reportsOfStage } from '../../../node/server/rollouts/stage-reports.js';
+import { nextStep, stageVerdict } from '../../../node/server/rollouts/stage-verdict.js';
 import { StageWatch } from '../../../node/server/rollouts/stage-watch.js';
 import type { Progress } from '../../../node/server/routers/index.js';
 import { firstStage, rejecting, summaryOf, unhealthy, written } from '../../support/reports.js';
@@ -83,7 +82,14 @@ test('a watch ends with its stage or leadership, or when no command has asked fo
 /** Judges the first stage, which has the router `a`. The counter takes every router that it is asked about as applied. */
 async function stageWith(
   routers: readonly Progress[],
-  { watch = watchOf(), offline = [] as string[], configs = ['web'], disabled = false, spec = {} } = {},
+  {
+    watch = watchOf(),
+    offline = [] as string[],
+    unhealthy = [] as string[],
+    configs = ['web'],
+    disabled = false,
+    spec = {},
+  } = {},
 ) {
   const counter = {
     summarize: async (_: unknown, asked: { routers: string[] }) => summaryOf({ applied: asked.routers.length }),
@@ -100,7 +106,12 @@ async function stageWith(
     { stage: 1, type: 'updated', kind: 'router', id: 'a', patch: { spec: { disabled } } },
     { stage: 2, type: 'updated', kind: 'config', id: 'web', patch: {}, shared: true },
   ];
-  const stage = { rollout: { ...firstStage, offline }, plan: { stages: [['a'], ['b']], writes }, watch, model };
+  const stage = {
+    rollout: { ...firstStage, offline, unhealthy, drive: { timeoutMs: 1_000 } },
+    plan: { stages: [['a'], ['b']], writes },
+    watch,
+    model,
+  };
   const counted = await reportsOfStage({ counter, reports } as never, stage, false);
   return watch.judge(stage.rollout, counted.summary, counted.routers, 0).progress;
 }
@@ -168,7 +179,8 @@ test('at the timeout, a pending router is excused or undoes the rollout', (t) =>
   const [watch, rollout] = [watchOf(), { ...firstStage, tolerate: '1', drive: { timeoutMs: 5_000 } }];
   const summary = summaryOf({ applied: 1, pending: 1 }, { pending: ['b'] });
   const { progress } = watch.judge(rollout, summary, [], 0);
-  const stepAt = (nowMs: number) => nextStep(rollout, { progress, isOverdue: watch.isOverdue(rollout, nowMs) });
+  const stepAt = (nowMs: number) =>
+    nextStep(rollout, { progress, healed: [], isOverdue: watch.isOverdue(rollout, nowMs) });
   t.deepEqual([stepAt(4_999).type, stepAt(5_000).type], ['wait', 'undo']);
   t.deepEqual(
     [4_999, 5_000].map((nowMs) => watch.excuse(rollout, summary, [], nowMs)),
@@ -176,12 +188,45 @@ test('at the timeout, a pending router is excused or undoes the rollout', (t) =>
   );
 });
 
-test('the first stage passes without a test only if there is nothing to test', (t) => {
-  const states = (['untested', 'missing', 'exhausted', 'refuted'] as const).map(
-    (evidence) =>
-      watchOf().judge({ ...firstStage, bakeMs: 0 }, summaryOf({ applied: 1 }), [router()], 0, evidence).progress.state,
-  );
-  t.deepEqual(states, ['baking', 'waiting', 'passed', 'failed']);
+test('a stage passes only with good reports, evidence and its bake time', (t) => {
+  const next = { routers: ['b'], writes: [] };
+  const untested = (bakesFirst: boolean) => ({ type: 'untested', next, bakesFirst }) as const;
+  for (const [reports, evidence, isBaked, state, canaries] of [
+    ['confirmed', { type: 'tested' }, true, 'passed', undefined],
+    ['confirmed', { type: 'tested' }, false, 'baking', undefined],
+    ['confirmed', { type: 'missing' }, true, 'waiting', undefined],
+    ['confirmed', { type: 'refuted' }, true, 'failed', undefined],
+    ['confirmed', untested(false), false, 'baking', next],
+    ['confirmed', untested(true), false, 'baking', undefined],
+    ['confirmed', untested(true), true, 'baking', next],
+    ['unconfirmed', untested(false), false, 'baking', next],
+    ['unconfirmed', { type: 'tested' }, true, 'waiting', undefined],
+    ['retrying', untested(false), true, 'waiting', undefined],
+    ['lost', untested(false), true, 'failed', undefined],
+  ] as const)
+    t.like(stageVerdict({ reports, evidence, isBaked }), { state, canaries }, `${reports}, ${evidence.type}`);
+});
+
+test('a router that was unhealthy before is awaited and named, and is judged only once it has recovered', async (t) => {
+  const given = { unhealthy: ['a'], watch: watchOf() };
+  const withReport = (report: Progress['applied']) => stageWith([router({ applied: report, ended: [restart] })], given);
+  t.like(await withReport({ ...sick, position: null }), { state: 'waiting' });
+  t.like(await withReport(sick), { state: 'baking', routers: { unrecovered: unhealthy, counts: { applied: 0 } } });
+  t.like(await withReport({ ...applied, health: { healthy: true } }), {
+    state: 'baking',
+    routers: { counts: { applied: 1 } },
+  });
+  t.like(await withReport(sick), { state: 'failed' });
+});
+
+test('a failed stage is not undone while routers owe their health to the change', (t) => {
+  const rollout = { ...firstStage, drive: { timeoutMs: 5_000 } };
+  const stepIf = (hadChange: boolean, now: Partial<Progress> = {}) => {
+    const [watch, well] = [watchOf(), router({ id: 'b', applied: { ...applied, health: { healthy: true } } })];
+    watch.hasRecovered(well, hadChange);
+    return nextStep(rollout, watch.judge(rollout, rejecting({ final: true }), [{ ...well, ...now }], 0)).type;
+  };
+  t.deepEqual([stepIf(true), stepIf(false), stepIf(true, { applied: sick })], ['halt', 'undo', 'undo']);
 });
 
 test('under a policy, a rollout moves only from a stage that has passed to the next one', (t) => {
@@ -213,27 +258,4 @@ test('a router may stop serving a type only if it takes up the replacement, or w
     const report = { notServing: ['p.v1'], configTypes: ['p.v1', ...handled] };
     t.is(unintendedStop({ before, after }, report, isUnderPolicy) !== undefined, fails, `${before} to ${after}`);
   }
-});
-
-test('a further canary is unhealthy only if no healthy router is left', (t) => {
-  const writes = [{ stage: 3, kind: 'config', id: 'web', patch: { spec: { data: {} } }, shared: true }];
-  const model = { get: (_: string, id: string) => ({ id, tags: {}, spec: { type: 'web.v1', configs: ['web'] } }) };
-  const stage = { rollout: firstStage, plan: { stages: [['a'], ['b', 'c'], ['d']], writes }, model };
-  const judged = [router({ applied: { ...applied, unchanged: ['web.v1'] } })];
-  for (const [failing, chosen] of Object.entries({ b: 'c', bc: 'd', bcd: 'b' })) {
-    const progress = () => [...'bcd'].map((id) => router({ id, applied: failing.includes(id) ? sick : applied }));
-    t.like(evidenceOf(stage as never, judged, [], { progress } as never), { next: { routers: [chosen] } });
-  }
-});
-
-test('under a policy, a canary without a handler is joined by a router that has one', (t) => {
-  const writes = [{ stage: 2, kind: 'config', id: 'web', patch: { spec: { data: {} } }, shared: true }];
-  const model = { get: (_: string, id: string) => ({ id, tags: {}, spec: { type: 'web.v1', configs: ['web'] } }) };
-  const rollout = { ...firstStage, reservation: { limit: 1 } };
-  const stage = { rollout, plan: { stages: [['a'], ['b']], writes }, model };
-  const canary = router({ applied: { ...applied, configTypes: [] } });
-  const before = (later: Progress) =>
-    evidenceOf(stage as never, [canary], [], { progress: () => [{ ...later, id: 'b' }] } as never);
-  t.like(before(router()), { next: { routers: ['b'] } });
-  t.is(before(canary).type, 'tested');
 });

@@ -16,6 +16,7 @@ const model = [
   ...[...'abcdef'].map((id) => router(id, ['eu'], id < 'e' ? id : 'pair')),
   ...[...'gh'].map((id) => router(id, ['us'], id)),
 ];
+const allOnline = { isOnline: () => true, isInService: () => true };
 const shared = (id: string, stage: number): PlannedWrite => ({
   stage,
   type: 'updated',
@@ -29,11 +30,7 @@ const shared = (id: string, stage: number): PlannedWrite => ({
 function admit(text: string, given: Partial<ProposedRollout> & { writes?: PlannedWrite[]; spread?: string } = {}) {
   const stages = text.split(' ').map((stage) => [...stage]);
   const plan = { stages, writes: given.writes ?? [shared('eu', stages.length)] };
-  return admitRollout(
-    { ...policy, spread: given.spread },
-    { plan, bakeMs: 1_000, ...given },
-    { model, isOnline: () => true },
-  );
+  return admitRollout({ ...policy, spread: given.spread }, { plan, bakeMs: 1_000, ...given }, { model, ...allOnline });
 }
 
 test('a rollout that is laxer than the policy is refused with the reason', (t) => {
@@ -76,8 +73,7 @@ function migration(configs: string[], upgraded: string) {
   const input = { ...change, routers, sizes: parseStages(policy.stages) ?? [] };
   const plan = planStages(input)?.plan ?? { stages: [], writes: [] };
   return {
-    admitInOrder: () =>
-      admitRollout(policy, { plan, bakeMs: 1_000 }, { model: before, isOnline: () => true, appliedOf }),
+    admitInOrder: () => admitRollout(policy, { plan, bakeMs: 1_000 }, { model: before, ...allOnline, appliedOf }),
     plan: () => planStages({ ...input, policy })?.plan,
   };
 }
@@ -99,7 +95,7 @@ test('a policy that limits nothing is refused', (t) => {
     t.throws(() => checkPolicy({ ...policy, ...given }), { message: /limits nothing/ });
 });
 
-test("the plan for a policy's own stages is always admitted", (t) => {
+test("the plan for a policy's own stages is always admitted", async (t) => {
   const routers = fc.record({
     uses: fc.constantFrom('eu', 'us', 'other'),
     site: fc.nat(9),
@@ -112,7 +108,7 @@ test("the plan for a policy's own stages is always admitted", (t) => {
     lists,
     fc.boolean(),
     (others, stages, isSpread) => {
-      const all = [{ uses: 'eu', site: 0, away: 1, retagged: false }, ...others];
+      const all = [...['eu', 'us'].map((uses) => ({ uses, site: 0, away: 1, retagged: false })), ...others];
       const entities = all.map(({ uses, site }, at) => router(`r${at}`, [uses], `s${site}`));
       const online = entities.filter((_, at) => all[at]?.away !== 0);
       const isOnline = (id: string) => online.some((each) => each.id === id);
@@ -129,11 +125,12 @@ test("the plan for a policy's own stages is always admitted", (t) => {
       const plan = planStages({ ...change, routers: views, sizes, spread, policy: own })?.plan;
       return (
         plan !== undefined &&
-        admitRollout(own, { plan, bakeMs: 1 }, { model: change.before, isOnline }).canaries.length > 0
+        admitRollout(own, { plan, bakeMs: 1 }, { model: change.before, isOnline, isInService: () => true }).canaries
+          .length > 0
       );
     },
   );
-  t.notThrows(() => fc.assert(property, { numRuns: 500, seed: 1 }));
+  await t.notThrowsAsync(async () => fc.assert(property, { numRuns: 500, seed: 1 }));
 });
 
 test('a plan cannot give routers other data than its canaries have tried', (t) => {
@@ -147,7 +144,7 @@ test('a plan cannot give routers other data than its canaries have tried', (t) =
     admitRollout(
       policy,
       { plan: { stages: [['a'], [...'bc'], [...'def']], writes }, bakeMs: 1_000 },
-      { model: [...model, spare], isOnline: () => true },
+      { model: [...model, spare], ...allOnline },
     );
   const table: readonly [PlannedWrite[], RegExp][] = [
     [

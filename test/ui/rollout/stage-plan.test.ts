@@ -206,6 +206,7 @@ test('an update keeps its stages if it points routers at another config', (t) =>
     overridePolicy: undefined,
     untilStage: undefined,
     detach: false,
+    retry: false,
     defaultBakeMs: 0,
     waitTimeoutMs: 1,
   };

@@ -148,7 +148,7 @@ export const applyCommand = defineCommand({
       const pending = pendingEntities(unfinished, held.entities, unchangedOf(view, manifests));
       const refusal = contradiction(context, unfinished, pending);
       if (refusal !== null) throw refusal;
-      const change = { steps: writes, before: held.entities, after };
+      const change = { steps: writes, before: held.entities, after, input: prefixOf(input) };
       const staged = await StagedChange.plan(context, client, leader, change, staging);
       refuseConflict(context, unfinished, steps, staged !== null);
       const stopping = staged === null ? await check.ofChange(change) : [];

@@ -10,11 +10,12 @@ import type { Entity } from '../../../../messaging/schemas/model.js';
 import type { CurrentPolicy } from '../../../../messaging/schemas/rollout-policy.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { shellOption, shellWord } from '../../../../messaging/util/shell-word.js';
-import { formatDuration, plural } from '../../../../messaging/util/words.js';
 import { allOfKind } from '../../../admin/auth/model-mark.js';
 import type { Draft } from '../../../model-files/cluster/entity-rules.js';
 import { allRouters } from '../../../model-files/cluster/read-routers.js';
 import { type Impact, impactOf, readPolicy } from '../../../rollout/policy.js';
+import { nounOf, stopRemedy } from '../../../rollout/refusal-text.js';
+import { fleetOf } from '../../../rollout/split-stages.js';
 import { understoodSetting } from '../../config/common.js';
 import type { CommandContext } from '../command.js';
 
@@ -65,16 +66,20 @@ export class PolicyCheck {
   }: Readonly<Record<'before' | 'after', readonly Entity[]>>): Promise<readonly string[]> {
     const { policy } = this;
     if (limitedRouters(before, after).length < (policy === null ? 2 : 1)) return [];
-    const impact = impactOf({ before, after, policy, routers: await allRouters(this.#client) });
-    const { refusal, stopped } = impact;
+    const routers = await allRouters(this.#client);
+    const impact = impactOf({ before, after, policy, routers });
+    const { refusal, stopped, changed } = impact;
+    const note = [...stopped, ...changed].every(fleetOf(routers).isOnline)
+      ? ''
+      : ' An offline router may still serve, so it counts for a day.';
     if (refusal !== null && policy !== null)
       throw new QuorateError('policy-violation', refusal.message, {
-        remedy: `Nothing was changed. ${this.#wayOut(impact, policy)}\nIn an emergency, add \`${shellOption('i-understand', this.#cluster)}\`.`,
+        remedy: `Nothing was changed.${note} ${this.#wayOut(impact, policy, after)}\nIn an emergency, add \`${shellOption('i-understand', this.#cluster)}\`, which writes the whole change at once.`,
         details: { ...refusal.details, stopped: stopped.length },
       });
     if (stopped.length < 2) return [];
     const { out } = this.#context;
-    const what = `this STOPS ${stopped.length} online routers (${namesText(stopped, stopped.length)})`;
+    const what = `this STOPS ${stopped.length} ${nounOf(stopped, routers)}s (${namesText(stopped, stopped.length)})`;
     out.warn(`${out.style('bad', what, out.io.stderr)}: they are disabled, deleted or left without a config`);
     return stopped;
   }
@@ -97,13 +102,13 @@ export class PolicyCheck {
     return this.ofChange({ before, after: afterWrites(before, resolved) });
   }
 
-  #wayOut({ refusal, stopped, changed, isStageable }: Impact, { stages, bakeMs, allowance }: CurrentPolicy): string {
+  #wayOut({ refusal, stopped, changed, isStageable }: Impact, policy: CurrentPolicy, after: readonly Entity[]): string {
+    const { stages, allowance } = policy;
     if (refusal?.details?.['allowedInMs'] !== undefined) return 'Repeat the command after that time.';
     if (stopped.length + changed.length <= allowance.limit)
       return 'Wait for the rollout, or abort it: see `quorate rollout status`.';
     if (isStageable) return `Do it in stages: ${commandWithStages(this.#context.args ?? [], stages)}`;
-    const pace = `${plural(allowance.limit, 'router')} every ${formatDuration(bakeMs)}`;
-    return `${namesText(stopped, stopped.length)} would be disabled, deleted or left without a config, which no stage can test. If that is intended, do it separately, for ${pace}.`;
+    return `${namesText(stopped, stopped.length)} would be disabled, deleted or left without a config, which no stage can test. ${stopRemedy(stopped, { after, policy })}`;
   }
 }
 

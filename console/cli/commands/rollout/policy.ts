@@ -1,15 +1,14 @@
 /** `quorate rollout policy`: shows, sets or clears the policy that the cluster enforces for every writer. */
 import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError } from '../../../../messaging/errors.js';
-import { checkPolicy, policyText } from '../../../../messaging/policy/settings.js';
+import { checkPolicy, policyText, requirePolicyGates } from '../../../../messaging/policy/settings.js';
 import { namesText } from '../../../../messaging/rollout.js';
-import type { PolicyView, RolloutPolicy } from '../../../../messaging/schemas/rollout-policy.js';
+import { type PolicyView, type RolloutPolicy, retryModes } from '../../../../messaging/schemas/rollout-policy.js';
 import { defaultBakeMs, withoutFinalAll } from '../../../../messaging/stage-sizes.js';
 import { formatDuration, plural } from '../../../../messaging/util/words.js';
 import { allOfKind } from '../../../admin/auth/model-mark.js';
 import { formatTime } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
-import { clientSettings, requestIdSetting, yesSetting } from '../../config/common.js';
+import { clientSettings, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { choice, type SettingValues } from '../../config/setting.js';
 import { argument, type CommandContext, defineCommand, followUp, inTarget, usageError } from '../command.js';
 import { withSession } from '../session.js';
@@ -31,13 +30,23 @@ const policySettings = {
   },
   tolerate: { ...stageSettings.tolerate, defaultText: '0' },
   spread: { ...stageSettings.spread, defaultText: undefined },
+  retry: setting({
+    flag: 'retry',
+    placeholder: 'MODE',
+    group: 'Options',
+    choices: retryModes,
+    describe:
+      'For `set`: with `manual`, a change that has failed or was aborted is refused unless its command has --retry-failed',
+    defaultText: 'auto',
+    schema: choice(retryModes).optional(),
+  }),
 } as const;
 
 export const rolloutPolicyCommand = defineCommand({
   path: ['rollout', 'policy'],
   summary: 'Show, set or clear the limit on how many routers one change can reach',
   description:
-    'The cluster enforces the policy for every client. Outside a rollout, writes may change or stop only as many online routers in one bake time as the first stage has. A rollout uses the settings of the policy by default, and cannot be laxer. `set` replaces the whole policy.',
+    'The cluster enforces the policy for every client. Outside a rollout, writes may change or stop only as many routers in one bake time as the first stage has. An offline router counts for a day. A rollout uses the settings of the policy by default, and cannot be laxer. `set` replaces the whole policy.',
   changes: (words) => words.includes('set') || words.includes('clear'),
   args: {
     action: argument({
@@ -61,13 +70,12 @@ export const rolloutPolicyCommand = defineCommand({
     const policy = action === 'set' ? policyOf(given) : null;
     if (
       policy === null &&
-      [given.stages, given.bakeMs, given.tolerate, given.spread].some((each) => each !== undefined)
+      [given.stages, given.bakeMs, given.tolerate, given.spread, given.retry].some((each) => each !== undefined)
     )
       throw usageError(`\`${action}\` takes no settings of a policy`, 'Use `quorate rollout policy set`.');
     return withSession(context, given, async ({ client }) => {
       const { gates } = await out.during('Asking the leader', client.request('status.get', {}, { node: 'leader' }));
-      if (!gates.includes('rollout-policy'))
-        throw new QuorateError('gate-closed', 'a policy needs the feature rollout-policy, which is not enabled yet');
+      requirePolicyGates(policy, (gate) => gates.includes(gate));
       const view =
         action === 'show'
           ? (await client.request('rollout.get', { policy: true })).policy
@@ -91,9 +99,16 @@ function policyOf({
   bakeMs = defaultBakeMs,
   tolerate,
   spread,
+  retry,
 }: SettingValues<typeof policySettings>): RolloutPolicy {
   if (stages === undefined) throw usageError('--stages is missing', 'Give, for example, --stages 1,25%,100%.');
-  const policy = { stages: [...(stages ?? []).map(({ text }) => text), '100%'].join(), bakeMs, tolerate, spread };
+  const policy = {
+    stages: [...(stages ?? []).map(({ text }) => text), '100%'].join(),
+    bakeMs,
+    tolerate,
+    spread,
+    retry,
+  };
   checkPolicy(policy);
   return policy;
 }
@@ -129,6 +144,7 @@ function stateLines(context: CommandContext, current: PolicyView['current']): re
   return [
     `Rollout policy: ${clean(policyText(current))}`,
     `  Outside a rollout, ${plural(limit, 'online router')} may be changed or stopped every ${formatDuration(current.bakeMs)}.`,
+    '  An offline router counts too, until it has been silent for a day.',
     ...(used.length === 0 ? [] : [`  Counted now: ${namesText(names, names.length)}`]),
   ];
 }

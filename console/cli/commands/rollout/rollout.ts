@@ -1,7 +1,7 @@
 /** `quorate rollout`: shows a staged rollout, and continues, completes or undoes it from any machine. */
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { excusedText, failureText, promotionRefusal } from '../../../../messaging/report-verdict.js';
+import { excusedText, failureText, promotionRefusal, refuseHalted } from '../../../../messaging/report-verdict.js';
 import { namesText } from '../../../../messaging/rollout.js';
 import { isPaused, isUnfinished, type RolloutView, type StagedRollout } from '../../../../messaging/schemas/stages.js';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
@@ -199,10 +199,11 @@ async function watchRollout(context: CommandContext, client: ApiClient): Promise
     return {
       json: view,
       lines: statusLines(context, view),
-      isLast: followed === undefined || !isUnfinished(followed) || isWaiting,
+      isLast: followed === undefined || !isUnfinished(followed) || isWaiting || followed.halted !== undefined,
     };
   };
   await watch(out, { signal, show });
+  refuseHalted(followed ?? {});
   if (followed?.state === 'undone')
     throw new QuorateError('rollout-failed', `the rollout was ${undoneText(followed)}: ${clean(causeText(followed))}`);
 }
@@ -240,12 +241,13 @@ function statusLines(context: CommandContext, { rollout, driven, progress, detai
   });
   const moving = isPaused(rollout) ? `paused after ${at}${pausedText(rollout, Date.now())}` : `running, ${at}`;
   const how = state === 'undoing' ? 'being undone' : driven ? moving : `standing still at ${at}`;
+  const failure = rollout.halted ?? (progress?.state === 'failed' ? failureText(progress) : undefined);
   const verbs = state === 'undoing' ? ['abort'] : ['resume', 'promote', 'abort'];
   return [
     `${head}: ${how}, ${bakeText(rollout.bakeMs)}`,
     ...rows,
     ...(progress === null ? [] : [`  ${clean(progressText(progress, driven))}`]),
-    ...(progress?.state === 'failed' ? [`  ${out.style('bad', '✖')} ${clean(failureText(progress))}`] : []),
+    ...(failure === undefined ? [] : [`  ${out.style('bad', '✖')} ${clean(failure)}`]),
     ...(isPaused(rollout) ? [`Continue it: ${rolloutCommand(context, 'resume')}`] : []),
     ...(driven
       ? []

@@ -87,7 +87,7 @@ export async function rollOutEdits(
   let staged: StagedChange | null;
   try {
     const mayStop = staging.isPreference && hasNewData;
-    staged = await StagedChange.plan(context, client, leader, { ...change, mayStop }, staging);
+    staged = await StagedChange.plan(context, client, leader, { ...change, mayStop, input }, staging);
     if (staged === null) return false;
     refuseConflict(context, unfinished, steps, true);
   } catch (error) {

@@ -17,11 +17,18 @@ import { stageText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
 import type { DriveSettings } from '../../../rollout/drive.js';
 import { planLines } from '../../../rollout/plan-text.js';
-import { planWithinPolicy, usesStages } from '../../../rollout/policy.js';
+import { planWithinPolicy, readFailures, usesStages } from '../../../rollout/policy.js';
 import type { StageInput, StagePlan } from '../../../rollout/stage-plan.js';
 import { requireStages, startRollout, type UnfinishedRollout } from '../../../rollout/start.js';
 import { setting } from '../../config/common.js';
-import { durationMs, formatDuration, type SettingTable, type SettingValues, text } from '../../config/setting.js';
+import {
+  durationMs,
+  formatDuration,
+  onOff,
+  type SettingTable,
+  type SettingValues,
+  text,
+} from '../../config/setting.js';
 import { type CommandContext, usageError } from '../command.js';
 import { driveSettings } from './drive-settings.js';
 import { type CompletedRollout, followRollout, rolloutCommand } from './follow.js';
@@ -93,6 +100,12 @@ export const stageSettings = {
     defaultText: 'that of the rollout policy',
     schema: text(rolloutPolicySchema.shape.spread.unwrap()).optional(),
   }),
+  retry: setting({
+    flag: 'retry-failed',
+    group: 'Options',
+    describe: 'Repeat a change that has failed or was aborted, under a rollout policy with `--retry manual`',
+    schema: onOff,
+  }),
   overridePolicy: overrideSetting,
   ...driveSettings,
   ...stageDefaults,
@@ -106,6 +119,8 @@ export interface Staging extends DriveSettings {
   readonly tolerate?: string;
   readonly spread?: string | undefined;
   readonly policy: CurrentPolicy | null;
+  readonly retry: boolean;
+  readonly isOverride: boolean;
   /** True if only the policy asks for stages. They are then used only for routers that get new data. */
   readonly isOptional: boolean;
   /** True if only the config file asks for stages. */
@@ -141,6 +156,8 @@ export function stagingOf(
     tolerate: tolerate ?? policy?.tolerate,
     spread: spread ?? policy?.spread,
     policy,
+    retry: given.retry,
+    isOverride: given.overridePolicy !== undefined,
     isOptional: policy !== null && !hasOptions && (given.stages ?? given.bakeMs) === undefined,
     isPreference: policy === null && !hasOptions && given.stages === undefined,
     untilStage,
@@ -198,13 +215,16 @@ export class StagedChange {
     { out }: CommandContext,
     client: ApiClient,
     leader: NodeStatus,
-    change: Pick<StageInput, 'steps' | 'before' | 'after' | 'mayStop'>,
+    change: Pick<StageInput, 'steps' | 'before' | 'after' | 'mayStop'> & { readonly input?: string },
     staging: Staging | null,
   ): Promise<StagedChange | null> {
     if (staging === null || change.steps.length === 0) return null;
     const input = { ...change, ...staging, routers: await allRouters(client) };
     if (staging.policy !== null && !usesStages(input, leader)) return null;
-    const planned = planWithinPolicy(input);
+    const planned = planWithinPolicy({
+      ...input,
+      failures: staging.isOverride ? [] : await readFailures(client, leader),
+    });
     if (planned === null) {
       out.note('No stages: the change concerns no router that has connected.');
       return null;
@@ -227,8 +247,14 @@ export class StagedChange {
 
   /** @param input a hash of the command's input */
   async run(context: CommandContext, client: ApiClient, input: string, requestId?: string): Promise<CompletedRollout> {
-    const { bakeMs, tolerate } = this.#staging;
-    const rollout = await startRollout(client, this.#steps, this.#planned, { input, bakeMs, tolerate }, requestId);
+    const { bakeMs, tolerate, retry } = this.#staging;
+    const rollout = await startRollout(
+      client,
+      this.#steps,
+      this.#planned,
+      { input, bakeMs, tolerate, retry },
+      requestId,
+    );
     return followRollout(context, client, { rollout, stages: this.#planned.plan.stages }, this.#staging);
   }
 }

@@ -1,0 +1,63 @@
+/** What the leader enforces for every client if a change has failed before, or if the routers are silent. */
+import test from 'ava';
+import { createApiClient } from '../../../messaging/api-client.js';
+import { eventually } from '../../support/wait.js';
+import { fileOf, fleet, ids, startPolicyFleet } from './support/policy-fleet.js';
+
+const { cluster, api, quorate, routers, leader, end } = await startPolicyFleet(1);
+test.after.always(end);
+const refused = { code: 'policy-violation' };
+const write = { kind: 'config', id: 'web', patch: { spec: { data: { port: 81 } } } };
+
+async function start(canary: string, given: { bakeMs: number; retry?: boolean }) {
+  const { version } = (await api.request('model.get', write)).entity;
+  const plan = {
+    stages: [[canary], ids.filter((id) => id !== canary)],
+    writes: [{ ...write, stage: 2, type: 'updated' as const, version, shared: true }],
+  };
+  const { id } = await api.request('rollout.start', {
+    id: crypto.randomUUID(),
+    title: 'web',
+    input: '',
+    plan,
+    ...given,
+  });
+  return api.request('rollout.advance', { id, stage: 1, drive: { timeoutMs: 60_000, untilStage: 1 } });
+}
+
+test.serial("only a driver's poll advances a rollout", async (t) => {
+  await quorate(`apply -f ${fleet(80)} --applyset fleet --wait`);
+  await start('edge-1', { bakeMs: 0 });
+  const reader = createApiClient({ connection: cluster.connection, cluster: cluster.name, from: 'reader' });
+  const poll = (client = api, drives = true) => client.request('rollout.get', { drives });
+  await eventually(async () => (await poll(reader)).progress?.state === 'passed', { what: 'a stage that could pass' });
+  t.is((await poll(api, false)).rollout?.passed, undefined);
+  t.is((await poll()).rollout?.passed, 1);
+  await quorate('rollout abort --yes');
+});
+
+test.serial('a change that was undone needs a retry, and gets no fresh canary while the first is gone', async (t) => {
+  t.regex((await quorate('rollout policy set --stages 1 --bake 1ms --retry manual')).stdout, /retry manual/);
+  await t.throwsAsync(start('edge-1', { bakeMs: 1 }), { ...refused, message: /was aborted.*only an operator/ });
+  const apply = `apply -f ${fleet(81)} --applyset fleet --until-stage 1`;
+  t.regex((await quorate(apply)).stderr, /--retry-failed/);
+  const retried = await quorate(`${apply} --retry-failed`);
+  t.regex(retried.stdout, /tried before.*is paused/s, retried.stderr);
+  await routers[0]?.close();
+  await eventually(async () => (await leader()).lastRollout?.outcome === 'failed', { what: 'the undo' });
+  await t.throwsAsync(start('edge-2', { bakeMs: 1, retry: true }), { ...refused, message: /first pass on edge-1/ });
+});
+
+test.serial('silent routers count, also for a leader that has never heard them', async (t) => {
+  await Promise.all(routers.map((router) => router.close()));
+  await cluster.startBlank('n2');
+  await cluster.join('n2');
+  await cluster.remove('n1');
+  await eventually(async () => (await leader()).routers.known === 3, { what: 'the new leader to know the routers' });
+  await t.throwsAsync(api.request('model.update', write), { ...refused, message: /stop 3 routers/ });
+  t.regex((await quorate(`apply -f ${fleet(82)} --applyset fleet`)).stderr, /no router can confirm.*--i-understand/s);
+  const prune = `apply -f ${fileOf('{kind: configType, name: web.v1, spec: {schema: {}}}')} --applyset fleet --prune --yes`;
+  t.regex((await quorate(prune)).stderr, /counts for a day.*quorate routers retire ID/s);
+  for (const id of ids) await quorate(`routers retire ${id} --keep-key --yes`);
+  t.is((await quorate(prune)).code, 0);
+});
