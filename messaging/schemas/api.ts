@@ -175,7 +175,7 @@ export const apiVerbs = {
   },
   'routers.retry': {
     summary:
-      'Asks routers to try the changes that they reject again, and to render drifted files again. It does not change the model.',
+      'Asks routers to try the changes that they reject again, and to render drifted files again. An unhealthy agent reloads its program. The request does not change the model.',
     to: 'leader',
     changes: true,
     since: 8,
