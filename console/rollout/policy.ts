@@ -2,7 +2,12 @@
 import type { ApiClient } from '../../messaging/api-client.js';
 import { QuorateError } from '../../messaging/errors.js';
 import { admitRollout, isWellIn, type ProposedRollout } from '../../messaging/policy/admission.js';
-import { type AffectedRouters, affectedRouters, allowanceRefusal } from '../../messaging/policy/allowance.js';
+import {
+  type AffectedRouters,
+  affectedRouters,
+  allowanceRefusal,
+  isInService,
+} from '../../messaging/policy/allowance.js';
 import { repeatedChange, repetitionRefusal } from '../../messaging/policy/failed-changes.js';
 import { handlesType, ignoresSuccessor } from '../../messaging/rollout.js';
 import { routerEffects } from '../../messaging/router-effects.js';
@@ -34,9 +39,9 @@ export interface Impact extends AffectedRouters {
 }
 
 export function impactOf({ before, after, routers, policy }: Omit<FleetChange, 'sizes'>): Impact {
-  const { isOnline, isInService, appliedOf } = fleetOf(routers);
-  const all = affectedRouters(before, after, ignoresSuccessor(appliedOf, policy != null));
-  const counts = policy ? isInService : isOnline;
+  const fleet = fleetOf(routers);
+  const all = affectedRouters(before, after, ignoresSuccessor(fleet.appliedOf, policy != null));
+  const counts = policy ? fleet.isInService : fleet.isOnline;
   const [changed, stopped] = [all.changed.filter(counts), all.stopped.filter(counts)];
   const ids = [...stopped, ...changed];
   return {
@@ -59,15 +64,13 @@ export function usesStages(
   if (refusal !== null) return isStageable;
   // The policy allows a router's first config at once. But it may replace files that were written by hand.
   const effects = routerEffects(change.before, change.after);
-  const able = change.routers.filter(({ id, online, applied }) => {
+  const able = change.routers.filter(isInService).filter(({ id, applied, refused }) => {
+    if (refused !== null) return false;
     const replaces = (type: string) => handlesType(applied, type) && !applied?.notServing?.includes(type);
-    return (
-      online &&
-      applied?.configTypes !== undefined &&
-      (changed.includes(id) || effects.get(id)?.changedTypes.some(replaces))
-    );
+    return applied?.configTypes !== undefined && (changed.includes(id) || effects.get(id)?.changedTypes.some(replaces));
   });
-  return !change.isOptional || able.length > (leader.rollout === undefined ? 0 : (change.policy?.allowance.limit ?? 0));
+  if (!change.isOptional || able.length > (change.policy?.allowance.limit ?? 0)) return true;
+  return leader.rollout === undefined && able.some(({ online }) => online);
 }
 
 interface Attempt extends Omit<ProposedRollout, 'plan'> {

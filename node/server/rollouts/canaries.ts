@@ -87,14 +87,21 @@ export function evidenceOf(stage: PlannedStage, participants: Participants, repo
   const [{ rollout, plan }, { judged, excused, unrecovered }] = [stage, participants];
   const isOpen = !hasStagePassed(rollout) && (rollout.stage === 1 || rollout.stage < plan.stages.length);
   if (!isOpen && excused.length === 0) return { type: 'tested' };
-  const { changeOf, later, subjectsOf } = changesOf(stage, reports);
+  const changeOf = changesIn(stage);
   const witnesses = judged.filter(({ presence }) => presence === 'online');
+  const current = isOpen ? (plan.stages[rollout.stage - 1] ?? []) : [];
+  const hasFormerHolders = isOpen && formerHolders(stage).length > 0;
+  // Usually each router tests all that it gets, so the later stages of a large fleet need not be read.
+  const strict = testsBy(witnesses, changeOf);
+  const testsAll = (id: string): boolean => strict.get(id)?.length === changeOf(id).configs.length;
+  if (strict.size > 0 && excused.length === 0 && !hasFormerHolders && current.every(testsAll))
+    return { type: 'tested' };
+  const { later, subjectsOf } = changesOf(stage, changeOf, reports);
   const tests = testsBy(witnesses, changeOf, rollout.reservation === undefined ? [] : handledTypes(later, reports));
   const tested = new Set([...tests.values()].flatMap(subjectsOf));
   const untestedOf = ({ configs }: RouterChange) => subjectsOf(configs).filter((each) => !tested.has(each));
   const usersOf = (subjects: readonly string[], wanted = new Set(subjects)) =>
     later.filter((change) => untestedOf(change).some((each) => wanted.has(each)));
-  const current = isOpen ? (plan.stages[rollout.stage - 1] ?? []) : [];
   const offline = new Set(rollout.offline);
   const hasGap = withdrawnAmong(current, stage).length > 0 || current.some((id) => offline.has(id));
   const latest = current.slice(
@@ -122,7 +129,7 @@ export function evidenceOf(stage: PlannedStage, participants: Participants, repo
   if (usersOf(excused.map(changeOf).flatMap(untestedOf)).length > 0) return { type: 'refuted' };
   const open = current.flatMap((id) => (offline.has(id) ? [] : untestedOf(changeOf(id))));
   // The model no longer says what a retired or reassigned router was to test.
-  const isOrphaned = hasGap || (isOpen && formerHolders(stage).length > 0);
+  const isOrphaned = hasGap || hasFormerHolders;
   return chooseAmong(
     usersOf([...open, ...(isOrphaned ? withoutCanary(later, untestedOf, plannedSize(stage, 1)) : [])]),
   );
@@ -140,17 +147,18 @@ function handledTypes(later: readonly RouterChange[], reports: Reports): readonl
   ];
 }
 
-/** For each router that has tested something, the configs that it has tested. */
+/** For each router that has tested something, the configs that it has tested. `handled`: by default, all types. */
 function testsBy(
   witnesses: readonly Progress[],
   changeOf: (router: string) => RouterChange,
-  handled: readonly string[],
+  handled?: readonly string[],
 ) {
   return new Map(
     witnesses.flatMap(({ id, applied }) => {
       const { configs } = changeOf(id);
       const tested = configs.filter(
-        ({ type }) => !applied?.unchanged?.includes(type) && (handlesType(applied, type) || !handled.includes(type)),
+        ({ type }) =>
+          !applied?.unchanged?.includes(type) && (handlesType(applied, type) || handled?.includes(type) === false),
       );
       return configs.length === 0 || tested.length > 0 ? [[id, tested] as const] : [];
     }),
@@ -216,8 +224,7 @@ function withoutCanary(
   );
 }
 
-function changesOf(stage: PlannedStage, reports: Reports) {
-  const changeOf = changesIn(stage);
+function changesOf(stage: PlannedStage, changeOf: (router: string) => RouterChange, reports: Reports) {
   const all = stage.plan.stages.flat().filter(reports.isInService).map(changeOf);
   const later = all.filter((each) => each.stage > stage.rollout.stage);
   const withdrawn = new Set(
@@ -228,7 +235,6 @@ function changesOf(stage: PlannedStage, reports: Reports) {
   );
   const subjects = subjectsAmong(all);
   return {
-    changeOf,
     later: later.filter(({ id }) => !withdrawn.has(id)),
     subjectsOf: (configs: RouterChange['configs']) =>
       configs.map(subjects).flatMap(({ config, sort }) => [config, sort]),

@@ -90,7 +90,10 @@ export class StageJudge {
       judged.canaries !== undefined &&
       rollout.reservation !== undefined &&
       leading.policy.hasJustChanged(withdrawnAmong(plan.stages[rollout.stage - 1] ?? [], stage));
-    return mustWait ? { ...judged, canaries: undefined } : judged;
+    const unknown = unrecovered.filter(
+      (id) => !leading.reports.presence.mayBeOnline(id) && !rollout.offline.includes(id),
+    );
+    return { ...judged, unknown, canaries: mustWait ? undefined : judged.canaries };
   }
 
   #model(): Stage['model'] {

@@ -1,5 +1,11 @@
 /** The verdict on the current stage of a rollout, and the leader's next step. Pure. */
-import { failureText, hasFailed, timeoutText, type Verdict } from '../../../messaging/report-verdict.js';
+import {
+  failingRouters,
+  failureText,
+  hasFailed,
+  timeoutText,
+  type Verdict,
+} from '../../../messaging/report-verdict.js';
 import { namesText } from '../../../messaging/rollout.js';
 import { hasStagePassed, isPaused, type StagedRollout, type StageProgress } from '../../../messaging/schemas/stages.js';
 
@@ -54,6 +60,8 @@ export interface JudgedStage {
   readonly canaries?: Canaries;
   /** The routers that were unhealthy before, and are healthy with the change. */
   readonly healed: readonly string[];
+  /** The routers that were unhealthy before, and fell silent after they were given the change. */
+  readonly unknown?: readonly string[];
 }
 
 export type RolloutStep =
@@ -75,16 +83,17 @@ export function nextStep(rollout: StagedRollout, judged: JudgedStage | null): Ro
   if (drive === undefined) return { type: 'wait' };
   if (state === 'undoing') return { type: 'undo' };
   if (judged === null) return { type: 'write', stage: Math.max(1, stage) };
-  const { progress, isOverdue, healed } = judged;
+  const { progress, isOverdue, healed, unknown = [] } = judged;
   if (progress.state === 'failed' || isOverdue) {
     const reason = failureText(
       progress,
       progress.state === 'failed' ? undefined : timeoutText(progress.routers, drive.timeoutMs),
     );
-    if (healed.length === 0) return { type: 'undo', reason, progress };
+    const spared = failingRouters(progress, true).length > 0 ? healed : [...healed, ...unknown];
+    if (spared.length === 0) return { type: 'undo', reason, progress };
     return {
       type: 'halt',
-      reason: `${reason}; it was not undone, because ${namesText(healed, healed.length)} recovered with the change`,
+      reason: `${reason}; it was not undone, because that could take a fix from ${namesText(spared, spared.length)}`,
     };
   }
   if (progress.state !== 'passed' || isPaused(rollout)) return { type: 'wait' };

@@ -48,6 +48,7 @@ export const ownTests: readonly OwnTests[] = [
       'every kind of file refuses the unquoted value *#': commentRefused,
       'an item that YAML reads as a comment is refused': commentRefused,
       '--version prints the version': olderProtocol,
+      'the command of 0.4.0 is bound by the policy': 'The policy counted only online routers, and its refusal said so.',
       'files that a rollout is about to depart from': 'An import that overwrote nothing failed during a rollout.',
     },
   },

@@ -49,8 +49,8 @@ const tagged = (names: readonly string[]): string =>
     const before = await lastChange();
     let advice = '';
     for (const [line, cause] of [
-      [apply, /3 online routers.*--stages/s],
-      ['model update config web --set data.port=81', /3 online routers.*--stages/s],
+      [apply, /3 routers.*--stages/s],
+      ['model update config web --set data.port=81', /3 routers.*--stages/s],
       [`${apply} --stages 2 --bake 200ms`, /2 online routers instead of at most 1/],
       [`${apply} --stages 1 --bake 100ms`, /bake time is shorter/],
     ] as const) {

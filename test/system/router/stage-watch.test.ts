@@ -259,3 +259,12 @@ test('a router may stop serving a type only if it takes up the replacement, or w
     t.is(unintendedStop({ before, after }, report, isUnderPolicy) !== undefined, fails, `${before} to ${after}`);
   }
 });
+
+test('a router that may have recovered keeps the change, unless the change has harmed another', (t) => {
+  const rollout = { ...firstStage, drive: { timeoutMs: 0 } };
+  const steps = [summaryOf({}), rejecting({ final: true })].map(
+    (summary) =>
+      nextStep(rollout, { ...watchOf().judge(rollout, summary, [], 0, { type: 'missing' }), unknown: ['b'] }).type,
+  );
+  t.deepEqual(steps, ['halt', 'undo']);
+});

@@ -63,7 +63,7 @@ test('site configs get a canary of their own, with or without a policy, also if 
   );
 });
 
-test('first configs are staged, unless the routers are offline or say that they serve nothing', (t) => {
+test('first configs are staged, unless the routers are long gone or say that they serve nothing', (t) => {
   const isStaged = (given: Given) =>
     usesStages(
       inputOf(
@@ -75,7 +75,10 @@ test('first configs are staged, unless the routers are offline or say that they 
   const idle = ids.map((id) =>
     able(id, { applied: { ...reporting, configTypes: ['web.v1'], notServing: ['web.v1'] } }),
   );
-  t.deepEqual([{}, { offline: 'abcdef' }, { routers: idle }].map(isStaged), [true, false, false]);
+  t.deepEqual(
+    [{}, { offline: 'abcdef' }, { offline: 'abcdef', silentMs: 25 * hourMs }, { routers: idle }].map(isStaged),
+    [true, true, false, false],
+  );
 });
 
 function failuresOf(changed: readonly Entity[], stage: number, failedOn: string) {
