@@ -1,11 +1,11 @@
 import { namesText } from '../../../messaging/rollout.js';
 import type { Conflict } from '../../model-files/apply/merge-edit.js';
-import type { Reach } from '../../model-files/cluster/check-write.js';
 import { entityYaml } from '../../model-files/formats/entity-document.js';
 import { type FieldChange, fieldChanges, inDetail } from '../../presentation/field-changes.js';
 import { capital, formatCount, plural } from '../../presentation/format.js';
 import { glyphs } from '../../presentation/tones.js';
 import { textLines } from '../../presentation/yaml.js';
+import type { Reach } from '../../rollout/check-write.js';
 import { confirmationOf, nameOf } from '../state/actions/change.js';
 import { offersStages } from '../state/actions/stages.js';
 import type { ChangeOverlay } from '../state/overlays.js';

@@ -14,7 +14,7 @@ import { currentMoment } from '../../../messaging/util/steady-time.js';
 import { isReadOnly } from '../../admin/read-only.js';
 import { recheckForOlderLeader, undoDifferences } from '../../admin/recheck.js';
 import { readLocal, upload } from '../../admin/snapshot-upload.js';
-import { checkWrite } from '../../model-files/cluster/check-write.js';
+import { checkWrite } from '../../rollout/check-write.js';
 import { driveRollout, followLeader, stageTimeoutDefaultMs } from '../../rollout/drive.js';
 import { startRollout } from '../../rollout/start.js';
 import type { Clusters } from '../state/clusters.js';

@@ -15,7 +15,7 @@ import type { StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { StageSize } from '../../../messaging/stage-sizes.js';
 import type { Moment } from '../../../messaging/util/steady-time.js';
 import type { Step as PlannedStep } from '../../model-files/apply/apply-plan.js';
-import type { EntityWrite, Reach } from '../../model-files/cluster/check-write.js';
+import type { EntityWrite, Reach } from '../../rollout/check-write.js';
 import type { Edit } from '../../rollout/edit-plan.js';
 import type { StagePlan } from '../../rollout/stage-plan.js';
 import type { ClusterLook, ContextView } from './clusters.js';

@@ -6,8 +6,8 @@ import type { ApiResult } from '../../../messaging/schemas/api.js';
 import type { StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { StageSize } from '../../../messaging/stage-sizes.js';
 import type { Conflict } from '../../model-files/apply/merge-edit.js';
-import type { Reach } from '../../model-files/cluster/check-write.js';
 import type { EntityDocument } from '../../model-files/formats/entity-document.js';
+import type { Reach } from '../../rollout/check-write.js';
 import type { TextInput } from './input/text-input.js';
 import type { PreparedEdit } from './messages.js';
 

@@ -9,7 +9,6 @@ import { isUncertainAfter } from '../../../../messaging/may-be-done.js';
 import { patched } from '../../../../messaging/model/patch.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import { mergeEdit } from '../../../model-files/apply/merge-edit.js';
-import type { EntityWrite } from '../../../model-files/cluster/check-write.js';
 import { entityYaml, parseDocuments, patchOf } from '../../../model-files/formats/entity-document.js';
 import {
   type Confirmation,
@@ -18,6 +17,7 @@ import {
   quotedConfirmation,
 } from '../../../presentation/confirmation.js';
 import { fieldChanges } from '../../../presentation/field-changes.js';
+import type { EntityWrite } from '../../../rollout/check-write.js';
 import { keysIn } from '../../key-bindings.js';
 import { clusterText } from '../data/contexts.js';
 import { readEntity, readModel } from '../data/model-data.js';

@@ -1,15 +1,15 @@
 /** Predicts the leader's answer to one write, and counts the routers that it concerns. Nothing is changed. */
-import type { ApiClient } from '../../../messaging/api-client.js';
-import { QuorateError } from '../../../messaging/errors.js';
-import { ModelGraph } from '../../../messaging/model/graph.js';
-import { checkVersion } from '../../../messaging/model/rules.js';
-import type { Entity, EntityPatch } from '../../../messaging/schemas/model.js';
-import { byText } from '../../presentation/format.js';
-import { impactOf, readPolicy } from '../../rollout/policy.js';
-import { type Draft, entityRules } from './entity-rules.js';
-import { readModel } from './read-model.js';
-import { allRouters } from './read-routers.js';
-import { TrialModel } from './trial-model.js';
+import type { ApiClient } from '../../messaging/api-client.js';
+import { QuorateError } from '../../messaging/errors.js';
+import { ModelGraph } from '../../messaging/model/graph.js';
+import { checkVersion } from '../../messaging/model/rules.js';
+import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
+import { type Draft, entityRules } from '../model-files/cluster/entity-rules.js';
+import { readModel } from '../model-files/cluster/read-model.js';
+import { allRouters } from '../model-files/cluster/read-routers.js';
+import { TrialModel } from '../model-files/cluster/trial-model.js';
+import { byText } from '../presentation/format.js';
+import { impactOf, readPolicy } from './policy.js';
 
 type Versioned = Pick<Entity, 'kind' | 'id' | 'version'>;
 
