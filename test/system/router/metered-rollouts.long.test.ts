@@ -95,7 +95,7 @@ test('after a restart of the controller, a dead router does not hold up a change
   const { cluster, quorate, kill } = await startFleet(t);
   await kill('a');
   await cluster.restart(await cluster.leader());
-  const { stdout, stderr } = await quorate('model update config web --set data.v=1 --wait');
-  t.regex(stdout, /2 applied, 1 offline \(a\)/);
+  const { stdout, stderr } = await quorate('model update config web --set data.v=1 --wait --timeout 30s');
+  t.regex(stdout, /2 applied, 1 offline \(a\)/, stderr);
   t.notRegex(stderr, /error/);
 });
