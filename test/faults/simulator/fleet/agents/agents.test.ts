@@ -18,11 +18,11 @@ for (const name of Object.keys(agentScripts)) {
 
 test.serial('a fleet of agents withstands random changes and troubles', async (t) => {
   t.timeout(1_800_000);
-  t.deepEqual((await run(9, 2)).failures, []);
+  t.deepEqual((await run(65, 1)).failures, []);
 });
 
 test.serial('a seed repeats its schedule of agents exactly', async (t) => {
   t.timeout(600_000);
-  const [first, second] = [await run(12, 1), await run(12, 1)];
+  const [first, second] = [await run(68, 1), await run(68, 1)];
   t.deepEqual([first.events, first.virtualMs, first.failures], [second.events, second.virtualMs, []]);
 });

@@ -52,6 +52,9 @@ export class AgentTrial {
       site.trace?.(`round: ${JSON.stringify(round)}`);
       await this.#playRound(round);
       await this.#endTroubles();
+      // A rollout stands still if its undo could take a fix away. The operator then follows the command's advice.
+      const { rollout } = await clients.api.request('status.get', {}, { node: 'leader' });
+      if (rollout !== undefined) await quorate(site, 'rollout', 'resume');
       await this.#fleet.until(() => this.#falseReport(), 1_000);
       await this.#repair(round.change);
     }
