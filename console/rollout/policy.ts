@@ -12,6 +12,7 @@ import { repeatedChange, repetitionRefusal } from '../../messaging/policy/failed
 import { handlesType, ignoresSuccessor } from '../../messaging/rollout.js';
 import { routerEffects } from '../../messaging/router-effects.js';
 import type { CurrentPolicy } from '../../messaging/schemas/rollout-policy.js';
+import type { RouterView } from '../../messaging/schemas/router.js';
 import type { FailedChange } from '../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { shellOption } from '../../messaging/util/shell-word.js';
@@ -62,15 +63,24 @@ export function usesStages(
 ): boolean {
   const { changed, refusal, isStageable } = impactOf(change);
   if (refusal !== null) return isStageable;
-  // The policy allows a router's first config at once. But it may replace files that were written by hand.
   const effects = routerEffects(change.before, change.after);
-  const able = change.routers.filter(isInService).filter(({ id, applied, refused }) => {
-    if (refused !== null) return false;
-    const replaces = (type: string) => handlesType(applied, type) && !applied?.notServing?.includes(type);
-    return applied?.configTypes !== undefined && (changed.includes(id) || effects.get(id)?.changedTypes.some(replaces));
-  });
+  const able = change.routers.filter((view) =>
+    changed.includes(view.id)
+      ? view.applied?.configTypes !== undefined
+      : mayServeByHand(view, effects.get(view.id)?.changedTypes ?? []),
+  );
   if (!change.isOptional || able.length > (change.policy?.allowance.limit ?? 0)) return true;
   return leader.rollout === undefined && able.some(({ online }) => online);
+}
+
+/** The leader allows a router's first config at once. The commands do not, because it may replace files written by hand. */
+export function mayServeByHand(view: RouterView, types: readonly string[] = view.applied?.configTypes ?? []): boolean {
+  const { applied, refused } = view;
+  return (
+    isInService(view) &&
+    refused === null &&
+    types.some((type) => handlesType(applied, type) && !applied?.notServing?.includes(type))
+  );
 }
 
 interface Attempt extends Omit<ProposedRollout, 'plan'> {

@@ -137,7 +137,7 @@ export const stagedRolloutSchema = z.object({
   position: positionSchema.nullable(),
   /** The routers that were offline when their stage began. They are not waited for. */
   offline: z.array(z.string()),
-  /** The routers that were unhealthy when their stage began. They are no evidence unless they recover. */
+  /** The routers that were unhealthy when their stage began; for later stages, when the first began. */
   unhealthy: z.array(z.string()).optional(),
   /** Set if a stage has failed, but an undo would take a fix from routers. The rollout then stands still. */
   halted: z.string().optional(),

@@ -80,7 +80,18 @@ export function unhealthyWith(
   const ids = new Set(rollout.drivers === undefined ? [] : joining);
   for (const id of rollout.stage <= 1 && !rollout.passed ? exposedTo(rollout.repeats) : []) ids.delete(id);
   const added = [...reports.progress((id) => ids.has(id))].filter(({ applied }) => applied?.health?.healthy === false);
-  return added.length === 0 ? rollout.unhealthy : [...(rollout.unhealthy ?? []), ...added.map(({ id }) => id)];
+  const all = [...(rollout.unhealthy ?? []).filter((id) => !ids.has(id)), ...added.map(({ id }) => id)];
+  return all.length === 0 ? undefined : all;
+}
+
+/** Whether the routers that still run the earlier data have all become unhealthy during the rollout. */
+export function hasEarlierDataFailed({ rollout, plan }: PlannedStage, reports: Reports): boolean {
+  const later = new Set(plan.stages.slice(rollout.stage).flat());
+  for (const id of rollout.unhealthy ?? []) later.delete(id);
+  const checks = [...reports.progress((id) => later.has(id))].flatMap(
+    ({ presence, applied }) => (presence === 'online' && applied?.health) || [],
+  );
+  return checks.length > 0 && checks.every(({ healthy }) => !healthy);
 }
 
 export function evidenceOf(stage: PlannedStage, participants: Participants, reports: Reports): Evidence {

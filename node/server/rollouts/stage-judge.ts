@@ -10,7 +10,7 @@ import type { ModelStore } from '../../model/index.js';
 import { lastChangeOf } from '../../model/transition.js';
 import { metaOf } from '../changes/past-changes.js';
 import type { RouterReports } from '../routers/index.js';
-import { evidenceOf } from './canaries.js';
+import { evidenceOf, hasEarlierDataFailed } from './canaries.js';
 import type { PolicyGuard } from './policy-guard.js';
 import type { ReportCounter } from './report-counter.js';
 import { isLeftEmpty, reportsOfStage, type Stage, withdrawnAmong } from './stage-reports.js';
@@ -93,7 +93,11 @@ export class StageJudge {
     const unknown = unrecovered.filter(
       (id) => !leading.reports.presence.mayBeOnline(id) && !rollout.offline.includes(id),
     );
-    return { ...judged, unknown, canaries: mustWait ? undefined : judged.canaries };
+    const isStranded =
+      (judged.progress.state === 'failed' || judged.isOverdue) && hasEarlierDataFailed(stage, leading.reports);
+    const serving = routers.filter(({ applied }) => applied?.health?.healthy && !applied.rejectedCount);
+    const healed = isStranded ? serving.map(({ id }) => id) : judged.healed;
+    return { ...judged, healed, unknown, canaries: mustWait ? undefined : judged.canaries };
   }
 
   #model(): Stage['model'] {

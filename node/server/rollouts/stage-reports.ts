@@ -54,7 +54,8 @@ function unrecoveredAmong(
   const [applying, others]: [Progress[], Progress[]] = [[], []];
   for (const each of [...reports.progress((id) => unrecovered.has(id))]) {
     const hasChange = !current.has(each.id) || stateAt(position, each) !== 'pending';
-    if (watch.hasRecovered(each, hasChange)) unrecovered.delete(each.id);
+    const isAway = each.presence === 'offline' && rollout.offline.includes(each.id);
+    if (isAway || watch.hasRecovered(each, hasChange)) unrecovered.delete(each.id);
     else if (!hasChange && each.presence === 'online' && watch.awaitsUnhealthy(rollout, nowMs)) applying.push(each);
     else others.push(each);
   }

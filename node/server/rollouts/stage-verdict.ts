@@ -58,7 +58,7 @@ export interface JudgedStage {
   readonly isOverdue: boolean;
   /** Present if further routers must test the change. */
   readonly canaries?: Canaries;
-  /** The routers that were unhealthy before, and are healthy with the change. */
+  /** The routers that are healthy with the change, and evidently would not be without it. */
   readonly healed: readonly string[];
   /** The routers that were unhealthy before, and fell silent after they were given the change. */
   readonly unknown?: readonly string[];

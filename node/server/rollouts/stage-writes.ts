@@ -9,6 +9,7 @@ import { isJsonMap } from '../../../messaging/kinds/document.js';
 import { withoutField } from '../../../messaging/kinds/kind.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
 import { keyTags, revokedTag } from '../../../messaging/revocation.js';
+import type { Entity } from '../../../messaging/schemas/model.js';
 import {
   earlyRouters,
   type PlannedWrite,
@@ -69,6 +70,8 @@ export class StageWrites {
     const due = this.#plan.writes.flatMap((planned, at) =>
       planned.stage > written && planned.stage <= stage ? [this.#commandAt(planned, at)] : [],
     );
+    // A router that joins a changed config must not run its old data, even briefly.
+    if (stage < this.#plan.stages.length) await this.#widen(this.#joinedConfigs(written));
     // Each batch has one kind, because the check of a config needs its type in the model.
     let batch: EntityCommand[] = [];
     for (const command of due) {
@@ -79,7 +82,6 @@ export class StageWrites {
       batch.push(command);
     }
     await this.#writeAll(batch);
-    // This follows the other writes, which may have changed the configs that a router refers to.
     if (stage < this.#plan.stages.length) await this.#widen();
   }
 
@@ -91,7 +93,15 @@ export class StageWrites {
       if (isRetryable(error)) throw error;
       kept.push(toQuorateError(error).message);
     };
-    const commands = (await this.#inverses(keep).catch(keep)) ?? [];
+    // Routers leave a config before it returns to its old data.
+    const assigned = new Set([...this.#assignments().values()].flatMap((each) => configIdsOf(each)));
+    const isLate = (each: EntityCommand) =>
+      Number(
+        each.type === 'update' && each.kind === 'config' && each.patch.name === undefined && assigned.has(each.id),
+      );
+    const commands = ((await this.#inverses(keep).catch(keep)) ?? []).toSorted(
+      (one, other) => isLate(one) - isLate(other),
+    );
     const revert = async (command: EntityCommand): Promise<unknown> => {
       const router = command.type === 'delete' && command.kind === 'router' && model.get('router', command.id);
       if (!router || !keyTags.some((tag) => Object.hasOwn(router.tags, tag)))
@@ -162,16 +172,38 @@ export class StageWrites {
     return { ...command, patch: { ...command.patch, spec: withoutField(command.patch.spec, 'disabled') } };
   }
 
+  /** The specs that the stages so far, from the one after `from`, give to routers whose configs they change. */
+  #assignments(from = 0): ReadonlyMap<string, Pick<Entity, 'spec'>> {
+    const due = this.#plan.writes.filter(
+      ({ kind, stage }) => kind === 'router' && stage > from && stage <= this.#rollout.stage,
+    );
+    return new Map(due.flatMap(({ id, patch: { spec } }) => (spec?.['configs'] === undefined ? [] : [[id, { spec }]])));
+  }
+
+  #joinedConfigs(from: number): ReadonlySet<string> {
+    const held = (router: string) => configIdsOf(this.#parts.model.get('router', router) ?? { spec: {} });
+    return new Set(
+      [...this.#assignments(from)].flatMap(([router, next]) =>
+        configIdsOf(next).filter((id) => !held(router).includes(id)),
+      ),
+    );
+  }
+
   /** Gives the new data of each shared config to its routers in the stages so far. */
-  async #widen(): Promise<void> {
+  async #widen(only?: ReadonlySet<string>): Promise<void> {
+    if (only?.size === 0) return;
     const { model, schemas, write } = this.#parts;
+    const assigned = this.#assignments();
     const references = this.#plan.stages
       .slice(0, this.#rollout.stage)
       .flat()
-      .flatMap((router) => configIdsOf(model.get('router', router) ?? { spec: {} }).map((id) => ({ id, router })));
+      .flatMap((router) =>
+        configIdsOf(assigned.get(router) ?? model.get('router', router) ?? { spec: {} }).map((id) => ({ id, router })),
+      );
     const holders = Map.groupBy(references, ({ id }) => id);
     const commands: EntityCommand[] = [];
     for (const [at, planned] of this.#plan.writes.entries()) {
+      if (only?.has(planned.id) === false) continue;
       const [config, data] = [planned.shared && model.get('config', planned.id), planned.patch.spec?.['data']];
       const routers = holders.get(planned.id)?.map(({ router }) => router) ?? [];
       if (!config || !isJsonMap(data) || routers.join() === (nextOfConfig(config)?.routers ?? []).join()) continue;

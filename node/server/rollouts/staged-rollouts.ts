@@ -343,7 +343,11 @@ export class StagedRollouts {
       rollout = await this.#update(leading, rollout, {
         stage,
         offline,
-        unhealthy: unhealthyWith(rollout, added, leading.reports),
+        unhealthy: unhealthyWith(
+          rollout,
+          rollout.stage === 0 ? this.#planOf(rollout).stages.flat() : added,
+          leading.reports,
+        ),
       });
     }
     if (rollout.written === stage) return rollout;

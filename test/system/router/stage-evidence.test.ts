@@ -1,6 +1,6 @@
 /** Whether the first stage has tested a change, and which routers try it next. */
 import test from 'ava';
-import { evidenceOf, unhealthyWith } from '../../../node/server/rollouts/canaries.js';
+import { evidenceOf, hasEarlierDataFailed, unhealthyWith } from '../../../node/server/rollouts/canaries.js';
 import type { Progress } from '../../../node/server/routers/index.js';
 import { firstStage, written } from '../../support/reports.js';
 
@@ -69,7 +69,13 @@ function stageOf({
   const unrecovered = unhealthyWith(rollout, first, reports as never) ?? [];
   const judged = all.filter(({ id }) => first.includes(id) && !unrecovered.includes(id));
   const stage = { rollout, plan: { stages: planned, writes }, model };
-  return { unrecovered, evidence: evidenceOf(stage as never, { judged, excused: [], unrecovered }, reports as never) };
+  const isStranded = (unhealthy: string[]) =>
+    hasEarlierDataFailed({ ...stage, rollout: { ...rollout, unhealthy } } as never, reports as never);
+  return {
+    isStranded,
+    unrecovered,
+    evidence: evidenceOf(stage as never, { judged, excused: [], unrecovered }, reports as never),
+  };
 }
 
 const table: readonly [title: string, Given, outcomeOrNextCanary: string][] = [
@@ -102,4 +108,14 @@ for (const [title, given, expected] of table)
 
 test('a canary that the same change has made unhealthy is judged like a healthy one', (t) => {
   t.deepEqual([stageOf({ sick: 'a' }).unrecovered, stageOf({ sick: 'a', failedOn: 'a' }).unrecovered], [['a'], []]);
+});
+
+test('the earlier data has failed if all online routers that run it have become unhealthy', (t) => {
+  for (const [given, before, expected] of [
+    [{ sick: 'bcd', offline: 'e' }, '', true],
+    [{ sick: 'bcd' }, '', false],
+    [{ sick: 'bcde' }, 'bcde', false],
+    [{ offline: 'bcde' }, '', false],
+  ] as const)
+    t.is(stageOf(given).isStranded([...before]), expected);
 });

@@ -1,8 +1,9 @@
 /** What the leader enforces for every client if a change has failed before, or if the routers are silent. */
 import test from 'ava';
 import { createApiClient } from '../../../messaging/api-client.js';
+import { dataReader } from '../../../messaging/router-effects.js';
 import { eventually } from '../../support/wait.js';
-import { fileOf, fleet, ids, startPolicyFleet } from './support/policy-fleet.js';
+import { fileOf, fleet, ids, routersWith, startPolicyFleet } from './support/policy-fleet.js';
 
 const { cluster, api, quorate, routers, leader, end } = await startPolicyFleet(1);
 test.after.always(end);
@@ -24,6 +25,33 @@ async function start(canary: string, given: { bakeMs: number; retry?: boolean })
   });
   return api.request('rollout.advance', { id, stage: 1, drive: { timeoutMs: 60_000, untilStage: 1 } });
 }
+
+test.serial('first configs need stages, and a router that joins a changed config never has its old data', async (t) => {
+  await quorate('rollout policy set --stages 1 --bake 1ms');
+  await api.request('model.create', { kind: 'configType', name: 'web.v1', spec: { schema: {} } });
+  await api.request('model.create', {
+    kind: 'config',
+    id: 'web',
+    name: 'web',
+    spec: { type: 'web.v1', data: { port: 1 } },
+  });
+  await eventually(async () => (await api.request('routers.rollout', { prompt: true })).counts.applied === 3, {
+    what: 'reports',
+  });
+  t.regex(
+    (await quorate(`model create -f ${fileOf(...routersWith('configs: [web]'))}`)).stderr,
+    /first config at once/,
+  );
+  const seen = new Set<unknown>();
+  routers[0]?.on('change', () => {
+    const config = routers[0]?.model.get('config', 'web');
+    if (config && routers[0]?.config('web.v1')) seen.add(dataReader(config)('edge-1')[1]);
+  });
+  t.regex((await quorate(`apply -f ${fleet(79)} --until-stage 1`)).stdout, /is paused after stage 1 of 2/);
+  await quorate('rollout abort --yes');
+  t.deepEqual([...seen], ['{"port":79}']);
+  await quorate('rollout policy clear');
+});
 
 test.serial("only a driver's poll advances a rollout", async (t) => {
   await quorate(`apply -f ${fleet(80)} --applyset fleet --wait`);

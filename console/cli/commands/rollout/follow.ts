@@ -105,8 +105,13 @@ export async function followRollout(
   }
   if (!hasFailed) print(`  ${out.style('bad', '✖')} ${clean(causeText(ended))}`);
   const restored = await followUndo(context, client, ended, stages);
+  const hadNoHealthyCanary =
+    ended.reason !== undefined && ended.stage === 1 && stages[0]?.every((id) => ended.unhealthy?.includes(id));
+  const advice = hadNoHealthyCanary
+    ? 'Correct the change. If these routers have a fault of their own, begin `--stages` with the name of another (`@ID`).'
+    : 'Remove the cause, and make the change again.';
   throw new QuorateError('rollout-failed', `the rollout was stopped and ${undoneText(ended)}; ${sparedText(ended)}`, {
-    remedy: `${restored.text} Remove the cause, and make the change again.`,
+    remedy: `${restored.text} ${advice}`,
     details: { rollout: ended, restored: restored.routers },
   });
 }

@@ -13,7 +13,7 @@ import { shellOption, shellWord } from '../../../../messaging/util/shell-word.js
 import { allOfKind } from '../../../admin/auth/model-mark.js';
 import type { Draft } from '../../../model-files/cluster/entity-rules.js';
 import { allRouters } from '../../../model-files/cluster/read-routers.js';
-import { type Impact, impactOf, readPolicy } from '../../../rollout/policy.js';
+import { type Impact, impactOf, mayServeByHand, readPolicy } from '../../../rollout/policy.js';
 import { nounOf, stopRemedy } from '../../../rollout/refusal-text.js';
 import { fleetOf } from '../../../rollout/split-stages.js';
 import { understoodSetting } from '../../config/common.js';
@@ -112,7 +112,7 @@ export class PolicyCheck {
   }
 }
 
-/** A new entity affects an online router only if it disables that router. Returns what `ofWrites` returns. */
+/** A new entity can disable a router, or give it its first config. Returns what `ofWrites` returns. */
 export async function checkCreations(
   context: CommandContext,
   client: ApiClient,
@@ -120,11 +120,31 @@ export async function checkCreations(
   drafts: Iterable<Draft>,
 ): Promise<readonly string[]> {
   const writes = [...drafts]
-    .filter(({ kind, spec }) => kind === 'router' && spec['disabled'] === true)
+    .filter((draft) => draft.kind === 'router' && (draft.spec['disabled'] === true || configIdsOf(draft).length > 0))
     .map(
       ({ kind, name, id = name, tags, spec }): PendingWrite => ({ type: 'created', kind, id, patch: { tags, spec } }),
     );
-  return (await PolicyCheck.read(context, client, given, writes)).ofWrites(writes);
+  const check = await PolicyCheck.read(context, client, given, writes);
+  const { stops = [], configures = [] } = Object.groupBy(writes, ({ patch }) =>
+    patch.spec?.['disabled'] === true ? 'stops' : 'configures',
+  );
+  const limit = check.policy?.allowance.limit ?? Infinity;
+  if (configures.length > limit) {
+    const created = new Set(configures.map(({ id }) => id));
+    for (const { id } of await allOfKind(client, 'router')) created.delete(id);
+    const ids = (await allRouters(client)).flatMap((view) =>
+      created.has(view.id) && mayServeByHand(view) ? view.id : [],
+    );
+    if (ids.length > limit)
+      throw new QuorateError(
+        'policy-violation',
+        `this would give ${ids.length} running routers (${namesText(ids, ids.length)}) their first config at once; the rollout policy allows ${limit}`,
+        {
+          remedy: `Nothing was changed. Use \`quorate apply -f FILE\`, which has stages, or add \`${shellOption('i-understand', given.cluster)}\`.`,
+        },
+      );
+  }
+  return check.ofWrites(stops);
 }
 
 const isLimitedKind = ({ kind }: { readonly kind: string }): boolean => kind === 'config' || kind === 'router';

@@ -29,6 +29,7 @@ interface Outcome {
   /** The pending routers that still report drift. The reason names the files. */
   readonly drifted: { readonly router: string; readonly reason: string }[];
   /** The agents that were asked only to reload. They reject nothing, so they do not fail the command. */
+  readonly reloading: string[];
   readonly unhealthy: { readonly router: string; readonly reason: string }[];
 }
 
@@ -63,7 +64,7 @@ export const routersRetryCommand = defineCommand({
           async (elapsedMs) => {
             const result = outcomeOf(before, await allRouters(client));
             const dueInMs = timeoutMs - elapsedMs();
-            return result.pending.length + result.unhealthy.length === 0 || dueInMs <= 0 ? { result } : { dueInMs };
+            return result.pending.length + result.reloading.length === 0 || dueInMs <= 0 ? { result } : { dueInMs };
           },
           { signal, pauseMinMs },
         ),
@@ -134,16 +135,17 @@ async function ask(client: ApiClient, routers: readonly RouterView[]): Promise<v
 /** A router keeps a rejection in its report during the attempt, and then removes it or counts the attempt. */
 function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[]): Outcome {
   const reports = new Map(routers.filter(({ online }) => online).map(({ id, applied }) => [id, applied]));
-  const outcome: Outcome = { applied: [], rejected: [], pending: [], drifted: [], unhealthy: [] };
+  const outcome: Outcome = { applied: [], rejected: [], pending: [], drifted: [], reloading: [], unhealthy: [] };
   for (const { id: router, applied: before } of asked) {
     const report = reports.get(router);
     const again = report?.rejected.find(
       ({ kind, id, attempts }) =>
         !before?.rejected.some((each) => each.kind === kind && each.id === id && each.attempts === attempts),
     );
-    if (again !== undefined) outcome.rejected.push({ router, reason: again.reason, reverted: again.reverted });
-    else if (!needsRetry(before) && report?.health?.healthy !== true)
+    if ((report ?? before)?.health?.healthy === false)
       outcome.unhealthy.push({ router, reason: healthReasonOf(report ?? before) });
+    if (again !== undefined) outcome.rejected.push({ router, reason: again.reason, reverted: again.reverted });
+    else if (!needsRetry(before) && report?.health?.healthy !== true) outcome.reloading.push(router);
     // A process that has just started reports no rejections until it has handled its model.
     else if (report?.position != null && !needsRetry(report)) outcome.applied.push(router);
     else {
