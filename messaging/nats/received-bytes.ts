@@ -10,6 +10,8 @@ interface Socket {
   readonly _socket?: Socket | null;
   /** The socket below TLS, which also counts an incomplete record. */
   readonly _parent?: Socket | null;
+  /** If TLS has opened the connection itself, only this handle has that parent. */
+  readonly _handle?: Socket | null;
 }
 
 /** Less than this may be a ping or a notice of the server. */
@@ -28,5 +30,7 @@ export function arrivalsOn(connection: NatsConnection): () => boolean {
 }
 
 function bytesOf(socket: Socket | null | undefined): number {
-  return socket == null ? 0 : Math.max(socket.bytesRead ?? 0, bytesOf(socket._socket ?? socket._parent));
+  return socket == null
+    ? 0
+    : Math.max(socket.bytesRead ?? 0, bytesOf(socket._socket ?? socket._parent ?? socket._handle));
 }

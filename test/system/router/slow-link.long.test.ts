@@ -1,6 +1,8 @@
 /** Routers behind a proxy that carries 32 kbit/s with a round trip of 1.2 s. It loses nothing. */
+
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
 import { join } from 'node:path';
 import test from 'ava';
@@ -9,18 +11,20 @@ import { decodeToken, encodeToken } from '../../../console/admin/auth/token.js';
 import { connectRouter, openConnection } from '../../../messaging/index.js';
 import { realClock } from '../../../messaging/router/clock.js';
 import { RouterLink } from '../../../messaging/router/connection/link.js';
+import { subjectsOf } from '../../../messaging/subjects.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';
-import { hasLoopbackHosts } from '../../support/operator-mode.js';
+import { hasLoopbackHosts, startFromFolder, startOperatorServers } from '../../support/operator-mode.js';
 import { reservePort } from '../../support/ports.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { enrol, tokenFor, world } from '../security/operator-world.js';
 
-const [bytesPerMs, delayMs, packetBytes] = [4, 600, 1_400];
+const slow = { bytesPerMs: 4, delayMs: 600 };
+const packetBytes = 1_400;
 
-function carry(from: Socket, to: Socket): void {
+function carry(from: Socket, to: Socket, { bytesPerMs, delayMs }: typeof slow): void {
   // Stands for the round trip in which TCP connects.
   let freeAtMs = performance.now() + 2 * delayMs;
   const packets: Buffer[] = [];
@@ -35,12 +39,12 @@ function carry(from: Socket, to: Socket): void {
   });
 }
 
-async function slowLinkTo(target: number): Promise<string> {
+async function slowLinkTo(target: number, link = slow): Promise<string> {
   const port = await reservePort();
   const server = createServer((near) => {
     const far = connect(target, '127.0.0.1');
-    carry(near, far);
-    carry(far, near);
+    carry(near, far, link);
+    carry(far, near, link);
   });
   await once(server.listen(port, '127.0.0.1').unref(), 'listening');
   return `127.0.0.1:${port}`;
@@ -111,7 +115,7 @@ test('a trial connection succeeds although a round trip takes more than a second
     clock: realClock,
     handlers: {} as never,
   });
-  link.quality.connected(2 * delayMs);
+  link.quality.connected(2 * slow.delayMs);
   t.true(await link.probe(null));
 });
 
@@ -131,4 +135,54 @@ test("an operator's connection survives its first check on such a link", async (
   t.like(await callQuorate(['router', 'rotate', '--config', config]), { code: 0 });
   const checked = await callQuorate(['check', 'nats', '--config', config], { timeoutMs: 120_000 });
   t.is(checked.code, 0, checked.stdout);
+});
+
+(hasLoopbackHosts ? test : test.skip)('the link of a leaf node carries 200 KB at 128 kbit/s', async (t) => {
+  t.timeout(300_000);
+  const { store, urls } = await startOperatorServers('demo', 1);
+  const auth = (...args: string[]) => callQuorate(['auth', ...args, '--dir', store.directory]);
+  const [folder, port] = [join(store.directory, 'leaves', 'site'), await reservePort()];
+  await auth('add', 'controller', 'n1');
+  await auth('add', 'router', 'edge');
+  await auth(
+    'leaf',
+    'site',
+    '--host',
+    '127.0.0.9',
+    '--port',
+    `${port}`,
+    '--nats-folder',
+    folder,
+    '--state-folder',
+    folder,
+    '--routers',
+    'edge',
+  );
+  const [file, leafPort] = [join(folder, 'nats-server.conf'), store.read().trust?.leafPort ?? 0];
+  const proxy = await slowLinkTo(leafPort, { bytesPerMs: 16, delayMs: 50 });
+  writeFileSync(file, readFileSync(file, 'utf8').replaceAll(`127.0.0.1:${leafPort}`, proxy));
+  const leaf = await startFromFolder(folder);
+  const open = (role: 'controller' | 'router', name: string, servers: readonly string[]) =>
+    openConnection({
+      servers,
+      name,
+      connectTimeoutMs: 30_000,
+      credsFile: store.credsFile({ role, name }),
+      tls: { caFile: store.authorityFile },
+    });
+  const [controller, router] = [
+    await open('controller', 'n1', urls),
+    await open('router', 'edge', [`tls://127.0.0.9:${port}`]),
+  ];
+  t.teardown(async () => void (await Promise.all([controller.close(), router.close()])));
+  const [subject, sizes] = [subjectsOf('demo').routerDirect('edge'), new Set<number>()];
+  router.subscribe(subject, { callback: (_, message) => void sizes.add(message.data.length) });
+  const isLinked = (): boolean => {
+    controller.publish(subject);
+    return sizes.has(0);
+  };
+  await eventually(isLinked, { what: 'the link', timeoutMs: 120_000, show: leaf.logs });
+  controller.publish(subject, randomBytes(200_000));
+  await eventually(() => sizes.has(200_000) || /Stale/.test(leaf.logs()), { what: 'the message', timeoutMs: 120_000 });
+  t.notRegex(leaf.logs(), /Stale/);
 });

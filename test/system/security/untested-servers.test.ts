@@ -99,7 +99,7 @@ test('behind a load balancer, a revocation counts as tested only on the server t
 });
 
 test('a leaf node reconnects to another server when its server hangs', async (t) => {
-  t.timeout(120_000);
+  t.timeout(240_000);
   const { addLeaf, auth, running } = await start(2);
   const folder = await addLeaf();
   const leaf = await startFromFolder(folder);
@@ -118,7 +118,7 @@ test('a leaf node reconnects to another server when its server hangs', async (t)
   await t.notThrowsAsync(
     eventually(() => hubs().at(-1) !== first, {
       what: 'a link to the other',
-      timeoutMs: 60_000,
+      timeoutMs: 150_000,
       show: leaf.logs,
     }),
   );

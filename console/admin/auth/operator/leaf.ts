@@ -120,7 +120,7 @@ function leafConfiguration({ cluster, hosts, trust }: OperatorDeployment, leaf: 
     `  urls: [${urls}]`,
     `  account: ${account}`,
     `  credentials: ${at(file)}`,
-    `  tls { ca_file: ${at(fileNames.authority)}, timeout: 5 }`,
+    `  tls { ca_file: ${at(fileNames.authority)}, timeout: 15 }`,
     '}',
   ];
   return [
@@ -130,9 +130,10 @@ function leafConfiguration({ cluster, hosts, trust }: OperatorDeployment, leaf: 
     listenLine(leaf.host, leaf.port),
     ...limitLines,
     `max_control_line: ${controlLineBytesMax}`,
-    '# With the default of two minutes, a link would stay that long on a server that hangs, and cut the routers off.',
-    'ping_interval: "2s"',
-    'ping_max: 3',
+    '# By default, a link would stay for six minutes on a server that hangs, and cut the routers off.',
+    '# The answer to a ping waits behind other data, so a slow link must carry each burst within the product of these two.',
+    'ping_interval: "10s"',
+    'ping_max: 4',
     '',
     ...tlsLines(leaf.folder),
     '',
