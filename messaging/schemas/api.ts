@@ -154,7 +154,12 @@ export const apiVerbs = {
       after: z.string().max(64).optional(),
       limit: z.int().min(1).max(1000).default(500),
     }),
-    result: z.object({ routers: z.array(routerViewSchema), more: z.boolean() }),
+    result: z.object({
+      routers: z.array(routerViewSchema),
+      more: z.boolean(),
+      /** True while the leader, which has just started or reconnected, is finding out about routers of the model. */
+      provisional: z.boolean().optional(),
+    }),
   },
   'routers.rollout': {
     summary:

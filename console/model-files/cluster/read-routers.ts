@@ -1,7 +1,9 @@
 /** Reads all pages of the lists of routers. */
 import type { ApiClient } from '../../../messaging/api-client.js';
+import { QuorateError } from '../../../messaging/errors.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
+import { pollUntil } from '../../../messaging/util/poll.js';
 
 const pageLimit = 500;
 
@@ -21,4 +23,11 @@ export async function allRouters(client: ApiClient): Promise<readonly RouterView
     found.push(...page.routers);
     if (!page.more || page.routers.length === 0) return found;
   }
+}
+
+/** For decisions that must not take a router for offline which the leader has yet to find out about. */
+export async function settledRouters(client: ApiClient): Promise<readonly RouterView[]> {
+  const isSettled = async () => !(await client.request('routers.list', { limit: 1 })).provisional || undefined;
+  if (await pollUntil(isSettled, { timeoutMs: 120_000, everyMs: 250 })) return allRouters(client);
+  throw new QuorateError('timeout', 'the leader is still finding out which routers are online; nothing was changed');
 }

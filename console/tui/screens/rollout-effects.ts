@@ -2,7 +2,7 @@
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import { withClusterName } from '../../../messaging/policy/override-remedy.js';
-import { allRouters } from '../../model-files/cluster/read-routers.js';
+import { settledRouters } from '../../model-files/cluster/read-routers.js';
 import { inputOfEdits, stepsOfEdits, stepsOfUndo } from '../../rollout/edit-plan.js';
 import { planWithinPolicy, readFailures, readPolicy } from '../../rollout/policy.js';
 import { requireStages } from '../../rollout/start.js';
@@ -23,7 +23,7 @@ export async function prepareEdit(
   try {
     const planned = planWithinPolicy({
       ...change,
-      routers: await allRouters(client),
+      routers: await settledRouters(client),
       sizes,
       bakeMs,
       policy,

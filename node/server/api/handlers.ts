@@ -230,7 +230,8 @@ export function createHandlers(
       const { after, limit } = params;
       return () => {
         const routers = service.routers(after, limit + 1);
-        return { routers: routers.slice(0, limit), more: routers.length > limit };
+        const provisional = !service.reports.presence.census.isComplete || undefined;
+        return { routers: routers.slice(0, limit), more: routers.length > limit, provisional };
       };
     },
     'routers.rollout': async (params) => {

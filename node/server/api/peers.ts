@@ -63,7 +63,8 @@ const peerHandlers: Readonly<Record<PeerVerb, PeerHandler>> = {
   'restore.ask': ({ restoreFiles }, { read }) => restoreFiles.ask(read(restoreAskSchema)),
   'restore.discard': ({ restoreFiles }, { read }) => restoreFiles.discard(read(restoreDiscardSchema).sha256),
   'restore.backup': ({ restoreFiles }, { read }) => restoreFiles.backups.answer(read(backupAskSchema)),
-  'routers.known': ({ services }, { read }) => services.routers?.lastHeard(read(missedRoutersSchema).routers) ?? [],
+  'routers.known': ({ services }, { read }) =>
+    services.routers?.roster.lastHeard(read(missedRoutersSchema).routers) ?? [],
   'history.read': ({ history }, { body }) => history.answerPeer(body),
   'stop.reserve': (parts, { from, read }) => operationsOf(parts).reserveStop(read(reservationRequestSchema).id, from),
   'stop.release': (parts, { from, read }) => operationsOf(parts).releaseStop(read(reservationRequestSchema).id, from),

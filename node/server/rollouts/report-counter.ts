@@ -54,7 +54,10 @@ export class ReportCounter {
     const command = needsJournal && !params.allRejections ? await this.#commandAt(position) : null;
     const outcomes = routers.map((router) => ({ id: router.id, ...outcomeOf(router, position, command, params) }));
     const idsOf = (state: Outcome['state']) => outcomes.filter((each) => each.state === state).map(({ id }) => id);
-    const [pending, offline] = [idsOf('pending'), [...idsOf('offline'), ...absent]];
+    const { unknown = [], gone = [] } = Object.groupBy(absent, (id) =>
+      reports.presence.census.isUnknown(id) ? 'unknown' : 'gone',
+    );
+    const [pending, offline] = [idsOf('pending').concat(unknown), idsOf('offline').concat(gone)];
     const rejected = outcomes.filter((each) => each.state === 'rejected');
     const lost = outcomes.filter((each) => each.state === 'lost').map(({ id, cause }) => ({ router: id, cause }));
     const disabled = idsOf('disabled');

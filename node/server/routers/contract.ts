@@ -99,10 +99,10 @@ export interface RouterService {
   readonly reports: RouterReports;
   /** Known routers with ids after `after`, ordered by id, at most `limit`. */
   routers(after?: string, limit?: number): readonly RouterView[];
-  /** The last contact of those of these routers that this controller knows. */
-  lastHeard(routers: readonly string[]): readonly KnownRouter[];
-  /** Takes over what another member knows. */
-  recall(known: readonly KnownRouter[]): void;
+  readonly roster: {
+    lastHeard(routers: readonly string[]): readonly KnownRouter[];
+    recall(known: readonly KnownRouter[]): void;
+  };
   /** A cheap subset of `routers`, in no particular order. */
   summaries(): Iterable<RouterSummary>;
   /** Positions of the online routers. */

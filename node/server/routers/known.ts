@@ -16,6 +16,7 @@ export const knownRouterSchema = z.object({
   directed: z.boolean().optional(),
   keepaliveMs: z.number().optional(),
   offline: z.boolean().optional(),
+  registered: z.boolean().optional(),
 });
 export type KnownRouter = z.infer<typeof knownRouterSchema>;
 const knownRoutersSchema = z.object({ clusterId: z.string(), routers: z.array(knownRouterSchema) });

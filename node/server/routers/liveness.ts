@@ -1,7 +1,8 @@
 import type { Position } from '../../../messaging/position.js';
+import { Census } from './census.js';
 import { isBehind, type Seen } from './router-record.js';
 
-/** `unheard`: the router was just enabled, or is known from before this controller started, and its first heartbeat is not due yet. */
+/** `unheard`: the router was just enabled, or this controller may have missed it, and its heartbeat is not due yet. */
 export type PresenceState = 'online' | 'offline' | 'unheard';
 
 export interface LivenessOptions {
@@ -13,7 +14,7 @@ export interface LivenessOptions {
 }
 
 /** A heartbeat is overdue after this many intervals. The margin allows for the 10% jitter that routers add. */
-const overdueHeartbeats = 1.3;
+export const overdueHeartbeats = 1.3;
 
 /** Further time for a router with a slow link, which may have to reconnect before its next heartbeat gets through. */
 const slowLinkGraceMs = 60_000;
@@ -22,6 +23,7 @@ const slowLinkGraceMs = 60_000;
 const stallKnownMs = 300_000;
 
 export class Liveness {
+  readonly census: Census;
   readonly #options: LivenessOptions;
   /** The listening clock: the total time during which this member could receive messages. */
   #listenedMs = 0;
@@ -32,6 +34,7 @@ export class Liveness {
 
   constructor(options: LivenessOptions) {
     this.#options = options;
+    this.census = new Census(options.heartbeatMs);
   }
 
   get listenedMs(): number {
@@ -85,6 +88,7 @@ export class Liveness {
   presenceOf(seen: Seen): PresenceState {
     if (seen.online) return 'online';
     if (seen.refused !== null && this.#listenedMs - (seen.enabledAtMs ?? -Infinity) <= this.answerMs) return 'unheard';
+    if (seen.refused === null && this.census.isUnknown(seen.id)) return 'unheard';
     if (!seen.recalled || seen.storedOffline === true) return 'offline';
     const mayAnswer =
       seen.keepaliveMs === undefined ? this.isInTime(seen) : this.#listenedMs - seen.silentSince <= this.answerMs;

@@ -14,10 +14,11 @@ import type { Position } from '../../../messaging/position.js';
 import { type ApplyState, applyStateOf, needsRetry } from '../../../messaging/rollout.js';
 import type { Applied } from '../../../messaging/schemas/rollout.js';
 import type { Heartbeat, HelloRequest, RouterView } from '../../../messaging/schemas/router.js';
+import type { Census } from './census.js';
 import { lifted } from './directed/lifted.js';
 import type { ContentsReport } from './expected-contents.js';
 import type { KnownRouter } from './known.js';
-import { Liveness, type LivenessOptions } from './liveness.js';
+import { Liveness, type LivenessOptions, overdueHeartbeats } from './liveness.js';
 import type { Holding } from './objections.js';
 import { reasonForHello, recordHeartbeat, recordHello } from './record-updates.js';
 import {
@@ -58,6 +59,8 @@ export interface Transition {
  */
 const holdingKnownMs = 20_000;
 
+/** A disabled router that still runs sends a hello at least every 15 minutes. */
+const refusedKnownMs = 1_200_000;
 const longAbsenceMs = 3_600_000;
 
 /** Number of heartbeats that prove that a process is alive. A single one may have been in flight when it exited. */
@@ -155,7 +158,7 @@ export class Presence {
     this.#changed(seen);
   }
 
-  /** Drops the record of a retired router. */
+  /** Drops the record of a deleted router. */
   forget(router: string): void {
     const seen = this.#routers.get(router);
     if (seen === undefined) return;
@@ -266,8 +269,51 @@ export class Presence {
     else seen.probe.ask(this.#liveness.listenedMs);
   }
 
+  /**
+   * Has these routers asked for a heartbeat, unless they are online.
+   * @param hasGap whether this member may have missed messages. Routers with the usual interval then speak first.
+   */
+  findOut(routers: Iterable<string>, hasGap: boolean): void {
+    const { census, listenedMs } = this.#liveness;
+    for (const id of routers) {
+      const seen = this.#routers.get(id);
+      const isQuiet = seen === undefined || seen.keepaliveMs !== undefined;
+      const waitMs =
+        seen?.keepaliveMs === undefined && (hasGap || this.mayBeOnline(id))
+          ? this.#options.heartbeatMs * overdueHeartbeats
+          : 0;
+      if (seen?.online ? hasGap && isQuiet : !seen?.refused) census.add(id, listenedMs + waitMs, hasGap && isQuiet);
+    }
+  }
+
+  get census(): Pick<Census, 'isUnknown' | 'isComplete'> {
+    return this.#liveness.census;
+  }
+
+  register(router: string): void {
+    Object.assign(this.#routers.get(router) ?? {}, { registered: true });
+    this.#storedChanges += 1;
+  }
+
+  /** Forgets the routers that have lost their entity and are silent, and returns them. */
+  *forgetDeleted(inModel: ReadonlySet<string>, nowMs: number): Generator<string> {
+    for (const seen of this.#routers.values()) {
+      if (!seen.registered && inModel.has(seen.id)) this.register(seen.id);
+      if (inModel.has(seen.id) || seen.online || seen.published === true) continue;
+      const keptMs = seen.registered
+        ? this.#liveness.answerMs
+        : seen.refused?.details?.['disabled']
+          ? refusedKnownMs
+          : Infinity;
+      if (nowMs - seen.heardAt <= keptMs) continue;
+      this.forget(seen.id);
+      yield seen.id;
+    }
+  }
+
   /** The routers that the caller must now ask for a heartbeat. */
   *takeDueProbes(): Generator<string> {
+    yield* this.#liveness.census.takeDue(this.#liveness.listenedMs);
     for (const seen of this.#routers.values())
       if (seen.probe.takeDue(this.#liveness.listenedMs, this.#options.heartbeatMs) && this.mayBeOnline(seen.id))
         yield seen.id;
@@ -305,6 +351,7 @@ export class Presence {
   #noteModel(seen: Seen, { incarnation, position, history, kept }: HelloRequest | Heartbeat): void {
     const isRestarted = seen.first === undefined || seen.incarnation !== incarnation;
     const isSetAside = kept?.some(({ file }) => !seen.kept?.some((known) => known.file === file)) === true;
+    this.#liveness.census.heard(seen.id);
     if (isRestarted) seen.first = position;
     if (isRestarted || isSetAside) {
       this.#generations += 1;
@@ -362,7 +409,9 @@ export class Presence {
   /** False only if this member has listened long enough to know that the router is not online. */
   mayBeOnline(router: string): boolean {
     const seen = this.#routers.get(router);
-    return seen === undefined ? this.#liveness.isInTime(seen) : this.#liveness.presenceOf(seen) !== 'offline';
+    return seen === undefined
+      ? this.#liveness.isInTime(seen) || this.census.isUnknown(router)
+      : this.#liveness.presenceOf(seen) !== 'offline';
   }
 
   isInService(router: string, nowMs: number): boolean {
@@ -387,7 +436,7 @@ export class Presence {
 
   /** Adds the routers that an earlier run or another member has heard. They count as away until they send a message. */
   recall(known: readonly KnownRouter[], nowMs: number, now: number): void {
-    for (const { id, version, heardAt, directed = false, keepaliveMs, offline } of known) {
+    for (const { id, version, heardAt, directed = false, keepaliveMs, offline, registered } of known) {
       const [held, heardAtMs] = [this.#routers.get(id), nowMs - Math.max(0, now - heardAt)];
       if (held?.online === false) held.heardAt = Math.max(held.heardAt, heardAtMs);
       if (held !== undefined) continue;
@@ -399,9 +448,10 @@ export class Presence {
           directed,
           keepaliveMs,
           storedOffline: offline,
+          registered,
           heardAt: heardAtMs,
         });
-      this.ask(id, 'sent');
+      if (keepaliveMs !== undefined) this.#liveness.census.add(id, 0);
     }
   }
 
@@ -410,10 +460,11 @@ export class Presence {
     return [...this.#routers.values()]
       .sort((one, other) => other.heardAt - one.heardAt)
       .slice(0, limit)
-      .map(({ id, version, heardAt, directed, keepaliveMs }) => ({
+      .map(({ id, version, heardAt, directed, keepaliveMs, registered }) => ({
         id,
         version,
         ...(directed && { directed }),
+        ...(registered && { registered }),
         ...(keepaliveMs !== undefined && { keepaliveMs, offline: !this.mayBeOnline(id) }),
         heardAt: Math.round(now - (nowMs - heardAt)),
       }));
@@ -468,6 +519,7 @@ export class Presence {
   #hear(id: string, nowMs: number, byHeartbeat: boolean): Seen | null {
     const known = this.#routers.get(id);
     if (known !== undefined) {
+      this.#liveness.census.heard(id);
       if (known.recalled) Object.assign(known, { recalled: false, published: byHeartbeat ? true : null });
       if (nowMs - known.heardAt > longAbsenceMs) this.#storedChanges += 1;
       known.heardAt = nowMs;

@@ -15,6 +15,8 @@ export interface Seen {
   online: boolean;
   /** Whether the router is known only from before this controller started, and has sent nothing since. */
   recalled: boolean;
+  /** Whether the router has had an entity. A router that has never had one is not deleted. */
+  registered?: boolean | undefined;
   /** The online state that was last published in an event. Null if this member knows of no such event. */
   published: boolean | null;
   heardAt: number;

@@ -12,7 +12,6 @@ import { identifierSchema } from '../../../messaging/identifiers.js';
 import { type Msg, NatsEvents, type Subscription } from '../../../messaging/nats/connection.js';
 import { isSamePosition, type Position } from '../../../messaging/position.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
-import { retiredTag } from '../../../messaging/revocation.js';
 import { routerEventSchema } from '../../../messaging/schemas/events.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import {
@@ -36,13 +35,13 @@ import { EndpointBroadcast } from './endpoint-broadcast.js';
 import type { ContentsReport } from './expected-contents.js';
 import { type HelloFacts, modelFactsOf, namesOthers, offersDirected, refusalByModel, refusalOf } from './hello.js';
 import { Keepalives } from './keepalives.js';
-import type { KnownRouter } from './known.js';
 import { serviceLimits as limits } from './limits.js';
 import { checkEndpoints } from './mark-check.js';
 import { kindOfHello, RouterMessages } from './messages.js';
 import { type Objection, objectionOf } from './objections.js';
 import { Presence } from './presence.js';
 import { RouterReports } from './reports.js';
+import { Roster } from './roster.js';
 import type { ReportedModel, RouterStates, Standing } from './router-record.js';
 import type { RouterSummary } from './router-views.js';
 
@@ -52,6 +51,7 @@ export function createRouterService(options: RouterServiceOptions): RouterServic
 
 class NatsRouterService implements RouterService {
   readonly reports: RouterReports;
+  readonly roster: Roster;
   readonly #options: RouterServiceOptions;
   readonly #now: () => number;
   readonly #heartbeatMs: number;
@@ -82,8 +82,6 @@ class NatsRouterService implements RouterService {
   /** Set while a ping to the server has no answer yet. */
   #asking: { readonly atMs: number } | null = null;
   #stopped = false;
-  /** Number of known routers when they were last written to disk, and the time of that write. */
-  #written = { count: 0, changes: 0, atMs: 0 };
 
   constructor(options: RouterServiceOptions) {
     this.#options = options;
@@ -115,8 +113,7 @@ class NatsRouterService implements RouterService {
     this.#alerts = new RouterAlerts({ ...shared, messages: this.#messages });
     this.#endpoints = new EndpointBroadcast({ ...options, holdings: () => this.#presence.holdings(this.#now()) });
     this.#subscribeAll();
-    this.recall(options.known?.read() ?? []);
-    this.#written = { count: this.#presence.known, changes: this.#presence.storedChanges, atMs: this.#now() };
+    this.roster = new Roster({ ...shared, presence: this.#presence, keepalives: this.#keepalives });
     void this.#watchConnection();
     const every = options.every ?? everyInterval;
     this.#stopTicking = every(Math.max(20, this.#heartbeatMs / 4), () => this.#tick());
@@ -186,12 +183,9 @@ class NatsRouterService implements RouterService {
     if (changes.length > 0) this.#directed.changed();
     for (const { entity } of changes) {
       if (entity.kind !== 'router') continue;
-      if (retiredTag in entity.tags && this.#options.model.entity('router', entity.id) === undefined) {
-        if (this.#options.isLeader()) this.#publishTransitions();
-        this.#presence.forget(entity.id);
-        this.#keepalives.forget(entity.id);
-        continue;
-      }
+      if (this.#options.isLeader() && this.#options.model.entity('router', entity.id) === undefined)
+        this.#publishTransitions();
+      this.roster.changed(entity);
       const was = this.#presence.refusalOf(entity.id);
       const refusal = refusalByModel(entity.id, this.#options.model);
       // Notify the router only if it was just disabled or enabled. A router that is away, or that is refused for its
@@ -225,7 +219,7 @@ class NatsRouterService implements RouterService {
   stop(): void {
     this.#stopped = true;
     this.#stopTicking();
-    this.#writeKnown();
+    this.roster.write();
     for (const subscription of this.#listening) subscription.unsubscribe();
     this.#directed.stop();
     this.#answers.stop();
@@ -369,40 +363,11 @@ class NatsRouterService implements RouterService {
     this.#options.connection.publish(this.#options.subjects.routerDirect(router), JSON.stringify(direct));
   }
 
-  // ---- routers known from earlier runs and from other members
-
-  lastHeard(routers: readonly string[]): readonly KnownRouter[] {
-    const ids = new Set(routers);
-    return this.#presence.lastHeard(this.#now(), Date.now(), Infinity).filter(({ id }) => ids.has(id));
-  }
-
-  recall(known: readonly KnownRouter[]): void {
-    if (this.#stopped) return;
-    const now = Date.now();
-    const recent = known.filter(({ heardAt }) => now - heardAt < limits.knownForgottenMs);
-    this.#presence.recall(recent, this.#now(), now);
-    // The next keepalive of these routers may be minutes away.
-    for (const { id, keepaliveMs } of recent)
-      if (keepaliveMs !== undefined) this.#tell(id, { v: protocolVersion, what: 'heartbeat-again' });
-    for (const { id, directed } of recent)
-      if (directed && this.#presence.recipient(id)?.recalled) this.#directed.arrived(id);
-  }
-
-  #writeKnown(): void {
-    const { known } = this.#options;
-    if (known === undefined || this.#presence.known + this.#written.count === 0) return;
-    known.write(this.#presence.lastHeard(this.#now(), Date.now(), limits.knownWrittenMax));
-    this.#written = { count: this.#presence.known, changes: this.#presence.storedChanges, atMs: this.#now() };
-  }
-
   // ---- periodic work, and duties of the leader
 
   #tick(): void {
     if (this.#stopped) return;
-    const isNew =
-      this.#presence.known !== this.#written.count || this.#presence.storedChanges !== this.#written.changes;
-    if (this.#now() - this.#written.atMs > (isNew ? limits.knownWriteSoonMs : limits.knownWriteEveryMs))
-      this.#writeKnown();
+    this.roster.tick();
     this.#answers.serve(this.#options.serves());
     // Without a connection, no heartbeats can arrive, and events would be sent late.
     if (!this.#isConnected) return;
@@ -463,6 +428,7 @@ class NatsRouterService implements RouterService {
         this.#isConnected = true;
         this.#asking = null;
         this.#presence.listenAgain();
+        this.roster.interrupted();
         this.#directed.interrupted();
         // Routers may have missed a broadcast sent just before the connection broke.
         this.#endpoints.reset();

@@ -26,7 +26,7 @@ export async function askForMissedRouters(
     for (let from = 0; from < missed.length; from += askedAtOnceMax) {
       const routers = missed.slice(from, from + askedAtOnceMax).map(({ id }) => id);
       const answer = await transport.request(peer, 'routers.known', encode({ routers }), askTimeoutMs);
-      service.recall(z.array(knownRouterSchema).parse(decode(answer)));
+      service.roster.recall(z.array(knownRouterSchema).parse(decode(answer)));
     }
   };
   // A majority was listening at any time, so the members that answer a leader include one that heard each router.

@@ -12,7 +12,7 @@ import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { shellOption, shellWord } from '../../../../messaging/util/shell-word.js';
 import { allOfKind } from '../../../admin/auth/model-mark.js';
 import type { Draft } from '../../../model-files/cluster/entity-rules.js';
-import { allRouters } from '../../../model-files/cluster/read-routers.js';
+import { settledRouters } from '../../../model-files/cluster/read-routers.js';
 import { type Impact, impactOf, mayServeByHand, readPolicy } from '../../../rollout/policy.js';
 import { nounOf, stopRemedy } from '../../../rollout/refusal-text.js';
 import { fleetOf } from '../../../rollout/split-stages.js';
@@ -66,7 +66,7 @@ export class PolicyCheck {
   }: Readonly<Record<'before' | 'after', readonly Entity[]>>): Promise<readonly string[]> {
     const { policy } = this;
     if (limitedRouters(before, after).length < (policy === null ? 2 : 1)) return [];
-    const routers = await allRouters(this.#client);
+    const routers = await settledRouters(this.#client);
     const impact = impactOf({ before, after, policy, routers });
     const { refusal, stopped, changed } = impact;
     const note = [...stopped, ...changed].every(fleetOf(routers).isOnline)
@@ -132,7 +132,7 @@ export async function checkCreations(
   if (configures.length > limit) {
     const created = new Set(configures.map(({ id }) => id));
     for (const { id } of await allOfKind(client, 'router')) created.delete(id);
-    const ids = (await allRouters(client)).flatMap((view) =>
+    const ids = (await settledRouters(client)).flatMap((view) =>
       created.has(view.id) && mayServeByHand(view) ? view.id : [],
     );
     if (ids.length > limit)

@@ -12,7 +12,7 @@ import {
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { defaultBakeMs, parseStages, type StageSize } from '../../../../messaging/stage-sizes.js';
 import type { Step } from '../../../model-files/apply/apply-plan.js';
-import { allRouters } from '../../../model-files/cluster/read-routers.js';
+import { settledRouters } from '../../../model-files/cluster/read-routers.js';
 import { stageText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
 import type { DriveSettings } from '../../../rollout/drive.js';
@@ -219,7 +219,7 @@ export class StagedChange {
     staging: Staging | null,
   ): Promise<StagedChange | null> {
     if (staging === null || change.steps.length === 0) return null;
-    const input = { ...change, ...staging, routers: await allRouters(client) };
+    const input = { ...change, ...staging, routers: await settledRouters(client) };
     if (staging.policy !== null && !usesStages(input, leader)) return null;
     const planned = planWithinPolicy({
       ...input,
