@@ -48,6 +48,7 @@ import { partOf } from './sync/part.js';
 import { type Dispute, disputeInAnswer, disputeInRequest } from './sync/reload.js';
 import {
   type DiskInput,
+  heartbeatOf,
   initialState,
   phaseOf,
   type RouterCounter,
@@ -143,6 +144,7 @@ class NatsRouterClient implements RouterClient {
   #acceptedAtMs: number;
   /** Whether the program of a directed router has read its position since the last heartbeat, and may be waiting. */
   #isPositionWatched = false;
+  #lastProbe: { readonly session: RouterState['session']; readonly untilMs: number } | undefined;
   #state: RouterState;
   #closing: Promise<void> | null = null;
 
@@ -193,9 +195,23 @@ class NatsRouterClient implements RouterClient {
       isTooOld: saved?.found === 'too-old',
       phase: () => this.phase,
       isRefused: () => refusedAsDisabled(this.#state),
-      probe: () => this.#link.probe(this.#model.position),
+      probe: (isRepeat) => this.#probe(isRepeat),
       sendHeartbeat: () => this.#dispatch({ input: 'timer', timer: 'heartbeat' }),
     });
+  }
+
+  get #origin(): Origin | undefined {
+    return this.#state.endpoints ?? this.#state.origin;
+  }
+
+  /** For a repeat, a metered router relies on its session, or the lack of one, if a recent trial has agreed with that. */
+  async #probe(isRepeat = false): Promise<boolean> {
+    const [{ session }, nowMs] = [this.#state, this.#clock.now()];
+    if (isRepeat && this.#lastProbe?.session === session && nowMs < this.#lastProbe.untilMs) return session !== null;
+    const hasContact = await this.#link.probe();
+    const untilMs = nowMs + limits.repeatKeepalives * this.#wantedKeepaliveMs;
+    this.#lastProbe = hasContact === (session !== null) ? { session, untilMs } : undefined;
+    return hasContact;
   }
 
   #onSilent(silentMs: number): void {
@@ -226,6 +242,7 @@ class NatsRouterClient implements RouterClient {
   #onDirect(direct: RouterDirect): void {
     switch (direct.what) {
       case 'retry':
+        this.#heartbeats.reset();
         return this.#reporter.retry();
       case 'current':
         this.#onCurrent(direct.position, direct.reachIndex);
@@ -251,6 +268,7 @@ class NatsRouterClient implements RouterClient {
 
   #heard(): void {
     this.#contact.heard();
+    this.#link.searches.accepted();
     if (this.phase !== 'live') return;
     this.#liveAt = this.#clock.wallMs();
     this.#saver?.confirmed(this.#liveAt);
@@ -269,6 +287,7 @@ class NatsRouterClient implements RouterClient {
       open,
       connection: options.credentials ?? {},
       keepaliveMs: options.keepaliveMs,
+      origin: () => this.#origin,
       servers: (random = () => this.#clock.random()) =>
         serverListsOf(
           {
@@ -422,15 +441,8 @@ class NatsRouterClient implements RouterClient {
     const { session } = this.#state;
     if (session !== null) {
       const heartbeat: Heartbeat = {
-        v: protocolVersion,
-        router: this.id,
-        incarnation: this.#state.settings.incarnation,
+        ...heartbeatOf(this.#state, session),
         position: this.#model.position,
-        endpoints: this.#state.endpoints?.position ?? null,
-        controller: session.controller,
-        protocolVersion: session.protocolVersion,
-        version: this.#state.settings.version,
-        scope: this.#state.settings.scope,
         applied: this.#reporter.report(),
         ...this.#delivery(),
         ...this.#provenance(),
@@ -483,7 +495,7 @@ class NatsRouterClient implements RouterClient {
   }
 
   #saveSoon(): void {
-    if (this.#closing === null) this.#saver?.changed((this.#state.endpoints ?? this.#state.origin)?.clusterId ?? null);
+    if (this.#closing === null) this.#saver?.changed(this.#origin?.clusterId ?? null);
   }
 
   #reduce(input: RouterInput | DiskInput): readonly RouterEffect[] {
@@ -607,7 +619,10 @@ class NatsRouterClient implements RouterClient {
       limits.helloTimeoutMs,
       controller ?? undefined,
     );
-    const reply = this.#link.hasOwnKey ? requiringDirected(answer) : answer;
+    let reply = this.#link.hasOwnKey ? requiringDirected(answer) : answer;
+    // A refusal does not name its cluster, and another cluster must not stop the router's program.
+    const disables = reply?.ok === false && reply.error.details?.['disabled'] === true && !refusedAsDisabled(this.#state);
+    if (disables && (await this.#link.contact()) === 'foreign') reply = null;
     const [newest, { directed }] = [this.#state.hello, this.#delivery()];
     if (reply?.ok && request === newest.request && directed === (reply.directed !== true)) {
       this.#setDirected(!directed);
@@ -616,13 +631,14 @@ class NatsRouterClient implements RouterClient {
     }
     if (reply?.ok && request === newest.request) this.#model.extendReach(reply.position, reply.reachIndex);
     this.#dispatch({ input: 'hello-answered', request, reply });
+    if (reply === null || this.#state.session === null) this.#link.searchIfDue(body).catch(() => {});
   }
 
   async #ask(request: number, want: SyncRequest['want'], controller: string | null): Promise<void> {
     const body: SyncRequest = {
       v: protocolVersion,
       router: this.id,
-      clusterId: (this.#state.endpoints ?? this.#state.origin)?.clusterId,
+      clusterId: this.#origin?.clusterId,
       history: this.#state.follow.history,
       // A router that asks for rare keepalives is on a metered link.
       encoding: this.#wantedKeepaliveMs > 0 || this.#link.quality.state !== undefined ? 'br' : undefined,

@@ -147,6 +147,11 @@ export const routerLimits = {
   slottedHeartbeatMinMs: 2_000,
   /** An idle router sends its whole heartbeat at this interval, and keepalives in between. */
   fullHeartbeatEveryMs: 300_000,
+  /** Reports of the same trouble, and short-lived connections, back off after this many. */
+  repeatsMax: 3,
+  /** A metered router earns one more such report in this many intervals, and repeats a trial connection as rarely. */
+  repeatKeepalives: 6,
+  shortLivedMs: 120_000,
   heartbeatMinMs: 50,
   heartbeatMaxMs: 60_000,
 } as const;

@@ -6,6 +6,7 @@ import { createFleet, fleetRouterId } from '../support/fleet.js';
 import { readOptions } from '../support/options.js';
 import { eventually } from '../support/wait.js';
 import { cpuMsOf, forEachInFlight, patienceMs } from './fleet/common.js';
+import { measureTroubles } from './troubled.js';
 
 const given = readOptions(
   {
@@ -13,6 +14,7 @@ const given = readOptions(
     purpose: "The time in which a fleet connects, the servers' CPU time while it is idle, and each router's traffic.",
     examples: [
       ['--keepalive-seconds 60', 'routers on metered links'],
+      ['--trouble --keepalive-seconds 300', 'metered routers in trouble'],
       ['--routers 10000 --seconds 60 --no-handler', 'a large fleet'],
     ],
   },
@@ -21,8 +23,13 @@ const given = readOptions(
     seconds: { type: 'string', number: 'whole', default: '600', describe: 'of the measurement' },
     'keepalive-seconds': { type: 'string', number: 'whole', default: '5', describe: 'that the routers ask for' },
     'no-handler': { type: 'boolean', default: false, describe: 'the routers apply and report nothing' },
+    trouble: { type: 'boolean', default: false, describe: 'simulate two hours of one router in each kind of trouble' },
   },
 );
+if (given.trouble) {
+  await measureTroubles(1_000 * Number(given['keepalive-seconds']));
+  process.exit(0);
+}
 const [routers, seconds] = [Number(given.routers), Number(given.seconds)];
 /** Time for the first reports, and for the leader's first comparison of the models. */
 const settleMs = 70_000;

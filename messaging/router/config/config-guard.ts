@@ -19,8 +19,8 @@ export interface ConfigGuardOptions {
   readonly clock: RouterClock;
   /** If true, the saved data is too old to run until a model is known. */
   readonly needsModel: boolean;
-  /** Whether a controller answers over a new connection. */
-  readonly probe: () => Promise<boolean>;
+  /** Whether a new connection has contact. `isRepeat` is set before a further attempt at rejected data. */
+  readonly probe: (isRepeat?: boolean) => Promise<boolean>;
   readonly settle: (key: string, outcome: Outcome) => void;
   /** Called when the health has changed, or there is new work. */
   readonly onChange: () => void;
@@ -108,7 +108,7 @@ export class ConfigGuard {
     if (!isDeepStrictEqual(known, found)) onChange();
   }
 
-  async #call({ phase, running, wanted, health }: GuardState): Promise<CallResult> {
+  async #call({ phase, running, wanted, health, rejected }: GuardState): Promise<CallResult> {
     const { calls, probe } = this.#options;
     switch (phase.name) {
       case 'idle':
@@ -117,7 +117,7 @@ export class ConfigGuard {
         const hasConfig = running?.data != null;
         const [hasContact, found] = await Promise.all([
           // Resumed data has passed the test of contact before, and the program should not wait for the network.
-          phase.candidate !== null && !phase.isResumed && probe(),
+          phase.candidate !== null && !phase.isResumed && probe(rejected.has(phase.candidate.key)),
           hasConfig || wanted?.data != null
             ? calls.health(hasConfig && health?.healthy !== false, hasConfig ? revisionOf(running.key) : undefined)
             : undefined,

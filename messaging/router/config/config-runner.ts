@@ -27,7 +27,7 @@ export interface ConfigRunnerOptions extends ConfigStoreOptions {
   readonly phase: () => RouterPhase;
   /** Whether the controllers refuse the router as disabled; undefined unless it is refused for that reason, or live. */
   readonly isRefused: () => boolean | undefined;
-  readonly probe: () => Promise<boolean>;
+  readonly probe: (isRepeat?: boolean) => Promise<boolean>;
   readonly onProgress: () => void;
   readonly onRejected: (subject: Subject, reason: string) => void;
 }

@@ -20,3 +20,60 @@ export function backoffMs(usualMs: number, { lastedMs, isRefused, keepaliveMs }:
   const longestMs = isRefused ? refusedMs : keepaliveMs;
   return Math.max(usualMs, Math.min(longestMs, lastedMs * outageShare));
 }
+
+const searchWaitMs = { first: 15_000, doubledMax: 60_000, max: 480_000, nearForeign: 8_000 };
+
+/** Decides when a router without contact tries its other NATS servers, which costs a connection to each. */
+export class SearchSchedule {
+  /** Set if the last search met a foreign cluster. That may adopt the router, but only while it counts as online there. */
+  isNearForeign = false;
+  readonly #keepaliveMs: number;
+  #outage: { readonly sinceMs: number; searchedAtMs: number } | undefined;
+
+  constructor(keepaliveMs = 0) {
+    this.#keepaliveMs = keepaliveMs;
+  }
+
+  accepted(): void {
+    this.#outage = undefined;
+    this.isNearForeign = false;
+  }
+
+  /** Records a hello that has led to no session, and returns whether to search now. */
+  failed(nowMs: number): boolean {
+    this.#outage ??= { sinceMs: nowMs, searchedAtMs: nowMs };
+    const { sinceMs, searchedAtMs } = this.#outage;
+    const isDue = nowMs - searchedAtMs >= this.#waitMs(searchedAtMs - sinceMs);
+    if (isDue) this.#outage.searchedAtMs = nowMs;
+    return isDue;
+  }
+
+  #waitMs(lastedMs: number): number {
+    const { first, doubledMax, max, nearForeign } = searchWaitMs;
+    const doubledUpTo = (limitMs: number) => Math.min(first + lastedMs, Math.max(limitMs, 1.5 * this.#keepaliveMs));
+    if (this.isNearForeign) return doubledUpTo(nearForeign);
+    return Math.max(doubledUpTo(doubledMax), Math.min(lastedMs * outageShare, Math.max(max, 12 * this.#keepaliveMs)));
+  }
+}
+
+/** Spaces out connections that keep breaking soon after they were made. */
+export class ReconnectSchedule {
+  readonly #spacingMaxMs: number;
+  #shortLived = 0;
+
+  constructor(keepaliveMs = 0) {
+    this.#spacingMaxMs = Math.max(limits.connectWaitMaxMs, 2 * keepaliveMs);
+  }
+
+  /** A connection that has carried part of a load was worth its cost. */
+  progressed(): void {
+    this.#shortLived = 0;
+  }
+
+  /** Records a lost connection, and returns the wait before the next. */
+  lost(livedMs: number): number {
+    this.#shortLived = livedMs < Math.min(limits.shortLivedMs, this.#spacingMaxMs) ? this.#shortLived + 1 : 0;
+    if (this.#shortLived <= limits.repeatsMax) return 0;
+    return Math.max(0, Math.min(this.#spacingMaxMs, limits.connectWaitMinMs * 2 ** this.#shortLived) - livedMs);
+  }
+}

@@ -13,7 +13,6 @@ import {
 import { isOwnScopeKey } from '../../nats/creds.js';
 import { arrivalsOn } from '../../nats/received-bytes.js';
 import type { Position } from '../../position.js';
-import { protocolVersion } from '../../protocol.js';
 import { broadcastSchema, partMessageSchema } from '../../schemas/directed.js';
 import { entityChangeEventSchema } from '../../schemas/events.js';
 import type { ModelChange } from '../../schemas/model.js';
@@ -25,12 +24,14 @@ import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
 import { Broadcasts } from '../sync/broadcasts.js';
 import type { WireChange } from '../sync/change.js';
-import { backoffMs } from './backoff.js';
+import type { Origin } from '../sync/origin.js';
+import { showsBandwidth } from './answer-size.js';
+import { backoffMs, ReconnectSchedule, SearchSchedule } from './backoff.js';
 import { CheckSchedule } from './check-schedule.js';
 import { Download } from './download.js';
 import type { Outgoing } from './heartbeat-filter.js';
 import { LinkQuality } from './link-quality.js';
-import { SearchSchedule } from './search-schedule.js';
+import { type Contact, contactIn, isWorthMoving, type TrialOptions, trialRequest, tryRoute } from './trials.js';
 import { otherRoutes, type Route } from './servers.js';
 
 export interface LinkOptions {
@@ -43,6 +44,8 @@ export interface LinkOptions {
   readonly servers: (random?: () => number) => readonly (readonly string[])[];
   /** The interval of keepalives that the router asks for. */
   readonly keepaliveMs?: number;
+  /** The cluster and the timeline that the router follows. */
+  readonly origin?: () => Origin | undefined;
   readonly clock: RouterClock;
   readonly handlers: LinkHandlers;
 }
@@ -66,9 +69,6 @@ export interface LinkHandlers {
   failed(error: Error): void;
 }
 
-/** The position for the trial request of a router without a model. Controllers refuse it, which is an answer too. */
-const nowhere: Position = { timeline: { id: 'none', epoch: 1 }, indexType: 'raft', index: 0 };
-
 /** A trial connection has its own time limit, and needs no checks. */
 const never = () => new Promise<void>(() => {});
 const libraryAttemptsMax = 3;
@@ -80,6 +80,7 @@ export class RouterLink {
   readonly hasOwnKey: boolean;
   readonly quality: LinkQuality;
   readonly download: Download;
+  readonly searches: SearchSchedule;
   readonly #options: LinkOptions;
   readonly #subjects;
   #connection: NatsConnection | null = null;
@@ -95,10 +96,10 @@ export class RouterLink {
   #changes: Subscription | undefined;
   readonly #broadcasts: Broadcasts;
   readonly #checks: CheckSchedule;
-  readonly #searches: SearchSchedule;
+  readonly #trials: TrialOptions;
+  readonly #reconnects: ReconnectSchedule;
+  #connectedAtMs = 0;
   #isSearching = false;
-  /** The result of a search, for the next attempt to connect. */
-  #nextRoute: Route | null = null;
 
   constructor(options: LinkOptions) {
     this.#options = options;
@@ -107,7 +108,15 @@ export class RouterLink {
     this.#broadcasts = new Broadcasts(options.router);
     this.download = new Download((body, controller) => this.#sendSync(body, controller), options.clock);
     this.quality = new LinkQuality(options.clock, () => options.handlers.congested?.());
-    this.#searches = new SearchSchedule(options.keepaliveMs);
+    this.searches = new SearchSchedule(options.keepaliveMs);
+    this.#reconnects = new ReconnectSchedule(options.keepaliveMs);
+    this.#trials = {
+      router: options.router,
+      origin: () => options.origin?.(),
+      subjectOf: (verb) => this.#subjectOf(verb),
+      open: async (route, connectTimeoutMs) =>
+        this.#closed ? null : this.#open({ ...route, connectTimeoutMs, untilNextCheck: never }),
+    };
     this.#checks = new CheckSchedule(options.clock, options.keepaliveMs);
   }
 
@@ -157,10 +166,7 @@ export class RouterLink {
     controller?: string,
   ): Promise<z.output<Schema> | null> {
     const subject = this.#subjectOf(verb, controller);
-    const answer = await this.#answerTo(subject, body, timeoutMs);
-    if (answer !== null) this.#searches.answered();
-    else if (verb === 'hello') this.#searchIfDue().catch(() => {});
-    return this.#decode(subject, answer, schema);
+    return this.#decode(subject, await this.#answerTo(subject, body, timeoutMs), schema);
   }
 
   /** Like {@link request}, for the model or its changes. */
@@ -172,9 +178,11 @@ export class RouterLink {
     return this.#decode(this.#subjectOf('sync', controller), await this.download.fetch(body, controller), schema);
   }
 
-  #sendSync(body: SyncRequest, controller: string | undefined): Promise<Uint8Array | null> {
+  async #sendSync(body: SyncRequest, controller: string | undefined): Promise<Uint8Array | null> {
     const addressed = this.#isDirected ? { ...body, controller } : body;
-    return this.#answerTo(this.#subjectOf('sync', controller), addressed, limits.syncTimeoutMs);
+    const answer = await this.#answerTo(this.#subjectOf('sync', controller), addressed, limits.syncTimeoutMs);
+    if (showsBandwidth(answer?.length ?? 0)) this.#reconnects.progressed();
+    return answer;
   }
 
   #decode<Schema extends z.ZodType>(subject: string, data: Uint8Array | null, schema: Schema): z.output<Schema> | null {
@@ -233,57 +241,49 @@ export class RouterLink {
   }
 
   /**
-   * Whether a controller answers over a new connection. The existing connection proves nothing, because it survives
-   * many changes of firewalls, routes and name resolution. Any answer counts, even a refusal.
+   * Whether a new connection has contact. The existing connection proves nothing, because it survives many changes of
+   * firewalls, routes and name resolution.
    */
-  probe(position: Position | null): Promise<boolean> {
+  probe(): Promise<boolean> {
+    const { servers, connection: credentials } = this.#options;
     return this.quality.succeeds(async (timeoutMs) => {
-      const hasContact = await this.#tryNewConnection(position, timeoutMs);
+      for (const list of servers()) {
+        // The first server that takes the connection may belong to another site.
+        for (const route of [{ servers: list }, ...(list.length > 1 ? otherRoutes([list], '', credentials.tls) : [])]) {
+          const contact = await tryRoute(this.#trials, route, timeoutMs);
+          if (isWorthMoving('none', contact)) return true;
+          if (contact === 'unreachable' && route.servers === list) break;
+        }
+      }
       // The check shows whether the link is congested.
-      if (!hasContact) this.#checks.checkNow();
-      return hasContact;
+      this.#checks.checkNow();
+      return false;
     });
   }
 
-  async #tryNewConnection(position: Position | null, timeout: number): Promise<boolean> {
-    for (const servers of this.#options.servers())
-      if (await this.#tryRoute({ servers }, position, timeout)) return true;
-    return false;
+  /** Who answers over the existing connection. */
+  async contact(): Promise<Contact> {
+    const origin = this.#trials.origin();
+    const request = trialRequest(this.#options.router, origin);
+    return contactIn(await this.#answerTo(this.#subjectOf('sync'), request, limits.helloTimeoutMs), origin);
   }
 
-  async #tryRoute(route: Route, position: Position | null, timeout: number): Promise<boolean> {
-    if (this.#closed) return false;
-    const connection = await this.#open({ ...route, connectTimeoutMs: timeout, untilNextCheck: never }).catch(
-      () => null,
-    );
-    if (connection === null) return false;
-    const answer = await connection
-      .request(this.#subjectOf('sync'), JSON.stringify(this.#trialRequest(position)), { timeout })
-      .catch(() => null);
-    await connection.close().catch(() => {});
-    return answer !== null;
-  }
-
-  #trialRequest(position: Position | null): SyncRequest {
-    const want = { what: 'changes', after: position ?? nowhere } as const;
-    return { v: protocolVersion, router: this.#options.router, want, bytesMax: 1, piece: {} };
-  }
-
-  /** Moves to another server, but only if a controller answers through that one, and still none through this one. */
-  async #searchIfDue(): Promise<void> {
+  /** Call this after a hello that has led to no session. Moves to another server if the router's cluster is only there. */
+  async searchIfDue(hello: object): Promise<void> {
     const { clock, servers, connection: credentials } = this.#options;
     const connection = this.#connection;
     if (connection === null || !this.#isUp || this.#isSearching || this.quality.state === 'congested') return;
-    if (!this.#searches.unanswered(clock.now()) || servers(() => 0).flat().length < 2) return;
+    if (!this.searches.failed(clock.now()) || servers(() => 0).flat().length < 2) return;
     this.#isSearching = true;
     try {
       const timeoutMs = this.quality.state === undefined ? this.#connectTimeoutMs : limits.slowConnectTimeoutMs;
+      this.searches.isNearForeign = false;
       for (const route of otherRoutes(servers(), connection.getServer(), credentials.tls)) {
-        if (!(await this.#tryRoute(route, null, timeoutMs))) continue;
-        const answer = await this.#answerTo(this.#subjectOf('sync'), this.#trialRequest(null), limits.helloTimeoutMs);
-        if (answer !== null || connection !== this.#connection) return;
-        this.#nextRoute = route;
-        return await connection.close();
+        const there = await tryRoute(this.#trials, route, timeoutMs, hello);
+        const here = await this.contact();
+        if (here === 'own') return;
+        if (isWorthMoving(here, there)) return this.#replace(connection, 0, route);
+        this.searches.isNearForeign ||= here === 'foreign' || (here === 'none' && there === 'foreign');
       }
     } finally {
       this.#isSearching = false;
@@ -296,12 +296,11 @@ export class RouterLink {
     return open({ ...credentials, inOrder: true, name: `quorate-router-${router}`, inbox, ...options });
   }
 
-  async #connect(): Promise<void> {
+  async #connect(found?: Route): Promise<void> {
     const { handlers, clock, servers, keepaliveMs = 0 } = this.#options;
     const [lists, beganAtMs] = [servers(), clock.now()];
     if (this.#attempt === 0) this.#firstAttemptAtMs = beganAtMs;
-    const route = this.#nextRoute ?? { servers: lists[this.#attempt % lists.length] ?? [] };
-    this.#nextRoute = null;
+    const route = found ?? { servers: lists[this.#attempt % lists.length] ?? [] };
     this.#serversInUse = route.servers;
     try {
       const connection = await this.#open({
@@ -338,9 +337,9 @@ export class RouterLink {
 
   /** Reports the link as connected, after a flush has confirmed that the server has processed the subscriptions. */
   async #up(connection: NatsConnection): Promise<void> {
-    const sentAtMs = this.#options.clock.now();
+    this.#connectedAtMs = this.#options.clock.now();
     await connection.flush().catch(() => {});
-    this.quality.connected(this.#options.clock.now() - sentAtMs);
+    this.quality.connected(this.#options.clock.now() - this.#connectedAtMs);
     if (connection !== this.#connection || connection.isClosed()) return;
     this.#isUp = true;
     this.#options.handlers.connected(connection.getServer());
@@ -354,10 +353,13 @@ export class RouterLink {
   }
 
   async #watch(connection: NatsConnection): Promise<void> {
-    void connection.closed().then(() => this.#onClosed(connection));
+    // The library gives up after repeated refusals of the credentials.
+    void connection.closed().then(() => this.#replace(connection));
     for await (const status of connection.status()) {
       if (connection !== this.#connection) return;
       if (status.type === NatsEvents.Disconnect) {
+        const waitMs = this.#reconnects.lost(this.#options.clock.now() - this.#connectedAtMs);
+        if (waitMs > 0) return this.#replace(connection, waitMs * (1 - this.#options.clock.random() / 4));
         this.#down();
         this.#cancelWait();
         this.#cancelWait = this.#options.clock.after(limits.reconnectPatienceMs, () =>
@@ -379,23 +381,20 @@ export class RouterLink {
     const isOutdated =
       servers.length !== this.#serversInUse.length || servers.some((server) => !this.#serversInUse.includes(server));
     const replace = (): void => {
-      if (!this.#isUp && !this.#closed && connection === this.#connection) void connection.close().catch(() => {});
+      if (!this.#isUp) this.#replace(connection);
     };
     if (isOutdated) replace();
     // The library also keeps its first time limit, which is too short if the link has become slower, and never backs off.
     else this.#cancelWait = this.#options.clock.after(libraryAttemptsMax * this.#connectTimeoutMs, replace);
   }
 
-  /**
-   * Opens a new connection after the old one was closed, either to replace it or because the library gave up. The
-   * library does that after repeated refusals of the credentials.
-   */
-  #onClosed(connection: NatsConnection): void {
+  #replace(connection: NatsConnection, waitMs = 0, route?: Route): void {
     if (this.#closed || connection !== this.#connection) return;
     this.#connection = null;
     this.#cancelWait();
+    this.#cancelWait = this.#options.clock.after(waitMs, () => void this.#connect(route));
     this.#down();
-    void this.#connect();
+    connection.close().catch(() => {});
   }
 
   #subscribe(connection: NatsConnection): void {

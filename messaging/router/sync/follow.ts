@@ -177,13 +177,8 @@ function relationOf({ mode, held, history }: Follow, change: Change): PositionRe
 /** Handles a change that was published. */
 export function onChange(follow: Follow, wire: WireChange, out: FollowEffects): Follow {
   const change = toChange(wire);
-  const known = historyOf(follow);
-  const timelines = known === null ? 'newer' : relateTimelines(known, change.position.timeline);
-  if (timelines === 'conflict' && known !== null) return conflict(follow, known, change.position.timeline, out);
-  if (timelines === 'older') {
-    out.push({ effect: 'count', counter: 'staleEvents' });
-    return follow;
-  }
+  const refused = distrust(follow, change.position, out);
+  if (refused !== null) return refused === 'stale' ? counted(follow, 'staleEvents', out) : follow;
   switch (relationOf(follow, change)) {
     case 'next': {
       const applied = apply(follow, change, 'event', out);
@@ -214,11 +209,8 @@ export function onControllerPosition(
   position: Position,
   out: FollowEffects,
 ): { readonly follow: Follow; readonly refused: 'stale' | 'conflict' | null } {
-  const known = historyOf(follow);
-  const timelines = known === null ? 'newer' : relateTimelines(known, position.timeline);
-  if (timelines === 'older') return { follow, refused: 'stale' };
-  if (timelines === 'conflict' && known !== null)
-    return { follow: conflict(follow, known, position.timeline, out), refused: 'conflict' };
+  const refused = distrust(follow, position, out);
+  if (refused !== null) return { follow, refused };
   const { held } = follow;
   if (held === null || !comparable(held, position))
     return { follow: startModel(raise(follow, position), 0, out), refused: null };
@@ -306,10 +298,7 @@ export function onSyncReply(follow: Follow, request: number, outcome: SyncOutcom
 function onChangesReply(follow: Follow, sync: ChangesSync, reply: Reply<'changes'>, out: FollowEffects): Follow {
   const { held } = follow;
   if (held === null) return beginModel(follow, sync, out);
-  const timelines = relateTimelines(held.timeline, reply.position.timeline);
-  if (timelines === 'older') return retry(follow, sync, 0, out);
-  if (timelines === 'conflict')
-    return retry(conflict(follow, held.timeline, reply.position.timeline, out), sync, 0, out);
+  if (distrust(follow, reply.position, out) !== null) return retry(follow, sync, 0, out);
   if (!comparable(held, reply.position)) return beginModel(raise(follow, reply.position), sync, out);
 
   let next = follow;
@@ -349,13 +338,12 @@ function giveUp(follow: Follow, out: FollowEffects): Follow {
 }
 
 function onPage(follow: Follow, sync: ModelSync, reply: SyncReply & { what: 'model' }, out: FollowEffects): Follow {
-  if (sync.pages !== null && !isSamePosition(sync.pages.position, reply.position)) {
-    return beginModel(counted(follow, 'pageRestarts', out), sync, out);
-  }
   if (sync.pages === null) {
-    const older = olderThanKnown(follow, reply.position, out);
-    if (older === 'than-target') return onOlderReply(follow, sync, out);
-    if (older === 'than-held' || isTooEarly(sync, reply.position)) return retry(follow, sync, 0, out);
+    if (goesBack(follow, reply.position, out)) return retry(follow, sync, 0, out);
+    if (isAbandoned(follow, reply.position)) return onOlderReply(follow, sync, out);
+    if (isTooEarly(sync, reply.position)) return retry(follow, sync, 0, out);
+  } else if (!isSamePosition(sync.pages.position, reply.position) || isAbandoned(follow, sync.pages.position)) {
+    return beginModel(counted(follow, 'pageRestarts', out), sync, out);
   }
   const before = reply.resumed === true ? sync.earlier : sync.pages;
   if (before === undefined) return badReply(follow, sync, out);
@@ -378,6 +366,7 @@ function onPage(follow: Follow, sync: ModelSync, reply: SyncReply & { what: 'mod
 
 function onDifference(follow: Follow, sync: ModelSync, reply: Reply<'difference'>, out: FollowEffects): Follow {
   const { from, position } = reply;
+  if (isAbandoned(follow, position)) return ask(follow, { ...sync, needsPages: true }, out);
   const { held } = follow;
   const fits =
     held !== null && isSamePosition(held, from) && relateTimelines(held.timeline, position.timeline) === 'newer';
@@ -424,21 +413,16 @@ function take(
   return { ...follow, held: position, history, mode: withPart(follow.mode, part) };
 }
 
-/**
- * Checks whether the first page of a model is too old: `than-held` if it would move the router backwards or is on a
- * conflicting timeline, and `than-target` if its timeline is older than that of the target.
- */
-function olderThanKnown(follow: Follow, position: Position, out: FollowEffects): 'than-target' | 'than-held' | null {
-  const { target } = follow;
-  const known = historyOf(follow);
-  if (known !== null) {
-    const timelines = relateTimelines(known, position.timeline);
-    if (timelines === 'conflict') conflict(follow, known, position.timeline, out);
-    if (timelines === 'older' || timelines === 'conflict') return 'than-held';
-  }
-  if (target !== null && relateTimelines(target.timeline, position.timeline) === 'older') return 'than-target';
+/** Whether a model at this position would move the router backwards, or to a conflicting timeline. */
+function goesBack(follow: Follow, position: Position, out: FollowEffects): boolean {
+  if (distrust(follow, position, out) !== null) return true;
   const { held } = follow;
-  return held !== null && comparable(held, position) && position.index < held.index ? 'than-held' : null;
+  return held !== null && comparable(held, position) && position.index < held.index && !isAbandoned(follow, position);
+}
+
+/** Whether the router has heard of a newer timeline than that of this position. */
+function isAbandoned({ target }: Follow, position: Position): boolean {
+  return target !== null && relateTimelines(target.timeline, position.timeline) === 'older';
 }
 
 /**
@@ -508,7 +492,7 @@ function reached(follow: Follow): boolean {
  */
 function raise(follow: Follow, position: Position): Follow {
   const { target } = follow;
-  if (target !== null && relateTimelines(target.timeline, position.timeline) === 'older') return follow;
+  if (isAbandoned(follow, position)) return follow;
   if (target !== null && comparable(target, position)) {
     return position.index > target.index ? { ...follow, target: position } : follow;
   }
@@ -622,9 +606,13 @@ function counted(follow: Follow, counter: FollowCounter, out: FollowEffects): Fo
   return follow;
 }
 
-function conflict(follow: Follow, known: Timeline, claimed: Timeline, out: FollowEffects): Follow {
+/** The reason not to follow the timeline of this position, if there is one. A conflict is also reported. */
+function distrust(follow: Follow, { timeline: claimed }: Position, out: FollowEffects): 'stale' | 'conflict' | null {
+  const known = historyOf(follow) ?? claimed;
+  const relation = relateTimelines(known, claimed);
+  if (relation !== 'conflict') return relation === 'older' ? 'stale' : null;
   out.push({ effect: 'count', counter: 'conflicts' }, { effect: 'conflict', known, claimed });
-  return follow;
+  return relation;
 }
 
 function retryAfterMs(details: Readonly<Record<string, unknown>> | undefined): number {

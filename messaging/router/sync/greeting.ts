@@ -5,7 +5,7 @@
 import * as z from 'zod';
 import { isRetryable, QuorateError, type WireError } from '../../errors.js';
 import { identifierSchema } from '../../identifiers.js';
-import { relateTimelines, type Timeline } from '../../position.js';
+import { type Position, relateTimelines } from '../../position.js';
 import { agreeVersion } from '../../protocol.js';
 import { supportsDirected } from '../../schemas/directed.js';
 import {
@@ -216,7 +216,7 @@ export function takeEndpoints(
         { effect: 'count', counter: 'endpointsAccepted' },
         { effect: 'save-endpoints', list: decision.list },
       );
-      onNewHistory(turn, decision.list.position.timeline);
+      onNewHistory(turn, decision.list.position);
       onRemoved(turn, decision.list);
       if (changesAgreement(state, decision.list)) helloSoon(turn);
       turn.state = {
@@ -246,10 +246,12 @@ function onRemoved(turn: Turn, { controllers }: EndpointList): void {
   if (session !== null && !controllers.some(({ id }) => id === session.controller)) helloSoon(turn);
 }
 
-/**
- * Sends a new hello if the list is on a newer timeline than the router's model, because that model is then outdated.
- */
-function onNewHistory(turn: Turn, timeline: Timeline): void {
-  const { held } = turn.state.follow;
-  if (held !== null && relateTimelines(held.timeline, timeline) === 'newer') helloSoon(turn);
+/** A list on a newer timeline outdates the router's model, and whatever the router is fetching. */
+function onNewHistory(turn: Turn, position: Position): void {
+  const { held, target, sync } = turn.state.follow;
+  const known = held ?? target;
+  if (known === null || relateTimelines(known.timeline, position.timeline) !== 'newer') return;
+  if (sync !== null)
+    follow(turn, (state, out) => following.onControllerPosition(state, { ...position, index: 0 }, out).follow);
+  helloSoon(turn);
 }

@@ -26,6 +26,7 @@ import {
   type RouterState,
   type RouterTimer,
   raise,
+  type Session,
   sendAlert,
   type Turn,
   timer,
@@ -269,11 +270,10 @@ function reportSoon(turn: Turn, kind: ReportKind): void {
   timer(turn, 'heartbeat', 0, limits.reportSpreadMs);
 }
 
-function beat(turn: Turn): void {
-  const { session, settings, follow: followed, endpoints, reportDue } = turn.state;
-  if (session === null) return;
+export function heartbeatOf(state: RouterState, session: Session): Omit<Heartbeat, 'counters' | 'report'> {
+  const { settings, follow: followed, endpoints } = state;
   const succeeds = endpoints?.succeeds ?? [];
-  const heartbeat: Omit<Heartbeat, 'counters' | 'report'> = {
+  return {
     v: protocolVersion,
     router: settings.router,
     incarnation: settings.incarnation,
@@ -287,7 +287,12 @@ function beat(turn: Turn): void {
     scope: settings.scope,
     indexTypes: [...settings.indexTypes],
   };
-  turn.out.push({ effect: 'heartbeat', heartbeat, reports: reportDue });
+}
+
+function beat(turn: Turn): void {
+  const { session, reportDue } = turn.state;
+  if (session === null) return;
+  turn.out.push({ effect: 'heartbeat', heartbeat: heartbeatOf(turn.state, session), reports: reportDue });
   turn.state = { ...turn.state, reportDue: null };
   timer(turn, 'heartbeat', session.heartbeatMs * 0.9, session.heartbeatMs * 1.1);
 }

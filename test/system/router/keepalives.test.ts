@@ -6,6 +6,7 @@ import { supportedVersions } from '../../../messaging/protocol.js';
 import { realClock } from '../../../messaging/router/clock.js';
 import { CheckSchedule } from '../../../messaging/router/connection/check-schedule.js';
 import { HeartbeatFilter } from '../../../messaging/router/connection/heartbeat-filter.js';
+import type { Applied } from '../../../messaging/schemas/rollout.js';
 import { keepaliveAddressee, subjectsOf } from '../../../messaging/subjects.js';
 import { Keepalives } from '../../../node/server/routers/keepalives.js';
 import { eventually } from '../../support/wait.js';
@@ -44,6 +45,26 @@ for (const [who, keepaliveMs, nowMs, change, expected] of decisions)
     const [filter, session] = [new HeartbeatFilter(), { heartbeatMs: 5_000, keepaliveMs }];
     filter.pass(idle, session, 0);
     t.deepEqual(Object.keys(filter.pass({ ...idle, ...change }, session, nowMs) ?? { nothing: true }), [expected]);
+  });
+
+const failing = (reason: string): Partial<Applied> => ({ health: { healthy: false, reason } });
+const healthy = { health: { healthy: true } };
+const rejection = { kind: 'config', id: 'c', version: 2, reason: 'down' };
+const troubles: readonly (readonly [string, (step: number) => Partial<Applied>, Partial<Applied>])[] = [
+  ['a varying figure', (step) => failing(`"GET" failed after ${step} ms`), failing('the disk is full')],
+  ['a varying word', (step) => failing(`request ${step.toString(36)} failed`), healthy],
+  ['further attempts', (attempts) => ({ rejected: [{ ...rejection, attempts }] }), {}],
+  ['flapping health', (step) => (step % 2 ? failing('down') : healthy), { rejected: [rejection] }],
+];
+for (const [trouble, reportAt, news] of troubles)
+  test(`a metered router rarely reports ${trouble}, and still sends news at once`, (t) => {
+    const [filter, session] = [new HeartbeatFilter(), { heartbeatMs: 5_000, keepaliveMs: 300_000 }];
+    const pass = (report: Partial<Applied>, step: number) =>
+      filter.pass({ ...idle, applied: { position, rejected: [], rejectedCount: 0, ...report } }, session, step * 5_000);
+    const sent = [...Array(720).keys()].filter((step) => pass(reportAt(step), step) !== null);
+    t.true(sent.length >= 12 && sent.length < 40, `${sent.length} in an hour`);
+    t.not(reportAt(sent.at(-1) ?? 0), healthy);
+    t.not(pass(news, 719), null);
   });
 
 test('a keepalive stands only for the heartbeat that it names, and never repeats a checksum', (t) => {

@@ -6,9 +6,9 @@ import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { realClock } from '../../../messaging/router/clock.js';
-import { backoffMs } from '../../../messaging/router/connection/backoff.js';
+import { backoffMs, ReconnectSchedule, SearchSchedule } from '../../../messaging/router/connection/backoff.js';
 import { type LinkOptions, RouterLink } from '../../../messaging/router/connection/link.js';
-import { SearchSchedule } from '../../../messaging/router/connection/search-schedule.js';
+import { contactIn, isWorthMoving } from '../../../messaging/router/connection/trials.js';
 import { otherRoutes } from '../../../messaging/router/connection/servers.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { startNatsServer } from '../../support/nats.js';
@@ -136,6 +136,7 @@ test.serial(
     });
     const isAnswered = async (): Promise<boolean> => {
       nowMs += 60_000;
+      await link.searchIfDue({});
       return (await link.request('hello', {}, answerSchema, 1_000)) !== null;
     };
     await eventually(async () => !(await isAnswered()) && opened.length > 2, { what: 'two searches' });
@@ -153,14 +154,39 @@ test.serial(
   },
 );
 
-test('searches become rare, above all on a metered link, and start over after an answer', (t) => {
-  const searchesOf = (schedule: SearchSchedule) =>
-    [...Array(1_500).keys()].filter((second) => schedule.unanswered(second * 1_000));
-  t.deepEqual(searchesOf(new SearchSchedule()), [15, 45, 105, 225, 465, 945, 1_425]);
-  const metered = new SearchSchedule(60_000);
-  t.deepEqual(searchesOf(metered), [120, 360, 840]);
-  metered.answered();
-  t.deepEqual(searchesOf(metered), [120, 360, 840]);
+test('searches become rare, above all on a metered link, and start over after a session', (t) => {
+  const searchesOf = (schedule: SearchSchedule, seconds: number) =>
+    [...Array(seconds).keys()].filter((second) => schedule.failed(second * 1_000));
+  t.deepEqual(searchesOf(new SearchSchedule(), 240), [15, 45, 105, 165, 225]);
+  const metered = new SearchSchedule(300_000);
+  t.true(searchesOf(metered, 86_400).length < 60);
+  metered.accepted();
+  t.deepEqual(searchesOf(metered, 1_000), [15, 45, 105, 225, 465, 915]);
+});
+
+test('only its own cluster makes a router move', (t) => {
+  const position = { timeline: { id: 'a', epoch: 2 }, indexType: 'raft', index: 1 } as const;
+  for (const [code, contact, leavesSilence, leavesRefusal] of [
+    ['snapshot-required', 'own', true, true],
+    ['hello-refused', 'refused', true, false],
+    ['behind', 'foreign', false, false],
+    ['timeline-conflict', 'foreign', false, false],
+  ] as const) {
+    const answer = Buffer.from(JSON.stringify({ v: 1, what: 'refused', error: new QuorateError(code).toWire() }));
+    t.is(contactIn(answer, { clusterId: 'c', position }), contact);
+    t.not(contactIn(answer, undefined), 'foreign');
+    const moves = (['none', 'foreign', 'refused', 'own'] as const).map((here) => isWorthMoving(here, contact));
+    t.deepEqual(moves, [leavesSilence, leavesSilence, leavesRefusal, false]);
+  }
+});
+
+test('short-lived connections back off, until one lasts or carries a load', (t) => {
+  const schedule = new ReconnectSchedule(300_000);
+  const waits = (length: number) => Array.from({ length }, () => schedule.lost(1_000) / 1_000);
+  t.deepEqual(waits(13), [0, 0, 0, 3, 7, 15, 31, 63, 127, 255, 511, 599, 599]);
+  t.deepEqual([schedule.lost(120_000), ...waits(4)], [0, 0, 0, 0, 3]);
+  schedule.progressed();
+  t.deepEqual(waits(1), [0]);
 });
 
 test('a search requires TLS wherever the usual connection does', (t) => {

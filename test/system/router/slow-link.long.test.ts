@@ -116,7 +116,7 @@ test('a trial connection succeeds although a round trip takes more than a second
     handlers: {} as never,
   });
   link.quality.connected(2 * slow.delayMs);
-  t.true(await link.probe(null));
+  t.true(await link.probe());
 });
 
 test("an operator's connection survives its first check on such a link", async (t) => {

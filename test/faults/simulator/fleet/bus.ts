@@ -36,6 +36,10 @@ export interface BusConnectionOptions {
   readonly owner: SimulatedProcess | undefined;
   readonly inbox: string;
   readonly noEcho?: boolean;
+  /** The address under which the client knows the server. */
+  readonly server?: string;
+  /** The speed of the link in each direction. Default: unlimited. */
+  readonly kbitPerSecond?: number | undefined;
 }
 
 const delayMaxMs = 2;
@@ -91,6 +95,8 @@ export class BusConnection {
   garble: ((text: string) => string) | undefined;
   /** Set while the connection works, but its server is a leaf node that has lost its link. */
   isBehindLostLink = false;
+  /** The traffic in both directions. The bytes include subjects. */
+  readonly carried = { logins: 1, messages: 0, bytes: 0 };
   readonly #bus: Bus;
   readonly #options: BusConnectionOptions;
   readonly #interests = new Set<Interest>();
@@ -126,6 +132,7 @@ export class BusConnection {
     if (this.#isUp === isUp || this.#isClosed) return;
     this.#isUp = isUp;
     this.#cuts += 1;
+    if (isUp) this.carried.logins += 1;
     for (const each of this.#interests) this.#bus.interests[isUp && !each.isClosed ? 'add' : 'delete'](each);
     const type = isUp ? NatsEvents.Reconnect : NatsEvents.Disconnect;
     const tell = (): void => {
@@ -145,15 +152,18 @@ export class BusConnection {
       const string = (): string => Buffer.from(data).toString();
       const respond = (payload: Payload): void => (reply === undefined ? undefined : this.publish(reply, payload));
       interest.callback?.(null, { subject, reply, data, string, json: () => JSON.parse(string()), respond });
-    });
+    }, subject.length + data.length);
   }
 
-  #carry(way: 'up' | 'down', arrive: () => void): void {
+  #carry(way: 'up' | 'down', arrive: () => void, bytes = 0): void {
     if (!this.#isUp) return;
+    this.carried.messages += Math.sign(bytes);
+    this.carried.bytes += bytes;
+    const transferMs = (8 * bytes) / (this.#options.kbitPerSecond ?? Infinity);
     const { time, random } = this.#bus;
     const cuts = this.#cuts;
     // Each message arrives strictly later than the previous one, even if the delay is rounded.
-    const at = Math.max(this.#arrivals[way] + 1e-6, time.now + random.next() * delayMaxMs);
+    const at = Math.max(this.#arrivals[way] + 1e-6, time.now + random.next() * delayMaxMs) + transferMs;
     this.#arrivals[way] = at;
     const unlessCut = (): void => (this.#cuts === cuts ? arrive() : undefined);
     // The server works even while the client's process is paused.
@@ -167,7 +177,7 @@ export class BusConnection {
     this.#carry('up', () => {
       if (!this.#bus.route(this, subject, data, options.reply) && options.onNobody !== undefined)
         this.#carry('down', options.onNobody);
-    });
+    }, subject.length + (options.reply?.length ?? 0) + data.length);
   }
 
   subscribe(subject: string, options: SubscribeOptions = {}) {
@@ -266,6 +276,6 @@ export class BusConnection {
   }
 
   getServer(): string {
-    return this.info.server_name;
+    return this.#options.server ?? this.info.server_name;
   }
 }

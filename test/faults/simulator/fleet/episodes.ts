@@ -186,7 +186,10 @@ const routerDiffers: Episode = async (fleet) => {
   await fleet.killAll();
 };
 
-const restore: Episode = async (fleet) => {
+const restore: Episode = (fleet) => restoreAfter(fleet, () => fleet.clients.write());
+
+/** Takes a backup, and restores it after `meanwhile`. */
+export async function restoreAfter(fleet: Fleet, meanwhile: () => Promise<void>): Promise<void> {
   const { clients } = fleet;
   const [{ id: node, model }] = fleet.shuffled();
   // A follower's snapshot contains only the writes that it has applied.
@@ -194,7 +197,7 @@ const restore: Episode = async (fleet) => {
   const name = `${randomUUID()}.snapshot`;
   const { sha256, sizeBytes } = await clients.api.request('snapshot.create', { name }, { node });
   const kept = new Map(clients.acknowledged);
-  await clients.write();
+  await meanwhile();
   await fleet.wait(1, 1);
   await clients.api.request('restore.take', { name }, { node });
   await fleet.until(async () => {
@@ -207,7 +210,7 @@ const restore: Episode = async (fleet) => {
   clients.forgotten = new Set(kept.keys());
   fleet.allow('timeline');
   await fleet.run({ workflow: 'restore', sha256, sizeBytes, name });
-};
+}
 
 /**
  * Migrates to a standalone controller and back while clients write. The other machines rejoin under their removed ids.

@@ -8,6 +8,7 @@ import { migration } from './episodes.js';
 import type { Episode } from './fleet.js';
 import { lossHiddenBy, sameCopiesTwice, scopeChanges, slowLeader } from './history-episodes.js';
 import { loseWritesUnnoticed } from './member-episodes.js';
+import { restoreDuringLoad, secondSite, unheardRouter } from './remote-episodes.js';
 
 export interface Script {
   readonly title: string;
@@ -116,6 +117,42 @@ export const scripts: readonly Script[] = [
       find: '.flatMap(reportOf)',
       replace: '.slice(0, 0)',
       why: 'Nothing tells the operator about the only copy of lost writes.',
+    },
+  },
+  {
+    title: 'routers return from the server of another cluster, which can still adopt them',
+    play: secondSite,
+    check: 'liveness',
+    bug: {
+      name: 'any answer is contact',
+      file: 'messaging/router/connection/trials.js',
+      find: "? 'foreign' : 'own'",
+      replace: "? 'own' : 'own'",
+      why: 'A router stays with a cluster that it refuses to follow.',
+    },
+  },
+  {
+    title: 'a load does not outlive its timeline',
+    play: restoreDuringLoad,
+    check: 'load outlives its timeline',
+    bug: {
+      name: 'only the first page is checked',
+      file: 'messaging/router/sync/follow.js',
+      find: '|| isAbandoned(follow, sync.pages.position)',
+      replace: '',
+      why: 'A program gets a config that a restore has removed.',
+    },
+  },
+  {
+    title: 'controllers find a metered router that they have never heard',
+    play: unheardRouter,
+    check: 'router overlooked',
+    bug: {
+      name: 'a request for a heartbeat has no effect',
+      file: 'messaging/router/client.js',
+      find: "case 'heartbeat-again':",
+      replace: "case 'heartbeat-again': return;",
+      why: 'A disabled router serves until its next keepalive.',
     },
   },
 ];

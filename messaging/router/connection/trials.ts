@@ -1,0 +1,60 @@
+/** Finds out over trial connections whether, and through which NATS server, the router reaches its own cluster. */
+import type { NatsConnection } from '../../nats/connection.js';
+import { protocolVersion } from '../../protocol.js';
+import { type SyncRequest, syncReplySchema } from '../../schemas/router.js';
+import { parseOrUndefined } from '../../util/atomic-file.js';
+import type { Origin } from '../sync/origin.js';
+import type { Route } from './servers.js';
+
+/**
+ * Who has answered a trial request.
+ * - `own`: the router's cluster or its successor. Only this is contact.
+ * - `refused`: a cluster with the right id, in which the router is disabled. Its timeline is unknown.
+ * - `foreign`: another cluster of the same name, or an older or rival timeline.
+ * - `none`: no controller; `unreachable`: not even a NATS server.
+ */
+export type Contact = 'own' | 'refused' | 'foreign' | 'none' | 'unreachable';
+
+/**
+ * Unlike a hello, this request leaves the router's session alone. Its index type is wrong on purpose: controllers of
+ * every release then judge only the cluster and the timeline, and send no changes.
+ */
+export function trialRequest(router: string, origin: Origin | undefined): SyncRequest {
+  const { timeline = { id: 'none', epoch: 1 }, indexType } = origin?.position ?? {};
+  const after = { timeline, indexType: indexType === 'raft' ? 'legacy' : 'raft', index: 0 } as const;
+  return { v: protocolVersion, router, clusterId: origin?.clusterId, want: { what: 'changes', after }, bytesMax: 1 };
+}
+
+/** A router without an origin has never followed a cluster, so none is foreign to it. */
+export function contactIn(answer: Uint8Array | null, origin: Origin | undefined): Contact {
+  if (answer === null) return 'none';
+  const { data } = syncReplySchema.safeParse(parseOrUndefined(Buffer.from(answer).toString()));
+  const code = data?.what === 'refused' ? data.error.code : undefined;
+  if (code === 'hello-refused') return 'refused';
+  return origin !== undefined && (code === 'behind' || code === 'timeline-conflict') ? 'foreign' : 'own';
+}
+
+/** A router also moves to a cluster that has disabled it, because it must then stop serving. */
+export function isWorthMoving(here: Contact, there: Contact): boolean {
+  return here !== 'own' && here !== there && (there === 'own' || there === 'refused');
+}
+
+export interface TrialOptions {
+  readonly router: string;
+  readonly origin: () => Origin | undefined;
+  readonly subjectOf: (verb: 'hello' | 'sync') => string;
+  readonly open: (route: Route, timeoutMs: number) => Promise<NatsConnection | null>;
+}
+
+/** @param hello is sent to a foreign cluster, because an operator can adopt only routers that it has heard */
+export async function tryRoute(options: TrialOptions, route: Route, timeout: number, hello?: object): Promise<Contact> {
+  const connection = await options.open(route, timeout).catch(() => null);
+  if (connection === null) return 'unreachable';
+  const ask = (verb: 'hello' | 'sync', body: object) =>
+    connection.request(options.subjectOf(verb), JSON.stringify(body), { timeout }).catch(() => null);
+  const origin = options.origin();
+  const contact = contactIn((await ask('sync', trialRequest(options.router, origin)))?.data ?? null, origin);
+  if (contact === 'foreign' && hello !== undefined) await ask('hello', hello);
+  await connection.close().catch(() => {});
+  return contact;
+}

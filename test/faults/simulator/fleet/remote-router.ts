@@ -1,0 +1,52 @@
+/** A real router client that knows the NATS servers of several sites, and may be on a slow or metered link. */
+import { join } from 'node:path';
+import { QuorateError } from '../../../../messaging/errors.js';
+import { connectRouterWith, type RouterClient } from '../../../../messaging/router/client.js';
+import type { Bus, BusConnection } from './bus.js';
+import { clusterName, type Site } from './site.js';
+import { SimulatedProcess } from './virtual-time.js';
+
+export const [homeServer, otherServer] = ['nats://localhost', 'nats://other'];
+
+export interface RemoteOptions {
+  readonly keepaliveMs?: number;
+  readonly kbitPerSecond?: number;
+  readonly scope?: 'own' | 'whole';
+  /** The NATS server of a second site. */
+  readonly other?: Bus;
+}
+
+export interface RemoteRouter {
+  readonly client: RouterClient;
+  /** Every connection that the router has opened. */
+  readonly connections: readonly BusConnection[];
+  /** The servers that take no new connections. The second site begins as one of them. */
+  readonly blocked: Set<string>;
+}
+
+export async function startRemoteRouter(site: Site, id: string, options: RemoteOptions): Promise<RemoteRouter> {
+  const { other, kbitPerSecond, keepaliveMs, scope = 'own' } = options;
+  const owner = new SimulatedProcess((error) => site.violate('router ends', `${id}: ${String(error)}`));
+  const connections: BusConnection[] = [];
+  const blocked = new Set([otherServer]);
+  const open: Parameters<typeof connectRouterWith>[0] = async ({ servers, inbox = '' }) => {
+    const server = servers.find((each) => !blocked.has(each));
+    const bus = server === homeServer ? site.bus : other;
+    if (server === undefined || bus === undefined) throw new QuorateError('nats-unreachable');
+    const connection = bus.connect({ owner, inbox, server, kbitPerSecond });
+    connections.push(connection);
+    return connection.asNats;
+  };
+  const client = await site.time.within(owner, () =>
+    connectRouterWith(open, {
+      cluster: clusterName,
+      id,
+      scope,
+      keepaliveMs,
+      servers: other === undefined ? [homeServer] : [homeServer, otherServer],
+      dataDirectory: join(site.directory, id),
+      log: (level, message) => site.trace?.(`${id} ${level} ${message}`),
+    }),
+  );
+  return { client, connections, blocked };
+}
