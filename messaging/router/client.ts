@@ -621,7 +621,8 @@ class NatsRouterClient implements RouterClient {
     );
     let reply = this.#link.hasOwnKey ? requiringDirected(answer) : answer;
     // A refusal does not name its cluster, and another cluster must not stop the router's program.
-    const disables = reply?.ok === false && reply.error.details?.['disabled'] === true && !refusedAsDisabled(this.#state);
+    const disables =
+      reply?.ok === false && reply.error.details?.['disabled'] === true && !refusedAsDisabled(this.#state);
     if (disables && (await this.#link.contact()) === 'foreign') reply = null;
     const [newest, { directed }] = [this.#state.hello, this.#delivery()];
     if (reply?.ok && request === newest.request && directed === (reply.directed !== true)) {

@@ -23,11 +23,14 @@ const troubles: readonly Trouble[] = [
   { name: 'varying-health-text', health: () => fail(`no answer after ${Math.round(1_000 * Math.random())} ms`) },
   { name: 'flapping-health', health: () => Date.now() % 20_000 < 10_000 },
   { name: 'program-down', apply: () => fail('the program is not running'), health: () => false },
-  { name: 'connections-reset', everySecond({ connections }) {
- const connection = connections.findLast((each) => !each.isClosed());
- connection?.setUp(false);
- setTimeout(() => connection?.setUp(true), 100);
-} },
+  {
+    name: 'connections-reset',
+    everySecond({ connections }) {
+      const connection = connections.findLast((each) => !each.isClosed());
+      connection?.setUp(false);
+      setTimeout(() => connection?.setUp(true), 100);
+    },
+  },
   { name: 'disabled' },
   {
     name: 'no-controller',

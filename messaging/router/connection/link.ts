@@ -31,8 +31,8 @@ import { CheckSchedule } from './check-schedule.js';
 import { Download } from './download.js';
 import type { Outgoing } from './heartbeat-filter.js';
 import { LinkQuality } from './link-quality.js';
-import { type Contact, contactIn, isWorthMoving, type TrialOptions, trialRequest, tryRoute } from './trials.js';
 import { otherRoutes, type Route } from './servers.js';
+import { type Contact, contactIn, isWorthMoving, type TrialOptions, trialRequest, tryRoute } from './trials.js';
 
 export interface LinkOptions {
   readonly cluster: string;

@@ -145,14 +145,18 @@ export class BusConnection {
 
   deliver(interest: Interest, subject: string, sent: Uint8Array, reply: string | undefined): void {
     const data = this.garble === undefined ? sent : Buffer.from(this.garble(Buffer.from(sent).toString()));
-    this.#carry('down', () => {
-      if (interest.isClosed) return;
-      interest.received += 1;
-      if (interest.received === interest.max) this.#unsubscribe(interest);
-      const string = (): string => Buffer.from(data).toString();
-      const respond = (payload: Payload): void => (reply === undefined ? undefined : this.publish(reply, payload));
-      interest.callback?.(null, { subject, reply, data, string, json: () => JSON.parse(string()), respond });
-    }, subject.length + data.length);
+    this.#carry(
+      'down',
+      () => {
+        if (interest.isClosed) return;
+        interest.received += 1;
+        if (interest.received === interest.max) this.#unsubscribe(interest);
+        const string = (): string => Buffer.from(data).toString();
+        const respond = (payload: Payload): void => (reply === undefined ? undefined : this.publish(reply, payload));
+        interest.callback?.(null, { subject, reply, data, string, json: () => JSON.parse(string()), respond });
+      },
+      subject.length + data.length,
+    );
   }
 
   #carry(way: 'up' | 'down', arrive: () => void, bytes = 0): void {
@@ -174,10 +178,14 @@ export class BusConnection {
 
   publish(subject: string, payload: Payload, options: { reply?: string; onNobody?: () => void } = {}): void {
     const data = Buffer.from(payload);
-    this.#carry('up', () => {
-      if (!this.#bus.route(this, subject, data, options.reply) && options.onNobody !== undefined)
-        this.#carry('down', options.onNobody);
-    }, subject.length + (options.reply?.length ?? 0) + data.length);
+    this.#carry(
+      'up',
+      () => {
+        if (!this.#bus.route(this, subject, data, options.reply) && options.onNobody !== undefined)
+          this.#carry('down', options.onNobody);
+      },
+      subject.length + (options.reply?.length ?? 0) + data.length,
+    );
   }
 
   subscribe(subject: string, options: SubscribeOptions = {}) {
