@@ -6,36 +6,34 @@
  *
  * This is the only definition of a part. Controllers, routers and the console all derive their answers from it.
  *
- * Links are indexed in both directions, so the cost of a lookup depends on its result and not on the size of the model.
- * A reference to a missing entity is no link, so entities can be added in any order.
+ * Thousands of such paths may lead to one entity, so they are merged into counted edges between five levels:
+ *
+ *     router -> role -> audience -> group -> entity
+ *
+ * A role is `@id`, `#all`, one attribute, or a combination of attributes (`AllOf`). An audience stands for all policies
+ * with the same router roles. A group is a role of services or identities, or the list of an audience: its policies and
+ * the entities that they name by id. A group also has edges to the configs and types of its members.
+ *
+ * A missing entity that others refer to has a vertex too, so entities can be added in any order.
  */
 import { configIdsOf, typeOfConfig } from '../kinds/config.js';
 import type { Entity } from '../schemas/model.js';
-import { attributesOf, type PolicySide, policySides, type Selection, selectionOf, selects } from '../selection.js';
-import { PolicyGroups, rolesOf } from './policy-groups.js';
+import { attributesOf, type PolicySide, policySides, selectionOf } from '../selection.js';
+import { parentsOf, type Step, type Vertex, Vertices } from './vertices.js';
 
-const sides = Object.keys(policySides) as readonly PolicySide[];
-const sideOfKind = new Map<string, PolicySide>(sides.map((side) => [policySides[side], side]));
-const none: ReadonlyMap<string, Entity> = new Map();
-
-/** The entities that one side of a policy selects. */
-export interface Selected {
-  /** Equal for all policies that select in the same way. */
-  readonly key: string;
-  readonly sizeMax: number;
-  entities(): Iterable<Entity>;
-}
-
-type KeyedSelection = Selection & { readonly key: string };
+const joinedSides = ['serviceRoles', 'identityRoles'] as const;
+const linkFields = ['roleAttributes', 'configs', 'type', 'semantic', ...Object.keys(policySides)];
+/** The kinds of the vertices that are not entities begin with `#`. */
+const roleKinds = new Map<string, string>(Object.values(policySides).map((kind) => [kind, `#${kind}`]));
+export const isEntity = ({ kind }: Vertex): boolean => !kind.startsWith('#');
+export const isList = ({ kind }: Vertex): boolean => kind === '#list';
+export const isRouterRole = ({ kind }: Vertex): boolean => kind === '#router';
 
 export class ModelGraph {
-  /** Entities by id, under each of their {@link termsOf}. */
-  readonly #index = new Map<string, Map<string, Entity>>();
-  readonly #groups = new PolicyGroups();
-  readonly #selections = new WeakMap<Entity, Partial<Record<PolicySide, KeyedSelection>>>();
-  readonly #kinds = new Set<string>();
-  #revision = 0;
-  #policyRevision = 0;
+  readonly #vertices = new Vertices();
+  readonly #routers = new Map<string, Vertex>();
+  /** How many combinations begin with these attributes. An entity finds its own without trying the others. */
+  readonly #prefixes = new Map<string, number>();
 
   constructor(entities: Iterable<Entity> = []) {
     for (const entity of entities) this.replace(undefined, entity);
@@ -43,226 +41,154 @@ export class ModelGraph {
 
   /** Increases with every change. */
   get revision(): number {
-    return this.#revision;
+    return this.#vertices.revision;
   }
 
-  /** Increases with every change of an entity that can be reached through a policy. */
-  get policyRevision(): number {
-    return this.#policyRevision;
+  get routers(): ReadonlyMap<string, Vertex> {
+    return this.#routers;
   }
 
   *entities(): Generator<Entity> {
-    for (const kind of this.#kinds) yield* this.#under(kind).values();
+    for (const ofKind of this.#vertices.byKind.values())
+      for (const { entity } of ofKind.values()) if (entity) yield entity;
   }
 
   get(kind: string, id: string): Entity | undefined {
-    return this.#under(kind).get(id);
+    return this.#vertices.find(kind, id)?.entity;
   }
 
   /** Replaces `before` with `after`. Either is undefined if the entity does not exist at that time. */
   replace(before: Entity | undefined, after: Entity | undefined): void {
     const changed = after ?? before;
     if (changed === undefined) return;
-    const { kind, id } = changed;
-    this.#kinds.add(kind);
-    this.#revision += 1;
-    if (kind === 'config' ? this.#index.has(`service>${id}`) : kind !== 'router') this.#policyRevision += 1;
-    if (before?.kind === 'policy') this.#groups.delete(before);
-    if (after?.kind === 'policy') this.#groups.add(after);
-    const terms = new Set(after && termsOf(after));
-    if (after !== undefined)
-      for (const term of terms) this.#index.set(term, (this.#index.get(term) ?? new Map()).set(after.id, after));
-    if (before === undefined) return;
-    for (const term of termsOf(before)) {
-      const entities = terms.has(term) ? undefined : this.#index.get(term);
-      if (entities?.delete(before.id) && entities.size === 0) this.#index.delete(term);
+    const vertex = this.#vertices.at(changed.kind, changed.id);
+    const old = vertex.entity;
+    this.#vertices.revision += 1;
+    this.#vertices.setEntity(vertex, after);
+    if (old && after && haveSameLinks(old, after)) return;
+    for (const group of vertex.parents) {
+      for (const each of this.referencesOf(after)) this.#hold(group, each, 1);
+      for (const each of this.referencesOf(old)) this.#hold(group, each, -1);
     }
-  }
-
-  get routers(): ReadonlyMap<string, Entity> {
-    return this.#under('router');
+    if (after) this.#attach(vertex, after, 1);
+    // The groups that this change abandons stay until the next one, because they show what has left the parts.
+    this.#vertices.sweep((each) => this.#release(each));
+    if (old) this.#attach(vertex, old, -1);
+    if (after?.kind === 'router') this.#routers.set(vertex.id, vertex);
+    else if (vertex.kind === 'router') this.#routers.delete(vertex.id);
   }
 
   /** The ids of the routers whose part contains the entity, or would contain it if it were in the graph. */
   audienceOf(entity: Entity): ReadonlySet<string> {
-    const routers = new Set<string>(entity.kind === 'router' ? [entity.id] : []);
-    for (const config of this.#configsAt(entity))
-      for (const id of this.#under(`router>${config.id}`).keys()) routers.add(id);
-    const seen = new Set<string>();
-    for (const policy of this.#policiesAbove(entity)) {
-      // Many policies select their routers in the same way.
-      const roles = this.#selectionOf(policy, 'routerRoles').key;
-      if (seen.has(roles)) continue;
-      seen.add(roles);
-      for (const { id } of this.#selectedBy(policy, 'routerRoles')) routers.add(id);
-    }
+    const { kind, id } = entity;
+    if (kind === 'router') return new Set([id]);
+    const held = [...(this.#vertices.find(kind, id)?.parents ?? [])];
+    const own = this.#roleNamesOf(entity).flatMap((name) => this.#vertices.find(`#${kind}`, name) ?? []);
+    const groups = roleKinds.has(kind) ? [...own, ...held.filter(isList)] : held;
+    const roles = kind === 'policy' ? this.#selectedBy(entity, 'routerRoles') : parentsOf(parentsOf(groups));
+    const routers = new Set<string>();
+    for (const { parents } of roles) for (const router of parents) routers.add(router.id);
     return routers;
   }
 
-  /** Returns a test of whether a router's part contains the entity. It is valid until the graph changes. */
-  holdersOf(entity: Entity): (router: string) => boolean {
-    if (isJoined(entity) && this.#groups.naming(entity).count > fewGroups)
-      return (id) => this.#joining(id, entity).some(Boolean);
-    const isType = entity.kind === 'configType';
-    const policies = isType ? [] : [...new Set(this.#policiesAbove(entity))];
-    // A type may have a config for each router, so search for it from the router's side.
-    const known = new Map<Entity, boolean>();
-    const leadsToType = (from: Entity): boolean => {
-      const leads = known.get(from) ?? (from === entity || this.#towardTypes(from).some(leadsToType));
-      known.set(from, leads);
-      return leads;
-    };
-    return (id) => {
-      const router = this.get('router', id);
-      if (router === undefined) return false;
-      if (isType) return leadsToType(router);
-      return this.links(router, entity) || policies.some((policy) => this.links(router, policy));
-    };
+  /** Whether the router has a path to the entity or the group. */
+  holds(router: string, vertex: Vertex): boolean {
+    const from = this.#routers.get(router);
+    return from !== undefined && this.#vertices.reaches(from, vertex, isEntity(vertex) ? 4 : 3);
   }
 
-  /**
-   * Returns a test of whether one policy already joins a service or an identity with all of these routers. Its cost does
-   * not depend on their number. It is valid until the graph changes.
-   */
-  joinedWithAll(ids: readonly string[]): (entity: Entity) => boolean {
-    const routers = this.#named('router', ids);
-    const known = new Map<Entity, boolean>();
-    const selectsAll = (policy: Entity): boolean => {
-      const does = known.get(policy) ?? routers.every((router) => this.#selects(policy, router));
-      known.set(policy, does);
-      return does;
-    };
-    // Successive entities are usually selected by the same policy.
-    let last: Entity | undefined;
-    return (entity) => {
-      if (!isJoined(entity) || routers.length < ids.length) return false;
-      if (last === undefined || !this.#selects(last, entity))
-        last = this.#joining(ids[0] ?? '', entity).find(selectsAll);
-      return last !== undefined;
-    };
+  /** The entities, groups and router roles that this version of an entity brings into a part. */
+  linksOf(entity: Entity | undefined): readonly Vertex[] {
+    if (entity?.kind === 'policy') return joinedSides.flatMap((side) => this.#selectedBy(entity, side));
+    return [...this.referencesOf(entity), ...(entity?.kind === 'router' ? this.#rolesOf(entity) : [])];
   }
 
-  /** Yields policies that select both, one for each group. It searches from the side that has fewer groups. */
-  *#joining(id: string, entity: Entity): Generator<Entity> {
-    const router = this.get('router', id);
-    if (router === undefined) return;
-    const [ofRouter, ofEntity] = [this.#groups.naming(router, entity.kind), this.#groups.naming(entity)];
-    for (const policy of (ofRouter.count < ofEntity.count ? ofRouter : ofEntity).policies)
-      if (this.#selects(policy, router) && this.#selects(policy, entity)) yield policy;
+  /** The configs of a router or a service, or the type of a config. */
+  referencesOf(entity: Entity | undefined): readonly Vertex[] {
+    if (entity?.kind === 'config') return [this.#vertices.at('configType', typeOfConfig(entity))];
+    if (entity?.kind !== 'router' && entity?.kind !== 'service') return [];
+    return configIdsOf(entity).map((id) => this.#vertices.at('config', id));
   }
 
-  /** Yields the entities that this one links to, possibly more than once. */
-  *childrenOf(entity: Entity): Generator<Entity> {
-    const { kind } = entity;
-    if (kind === 'router' || kind === 'service') yield* this.#named('config', configIdsOf(entity));
-    if (kind === 'router') yield* this.#selecting(entity);
-    if (kind === 'config') yield* this.#named('configType', [typeOfConfig(entity)]);
-    if (kind === 'policy') for (const selected of this.joinedBy(entity)) yield* selected.entities();
+  #attach(vertex: Vertex, entity: Entity, step: Step): void {
+    for (const role of this.#rolesOf(entity)) this.#join(role, vertex, step);
+    if (entity.kind === 'router') this.#grant([this.#vertices.at('#router', `@${entity.id}`)], [vertex], step);
+    if (entity.kind === 'policy')
+      this.#grant(this.#selectedBy(entity, 'routerRoles'), [vertex, ...this.linksOf(entity)], step);
   }
 
-  /** Like {@link childrenOf}, without the selections that a policy in the graph already gives to the same routers. */
-  *newChildrenOf(entity: Entity): Generator<Entity> {
-    if (entity.kind !== 'policy') yield* this.childrenOf(entity);
-    else for (const side of this.#groups.newSidesOf(entity)) yield* this.#selectedBy(entity, side);
+  /** Gives entities and groups to the routers with any of these roles. */
+  #grant(roles: readonly Vertex[], given: readonly Vertex[], step: Step): void {
+    const key = String(roles.map(({ serial }) => serial).sort());
+    const [audience, list] = [this.#vertices.at('#audience', key), this.#vertices.at('#list', key)];
+    for (const role of roles) this.#vertices.count(role, audience, step);
+    for (const each of [list, ...given]) this.#hold(isEntity(each) ? list : audience, each, step);
   }
 
-  /** Whether sizes alone show that the policy selects more than `count` entities that the router does not hold. */
-  exceedsPart(policy: Entity, router: string, count: number): boolean {
-    return this.#groups.newSidesOf(policy).some((side) => {
-      const { all, ids, attributes } = this.#selectionOf(policy, side);
-      const isExact = all || (ids.size === 0 && attributes.length === 1);
-      const [self, excess] = [this.get('router', router), this.selected(policy, side).sizeMax - count];
-      if (!isExact || self === undefined || excess <= 0) return false;
-      const { policies } = this.#groups.naming(self, policySides[side]);
-      return policies.reduce((held, each) => held + this.selected(each, side).sizeMax, 0) < excess;
-    });
+  #join(role: Vertex, member: Vertex, step: Step): void {
+    if (isRouterRole(role)) this.#vertices.count(member, role, step);
+    else this.#hold(role, member, step);
   }
 
-  /** The children of a policy. */
-  joinedBy(policy: Entity): readonly Selected[] {
-    return [this.selected(policy, 'serviceRoles'), this.selected(policy, 'identityRoles')];
+  #hold(parent: Vertex, child: Vertex, step: Step): void {
+    if (this.#vertices.count(parent, child, step))
+      for (const each of this.referencesOf(child.entity)) this.#hold(parent, each, step);
   }
 
-  selected(policy: Entity, side: PolicySide): Selected {
-    const kind = policySides[side];
-    const { key, all, ids, attributes, semantic } = this.#selectionOf(policy, side);
-    const sizes = attributes.map((each) => this.#under(`${kind}#${each}`).size).sort((a, b) => a - b);
-    const named = (semantic === 'AllOf' ? sizes.slice(0, 1) : sizes).reduce((sum, size) => sum + size, ids.size);
-    return { key, sizeMax: all ? this.#under(kind).size : named, entities: () => this.#selectedBy(policy, side) };
+  #rolesOf(entity: Entity): readonly Vertex[] {
+    return this.#roleNamesOf(entity).map((name) => this.#vertices.at(roleKinds.get(entity.kind) ?? '', name));
   }
 
-  links(parent: Entity, child: Entity): boolean {
-    if (parent.kind === 'policy') return this.#selects(parent, child);
-    if (parent.kind === 'config') return typeOfConfig(parent) === child.id;
-    if (child.kind === 'policy') return this.#selects(child, parent);
-    return child.kind === 'config' && configIdsOf(parent).includes(child.id);
+  #roleNamesOf(entity: Entity): readonly string[] {
+    const kind = roleKinds.get(entity.kind);
+    if (kind === undefined) return [];
+    const names = namesOf(attributesOf(entity));
+    const begun: string[] = [];
+    for (const name of this.#prefixes.size > 0 ? names : [])
+      begun.push(...[name, ...begun.map((each) => `${each} ${name}`)].filter((each) => this.#prefixes.has(each)));
+    const combinations = begun.filter((each) => each.includes(' ') && this.#vertices.find(kind, each));
+    return ['#all', ...names, ...combinations, ...(entity.kind === 'router' ? [`@${entity.id}`] : [])];
   }
 
-  /** Like {@link childrenOf}, without the entities that cannot lead to a config type. */
-  *#towardTypes(entity: Entity): Generator<Entity> {
-    if (entity.kind !== 'policy') yield* this.childrenOf(entity);
-    else if (this.#under(configuredServices).size > 0) yield* this.#selectedBy(entity, 'serviceRoles');
+  /** The roles on one side of a policy. A service or an identity that is named by id stands for itself. */
+  #selectedBy(policy: Entity, side: PolicySide): readonly Vertex[] {
+    const [vertices, kind] = [this.#vertices, policySides[side]];
+    const { all, ids, attributes, semantic } = selectionOf(policy, side);
+    if (all) return [vertices.at(`#${kind}`, '#all')];
+    const named = [...ids].map((id) => (kind === 'router' ? vertices.at('#router', `@${id}`) : vertices.at(kind, id)));
+    const roles = namesOf(attributes).map((name) => vertices.at(`#${kind}`, name));
+    return named.concat(semantic === 'AllOf' && roles.length > 1 ? this.#combine(`#${kind}`, roles) : roles);
   }
 
-  /** Yields one policy for each group. */
-  *#policiesAbove(entity: Entity): Generator<Entity> {
-    if (entity.kind === 'policy') yield entity;
-    if (isJoined(entity)) yield* this.#groups.naming(entity).policies.filter((policy) => this.#selects(policy, entity));
-    for (const config of this.#configsAt(entity))
-      for (const service of this.#under(`service>${config.id}`).values()) yield* this.#policiesAbove(service);
+  #combine(kind: string, roles: readonly Vertex[]): Vertex {
+    const name = roles.map(({ id }) => id).join(' ');
+    const known = this.#vertices.find(kind, name);
+    if (known !== undefined) return known;
+    const combination = this.#vertices.at(kind, name);
+    const [fewest, ...others] = roles.map(membersOf).sort((one, other) => one.size - other.size);
+    this.#fill(combination, fewest?.keys().filter((each) => others.every((other) => other.has(each))) ?? [], 1);
+    return combination;
   }
 
-  /** A config itself, or the configs of a type. */
-  #configsAt(entity: Entity): Iterable<Entity> {
-    if (entity.kind === 'configType') return this.#under(`config>${entity.id}`).values();
-    return entity.kind === 'config' ? [entity] : [];
+  /** Empties a combination that no policy uses. */
+  #release(role: Vertex): void {
+    const audiences = isRouterRole(role) ? role.children : role.parents;
+    if (!isEntity(role) && role.id.includes(' ') && audiences.size === 0) this.#fill(role, membersOf(role).keys(), -1);
   }
 
-  *#selecting(entity: Entity): Generator<Entity> {
-    for (const role of rolesOf(entity))
-      for (const policy of this.#under(`${sideOfKind.get(entity.kind)}${role}`).values())
-        if (this.#selects(policy, entity)) yield policy;
-  }
-
-  *#selectedBy(policy: Entity, side: PolicySide): Generator<Entity> {
-    const kind = policySides[side];
-    const { all, ids, attributes, semantic } = this.#selectionOf(policy, side);
-    if (all) return yield* this.#under(kind).values();
-    yield* this.#named(kind, [...ids]);
-    const groups = attributes.map((each) => this.#under(`${kind}#${each}`)).sort((a, b) => a.size - b.size);
-    if (semantic === 'AnyOf') for (const group of groups) yield* group.values();
-    else yield* (groups[0] ?? none).values().filter(({ id }) => groups.every((group) => group.has(id)));
-  }
-
-  #selects(policy: Entity, entity: Entity): boolean {
-    const side = sideOfKind.get(entity.kind);
-    return side !== undefined && selects(this.#selectionOf(policy, side), entity);
-  }
-
-  #selectionOf(policy: Entity, side: PolicySide): KeyedSelection {
-    const known = this.#selections.get(policy) ?? {};
-    this.#selections.set(policy, known);
-    known[side] ??= {
-      ...selectionOf(policy, side),
-      key: JSON.stringify([side, policy.spec['semantic'], policy.spec[side]]),
-    };
-    return known[side];
-  }
-
-  #named(kind: string, ids: readonly string[]): readonly Entity[] {
-    return ids.flatMap((id) => this.get(kind, id) ?? []);
-  }
-
-  #under(term: string): ReadonlyMap<string, Entity> {
-    return this.#index.get(term) ?? none;
+  #fill(combination: Vertex, members: Iterable<Vertex>, step: Step): void {
+    for (const each of members) if (roleKinds.has(each.kind)) this.#join(combination, each, step);
+    for (const names = combination.id.split(' '); names.length > 0; names.pop()) {
+      const count = (this.#prefixes.get(names.join(' ')) ?? 0) + step;
+      if (count === 0) this.#prefixes.delete(names.join(' '));
+      else this.#prefixes.set(names.join(' '), count);
+    }
   }
 }
 
-const configuredServices = 'service>';
-/** Up to this number, it is faster to test every group than to look up those of each router. */
-const fewGroups = 16;
-
-const isJoined = ({ kind }: Entity): boolean => kind === 'service' || kind === 'identity';
+const membersOf = (role: Vertex): Pick<Set<Vertex>, 'size' | 'has' | 'keys'> =>
+  isRouterRole(role) ? role.parents : role.children;
+const namesOf = (attributes: readonly string[]): string[] => [...new Set(attributes)].sort().map((each) => `#${each}`);
 
 /** Whether the entity can have children in any graph. */
 export function hasLinks(entity: Entity): boolean {
@@ -272,18 +198,5 @@ export function hasLinks(entity: Entity): boolean {
 
 /** Whether two versions of an entity have the same links in any graph. */
 export function haveSameLinks(one: Entity, other: Entity): boolean {
-  const [these, those] = [termsOf(one), termsOf(other)];
-  const areSame = these.length === those.length && these.every((term, place) => term === those[place]);
-  return areSame && one.spec['semantic'] === other.spec['semantic'];
-}
-
-/** The terms under which an entity is indexed: its kind, `KIND#attribute`, `KIND>reference`, and each role by its side. */
-function termsOf(entity: Entity): readonly string[] {
-  const { kind, spec } = entity;
-  if (kind === 'config') return [kind, `config>${typeOfConfig(entity)}`];
-  if (kind === 'policy')
-    return [kind, ...sides.flatMap((side) => [spec[side] ?? []].flat().map((role) => `${side}${role}`))];
-  const configs = configIdsOf(entity).map((id) => `${kind}>${id}`);
-  if (kind === 'service' && configs.length > 0) configs.push(configuredServices);
-  return [kind, ...attributesOf(entity).map((each) => `${kind}#${each}`), ...configs];
+  return linkFields.every((field) => JSON.stringify(one.spec[field]) === JSON.stringify(other.spec[field]));
 }

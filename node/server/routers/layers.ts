@@ -3,7 +3,8 @@
  * made from these layers while the graph moves on. A part has three: the large selections of its policies, the rest of
  * the policies for many routers, and everything else. Routers share the first two, even if each has a policy of its own.
  */
-import { hasLinks, type ModelGraph, type Selected } from '../../../messaging/model/graph.js';
+import { isList, type ModelGraph } from '../../../messaging/model/graph.js';
+import { below, type Vertex } from '../../../messaging/model/vertices.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { SizedCache } from '../../../messaging/util/sized-cache.js';
 import { serviceLimits as limits } from './limits.js';
@@ -12,12 +13,13 @@ import { runInSlices, type Work } from './slices.js';
 export type Layer = readonly Entity[];
 
 interface Found {
+  readonly revision: number;
   readonly layer: Layer;
   readonly members: ReadonlySet<Entity>;
 }
 
 const wholes = new WeakMap<ModelGraph, { readonly revision: number; readonly layer: Layer }>();
-const caches = new WeakMap<ModelGraph, { readonly revision: number; readonly cache: SizedCache<string, Found> }>();
+const caches = new WeakMap<ModelGraph, SizedCache<string, Found>>();
 const memberBytes = 40;
 
 /**
@@ -41,47 +43,40 @@ function* wholeOf(graph: ModelGraph): Work<readonly Layer[]> {
 }
 
 function* partOf(graph: ModelGraph, router: string, withConfigs: boolean): Work<readonly Layer[]> {
-  const self = graph.get('router', router);
+  const self = graph.routers.get(router);
   if (self === undefined) return [];
-  const policies = [...graph.childrenOf(self)].filter(({ kind }) => kind === 'policy');
-  const wide = policies.filter((each) => graph.selected(each, 'routerRoles').sizeMax >= limits.sharedPolicyRoutersMin);
-  const large = new Map<string, Selected>();
-  for (const policy of policies) {
-    for (const each of graph.joinedBy(policy)) if (each.sizeMax >= limits.sharedSelectionMin) large.set(each.key, each);
-    yield 5;
+  const [large, wide, own] = [new Set<Vertex>(), new Set<Vertex>(), new Set<Vertex>()];
+  for (const { parents: roles, children: groups } of new Set(below(self, 2))) {
+    const isWide = roles.values().reduce((sum, role) => sum + role.parents.size, 0) >= limits.sharedPolicyRoutersMin;
+    for (const group of groups.keys()) {
+      const isLarge = !isList(group) && group.children.size >= limits.sharedSelectionMin;
+      (isLarge ? large : isWide ? wide : own).add(group);
+    }
+    yield roles.size + groups.size;
   }
   const found: Found[] = [];
-  function* collect(entities: Iterable<Entity>, members: Set<Entity>): Work<Set<Entity>> {
-    for (const entity of entities) {
-      yield 2;
-      if (members.has(entity) || found.some((each) => each.members.has(entity))) continue;
-      if (entity.kind === 'config' && !withConfigs) continue;
-      members.add(entity);
-      if (entity.kind === 'policy') {
-        for (const each of graph.joinedBy(entity)) if (!large.has(each.key)) yield* collect(each.entities(), members);
-      } else if (hasLinks(entity)) yield* collect(graph.childrenOf(entity), members);
-    }
-    return members;
+  function* collect(groups: Iterable<Vertex>): Work<Found> {
+    const members = new Set<Entity>();
+    for (const { children } of groups)
+      for (const { entity, kind } of children.keys()) {
+        const isWanted = entity !== undefined && (withConfigs || (kind !== 'config' && kind !== 'configType'));
+        if (isWanted && !found.some((each) => each.members.has(entity))) members.add(entity);
+        yield 2;
+      }
+    return { revision: graph.revision, members, layer: [...members] };
   }
-  function* shared(key: string, roots: Iterable<Entity>): Work<Found> {
-    const known = cacheOf(graph).get(key);
-    if (known !== undefined) return known;
-    const members = yield* collect(roots, new Set());
-    return cacheOf(graph).set(key, { members, layer: [...members] }, key.length + members.size * memberBytes);
+  const cache = caches.get(graph) ?? new SizedCache<string, Found>(limits.layersCacheBytes);
+  caches.set(graph, cache);
+  let [key, changedAt] = [String(withConfigs), 0];
+  for (const groups of [[...large], [...wide]]) {
+    key += `/${groups.map(({ serial }) => serial).sort()}`;
+    for (const group of groups) changedAt = Math.max(changedAt, group.changedAt);
+    const known = cache.get(key);
+    const shared = known !== undefined && known.revision >= changedAt ? known : yield* collect(groups);
+    if (shared !== known) cache.set(key, shared, key.length + shared.members.size * memberBytes);
+    found.unshift(shared);
   }
-  const key = `${withConfigs} ${[...large.keys()].sort()}`;
-  const selected = large.values().flatMap((each) => each.entities());
-  found.unshift(yield* shared(key, selected));
-  found.unshift(yield* shared(`${key}/${wide.map(({ id }) => id).join(' ')}`, wide));
-  return [[...(yield* collect([self], new Set()))], ...found.map(({ layer }) => layer)];
-}
-
-function cacheOf(graph: ModelGraph): SizedCache<string, Found> {
-  const known = caches.get(graph);
-  if (known?.revision === graph.policyRevision) return known.cache;
-  const cache = new SizedCache<string, Found>(limits.layersCacheBytes);
-  caches.set(graph, { revision: graph.policyRevision, cache });
-  return cache;
+  return [yield* collect(own), ...found].map(({ layer }) => layer);
 }
 
 /** Computes a value once for each layer. */

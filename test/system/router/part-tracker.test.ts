@@ -180,14 +180,16 @@ test('with a policy for each site, a common policy sends an identity only to the
   t.deepEqual([sent('r0'), sent('r7')], [['identity/ann', 'policy/common'], ['policy/common']]);
 });
 
-test('a large selection is not searched if the routers hold none of it, or hold it through an equal policy', (t) => {
+test('a large selection is not searched if the routers hold none of it, or hold it through another policy', (t) => {
   const source = new ModelSource();
   source.put('router', 'r1');
-  for (let at = 0; at <= serviceLimits.deltaEntitiesMax; at += 1) source.put('identity', `i${at}`);
+  for (let at = 0; at < 2 * serviceLimits.deltaEntitiesMax; at += 1) source.put('identity', `i${at}`);
   const graph = new ModelGraph(source.entities.values());
-  const firstStep = (id: string, role: string) =>
-    applyChange(graph, source.put('policy', id, id, { routerRoles: [role], identityRoles: ['#all'] })).next();
-  t.like(firstStep('first', '#all'), { done: true, value: [{ delta: null }] });
-  t.like(firstStep('equal', '#all'), { done: true, value: [{ delta: { put: [{ id: 'equal' }] } }] });
-  t.false(firstStep('different', '@r1').done);
+  const effectsOf = (id: string, role: string) => {
+    const work = applyChange(graph, source.put('policy', id, id, { routerRoles: [role], identityRoles: ['#all'] }));
+    return Array.from({ length: 5 }, () => work.next()).find(({ done }) => done)?.value;
+  };
+  t.like(effectsOf('first', '#all'), [{ delta: null }]);
+  t.like(effectsOf('equal', '#all'), [{ delta: { put: [{ id: 'equal' }] } }]);
+  t.like(effectsOf('different', '@r1'), [{ delta: { put: [{ id: 'different' }] } }]);
 });

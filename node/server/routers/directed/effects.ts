@@ -1,7 +1,8 @@
 /** Applies a change to the graph, and works out its effect on the part of each router that it concerns. */
 
 import { entityKey } from '../../../../messaging/model/entity-key.js';
-import { haveSameLinks, type ModelGraph } from '../../../../messaging/model/graph.js';
+import { haveSameLinks, isEntity, isRouterRole, type ModelGraph } from '../../../../messaging/model/graph.js';
+import { below, fewEdges, type Vertex } from '../../../../messaging/model/vertices.js';
 import type { PartDelta } from '../../../../messaging/schemas/directed.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import type { EntityDifference } from '../../../../messaging/schemas/router.js';
@@ -28,10 +29,15 @@ interface Move {
 }
 
 /** Routers for which the same entities enter or leave the part. `entities` is null if there are too many. */
-interface Group {
-  readonly routers: string[];
+interface Lack {
+  readonly routers: readonly string[];
   readonly entities: readonly Entity[] | null;
 }
+
+/** An entity refers only to those of earlier kinds. */
+const kindOrder = ['configType', 'config', 'service', 'identity', 'policy'];
+/** For pairs of groups, whether the second includes the first, and the revision at which that was so. */
+const inclusions = new WeakMap<Vertex, WeakMap<Vertex, { readonly at: number; readonly isIncluded: boolean }>>();
 
 export function* applyChange(graph: ModelGraph, { type, entity }: EntityDifference): Work<readonly Effect[]> {
   const before = graph.get(entity.kind, entity.id);
@@ -43,17 +49,15 @@ export function* applyChange(graph: ModelGraph, { type, entity }: EntityDifferen
   }
   // An entity behind a new link enters a part unless the router held it before the change. One behind a lost link
   // leaves unless the router still holds it afterwards.
-  const planned: { move: Move; groups: readonly Group[] }[] = [];
-  for (const move of movesOf(graph, before, after)) {
-    const gained = yield* behindLinks(graph, move.routers, move.to, move.from);
-    planned.push({ move, groups: yield* groupByLacking(graph, move.routers, gained) });
-  }
+  const planned: { move: Move; gains: readonly Lack[] }[] = [];
+  for (const move of movesOf(graph, before, after))
+    planned.push({ move, gains: yield* lacksOf(graph, move.routers, behindLinks(graph, move.to, move.from)) });
   graph.replace(before, after);
   const effects: Effect[] = [];
-  for (const { move, groups } of planned) {
-    const lost = yield* behindLinks(graph, move.routers, move.from, move.to);
-    for (const entering of groups)
-      for (const { routers, entities } of yield* groupByLacking(graph, entering.routers, lost))
+  for (const { move, gains } of planned) {
+    const lost = behindLinks(graph, move.from, move.to);
+    for (const entering of gains)
+      for (const { routers, entities } of yield* lacksOf(graph, entering.routers, lost))
         effects.push({ routers, delta: entering.entities && entities && deltaOf(move, entering.entities, entities) });
   }
   return effects;
@@ -68,55 +72,102 @@ function movesOf(graph: ModelGraph, from: Entity | undefined, to: Entity | undef
   ].filter(({ routers }) => routers.length > 0);
 }
 
-/**
- * The entities behind the links that `version` has and `other` lacks, each after those that it links to. Omits those
- * that a policy in the graph gives to all of the routers. Null if there are too many.
- */
-function* behindLinks(
-  graph: ModelGraph,
-  routers: readonly string[],
-  version?: Entity,
-  other?: Entity,
-): Work<readonly Entity[] | null> {
-  if (version === undefined) return [];
-  if (version.kind === 'policy' && graph.exceedsPart(version, routers[0] ?? '', limits.deltaEntitiesMax)) return null;
-  const found = new Set<Entity>();
-  const isHeld = graph.joinedWithAll(routers);
-  function* collect(entities: Iterable<Entity>, linkedBy?: Entity): Work<boolean> {
-    for (const entity of entities) {
-      yield 1;
-      if (found.has(entity) || (linkedBy !== undefined && graph.links(linkedBy, entity)) || isHeld(entity)) continue;
-      if (!(yield* collect(graph.childrenOf(entity))) || found.add(entity).size > limits.deltaEntitiesMax) return false;
-    }
-    return true;
-  }
-  return (yield* collect(graph.newChildrenOf(version), other)) ? [...found] : null;
+/** The entities and groups behind the links that `version` has and `other` lacks. */
+function behindLinks(graph: ModelGraph, version?: Entity, other?: Entity): readonly Vertex[] {
+  const found = new Set(graph.linksOf(version));
+  for (const kept of graph.linksOf(version && other)) found.delete(kept);
+  for (const vertex of found)
+    for (const each of isRouterRole(vertex) ? below(vertex, 2) : graph.referencesOf(vertex.entity)) found.add(each);
+  return [...found].filter((each) => !isRouterRole(each));
 }
 
-/** Groups the routers by those of the entities that their parts do not contain. */
-function* groupByLacking(
+/** Splits the routers by what they lack of the entities and groups. A group that a router holds is not searched. */
+function* lacksOf(graph: ModelGraph, all: readonly string[], vertices: readonly Vertex[]): Work<readonly Lack[]> {
+  const lacks: Lack[] = [];
+  const groups = vertices.filter(({ children }) => children.size > 0);
+  for (const some of yield* split(all, groups, (router, group) => holdsAll(graph, router, group))) {
+    const candidates = yield* candidatesOf(graph, some.routers, [...vertices.filter(isEntity), ...some.lacking]);
+    if (candidates === null) lacks.push({ routers: some.routers, entities: null });
+    else
+      for (const { routers, lacking } of yield* split(some.routers, candidates, (id, each) => graph.holds(id, each)))
+        lacks.push({ routers, entities: lacking.flatMap(({ entity }) => entity ?? []) });
+  }
+  return lacks;
+}
+
+/** Whether the router holds the group, or another one that includes it. */
+function holdsAll(graph: ModelGraph, router: string, group: Vertex): boolean {
+  const [member] = group.children.keys();
+  const others = member?.parents.values().take(fewEdges) ?? [];
+  return [group, ...others].some((other) => graph.holds(router, other) && includes(other, group));
+}
+
+function includes(outer: Vertex, inner: Vertex): boolean {
+  if (outer === inner || (outer.id === '#all' && outer.kind === inner.kind)) return true;
+  const [known, at] = [inclusions.get(inner)?.get(outer), Math.max(outer.changedAt, inner.changedAt)];
+  if (known?.at === at) return known.isIncluded;
+  const isIncluded = inner.children.keys().every((each) => outer.children.has(each));
+  inclusions.set(inner, (inclusions.get(inner) ?? new WeakMap()).set(outer, { at, isIncluded }));
+  return isIncluded;
+}
+
+/** The entities that some of the routers may lack, in {@link kindOrder}. Null if there are too many. */
+function* candidatesOf(
   graph: ModelGraph,
   routers: readonly string[],
-  entities: readonly Entity[] | null,
-): Work<readonly Group[]> {
-  if (entities?.length === 0) return [{ routers: [...routers], entities }];
-  if (entities === null || entities.length * routers.length > limits.deltaChecksMax)
-    return [{ routers: [...routers], entities: null }];
-  const tests: ((router: string) => boolean)[] = [];
-  for (const entity of entities) {
-    tests.push(graph.holdersOf(entity));
-    yield 10;
+  vertices: readonly Vertex[],
+): Work<Vertex[] | null> {
+  const countMax = Math.min(limits.deltaEntitiesMax, limits.deltaChecksMax / routers.length);
+  const [found, common] = [new Set<Vertex>(), new Map<Vertex, boolean>()];
+  const first = graph.routers.get(routers[0] ?? '');
+  if (vertices.some(({ children }) => holdsFewer(first, children.size - countMax))) return null;
+  function* isCommon(vertex: Vertex): Work<boolean> {
+    if (routers.length === 1) return routers.every((router) => graph.holds(router, vertex));
+    for (const group of vertex.parents.values().take(fewEdges)) {
+      if (!common.has(group)) {
+        const place = routers.findIndex((router) => !graph.holds(router, group));
+        common.set(group, place < 0);
+        yield place < 0 ? routers.length : place;
+      }
+      if (common.get(group)) return true;
+    }
+    return false;
   }
-  const groups = new Map<string, Group>();
+  for (const vertex of vertices)
+    for (const each of isEntity(vertex) ? [vertex] : vertex.children.keys()) {
+      if (!(yield* isCommon(each)) && found.add(each).size > countMax) return null;
+      yield 1;
+    }
+  return [...found].sort((one, other) => kindOrder.indexOf(one.kind) - kindOrder.indexOf(other.kind));
+}
+
+/** Whether the sizes of its groups show that the router holds fewer than `count` entities. */
+function holdsFewer(router: Vertex | undefined, count: number): boolean {
+  let rest = count;
+  for (const { children } of router && rest > 0 ? below(router, 3) : []) {
+    rest -= children.size;
+    if (rest <= 0) break;
+  }
+  return rest > 0;
+}
+
+/** Splits the routers by the vertices that they do not hold. */
+function* split(
+  routers: readonly string[],
+  vertices: readonly Vertex[],
+  holds: (router: string, vertex: Vertex) => boolean,
+): Work<Iterable<{ readonly routers: readonly string[]; readonly lacking: readonly Vertex[] }>> {
+  if (vertices.length === 0) return [{ routers, lacking: [] }];
+  const found = new Map<string, { routers: string[]; lacking: readonly Vertex[] }>();
   for (const router of routers) {
-    const held = tests.map((holds) => holds(router));
+    const held = vertices.map((each) => holds(router, each));
     const key = held.map(Number).join('');
-    const group = groups.get(key) ?? { routers: [], entities: entities.filter((_, place) => !held[place]) };
-    groups.set(key, group);
-    group.routers.push(router);
-    yield entities.length;
+    const alike = found.get(key) ?? { routers: [], lacking: vertices.filter((_, place) => !held[place]) };
+    found.set(key, alike);
+    alike.routers.push(router);
+    yield vertices.length;
   }
-  return [...groups.values()];
+  return found.values();
 }
 
 /** Orders the entities so that a program never sees a reference to an entity that it does not have. */
