@@ -99,7 +99,8 @@ test('a deleted router is forgotten once it has stopped, also by a member that m
   run(10);
   const restarted = controllerOf([], state.stored);
   for (const id of ['stopped', 'running']) remove(id);
-  const known = (of: Presence) => [...of.summaries(0)].map(({ id }) => id).sort();
+  const known = (of: Presence) =>
+    [...of.summaries(0)].map(({ id }) => id).sort((one, other) => one.localeCompare(other));
   t.deepEqual(known(presence), ['never-registered', 'running']);
   run(20);
   restarted.run(20);
