@@ -16,6 +16,7 @@
  *
  * A missing entity that others refer to has a vertex too, so entities can be added in any order.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { configIdsOf, typeOfConfig } from '../kinds/config.js';
 import type { Entity } from '../schemas/model.js';
 import { attributesOf, type PolicySide, policySides, selectionOf } from '../selection.js';
@@ -198,5 +199,5 @@ export function hasLinks(entity: Entity): boolean {
 
 /** Whether two versions of an entity have the same links in any graph. */
 export function haveSameLinks(one: Entity, other: Entity): boolean {
-  return linkFields.every((field) => JSON.stringify(one.spec[field]) === JSON.stringify(other.spec[field]));
+  return linkFields.every((field) => isDeepStrictEqual(one.spec[field], other.spec[field]));
 }

@@ -2,13 +2,48 @@
  * The copies of entities, positions and lists that a router's program receives. The program may change them, and the
  * client's own data, which it hashes, saves and runs configs from, stays as the controllers sent it.
  */
-import { isDeepStrictEqual } from 'node:util';
 import { isJsonMap } from '../../kinds/document.js';
 import type { Position } from '../../position.js';
 import type { Entity } from '../../schemas/model.js';
 import type { ModelView, RouterChange } from '../model-view.js';
 
-const copies = new WeakMap<object, unknown>();
+class Extensible {
+  constructor(target: object) {
+    // biome-ignore lint/correctness/noConstructorReturn: a subclass then adds its private fields to the target
+    return target;
+  }
+}
+
+/** Keeps each copy in a private field of its original. A `WeakMap` would take a tenth of the CPU time for a change. */
+class Original extends Extensible {
+  // biome-ignore lint/style/useReadonlyClassProperties: the static methods assign it
+  #copy: unknown;
+
+  static copyOf(value: object): unknown {
+    const original = #copy in value ? value : new Original(value);
+    original.#copy ??= clone(value);
+    return original.#copy;
+  }
+
+  /** Forgets a copy that the program has edited, so that the next reader gets the original values. */
+  static discardEdits(value: object): void {
+    if (#copy in value && !isUnedited(value.#copy, value)) value.#copy = undefined;
+  }
+}
+
+/** Compares with parsed JSON, several times faster than `isDeepStrictEqual`. */
+function isUnedited(copy: unknown, original: unknown): boolean {
+  if (!isObject(original) || !isObject(copy)) return copy === original;
+  if (Object.getPrototypeOf(copy) !== Object.getPrototypeOf(original)) return false;
+  if (Array.isArray(original))
+    return copy['length'] === original.length && original.every((each, at) => isUnedited(copy[at], each));
+  const keys = Object.keys(copy);
+  let place = 0;
+  for (const key in original) if (keys[place++] !== key || !isUnedited(copy[key], original[key])) return false;
+  return place === keys.length;
+}
+
+const isObject = (value: unknown): value is Record<string, unknown> => typeof value === 'object' && value !== null;
 
 /** Copies parsed JSON. Strings are shared, so this is much faster than `structuredClone` or a round trip through text. */
 function clone<Value>(value: Value): Value {
@@ -23,15 +58,12 @@ function clone<Value>(value: Value): Value {
 
 /** Each object is copied once, when it is first asked for, so the program can compare entities by identity. */
 export function copyOf<Value>(value: Value): Value {
-  if (typeof value !== 'object' || value === null) return value;
-  if (!copies.has(value)) copies.set(value, clone(value));
-  return copies.get(value) as Value;
+  return isObject(value) ? (Original.copyOf(value) as Value) : value;
 }
 
-/** Forgets a copy that the program has edited, so that the next reader gets the original values. */
 function discardEdits({ entity, position }: RouterChange): void {
-  for (const original of [entity, position])
-    if (copies.has(original) && !isDeepStrictEqual(copies.get(original), original)) copies.delete(original);
+  Original.discardEdits(entity);
+  Original.discardEdits(position);
 }
 
 /** The entity and the position are the objects that the view returns. */
@@ -77,7 +109,7 @@ export function copyOfData(config: Entity | undefined): unknown {
   const data = config?.spec['data'];
   if (!isJsonMap(data)) return undefined;
   const shared = copyOf(config)?.spec?.['data'];
-  return isDeepStrictEqual(shared, data) ? shared : copyOf(data);
+  return isUnedited(shared, data) ? shared : copyOf(data);
 }
 
 export function copyingView(model: ModelView, position: () => Position | null): ModelView {

@@ -23,6 +23,7 @@ const headSchema = z.object({ cluster: z.string(), clusterId: z.string().max(64)
 /** The saved model decides, or else the file with the highest epoch. Returns null if no file names a cluster. Never throws. */
 export async function readOrigin(directory: string, cluster: string): Promise<Origin | null> {
   const names = (await readdir(directory).catch(() => [])).filter((name) => modelFiles.test(name));
+  if (names.length === 0) return null;
   const current = basename(await modelPathIn(directory));
   const found: Origin[] = [];
   for (const name of names) {

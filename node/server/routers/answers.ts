@@ -7,6 +7,7 @@ import { protocolVersion } from '../../../messaging/protocol.js';
 import { partRequestSchema } from '../../../messaging/schemas/directed.js';
 import { type HelloRequest, type SyncRequest, syncRequestSchema } from '../../../messaging/schemas/router.js';
 import { anyControllerQueue, subjectToken } from '../../../messaging/subjects.js';
+import { compiled } from '../../../messaging/util/compiled-schema.js';
 import type { OwnCounters, RouterServiceOptions } from './contract.js';
 import type { DirectedDelivery } from './directed/index.js';
 import { answerHello, type HelloFacts, refusalByModel } from './hello.js';
@@ -90,7 +91,7 @@ export class RouterAnswers {
 
   /** Answers a request for a part if it names this controller. Every member receives such a request. */
   answerIfAddressed(message: Msg): void {
-    const named = addressSchema.safeParse(parseJson(message)).data?.controller;
+    const named = compiled(addressSchema).safeParse(parseJson(message)).data?.controller;
     if (named === this.#options.nodeId && this.#answering.length > 0) void this.#answerSync(message);
   }
 
@@ -150,7 +151,7 @@ export class RouterAnswers {
 
   async #syncAnswer(message: Msg): Promise<Uint8Array> {
     this.#messages.checkLimit(message);
-    const request = validate(syncRequestSchema, parseJson(message), 'invalid-request', 'the request');
+    const request = validate(compiled(syncRequestSchema), parseJson(message), 'invalid-request', 'the request');
     const { router, clusterId, history } = request;
     this.#messages.checkSender(message, router);
     // Events carry no cluster id, so an event with a higher epoch also makes the routers of another cluster with this

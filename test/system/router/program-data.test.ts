@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import test from 'ava';
 import { configOf, type Entity, type RouterChange } from '../../../messaging/index.js';
-import { copyOf } from '../../../messaging/router/apply/program-copies.js';
+import { copyOf, handleCopy } from '../../../messaging/router/apply/program-copies.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { clusterFor, liveRouter, router } from './support/watched.js';
@@ -51,6 +51,33 @@ test('a copy shares no object with its original, and a key named __proto__ stays
   t.deepEqual([JSON.stringify(copy), copy.admin], [text, undefined]);
   t.not(copy.list[0][0], original.list[0][0]);
   t.not(Object.values(copy)[1], Object.values(original)[1]);
+});
+
+test('every kind of edit is discarded, and an unedited copy is kept', (t) => {
+  const text = '{"list":[1,{}],"map":{},"last":null}';
+  const edits = [
+    { list: [1] },
+    { list: [1, {}, 2] },
+    { list: [1, { a: 1 }] },
+    { map: [] },
+    { map: new Date() },
+    { map: null },
+    { last: undefined },
+    { added: undefined },
+  ].map(
+    (fields) =>
+      (copy: object): unknown =>
+        Object.assign(copy, fields),
+  );
+  const isKept = (edit: (copy: object) => unknown): boolean => {
+    const change: RouterChange = JSON.parse(`{"entity":${text},"position":{}}`);
+    const copy = copyOf(change.entity);
+    handleCopy(change, ({ entity }) => edit(entity));
+    t.deepEqual(copyOf(change.entity), JSON.parse(text));
+    return copyOf(change.entity) === copy;
+  };
+  t.false([...edits, (copy: object) => Reflect.deleteProperty(copy, 'last')].some(isKept));
+  t.true(isKept(() => {}));
 });
 
 for (const way of ['onApply', 'on', 'changes'] as const)
