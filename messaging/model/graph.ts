@@ -72,9 +72,8 @@ export class ModelGraph {
       for (const each of this.referencesOf(old)) this.#hold(group, each, -1);
     }
     if (after) this.#attach(vertex, after, 1);
-    // The groups that this change abandons stay until the next one, because they show what has left the parts.
-    this.#vertices.sweep((each) => this.#release(each));
     if (old) this.#attach(vertex, old, -1);
+    this.#vertices.sweep((each) => this.#release(each));
     if (after?.kind === 'router') this.#routers.set(vertex.id, vertex);
     else if (vertex.kind === 'router') this.#routers.delete(vertex.id);
   }

@@ -193,3 +193,20 @@ test('a large selection is not searched if the routers hold none of it, or hold 
   t.like(effectsOf('equal', '#all'), [{ delta: { put: [{ id: 'equal' }] } }]);
   t.like(effectsOf('different', '@r1'), [{ delta: { put: [{ id: 'different' }] } }]);
 });
+
+test('a combination of attributes that was out of use while a member changed selects later members too', (t) => {
+  const [source, graph] = [new ModelSource(), new ModelGraph()];
+  const put = (kind: string, id: string, spec: Entity['spec']): Entity => {
+    const { entity } = source.put(kind, id, id, spec);
+    graph.replace(graph.get(kind, id), entity);
+    return entity;
+  };
+  put('router', 'r1', { roleAttributes: ['a', 'b'] });
+  const policy = put('policy', 'p', { semantic: 'AllOf', routerRoles: ['#a', '#b'] });
+  graph.replace(policy, undefined);
+  t.deepEqual([...graph.audienceOf(policy)], ['r1']);
+  put('router', 'r1', { roleAttributes: ['a', 'b', 'c'] });
+  graph.replace(undefined, policy);
+  put('router', 'r2', { roleAttributes: ['a', 'b'] });
+  t.deepEqual([...graph.audienceOf(policy)], ['r1', 'r2']);
+});
