@@ -31,7 +31,7 @@ import { CheckSchedule } from './check-schedule.js';
 import { Download } from './download.js';
 import type { Outgoing } from './heartbeat-filter.js';
 import { LinkQuality } from './link-quality.js';
-import { otherRoutes, type Route } from './servers.js';
+import { type Route, routesOf } from './servers.js';
 import { type Contact, contactIn, isWorthMoving, type TrialOptions, trialRequest, tryRoute } from './trials.js';
 
 export interface LinkOptions {
@@ -71,6 +71,7 @@ export interface LinkHandlers {
 
 /** A trial connection has its own time limit, and needs no checks. */
 const never = () => new Promise<void>(() => {});
+const slowAnswerMs = 1_000;
 const libraryAttemptsMax = 3;
 const silenceCauses = 'the link may be down, or may drop large packets because its MTU is set too high';
 const decoder = new TextDecoder();
@@ -170,12 +171,21 @@ export class RouterLink {
   }
 
   /** Like {@link request}, for the model or its changes. */
-  async sync<Schema extends z.ZodType>(
+  async sync<Schema extends z.ZodType<{ what: string; cursor?: unknown }>>(
     body: SyncRequest,
     schema: Schema,
     controller?: string,
   ): Promise<z.output<Schema> | null> {
-    return this.#decode(this.#subjectOf('sync', controller), await this.download.fetch(body, controller), schema);
+    const beganAtMs = this.#options.clock.now();
+    const reply = this.#decode(
+      this.#subjectOf('sync', controller),
+      await this.download.fetch(body, controller),
+      schema,
+    );
+    // The news of a restore may wait behind the last page. One round trip lets the router read it first.
+    if (body.want.what === 'model' && reply && !reply.cursor && this.#options.clock.now() - beganAtMs > slowAnswerMs)
+      await this.#connection?.flush().catch(() => {});
+    return reply;
   }
 
   async #sendSync(body: SyncRequest, controller: string | undefined): Promise<Uint8Array | null> {
@@ -249,7 +259,7 @@ export class RouterLink {
     return this.quality.succeeds(async (timeoutMs) => {
       for (const list of servers()) {
         // The first server that takes the connection may belong to another site.
-        for (const route of [{ servers: list }, ...(list.length > 1 ? otherRoutes([list], '', credentials.tls) : [])]) {
+        for (const route of [{ servers: list }, ...(list.length > 1 ? routesOf([list], '', credentials.tls) : [])]) {
           const contact = await tryRoute(this.#trials, route, timeoutMs);
           if (isWorthMoving('none', contact)) return true;
           if (contact === 'unreachable' && route.servers === list) break;
@@ -273,12 +283,12 @@ export class RouterLink {
     const { clock, servers, connection: credentials } = this.#options;
     const connection = this.#connection;
     if (connection === null || !this.#isUp || this.#isSearching || this.quality.state === 'congested') return;
-    if (!this.searches.failed(clock.now()) || servers(() => 0).flat().length < 2) return;
+    if (!this.searches.failed(clock.now())) return;
     this.#isSearching = true;
     try {
       const timeoutMs = this.quality.state === undefined ? this.#connectTimeoutMs : limits.slowConnectTimeoutMs;
       this.searches.isNearForeign = false;
-      for (const route of otherRoutes(servers(), connection.getServer(), credentials.tls)) {
+      for (const route of routesOf(servers(), connection.getServer(), credentials.tls)) {
         const there = await tryRoute(this.#trials, route, timeoutMs, hello);
         const here = await this.contact();
         if (here === 'own') return;

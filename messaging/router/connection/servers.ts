@@ -42,18 +42,15 @@ export function serverListsOf(sources: ServerSources, random: () => number): rea
 
 export type Route = Pick<ConnectionOptions, 'servers' | 'tls'>;
 
-/** One route for each server but the current one. A server keeps the need for TLS of its list. */
-export function otherRoutes(
-  lists: readonly (readonly string[])[],
-  current: string,
-  tls: Route['tls'],
-): readonly Route[] {
-  return lists.flatMap((list) =>
-    list
-      .filter((server) => addressOf(server) !== addressOf(current))
-      .map((server) => ({
-        servers: [server],
-        tls: tls ?? (list.some(asksForTls) ? {} : undefined),
-      })),
-  );
+/**
+ * One route for each server, which keeps the need for TLS of its list. The current address comes last: behind a load
+ * balancer or a name, it may lead elsewhere by now.
+ */
+export function routesOf(lists: readonly (readonly string[])[], current: string, tls: Route['tls']): readonly Route[] {
+  const rank = ({ servers: [server = ''] }: Route): number => Number(addressOf(server) === addressOf(current));
+  return lists
+    .flatMap((list) =>
+      list.map((server) => ({ servers: [server], tls: tls ?? (list.some(asksForTls) ? {} : undefined) })),
+    )
+    .sort((one, other) => rank(one) - rank(other));
 }

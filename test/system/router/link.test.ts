@@ -8,7 +8,7 @@ import { openConnection } from '../../../messaging/nats/connection.js';
 import { realClock } from '../../../messaging/router/clock.js';
 import { backoffMs, ReconnectSchedule, SearchSchedule } from '../../../messaging/router/connection/backoff.js';
 import { type LinkOptions, RouterLink } from '../../../messaging/router/connection/link.js';
-import { otherRoutes } from '../../../messaging/router/connection/servers.js';
+import { routesOf } from '../../../messaging/router/connection/servers.js';
 import { contactIn, isWorthMoving } from '../../../messaging/router/connection/trials.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { startNatsServer } from '../../support/nats.js';
@@ -190,5 +190,50 @@ test('short-lived connections back off, until one lasts or carries a load', (t) 
 });
 
 test('a search requires TLS wherever the usual connection does', (t) => {
-  t.deepEqual(otherRoutes([['tls://a', 'nats://b']], 'a:4222', undefined), [{ servers: ['nats://b'], tls: {} }]);
+  t.deepEqual(routesOf([['tls://a', 'nats://b']], 'a:4222', undefined), [
+    { servers: ['nats://b'], tls: {} },
+    { servers: ['tls://a'], tls: {} },
+  ]);
+});
+
+/** Each reading of this clock is a minute after the one before. */
+function hurriedClock(): LinkOptions['clock'] {
+  let readings = 0;
+  return { ...realClock, now: () => 60_000 * readings++ };
+}
+
+test.serial('a router leaves a server to which its only address no longer leads', async (t) => {
+  const [old, own] = [await startNatsServer(), await startNatsServer()];
+  const controller = await openConnection({ servers: [own.url], name: 'controller' });
+  controller.subscribe(subjectsOf(clusterName).routerRequest('r1', 'sync'), {
+    callback: (_, message) => void message.respond('{}'),
+  });
+  let target = old.url;
+  const link = await connectedLink('nats://balancer.invalid', {
+    clock: hurriedClock(),
+    open: (options) => openConnection({ ...options, servers: [target] }),
+  });
+  t.teardown(async () => void (await Promise.all([link.close(), controller.close()])));
+  t.is(await link.contact(), 'none');
+  target = own.url;
+  await eventually(() => link.searchIfDue({}).then(async () => (await link.contact()) === 'own'), { what: 'the move' });
+});
+
+test.serial('the last page of a slow load waits for what was sent after it', async (t) => {
+  const nats = await startNatsServer();
+  const connection = await openConnection({ servers: [nats.url], name: 'both' });
+  const link = await connectedLink(nats.url, { clock: hurriedClock(), open: async () => connection });
+  t.teardown(() => link.close());
+  let isNewsRead = false;
+  connection.subscribe('news', {
+    callback: () => {
+      isNewsRead = true;
+    },
+  });
+  link.download.fetch = async () => {
+    connection.publish('news');
+    return Buffer.from('{"what":"model"}');
+  };
+  await link.sync({ v: 1, router: 'r1', want: { what: 'model', cursor: null } }, z.object({ what: z.string() }));
+  t.true(isNewsRead);
 });
