@@ -1,7 +1,7 @@
 /** The leader's part of the rollout policy: it supplies what the rules need to know about the routers. */
 import { QuorateError } from '../../../messaging/errors.js';
 import { admitRollout, isWellIn } from '../../../messaging/policy/admission.js';
-import { allowanceRefusal } from '../../../messaging/policy/allowance.js';
+import { allowanceRefusal, isInService } from '../../../messaging/policy/allowance.js';
 import { type ModelChange, repeatedChange, repetitionRefusal } from '../../../messaging/policy/failed-changes.js';
 import { afterWrites } from '../../../messaging/policy/pending-writes.js';
 import { checkPolicy, policyText, requirePolicyGates } from '../../../messaging/policy/settings.js';
@@ -49,7 +49,9 @@ export class PolicyGuard {
   readonly #parts: Parts;
   #selected: { readonly text: string; readonly atMs: number; readonly count: number } | undefined;
   readonly #isOnline = (router: string): boolean => this.#parts.reports().presence.mayBeOnline(router);
-  readonly #isInService = (router: string): boolean => this.#parts.reports().isInService(router);
+  readonly #isInService = (router: string): boolean =>
+    this.#parts.reports().isInService(router) || this.#isInherited(router);
+  #restored: { readonly clusterId: string | undefined; readonly at: number } | undefined;
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -152,6 +154,23 @@ export class PolicyGuard {
     const { model, clock } = this.#parts;
     const policy = policyOf(model);
     return policy !== null && recentlyChanged(model, policy, clock.now()).some(([router]) => routers.includes(router));
+  }
+
+  /** A cluster that was started from a snapshot cannot know when its routers were last heard, and assumes the worst. */
+  #isInherited(router: string): boolean {
+    const { model, clock } = this.#parts;
+    const clusterId = model.meta()?.clusterId;
+    if (this.#restored === undefined || this.#restored.clusterId !== clusterId) {
+      const start = model
+        .records('operation')
+        .find(({ value }) => value.operation.parameters.workflow === 'new-cluster');
+      this.#restored = { clusterId, at: start?.value.operation.startedAt ?? -Infinity };
+    }
+    const { at } = this.#restored;
+    return (
+      isInService({ online: false, lastContactMs: clock.now() - at }) &&
+      (model.get('router', router)?.createdAt ?? at) < at
+    );
   }
 
   #current(): CurrentPolicy | null {
