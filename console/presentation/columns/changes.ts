@@ -5,11 +5,10 @@ import type { PastChange } from '../../../messaging/schemas/changes.js';
 import { type Moment, wallTime } from '../../../messaging/util/steady-time.js';
 import { formatAge, formatTime } from '../format.js';
 import { changeText } from '../past-changes.js';
-import { type Columns, none } from './column.js';
+import { type Columns, keyedByName, none } from './column.js';
 
-export const changeColumns = {
+export const changeColumns = keyedByName({
   position: {
-    key: 'position',
     title: 'Change',
     width: 9,
     widthMax: 14,
@@ -19,7 +18,6 @@ export const changeColumns = {
     by: ({ position }) => [position.timeline.epoch, position.index].map((n) => String(n).padStart(16, '0')).join(),
   },
   when: {
-    key: 'when',
     title: 'When',
     width: 19,
     dropOrder: 2,
@@ -27,7 +25,6 @@ export const changeColumns = {
     by: (row) => row.at,
   },
   age: {
-    key: 'age',
     restless: true,
     title: 'Ago',
     width: 7,
@@ -37,7 +34,6 @@ export const changeColumns = {
     by: (row) => -row.at,
   },
   who: {
-    key: 'who',
     title: 'Who',
     width: 8,
     widthMax: 20,
@@ -45,11 +41,10 @@ export const changeColumns = {
     by: (row) => row.by,
   },
   what: {
-    key: 'what',
     title: 'What',
     width: 36,
     widthMax: 200,
     cell: (row) => ({ text: changeText(row) }),
     by: changeText,
   },
-} satisfies Columns<PastChange, Moment>;
+} satisfies Columns<PastChange, Moment>);

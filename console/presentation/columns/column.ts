@@ -35,7 +35,13 @@ export interface Column<Row, Context = unknown> extends ColumnLayout {
   readonly by?: (row: Row) => string | number;
 }
 
-export type Columns<Row, Context = unknown> = Readonly<Record<string, Column<Row, Context>>>;
+export type Columns<Row, Context = unknown> = Readonly<Record<string, Omit<Column<Row, Context>, 'key'>>>;
+type Keyed<All> = { readonly [Name in keyof All]: All[Name] & Pick<ColumnLayout, 'key'> };
+
+/** Gives each column its name as its key. */
+export function keyedByName<All extends Readonly<Record<string, object>>>(all: All): Keyed<All> {
+  return Object.fromEntries(Object.entries(all).map(([key, column]) => [key, { key, ...column }])) as Keyed<All>;
+}
 
 /** The named columns, in the given order. */
 export function pickColumns<All, Key extends keyof All>(all: All, keys: readonly Key[]): readonly All[Key][] {

@@ -3,7 +3,7 @@
 import { type Labels, labelOf } from '../../../messaging/model/selector.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { formatTime } from '../format.js';
-import { type Column, type Columns, none, numberCell } from './column.js';
+import { type Column, type Columns, keyedByName, none, numberCell } from './column.js';
 
 /**
  * The columns for entities of one kind. The columns for `tags` come after the name, and are dropped last on a narrow
@@ -60,9 +60,8 @@ function inline(fields: Readonly<Record<string, unknown>>): string {
     .join(' ');
 }
 
-export const entityFieldColumns = {
+export const entityFieldColumns = keyedByName({
   name: {
-    key: 'name',
     title: 'Name',
     names: true,
     width: 18,
@@ -71,7 +70,6 @@ export const entityFieldColumns = {
     by: (row) => row.name,
   },
   id: {
-    key: 'id',
     title: 'Id',
     names: true,
     width: 16,
@@ -80,7 +78,6 @@ export const entityFieldColumns = {
     by: (row) => row.id,
   },
   version: {
-    key: 'version',
     title: 'Version',
     width: 7,
     align: 'right',
@@ -88,18 +85,16 @@ export const entityFieldColumns = {
     by: (row) => row.version,
   },
   updated: {
-    key: 'updated',
     title: 'Updated',
     width: 19,
     cell: (row) => ({ text: formatTime(row.updatedAt), tone: 'dim' }),
     by: (row) => row.updatedAt,
   },
   tags: {
-    key: 'tags',
     title: 'Tags',
     width: 12,
     widthMax: 60,
     cell: (row) => ({ text: inline(row.tags), tone: 'dim' }),
   },
-  spec: { key: 'spec', title: 'Spec', width: 10, widthMax: 200, cell: (row) => ({ text: inline(row.spec) }) },
-} satisfies Columns<Entity>;
+  spec: { title: 'Spec', width: 10, widthMax: 200, cell: (row) => ({ text: inline(row.spec) }) },
+} satisfies Columns<Entity>);

@@ -7,7 +7,7 @@ import { wallTime } from '../../../messaging/util/steady-time.js';
 import { formatAge, formatBytes, plural } from '../format.js';
 import { glyphs } from '../tones.js';
 import { backupState } from './backups.js';
-import { type Cell, type Columns, none, stateCell } from './column.js';
+import { type Cell, type Columns, keyedByName, none, stateCell } from './column.js';
 import { memberState } from './members.js';
 
 const unknown: Cell = { text: '?', tone: 'dim' };
@@ -53,9 +53,8 @@ function backupCell({ backup, member }: HostRow, facts: ClusterFacts): Cell {
     : volatile(`${age} ago`);
 }
 
-export const hostColumns = {
+export const hostColumns = keyedByName({
   host: {
-    key: 'host',
     title: 'Host',
     names: true,
     width: 10,
@@ -64,7 +63,6 @@ export const hostColumns = {
     by: ({ host }) => host ?? '',
   },
   controller: {
-    key: 'controller',
     title: 'Controller',
     names: true,
     width: 10,
@@ -73,7 +71,6 @@ export const hostColumns = {
     by: ({ controller }) => controller,
   },
   version: {
-    key: 'version',
     title: 'Version',
     width: 7,
     widthMax: 14,
@@ -82,14 +79,12 @@ export const hostColumns = {
     by: ({ version }) => version ?? '',
   },
   server: {
-    key: 'server',
     title: 'NATS server',
     width: 11,
     cell: serverCell,
     by: ({ natsServer }) => natsServer?.state ?? '',
   },
   address: {
-    key: 'address',
     title: 'NATS address',
     width: 20,
     widthMax: 40,
@@ -97,7 +92,6 @@ export const hostColumns = {
     cell: ({ natsServer }) => ({ ...textCell(natsServer?.address), tone: 'dim' }),
   },
   disk: {
-    key: 'disk',
     title: 'Free disk',
     width: 11,
     align: 'right',
@@ -106,7 +100,6 @@ export const hostColumns = {
     by: ({ freeBytes }) => freeBytes ?? -1,
   },
   certificate: {
-    key: 'certificate',
     title: 'Certificate',
     width: 11,
     align: 'right',
@@ -114,7 +107,6 @@ export const hostColumns = {
     by: ({ certificateDays }) => certificateDays ?? Number.MAX_SAFE_INTEGER,
   },
   authority: {
-    key: 'authority',
     title: 'Authority',
     width: 10,
     align: 'right',
@@ -122,7 +114,6 @@ export const hostColumns = {
     cell: (row) => daysCell(row.authorityDays, row),
   },
   backup: {
-    key: 'backup',
     title: 'Backup',
     width: 10,
     align: 'right',
@@ -130,4 +121,4 @@ export const hostColumns = {
     cell: backupCell,
     by: ({ backup }) => (backup === 'off' ? null : backup?.ageMs) ?? Number.MAX_SAFE_INTEGER,
   },
-} satisfies Columns<HostRow, ClusterFacts>;
+} satisfies Columns<HostRow, ClusterFacts>);

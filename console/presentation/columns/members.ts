@@ -2,7 +2,7 @@
 import { lagEntriesMax, staleAfterMs } from '../../../messaging/health/limits.js';
 import { type ClusterFacts, isFresh, lagOf, type MemberRow } from '../../../messaging/health/members.js';
 import { formatDuration } from '../format.js';
-import { type Cell, type Columns, none, numberCell, stateCell } from './column.js';
+import { type Cell, type Columns, keyedByName, none, numberCell, stateCell } from './column.js';
 
 /** Dims a value from a status that is older than two seconds. The last column shows the age of the status. */
 const said = (row: MemberRow, facts: ClusterFacts, cell: Cell): Cell =>
@@ -66,9 +66,8 @@ function contactCell({ progress, leads, ageMs }: MemberRow): Cell {
   return leads && ageMs !== null ? { ...cell, plain: formatDuration(ageMs) } : cell;
 }
 
-export const memberColumns = {
+export const memberColumns = keyedByName({
   id: {
-    key: 'id',
     title: 'Controller',
     header: 'ID',
     names: true,
@@ -78,16 +77,14 @@ export const memberColumns = {
     by: (row) => row.id,
   },
   state: {
-    key: 'state',
     title: 'State',
     width: 12,
     cell: (row, facts) => memberState(row, facts.connection.up),
     by: (row) => memberState(row).text,
   },
-  role: { key: 'role', title: 'Role', width: 13, cell: roleAsHeard, by: (row) => memberRole(row).text },
-  standing: { key: 'standing', title: 'Role', width: 13, cell: memberStanding },
+  role: { title: 'Role', width: 13, cell: roleAsHeard, by: (row) => memberRole(row).text },
+  standing: { title: 'Role', width: 13, cell: memberStanding },
   term: {
-    key: 'term',
     title: 'Term',
     width: 5,
     widthMax: 8,
@@ -97,7 +94,6 @@ export const memberColumns = {
     by: (row) => row.raft?.term ?? -1,
   },
   commit: {
-    key: 'commit',
     restless: true,
     title: 'Commit',
     width: 8,
@@ -108,7 +104,6 @@ export const memberColumns = {
     by: (row) => row.raft?.commit ?? -1,
   },
   applied: {
-    key: 'applied',
     restless: true,
     title: 'Applied',
     width: 8,
@@ -119,7 +114,6 @@ export const memberColumns = {
     by: (row) => row.raft?.applied ?? -1,
   },
   lag: {
-    key: 'lag',
     title: 'Lag',
     width: 6,
     widthMax: 9,
@@ -132,7 +126,6 @@ export const memberColumns = {
     by: (row) => lagOf(row.progress) ?? -1,
   },
   contact: {
-    key: 'contact',
     restless: true,
     title: 'Contact',
     width: 7,
@@ -143,7 +136,6 @@ export const memberColumns = {
     by: (row) => row.progress?.lastContactMs ?? -1,
   },
   version: {
-    key: 'version',
     title: 'Version',
     width: 9,
     widthMax: 14,
@@ -152,7 +144,6 @@ export const memberColumns = {
     by: (row) => row.record?.status.version ?? '',
   },
   name: {
-    key: 'name',
     title: 'Name',
     width: 14,
     widthMax: 28,
@@ -161,7 +152,6 @@ export const memberColumns = {
     by: (row) => row.name,
   },
   routers: {
-    key: 'routers',
     title: 'Routers',
     width: 7,
     dropOrder: 7,
@@ -169,7 +159,6 @@ export const memberColumns = {
     cell: (row) => numberCell(row.record?.status.routers.online),
   },
   up: {
-    key: 'up',
     restless: true,
     title: 'Running',
     header: 'UP',
@@ -183,7 +172,6 @@ export const memberColumns = {
     by: (row) => row.record?.status.startedAt ?? 0,
   },
   age: {
-    key: 'age',
     restless: true,
     title: 'Heard',
     width: 8,
@@ -192,7 +180,7 @@ export const memberColumns = {
     cell: (row) => heard(row.ageMs),
     by: (row) => row.ageMs ?? Number.MAX_SAFE_INTEGER,
   },
-} satisfies Columns<MemberRow, ClusterFacts>;
+} satisfies Columns<MemberRow, ClusterFacts>);
 
 function heard(ageMs: number | null): Cell {
   // Show a dash instead of "never", because the controller may have been running until just before this console

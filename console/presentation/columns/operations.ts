@@ -3,7 +3,7 @@ import type { OperationView } from '../../../messaging/schemas/operations.js';
 import { formatDuration, formatTime } from '../format.js';
 import { currentStep, knownUntil, type Observation, operationState, titleOf } from '../operation.js';
 import { operationTitle, shortId } from '../workflow-names.js';
-import type { Cell, Columns } from './column.js';
+import { type Cell, type Columns, keyedByName } from './column.js';
 
 /** The command line prints a duration only for a finished operation. */
 function tookCell({ startedAt, finishedAt }: OperationView, observation: Observation): Cell {
@@ -11,16 +11,14 @@ function tookCell({ startedAt, finishedAt }: OperationView, observation: Observa
   return finishedAt === null ? { text, plain: '-' } : { text };
 }
 
-export const operationColumns = {
+export const operationColumns = keyedByName({
   started: {
-    key: 'started',
     title: 'Started',
     width: 19,
     cell: (row) => ({ text: formatTime(row.startedAt), tone: 'dim' }),
     by: (row) => row.startedAt,
   },
   what: {
-    key: 'what',
     title: 'Operation',
     width: 22,
     widthMax: 40,
@@ -28,15 +26,13 @@ export const operationColumns = {
     by: (row) => operationTitle(row),
   },
   state: {
-    key: 'state',
     title: 'State',
     width: 14,
     cell: (row) => ({ ...operationState(row), plain: row.state }),
     by: (row) => row.state,
   },
-  id: { key: 'id', title: 'Id', width: 8, dropOrder: 1, cell: (row) => ({ text: shortId(row.id), tone: 'dim' }) },
+  id: { title: 'Id', width: 8, dropOrder: 1, cell: (row) => ({ text: shortId(row.id), tone: 'dim' }) },
   took: {
-    key: 'took',
     restless: true,
     title: 'Took',
     width: 7,
@@ -46,7 +42,6 @@ export const operationColumns = {
     by: (row) => (row.finishedAt ?? Number.MAX_SAFE_INTEGER) - row.startedAt,
   },
   by: {
-    key: 'by',
     title: 'By',
     width: 10,
     widthMax: 24,
@@ -55,7 +50,6 @@ export const operationColumns = {
     by: (row) => row.requestedBy,
   },
   step: {
-    key: 'step',
     title: 'Step',
     width: 16,
     widthMax: 80,
@@ -66,11 +60,10 @@ export const operationColumns = {
     }),
   },
   error: {
-    key: 'error',
     title: 'Error',
     width: 10,
     widthMax: 200,
     dropOrder: 5,
     cell: (row) => ({ text: row.error?.message ?? '' }),
   },
-} satisfies Columns<OperationView, Observation>;
+} satisfies Columns<OperationView, Observation>);

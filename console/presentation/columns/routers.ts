@@ -6,7 +6,16 @@ import { type ApplyState, applyStateOf, healthReasonOf } from '../../../messagin
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import { formatAge, formatDuration } from '../format.js';
 import type { Level } from '../tones.js';
-import { type Cell, type Column, type Columns, none, numberCell, positionColumn, stateCell } from './column.js';
+import {
+  type Cell,
+  type Column,
+  type Columns,
+  keyedByName,
+  none,
+  numberCell,
+  positionColumn,
+  stateCell,
+} from './column.js';
 
 /** The present time, and the time at which the list of routers was read. */
 export interface RouterReading {
@@ -123,9 +132,8 @@ function contactCell(row: RouterView, { now, routers: { readAt } }: RouterReadin
   return { text: formatAge(ageMs), plain: formatDuration(ageMs), tone: row.online ? 'plain' : 'dim' };
 }
 
-export const routerColumns = {
+export const routerColumns = keyedByName({
   id: {
-    key: 'id',
     title: 'Router',
     header: 'ID',
     names: true,
@@ -135,14 +143,12 @@ export const routerColumns = {
     by: (row) => row.id,
   },
   state: {
-    key: 'state',
     title: 'State',
     width: 10,
     cell: (row, reading) => asRead(reading, routerState(row)),
     by: (row) => routerState(row).text,
   },
   sync: {
-    key: 'sync',
     title: 'Model',
     header: 'SYNC',
     width: 10,
@@ -150,14 +156,12 @@ export const routerColumns = {
     by: (row) => routerSync(row).text,
   },
   applied: {
-    key: 'applied',
     title: 'Changes',
     width: 10,
     cell: (row, reading) => asRead(reading, routerApplied(row)),
     by: (row) => routerApplied(row).text,
   },
   rejected: {
-    key: 'rejected',
     title: 'Rejected',
     width: 10,
     widthMax: 120,
@@ -165,7 +169,6 @@ export const routerColumns = {
     cell: (row) => ({ text: rejectionText(row), tone: 'bad' }),
   },
   health: {
-    key: 'health',
     title: 'Health',
     width: 11,
     widthMax: 120,
@@ -174,7 +177,6 @@ export const routerColumns = {
   },
   position: positionColumn,
   endpoints: {
-    key: 'endpoints',
     title: 'List index',
     width: 10,
     align: 'right',
@@ -183,7 +185,6 @@ export const routerColumns = {
     by: (row) => row.endpointsIndex,
   },
   version: {
-    key: 'version',
     title: 'Version',
     width: 9,
     widthMax: 14,
@@ -192,7 +193,6 @@ export const routerColumns = {
     by: (row) => row.version,
   },
   controller: {
-    key: 'controller',
     title: 'Controller',
     header: 'CONTROLLER',
     width: 10,
@@ -202,7 +202,6 @@ export const routerColumns = {
     by: (row) => row.connectedTo ?? '',
   },
   contact: {
-    key: 'contact',
     restless: true,
     title: 'Contact',
     width: 8,
@@ -212,7 +211,6 @@ export const routerColumns = {
     by: (row) => row.lastContactMs,
   },
   protocol: {
-    key: 'protocol',
     title: 'Protocol',
     width: 8,
     align: 'right',
@@ -220,14 +218,13 @@ export const routerColumns = {
     cell: (row) => numberCell(row.protocolVersion),
   },
   refused: {
-    key: 'refused',
     title: 'Refused',
     width: 10,
     widthMax: 120,
     dropOrder: 1,
     cell: (row) => ({ text: row.refused?.message ?? '' }),
   },
-} satisfies Columns<RouterView, RouterReading>;
+} satisfies Columns<RouterView, RouterReading>);
 
 /** The only column that needs the statuses of the controllers. */
 export const behindColumn: Column<RouterView, ClusterFacts> = {

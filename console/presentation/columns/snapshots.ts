@@ -3,11 +3,10 @@
 import { formatBytes, formatTime } from '../format.js';
 import type { ListedSnapshot } from '../snapshots.js';
 import { glyphs } from '../tones.js';
-import { type Columns, none, positionColumn } from './column.js';
+import { type Columns, keyedByName, none, positionColumn } from './column.js';
 
-export const snapshotColumns = {
+export const snapshotColumns = keyedByName({
   created: {
-    key: 'created',
     title: 'Written',
     header: 'TIME',
     width: 19,
@@ -19,7 +18,6 @@ export const snapshotColumns = {
     by: (row) => row.createdAt ?? 0,
   },
   node: {
-    key: 'node',
     title: 'On',
     header: 'NODE',
     names: true,
@@ -30,7 +28,6 @@ export const snapshotColumns = {
   },
   position: positionColumn,
   size: {
-    key: 'size',
     title: 'Size',
     width: 9,
     align: 'right',
@@ -38,7 +35,6 @@ export const snapshotColumns = {
     by: (row) => row.sizeBytes,
   },
   origin: {
-    key: 'origin',
     title: 'Origin',
     width: 9,
     dropOrder: 2,
@@ -49,7 +45,6 @@ export const snapshotColumns = {
     by: (row) => row.origin ?? '',
   },
   name: {
-    key: 'name',
     title: 'Name or problem',
     header: 'NAME',
     width: 16,
@@ -60,4 +55,4 @@ export const snapshotColumns = {
         : { text: `${glyphs.bad} ${row.name}: ${row.problem}`, plain: row.name, tone: 'bad' },
     by: (row) => row.name,
   },
-} satisfies Columns<ListedSnapshot>;
+} satisfies Columns<ListedSnapshot>);
