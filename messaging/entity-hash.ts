@@ -34,7 +34,7 @@ export function hashedText(entity: Entity): string {
 }
 
 export function byKindAndId(a: Entity, b: Entity): number {
-  return compare(a.kind, b.kind) || compare(a.id, b.id);
+  return byCodeUnit(a.kind, b.kind) || byCodeUnit(a.id, b.id);
 }
 
 /** Hash of entities given in any order. */
@@ -52,7 +52,7 @@ export function canonicalJson(value: unknown): string {
   if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? 'null';
   if (Array.isArray(value)) return `[${value.map(canonicalJson).join(',')}]`;
   let fields = '';
-  for (const key of Object.keys(value).sort(compare)) {
+  for (const key of Object.keys(value).sort(byCodeUnit)) {
     const each: unknown = (value as Readonly<Record<string, unknown>>)[key];
     if (each !== undefined) fields += `${fields === '' ? '' : ','}${JSON.stringify(key)}:${canonicalJson(each)}`;
   }
@@ -60,7 +60,7 @@ export function canonicalJson(value: unknown): string {
 }
 
 /** Compares by UTF-16 code unit: for ASCII the same order as SQLite's `BINARY`. */
-function compare(a: string, b: string): number {
+export function byCodeUnit(a: string, b: string): number {
   if (a === b) return 0;
   return a < b ? -1 : 1;
 }

@@ -1,8 +1,7 @@
 /** A request to a controller, made with the key of a controller. */
 
 import { QuorateError, validate, wireErrorSchema } from '../errors.js';
-import type { NatsConnection } from './connection.js';
-import { asRequestError } from './connection.js';
+import { asRequestError, type NatsConnection } from './connection.js';
 
 /** The first byte of a reply between controllers, which marks it as a success or an error. */
 export const answerOk = 0;

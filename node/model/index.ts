@@ -11,7 +11,6 @@
  */
 
 export * from '../../messaging/kinds/index.js';
-export { type Content, patched } from '../../messaging/model/patch.js';
 export * from './apply.js';
 export * from './commands.js';
 export { schemaSha256Of } from './config-rules.js';

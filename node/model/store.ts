@@ -13,6 +13,7 @@
 import type { HistoryMark } from '../../messaging/history-mark.js';
 import type { Entity, EntityPatch, IndexType, Member, Operation, Position, Timeline } from '../../messaging/index.js';
 import type { EntityReference } from '../../messaging/kinds/kind.js';
+import type { ModelLookup } from '../../messaging/model/rules.js';
 import type { HostRegister } from '../../messaging/schemas/hosts.js';
 import type { KeyEntry } from '../../messaging/schemas/keys.js';
 import type { PolicyChange, RolloutPolicy } from '../../messaging/schemas/rollout-policy.js';
@@ -273,13 +274,8 @@ export interface ChangeSearch {
   readonly requestText?: string;
 }
 
-/** The part of the store that entity commands need. */
-export interface EntityStore {
-  get(kind: string, id: string): Entity | undefined;
-  /** Id of the entity with this name; names are unique in their kind. */
-  idOfName(kind: string, name: string): string | undefined;
-  /** Entities that refer to this one, ordered by kind and id; at most `limit`. */
-  referrers(kind: string, id: string, limit: number): readonly EntityReference[];
+/** The part of the store that entity commands need. `referrers` are ordered by kind and id. */
+export interface EntityStore extends ModelLookup {
   /** Returns false, and changes nothing, if the id or the name is taken. */
   insert(entity: Entity, references: readonly EntityReference[]): boolean;
   /** Replaces the entity with this kind and id, and its references. */
@@ -350,8 +346,4 @@ export function asciiLowerCase(text: string): string {
   return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }
 
-/** The comparator for sorting ids, kinds and keys. */
-export function byCodeUnit(a: string, b: string): number {
-  if (a === b) return 0;
-  return a < b ? -1 : 1;
-}
+export { byCodeUnit } from '../../messaging/entity-hash.js';

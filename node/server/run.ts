@@ -36,7 +36,6 @@ import { decideStartMode, type StartMode } from './start/start-mode.js';
 import { HostWatch } from './watch/host.js';
 
 export { timingOf } from '../member/timing.js';
-export type { ControllerConfig } from './config.js';
 
 export interface RunningController {
   /** Hands leadership over, stops, and unlocks the data directory. */

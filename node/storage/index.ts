@@ -61,7 +61,7 @@ import {
   resultOf,
 } from './model-swap/recovered-model.js';
 import type { RestoredModel } from './model-swap/restored-model.js';
-import { SnapshotShelf } from './snapshots/snapshot-shelf.js';
+import { type ShelfOptions, SnapshotShelf } from './snapshots/snapshot-shelf.js';
 import { incomingName, openStaging, stagedIn } from './snapshots/staging.js';
 import { type JobRunner, StorageWorker } from './snapshots/worker.js';
 import type {
@@ -92,7 +92,6 @@ export { type DirectoryLock, lockDirectory } from './directory/lock.js';
 export {
   backupsFolderName,
   historyFileName,
-  modelFileName,
   raftFileName,
   transferFolderName,
 } from './directory/names.js';
@@ -110,16 +109,9 @@ export { BackupFolder } from './snapshots/backup-folder.js';
 export { type CataloguedSnapshot, listSnapshots } from './snapshots/catalogue.js';
 export type * from './types.js';
 
-export interface StorageOptions {
-  readonly directory: string;
+export interface StorageOptions extends ShelfOptions {
   /** The lock of the directory, if the caller already holds it. Otherwise it is acquired here. `close` releases it. */
   readonly lock?: DirectoryLock;
-  /** The cluster, controller and version that snapshots record as their origin. */
-  readonly clusterName: string;
-  readonly nodeId: string;
-  readonly softwareVersion: string;
-  /** Time of day in milliseconds since 1970, for manifests. */
-  readonly now: () => number;
   /** Replaces the worker threads. The simulator uses this, because the timing of real threads is not reproducible. */
   readonly background?: {
     readonly runJob: JobRunner;

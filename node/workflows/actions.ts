@@ -36,6 +36,7 @@ export interface RoutersArrived {
   readonly waitingFor: readonly string[];
   /** Bytes that have reached each of those routers, for the ones that have reported a load. */
   readonly loadedBytes?: Readonly<Record<string, number>>;
+  /** Routers whose contents differ from the model. They reload the whole model when they are asked to. */
   readonly different: readonly string[];
   /** Whether this process has been listening long enough to have received a heartbeat from every connected router. */
   readonly heardAll: boolean;

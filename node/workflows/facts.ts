@@ -3,6 +3,7 @@
  * explained afterwards. A `FactGatherer` collects them; this file makes no requests.
  */
 
+import type * as z from 'zod';
 import { placeAmong } from '../../messaging/health/places.js';
 import { remedyAmong } from '../../messaging/health/two-clusters.js';
 import { type Inability, inabilitiesInWords, inabilityOf } from '../../messaging/health/voters.js';
@@ -19,8 +20,10 @@ import type {
 } from '../../messaging/index.js';
 import type { AffectedRouters } from '../../messaging/policy/allowance.js';
 import type { Place } from '../../messaging/schemas/hosts.js';
+import type { restoreAnswerSchema } from '../member/transport/peer-messages.js';
 import type { RaisedGate } from '../model/index.js';
 import { type Configuration, isVoter, membersOf, votersOf } from '../raft/index.js';
+import type { KindDifference } from '../storage/types.js';
 
 /**
  * Gathers the facts that the checks of a workflow need. It queries the candidate or target directly, and takes at most
@@ -138,26 +141,7 @@ export interface RestoreMember {
 }
 
 /** A member's progress in receiving the file for a restore, and its free disk space. */
-export interface RestoreAnswer {
-  readonly state: 'missing' | 'receiving' | 'verifying' | 'ready' | 'failed';
-  readonly receivedBytes: number;
-  readonly problem: string | null;
-  readonly diskFreeBytes: number;
-  readonly modelBytes: number;
-}
-
-export interface KindDifference {
-  readonly kind: string;
-  readonly added: number;
-  readonly changed: number;
-  readonly removed: number;
-  /** The first few names in each group. */
-  readonly names: {
-    readonly added: readonly string[];
-    readonly changed: readonly string[];
-    readonly removed: readonly string[];
-  };
-}
+export type RestoreAnswer = Readonly<z.infer<typeof restoreAnswerSchema>>;
 
 export interface LeaderFacts {
   readonly id: string;

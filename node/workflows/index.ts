@@ -6,7 +6,6 @@
  */
 export * from './actions.js';
 export * from './all.js';
-export type { Check } from './checks/index.js';
 export * from './definition.js';
 export * from './engine/control.js';
 export * from './engine/index.js';

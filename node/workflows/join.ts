@@ -259,9 +259,7 @@ export const join: Workflow<ParametersOf<'join'>> = {
   checks: [
     cluster.leaderCommittedInTerm,
     cluster.quorumHealthy,
-    cluster.noChangePending,
-    cluster.noOperationRunning,
-    cluster.noTransferRunning,
+    ...cluster.nothingInProgress,
     cluster.oneCluster,
     cluster.oneTimeline,
     ...candidate.candidateChecks,

@@ -129,9 +129,7 @@ export const remove: Workflow<ParametersOf<'remove'>> = {
   checks: [
     cluster.leaderCommittedInTerm,
     member.targetIsMember,
-    cluster.noChangePending,
-    cluster.noOperationRunning,
-    cluster.noTransferRunning,
+    ...cluster.nothingInProgress,
     cluster.oneCluster,
     cluster.oneTimeline,
     cluster.quorumHealthy,

@@ -274,9 +274,7 @@ export const restore: Workflow<ParametersOf<'restore'>> = {
   checks: [
     cluster.leaderCommittedInTerm,
     cluster.quorumHealthy,
-    cluster.noChangePending,
-    cluster.noOperationRunning,
-    cluster.noTransferRunning,
+    ...cluster.nothingInProgress,
     cluster.oneCluster,
     cluster.oneTimeline,
     checks.fileWhole,

@@ -51,9 +51,7 @@ export const transfer: Workflow<ParametersOf<'transfer'>> = {
   checks: [
     cluster.leaderCommittedInTerm,
     cluster.quorumHealthy,
-    cluster.noChangePending,
-    cluster.noOperationRunning,
-    cluster.noTransferRunning,
+    ...cluster.nothingInProgress,
     member.targetIsVoter,
     member.targetNotLeader,
     member.targetHealthy,

@@ -9,8 +9,7 @@ import type { Entity } from '../../../messaging/schemas/model.js';
 import { planBytesMax } from '../../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { jsonBytes } from '../../../messaging/util/json-size.js';
-import type { RequestContext } from '../../member/callers/requests.js';
-import { readBarrier, refusalOf } from '../../member/callers/requests.js';
+import { type RequestContext, readBarrier, refusalOf } from '../../member/callers/requests.js';
 import type { ProposalOutcome, Replica } from '../../member/replica.js';
 import {
   type ChangeRow,

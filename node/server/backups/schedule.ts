@@ -19,11 +19,7 @@ import type { BackupSchedule } from '../config.js';
 import type { Context } from '../context/index.js';
 import { expired, newestFirst } from './retention.js';
 
-interface OwnBackup {
-  readonly path: string;
-  readonly sizeBytes: number;
-  readonly manifest: SnapshotManifest;
-}
+type OwnBackup = Pick<SnapshotFile, 'path' | 'sizeBytes' | 'manifest'>;
 
 /** Delay before the first backup, because a controller that has just started has more urgent work. */
 const firstAfterMs = 2_000;

@@ -3,9 +3,8 @@
  * Serving them never delays a write, and an error while reading them results in an error response.
  */
 import { supportedVersions } from '../../../messaging/protocol.js';
-import type { Clock } from '../../member/clock.js';
-import type { ControllerConfig, HttpWanted } from '../config.js';
-import type { Log } from '../log/index.js';
+import type { HttpWanted } from '../config.js';
+import type { ControllerOptions } from '../context/index.js';
 import { exposition, expositionType } from './exposition.js';
 import type { ControllerFacts, Facts } from './facts.js';
 import { aliveness, type Condition, healthText, type Probe, readiness } from './health.js';
@@ -14,12 +13,7 @@ import { freeBytesOf, RuntimeWatch } from './runtime.js';
 
 export type { ControllerFacts } from './facts.js';
 
-export interface ObserverOptions {
-  readonly config: ControllerConfig;
-  readonly version: string;
-  readonly clock: Clock;
-  readonly log: Log;
-}
+export type ObserverOptions = Pick<ControllerOptions, 'config' | 'version' | 'clock' | 'log'>;
 
 /** Connections of a controller to NATS. */
 export const connectionNames = ['control', 'bulk', 'service'] as const;

@@ -10,8 +10,7 @@ import type {
   WorkflowParameters,
 } from '../../../messaging/schemas/operations.js';
 import type { ReservationState } from '../../../messaging/schemas/reservation.js';
-import type { RequestContext } from '../../member/callers/requests.js';
-import { readBarrier } from '../../member/callers/requests.js';
+import { type RequestContext, readBarrier } from '../../member/callers/requests.js';
 import type { AppliedEntry } from '../../member/replica.js';
 import { isGateRaised } from '../../model/gates.js';
 import { isUnderWay } from '../../model/index.js';

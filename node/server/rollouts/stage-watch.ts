@@ -9,8 +9,7 @@ import type { Position } from '../../../messaging/position.js';
 import { excusable, type Judgement, judgeReports } from '../../../messaging/report-verdict.js';
 import { hasReached, unhealthyOf } from '../../../messaging/rollout.js';
 import { type LostRouter, type ReportSummary, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
-import type { StagedRollout } from '../../../messaging/schemas/stages.js';
-import { type ExcusedRouter, hasStagePassed } from '../../../messaging/schemas/stages.js';
+import { type ExcusedRouter, hasStagePassed, type StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
 import { type Evidence, type JudgedStage, stageVerdict } from './stage-verdict.js';
 

@@ -6,6 +6,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { comparable, isSamePosition } from '../../../messaging/position.js';
 import { byCodeUnit } from '../../model/store.js';
+import type { RoutersArrived } from '../../workflows/actions.js';
 import type { RouterService } from './contract.js';
 import { type ContentsReport, ExpectedContents } from './expected-contents.js';
 import { serviceLimits as limits } from './limits.js';
@@ -26,18 +27,7 @@ export interface ArrivalOptions {
   readonly now: () => number;
 }
 
-export interface ArrivalReport {
-  readonly connected: number;
-  /** Number of routers on the model's current timeline. */
-  readonly arrived: number;
-  /** Number of routers whose contents match the model at the position that they reported. */
-  readonly verified: number;
-  readonly waitingFor: readonly string[];
-  /** Bytes that have reached each of those routers, for the ones that have reported a load. */
-  readonly loadedBytes?: Readonly<Record<string, number>>;
-  /** Routers whose contents differ from the model. They reload the whole model when they are asked to. */
-  readonly different: readonly string[];
-}
+type ArrivalReport = Omit<RoutersArrived, 'heardAll'>;
 
 /** Initial delay before a silent router is asked again. The delay grows, because the router's machine may be busy. */
 const askAgainMs = 1_000;

@@ -4,9 +4,9 @@
  * once, the answer is built once and sent to each. The service needs only a reader of the model, and a few functions
  * that return the controller's state.
  */
-export { type ArrivalOptions, type ArrivalReport, RouterArrival } from './arrival.js';
-export type { RouterService, RouterServiceCounters, RouterServiceEvent, RouterServiceOptions } from './contract.js';
-export { type EndpointSource, endpointsOf, makeEndpointList } from './endpoint-list.js';
+export { type ArrivalOptions, RouterArrival } from './arrival.js';
+export type { RouterService, RouterServiceCounters, RouterServiceEvent } from './contract.js';
+export { endpointsOf, makeEndpointList } from './endpoint-list.js';
 export { knownRouterSchema, knownRouters, knownRoutersFile } from './known.js';
 export { serviceLimits } from './limits.js';
 export { mayReload } from './mark-check.js';

@@ -238,15 +238,15 @@ function throwIfOfTheMachine(error: unknown, path: string): void {
   if (isOfTheMachine.has(failure.code)) throw failure;
 }
 
+type DatabaseFacts = Pick<RaftFacts | ModelFacts, 'schema' | 'schemaVersion' | 'damage'>;
+
 /** Runs the checks that apply to both databases: existence, application id, schema version, integrity and tables. */
-function inspectDatabase<
-  Facts extends { readonly schema: SchemaAge; readonly schemaVersion: number; readonly damage: readonly string[] },
->(
+function inspectDatabase<Facts extends DatabaseFacts>(
   path: string,
   schema: Schema,
   thorough: boolean,
   blank: Facts,
-  read: (database: Connection, base: Pick<Facts, 'schema' | 'schemaVersion' | 'damage'>) => Facts,
+  read: (database: Connection, base: DatabaseFacts) => Facts,
 ): Facts {
   if (sizeOf(path) === 0 && sizeOf(`${path}-wal`) === 0) return blank;
   try {
@@ -257,14 +257,12 @@ function inspectDatabase<
   }
 }
 
-function inspectOpen<
-  Facts extends { readonly schema: SchemaAge; readonly schemaVersion: number; readonly damage: readonly string[] },
->(
+function inspectOpen<Facts extends DatabaseFacts>(
   database: Connection,
   schema: Schema,
   thorough: boolean,
   blank: Facts,
-  read: (database: Connection, base: Pick<Facts, 'schema' | 'schemaVersion' | 'damage'>) => Facts,
+  read: (database: Connection, base: DatabaseFacts) => Facts,
 ): Facts {
   const schemaVersion = schemaVersionOf(database);
   const present = tableNames(database);

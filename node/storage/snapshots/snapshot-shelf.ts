@@ -13,9 +13,11 @@ import { type SnapshotAuthor, writeSnapshot } from './write-snapshot.js';
 
 export interface ShelfOptions {
   readonly directory: string;
+  /** The cluster, controller and version that snapshots record as their origin. */
   readonly clusterName: string;
   readonly nodeId: string;
   readonly softwareVersion: string;
+  /** Time of day in milliseconds since 1970, for manifests. */
   readonly now: () => number;
 }
 

@@ -8,8 +8,7 @@ import { agreeVersion } from '../../../messaging/protocol.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { gatesBeyond } from '../../model/index.js';
-import type { Facts, Probe } from '../facts.js';
-import { isMemberNow, rivalRemedy } from '../facts.js';
+import { type Facts, isMemberNow, type Probe, rivalRemedy } from '../facts.js';
 import { type Answer, bytes, type Check, fail, milliseconds, ok, type Subject, warn } from './check.js';
 
 export const clockOffsetWarnMs = 250;

@@ -74,6 +74,9 @@ export const noTransferRunning: Check = {
       : fail(`leadership is being transferred to ${leader.transferringTo}`),
 };
 
+/** The checks that no other change of the cluster is in progress. */
+export const nothingInProgress: readonly Check[] = [noChangePending, noOperationRunning, noTransferRunning];
+
 /**
  * Warns if two clusters use the same name, for example because some controllers formed a second cluster of their own.
  */

@@ -1,6 +1,6 @@
 /** Checks that run before a migration from a standalone controller to a cluster, and before a rollback. */
 
-import type { FeatureGate, IndexType, WorkflowParameters } from '../../../messaging/index.js';
+import type { FeatureGate, IndexType, OperationParameters, WorkflowParameters } from '../../../messaging/index.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
 import { type Facts, type ModeFacts, rivalRemedy, statusFreshMs } from '../facts.js';
@@ -137,7 +137,7 @@ function routersUnderstand(indexType: IndexType): Check['answer'] {
   };
 }
 
-function leftBehindBy(parameters: WorkflowParameters): readonly string[] {
+export function leftBehindBy(parameters: WorkflowParameters | OperationParameters): readonly string[] {
   return parameters.workflow === 'migrate' || parameters.workflow === 'rollback' ? parameters.leaveBehind : [];
 }
 

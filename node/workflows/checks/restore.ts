@@ -4,7 +4,8 @@ import { formatPosition, relateTimelines } from '../../../messaging/position.js'
 import { namesText } from '../../../messaging/rollout.js';
 import { formatCount, plural } from '../../../messaging/util/words.js';
 import { votersOf } from '../../raft/index.js';
-import type { Facts, KindDifference, RestoreAnswer, RestoreFacts } from '../facts.js';
+import type { KindDifference } from '../../storage/types.js';
+import type { Facts, RestoreAnswer, RestoreFacts } from '../facts.js';
 import { bytes, type Check, fail, ok, warn } from './check.js';
 
 /** Room is needed for the file itself, and for the copy of it that becomes the model. */

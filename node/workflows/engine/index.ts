@@ -324,9 +324,7 @@ export class OperationEngine {
 const generalChecks: ReadonlySet<Check> = new Set([
   cluster.leaderCommittedInTerm,
   cluster.quorumHealthy,
-  cluster.noChangePending,
-  cluster.noOperationRunning,
-  cluster.noTransferRunning,
+  ...cluster.nothingInProgress,
 ]);
 
 /**

@@ -22,9 +22,7 @@ export const connectionMaxMs = 15_000;
 export const keyChecks = [
   cluster.leaderCommittedInTerm,
   keys.keyOperationsUnderstood,
-  cluster.noChangePending,
-  cluster.noOperationRunning,
-  cluster.noTransferRunning,
+  ...cluster.nothingInProgress,
   keys.quorumRemains,
 ];
 

@@ -8,7 +8,8 @@
 import { formatPosition, type IndexType } from '../../../messaging/position.js';
 import { formatCount, plural } from '../../../messaging/util/words.js';
 import type { RoutersArrived } from '../actions.js';
-import type { NoReturn, Step, Verification, Work } from '../definition.js';
+import { leftBehindBy } from '../checks/mode.js';
+import type { NoReturn, Step, Verification } from '../definition.js';
 import { resumeWrites as resumeAfterRestore } from '../restore.js';
 import type { Progress } from './progress.js';
 import { failed, pollIntervalMs, waitUntil } from './waits.js';
@@ -32,10 +33,6 @@ export function arrivedPollMs(routers: number): number {
   return Math.max(pollIntervalMs, routers / 40);
 }
 const namedMax = 5;
-
-function leaveBehindOf({ parameters }: Work): readonly string[] {
-  return parameters.workflow === 'migrate' || parameters.workflow === 'rollback' ? parameters.leaveBehind : [];
-}
 
 const exchanged: NoReturn = {
   because: 'the model is being switched to the other index type, on a new timeline',
@@ -83,12 +80,12 @@ export const routersFollow: Step = {
   title: () => 'Wait until the connected routers have the model on the new timeline',
   noReturn: exchanged,
   run: async (work) => {
-    let seen = await work.actions.routersArrived(leaveBehindOf(work));
+    let seen = await work.actions.routersArrived(leftBehindBy(work.parameters));
     await waitUntil(work, {
       forMs: followMaxMs,
       everyMs: () => arrivedPollMs(seen.connected),
       until: async () => {
-        seen = await work.actions.routersArrived(leaveBehindOf(work));
+        seen = await work.actions.routersArrived(leftBehindBy(work.parameters));
         return seen.verified === seen.connected || inWords(seen);
       },
       otherwise: 'continue',
@@ -107,7 +104,7 @@ export const routersArrived: Verification = {
       everyMs: () => arrivedPollMs(seen?.connected ?? 0),
       progress: () => (seen === undefined ? {} : progressOf(seen)),
       until: async () => {
-        seen = await work.actions.routersArrived(leaveBehindOf(work));
+        seen = await work.actions.routersArrived(leftBehindBy(work.parameters));
         if (!seen.heardAll) return 'listening for routers that were connected before this controller started';
         return (seen.verified === seen.connected && seen.different.length === 0) || inWords(seen);
       },
