@@ -5,6 +5,7 @@
 import * as z from 'zod';
 import { QuorateError } from '../../messaging/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../messaging/identifiers.js';
+import { parseOrUndefined } from '../../messaging/util/atomic-file.js';
 import { hostSchema } from '../admin/auth/host.js';
 
 const fileSchema = (name: RegExp) => z.object({ name: z.string().regex(name), text: z.string(), secret: z.boolean() });
@@ -43,7 +44,7 @@ export function encodeBundle(bundle: Omit<Bundle, 'quorateBundle'>): string {
 
 /** Parses a bundle. Errors never quote the text, because it contains keys. @throws QuorateError `invalid-config` */
 export function decodeBundle(text: string, name: string): Bundle {
-  const found = jsonIn(text);
+  const found = parseOrUndefined(text);
   const parsed = bundleSchema.safeParse(found);
   if (parsed.success) return parsed.data;
   if (z.object({ quorateBundle: z.number().gt(bundleFormat) }).safeParse(found).success)
@@ -54,13 +55,4 @@ export function decodeBundle(text: string, name: string): Bundle {
   throw new QuorateError('invalid-config', `${name} ${problem}`, {
     remedy: 'Copy the file of this host from the folder bundles/ that `quorate deploy plan` made.',
   });
-}
-
-/** Returns undefined if the text is not JSON. */
-export function jsonIn(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

@@ -4,8 +4,8 @@ import { createHash } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import * as z from 'zod';
 import { QuorateError } from '../../messaging/errors.js';
+import { parseOrUndefined } from '../../messaging/util/atomic-file.js';
 import { reasonOf } from '../../messaging/util/text-file.js';
-import { jsonIn } from './bundle.js';
 
 export interface PackageFile {
   readonly version: string;
@@ -32,7 +32,7 @@ export function readPackageFile(path: string): PackageFile {
   if (bytes === null) throw invalid('is not a package');
   const tar = spawnSync('tar', ['-xzOf', '-', 'package/package.json'], { input: bytes, encoding: 'utf8' });
   if (tar.pid === 0) throw invalid('cannot be read, because tar is not installed');
-  const manifest = manifestSchema.safeParse(jsonIn(tar.stdout));
+  const manifest = manifestSchema.safeParse(parseOrUndefined(tar.stdout));
   if (tar.status !== 0 || !manifest.success) throw invalid('is damaged, or is not a package of Quorate');
   return { version: manifest.data.version, bytes, sha256: createHash('sha256').update(bytes).digest('hex') };
 }

@@ -5,11 +5,11 @@
 import { join } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../messaging/errors.js';
+import { parseOrUndefined } from '../../messaging/util/atomic-file.js';
 import { pollUntil } from '../../messaging/util/poll.js';
 import { readTextFile } from '../../messaging/util/text-file.js';
 import type { PlannedHost } from '../admin/auth/plan-file.js';
 import { packageRoot } from '../place.js';
-import { jsonIn } from './bundle.js';
 import { recordSchema } from './host-checks.js';
 import { savedFolder } from './layout.js';
 import type { PackageFile } from './package-file.js';
@@ -67,7 +67,7 @@ const refusedExitCode = 3;
 
 /** Finds the script's answer among the other output that a login may cause. */
 function answerIn<T>(stdout: string, schema: z.ZodType<T>): T | undefined {
-  return schema.safeParse(jsonIn(/^quorate-host (.*)\n/m.exec(stdout)?.[1] ?? '')).data;
+  return schema.safeParse(parseOrUndefined(/^quorate-host (.*)\n/m.exec(stdout)?.[1] ?? '')).data;
 }
 
 function stepWords(step: string, { timeoutMs }: SshOptions, args: readonly string[]): readonly string[] {

@@ -2,14 +2,7 @@
 import { canonicalJson } from '../../messaging/entity-hash.js';
 import { isJsonMap, shortened } from '../../messaging/kinds/document.js';
 import { ownValue } from '../../messaging/model/patch.js';
-import type { Entity } from '../../messaging/schemas/model.js';
-
-/** The fields of an entity that an operator writes. */
-interface WrittenFields {
-  readonly name?: string;
-  readonly tags?: Readonly<Record<string, string | null>>;
-  readonly spec?: Readonly<Record<string, unknown>>;
-}
+import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 
 /** One field that a change affects; a missing value is undefined. */
 export interface FieldChange {
@@ -21,7 +14,7 @@ export interface FieldChange {
 /** The differences between an entity and its edited document: name, tags and spec fields, by key. */
 export function fieldChanges(
   base: Pick<Entity, 'name' | 'tags' | 'spec'> | null,
-  document: WrittenFields,
+  document: EntityPatch,
 ): readonly FieldChange[] {
   const before = { name: base?.name, tags: base?.tags ?? {}, spec: base?.spec ?? {} };
   const named: readonly FieldChange[] = [{ field: 'name', before: before.name, after: document.name ?? before.name }];

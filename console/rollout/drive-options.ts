@@ -9,13 +9,7 @@ export type DriveEvent =
   | { readonly type: 'canaries'; readonly routers: readonly string[] }
   | { readonly type: 'failed'; readonly reason: string };
 
-export interface DriveSettings {
-  /** How long the routers of a stage may take to apply the change. */
-  readonly timeoutMs?: number;
-  readonly untilStage?: number;
-  /** Whether the rollout goes on without its client. */
-  readonly detach?: boolean;
-}
+export type DriveSettings = Readonly<Partial<NonNullable<StagedRollout['drive']>>>;
 
 export interface DriveOptions extends ReportPolling, DriveSettings {
   readonly timeoutMs: number;

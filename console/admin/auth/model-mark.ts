@@ -50,12 +50,3 @@ export async function routerEntity(
     throw error;
   }
 }
-
-export async function allOfKind(client: ApiClient, kind: string): Promise<readonly Entity[]> {
-  const all: Entity[] = [];
-  for (;;) {
-    const { entities, more } = await client.request('model.list', { kind, after: all.at(-1)?.id, limit: 1_000 });
-    all.push(...entities);
-    if (!more) return all;
-  }
-}

@@ -4,8 +4,8 @@ import type { StageSize } from '../../../messaging/stage-sizes.js';
 import { softwareVersion } from '../../../messaging/version.js';
 import type { Clusters, Origin } from '../../tui/state/clusters.js';
 import type { ProcessControl } from '../../tui/state/processes.js';
-import { clientSettings, setting } from '../config/common.js';
-import { choice, onOff, path, type SettingTable } from '../config/setting.js';
+import { clientSettings, fileSetting, setting, switchSetting } from '../config/common.js';
+import { choice, type SettingTable } from '../config/setting.js';
 import { type CommandContext, defineCommand, usageError } from './command.js';
 import { stageDefaults } from './rollout/stages.js';
 import { type ClientSettings, type Session, withSession } from './session.js';
@@ -14,43 +14,34 @@ import { aborted } from './signals.js';
 export const themes = ['dark', 'light', 'colour-blind', 'none'] as const;
 
 export const consoleSettings = {
-  readOnly: setting({
+  readOnly: switchSetting({
     flag: 'read-only',
     env: 'QUORATE_READ_ONLY',
     key: 'console.readOnly',
-    group: 'Options',
     describe: 'Allow no changes from the console',
-    schema: onOff,
   }),
   theme: setting({
     flag: 'theme',
     env: 'QUORATE_THEME',
     key: 'console.theme',
     placeholder: 'THEME',
-    group: 'Options',
     choices: themes,
     describe: 'dark, light, colour-blind or none',
     defaultText: 'dark; light where the terminal says so (COLORFGBG)',
     schema: choice(themes).optional(),
   }),
-  noMouse: setting({
+  noMouse: switchSetting({
     flag: 'no-mouse',
     env: 'QUORATE_NO_MOUSE',
     key: 'console.noMouse',
-    group: 'Options',
     describe: 'Leave the mouse to the terminal: clicks and the wheel do nothing in the console',
-    schema: onOff,
   }),
-  keys: setting({
+  keys: fileSetting({
     flag: 'keys',
     env: 'QUORATE_KEYS',
     key: 'console.keys',
-    placeholder: 'FILE',
-    group: 'Options',
-    completes: 'file',
     describe: 'YAML file that remaps keys (docs/reference/console.md)',
     defaultText: '~/.config/quorate/keys.yaml',
-    schema: path.optional(),
   }),
 } as const satisfies SettingTable;
 

@@ -5,7 +5,7 @@ import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { type ContextMark, markColors } from '../../presentation/context-mark.js';
-import { clientSettings, setting, watchSetting, yesSetting } from '../config/common.js';
+import { clientSettings, setting, switchSetting, watchSetting, yesSetting } from '../config/common.js';
 import {
   type Context,
   type ContextKey,
@@ -17,7 +17,7 @@ import {
   writeContexts,
 } from '../config/contexts.js';
 import { configFilePath } from '../config/file.js';
-import { choice, onOff, type Setting, type SettingTable, text as textOf } from '../config/setting.js';
+import { choice, type Setting, type SettingTable, text as textOf } from '../config/setting.js';
 import { type Column, tableLines } from '../output/table.js';
 import { printList } from '../output/watch.js';
 import { argument, type CommandContext, defineCommand, defineGroup, usageError } from './command.js';
@@ -68,14 +68,12 @@ const markSettings = {
   label: setting({
     flag: 'label',
     placeholder: 'TEXT',
-    group: 'Options',
     describe: 'Label that the console shows in place of the cluster name, such as PRODUCTION',
     schema: textOf(labelSchema).optional(),
   }),
   color: setting({
     flag: 'color',
     placeholder: 'COLOR',
-    group: 'Options',
     choices: markColors,
     describe: 'Colour of that label in the console: red, yellow, green or blue',
     schema: choice(markColors).optional(),
@@ -90,11 +88,9 @@ export const contextAddCommand = defineCommand({
   settings: {
     ...given,
     ...markSettings,
-    replace: setting({
+    replace: switchSetting({
       flag: 'replace',
-      group: 'Options',
       describe: 'Replace an existing context of this name',
-      schema: onOff,
     }),
     yes: yesSetting,
   },

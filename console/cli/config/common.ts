@@ -1,25 +1,54 @@
 /** Settings shared by several commands: output and connection. */
 import { userInfo } from 'node:os';
 import * as z from 'zod';
-import { identifierSchema, requestIdSchema, toIdentifier } from '../../../messaging/identifiers.js';
+import { identifierSchema, nodeIdSchema, requestIdSchema, toIdentifier } from '../../../messaging/identifiers.js';
 import { contextNameSchema } from './contexts.js';
-import { anyText, choice, durationMs, list, onOff, path, type Setting, type SettingTable, text } from './setting.js';
+import {
+  anyText,
+  type Completes,
+  choice,
+  durationMs,
+  list,
+  onOff,
+  path,
+  type Setting,
+  type SettingTable,
+  text,
+} from './setting.js';
 
-/** Declares a setting, keeping the type of its value. */
-export function setting<T>(definition: Setting<T>): Setting<T> {
-  return definition;
+type Definition<T> = Omit<Setting<T>, 'group'> & Partial<Pick<Setting<T>, 'group'>>;
+
+/** Declares a setting, keeping the type of its value. The help lists it under Options, unless it names another group. */
+export function setting<T>(definition: Definition<T>): Setting<T> {
+  return { group: 'Options', ...definition };
+}
+
+/** Declares a switch, which takes no value and is off by default. */
+export function switchSetting(definition: Omit<Definition<boolean>, 'placeholder' | 'schema'>): Setting<boolean> {
+  return setting({ ...definition, schema: onOff });
+}
+
+type PathDefinition = Omit<Definition<string>, 'placeholder' | 'completes' | 'schema'>;
+
+/** Declares the optional path of a local file. */
+export function fileSetting(definition: PathDefinition): Setting<string | undefined> {
+  return setting({ ...definition, placeholder: 'FILE', completes: 'file', schema: path.optional() });
+}
+
+/** Declares the optional path of a local directory. */
+export function directorySetting(definition: PathDefinition): Setting<string | undefined> {
+  return setting({ ...definition, placeholder: 'DIR', completes: 'directory', schema: path.optional() });
 }
 
 /** Any non-empty value of NO_COLOR counts, as its convention demands. */
 const anythingGiven = z.unknown().transform((raw) => raw !== undefined && raw !== false);
 
 export const outputSettings = {
-  json: setting({
+  json: switchSetting({
     flag: 'json',
     env: 'QUORATE_JSON',
     group: 'Output',
     describe: 'Print JSON, for scripts',
-    schema: onOff,
   }),
   format: setting({
     flag: 'output',
@@ -31,12 +60,11 @@ export const outputSettings = {
     defaultText: 'a table; into a pipe, with tabs between its values',
     schema: choice(['json', 'yaml', 'wide', 'name']).optional(),
   }),
-  quiet: setting({
+  quiet: switchSetting({
     flag: 'quiet',
     alias: 'q',
     group: 'Output',
     describe: 'Print results and errors only, no progress and no notes',
-    schema: onOff,
   }),
   noColor: setting({
     flag: 'no-color',
@@ -47,16 +75,13 @@ export const outputSettings = {
   }),
 } as const satisfies SettingTable;
 
-export const configSetting = setting({
+export const configSetting = fileSetting({
   flag: 'config',
   alias: 'c',
   env: 'QUORATE_CONFIG',
-  placeholder: 'FILE',
   group: 'Output',
   describe: 'Read settings from this YAML file',
   defaultText: './quorate.yaml, else ~/.config/quorate/config.yaml',
-  completes: 'file',
-  schema: path.optional(),
 });
 
 export const defaultCluster = 'default';
@@ -96,25 +121,19 @@ export const connectionSettings = {
     describe: 'NATS user',
     schema: anyText.optional(),
   }),
-  passwordFile: setting({
+  passwordFile: fileSetting({
     flag: 'password-file',
     env: 'QUORATE_PASSWORD_FILE',
     key: 'passwordFile',
-    placeholder: 'FILE',
     group: 'Connection',
-    completes: 'file',
     describe: 'File that holds the password of --user; or give the password as QUORATE_PASSWORD',
-    schema: path.optional(),
   }),
-  tokenFile: setting({
+  tokenFile: fileSetting({
     flag: 'token-file',
     env: 'QUORATE_TOKEN_FILE',
     key: 'tokenFile',
-    placeholder: 'FILE',
     group: 'Connection',
-    completes: 'file',
     describe: 'File that holds a NATS token; or give the token as QUORATE_TOKEN',
-    schema: path.optional(),
   }),
   password: setting({
     env: 'QUORATE_PASSWORD',
@@ -132,45 +151,37 @@ export const connectionSettings = {
     describe: 'NATS token',
     schema: anyText.optional(),
   }),
-  nkeySeedFile: setting({
+  nkeySeedFile: fileSetting({
     flag: 'nkey-seed-file',
     env: 'QUORATE_NKEY_SEED_FILE',
     key: 'nkeySeedFile',
-    placeholder: 'FILE',
     group: 'Connection',
-    completes: 'file',
     describe: 'File that holds an NKey seed',
-    schema: path.optional(),
   }),
-  credsFile: setting({
+  credsFile: fileSetting({
     flag: 'creds-file',
     env: 'QUORATE_CREDS_FILE',
     key: 'credsFile',
-    placeholder: 'FILE',
     group: 'Connection',
-    completes: 'file',
     describe:
       'Credentials file with a JWT and a seed, as made by `quorate auth` or nsc; NATS_CREDS is the last fallback',
-    schema: path.optional(),
   }),
   tlsCa: tlsSetting('ca', 'Certificate authority that must have signed the certificate of the NATS server'),
   tlsCert: tlsSetting('cert', 'Client certificate to present to the NATS server'),
   tlsKey: tlsSetting('key', 'Private key of --tls-cert'),
-  tlsFirst: setting({
+  tlsFirst: switchSetting({
     flag: 'tls-first',
     env: 'QUORATE_TLS_FIRST',
     key: 'tls.first',
     group: 'Connection',
     describe: 'Perform the TLS handshake before the server sends its INFO, for NATS servers with `handshake_first`',
-    schema: onOff,
   }),
-  insecure: setting({
+  insecure: switchSetting({
     flag: 'insecure',
     env: 'QUORATE_INSECURE',
     key: 'insecure',
     group: 'Connection',
     describe: 'Allow NATS servers on other machines without authentication or TLS; a warning is shown everywhere',
-    schema: onOff,
   }),
 } as const satisfies SettingTable;
 
@@ -199,7 +210,7 @@ export const clientSettings = {
     defaultText: 'your login name',
     schema: text(identifierSchema)
       .optional()
-      .transform((given) => given ?? loginName()),
+      .transform((given) => given ?? loginName('unknown')),
   }),
   timeoutMs: setting({
     flag: 'timeout',
@@ -219,36 +230,31 @@ export const clientSettings = {
  * `--yes`. Every command that changes something accepts it, even if it never prompts, so that scripts can always pass
  * it.
  */
-export const yesSetting = setting({
+export const yesSetting = switchSetting({
   flag: 'yes',
   alias: 'y',
-  group: 'Options',
   describe: 'Do not ask for confirmation',
-  schema: onOff,
 });
 
 /** `--dry-run`. The values `client` and `server` are accepted because kubectl requires one of them. */
 export const dryRunSetting = (describe = 'Only show what it would do'): Setting<boolean> =>
-  setting({ flag: 'dry-run', alsoTrue: ['client', 'server'], group: 'Options', describe, schema: onOff });
+  switchSetting({ flag: 'dry-run', alsoTrue: ['client', 'server'], describe });
 
 /** `--i-understand NAME`, which is required in addition to --yes to confirm an irreversible action. */
 export const understoodSetting = (placeholder: string, describe: string): Setting<string | undefined> =>
-  setting({ flag: 'i-understand', placeholder, group: 'Options', describe, schema: anyText.optional() });
+  setting({ flag: 'i-understand', placeholder, describe, schema: anyText.optional() });
 
 /** `--watch`, which every list command accepts. */
-export const watchSetting = setting({
+export const watchSetting = switchSetting({
   flag: 'watch',
   alias: 'w',
-  group: 'Options',
   describe: 'Refresh every second, until Ctrl-C',
-  schema: onOff,
 });
 
 /** `--request-id`, for commands that change the model or the cluster. */
 export const requestIdSetting = setting({
   flag: 'request-id',
   placeholder: 'ID',
-  group: 'Options',
   describe:
     'Your own id for this change: if you repeat the command with it, the change is made only once, and the result is the same',
   defaultText: 'one is made',
@@ -256,22 +262,30 @@ export const requestIdSetting = setting({
   schema: text(requestIdSchema.max(56, 'must be at most 56 characters')).optional(),
 });
 
+export const nodeSetting = (describe: string, defaultText: string, completes: Completes = 'controller') =>
+  setting({
+    flag: 'node',
+    placeholder: 'ID',
+    completes,
+    describe,
+    defaultText,
+    schema: text(nodeIdSchema).optional(),
+  });
+
 /** Flag for the id of a controller. Each command describes its use and whether it is required. */
 export const controllerIdFlag = {
   flag: 'id',
   env: 'QUORATE_NODE_ID',
   key: 'node.id',
   placeholder: 'ID',
-  group: 'Options',
 } as const;
 
-/** Flag for the data directory of a controller. */
+/** Flag for a data directory, with a controller's key in the config file. */
 export const dataDirectoryFlag = {
   flag: 'data-dir',
   env: 'QUORATE_DATA_DIR',
   key: 'node.dataDir',
   placeholder: 'DIR',
-  group: 'Options',
   completes: 'directory',
 } as const;
 
@@ -285,13 +299,9 @@ export const dataDirectorySetting = setting({
 
 /** The data directory of a router. The router creates its key there when it enrols, and later runs from it. */
 export const routerDirectorySetting = setting({
-  flag: 'data-dir',
-  env: 'QUORATE_DATA_DIR',
+  ...dataDirectoryFlag,
   key: 'router.dataDir',
-  placeholder: 'DIR',
-  group: 'Options',
   required: true,
-  completes: 'directory',
   describe: 'Data directory, for this router only; created if missing',
   schema: path,
 });
@@ -300,12 +310,10 @@ export const routerDirectorySetting = setting({
  * Hidden flag for running as a child process. The process stops when standard input closes, which happens no matter how
  * the parent ends.
  */
-export const parentSetting = setting({
+export const parentSetting = switchSetting({
   flag: 'exit-with-parent',
-  group: 'Options',
   hidden: true,
   describe: 'Stop when standard input closes',
-  schema: onOff,
 });
 
 export const logFormatSetting = (key: string): Setting<'json' | 'text' | undefined> =>
@@ -368,10 +376,10 @@ function parseUrl(given: string): URL | null {
   return URL.parse(given.includes('://') ? given : `nats://${given}`);
 }
 
-function loginName(): string {
+export function loginName(fallback: string): string {
   try {
     return toIdentifier(userInfo().username);
   } catch {
-    return 'unknown';
+    return fallback;
   }
 }

@@ -3,9 +3,9 @@ import { createHash } from 'node:crypto';
 import { existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { parseOrUndefined } from '../../../messaging/util/atomic-file.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
 import type { AuthStore } from '../../admin/auth/store.js';
-import { jsonIn } from '../bundle.js';
 
 const progressSchema = z.object({ basis: z.string(), at: z.number(), renewed: z.array(z.string()) });
 const resumableMs = 24 * 3_600_000;
@@ -22,7 +22,7 @@ function basisOf(store: AuthStore): string {
 
 export function renewedHosts(store: AuthStore, now: number): readonly string[] {
   if (!existsSync(fileOf(store))) return [];
-  const { data } = progressSchema.safeParse(jsonIn(readTextFile(fileOf(store))));
+  const { data } = progressSchema.safeParse(parseOrUndefined(readTextFile(fileOf(store))));
   return data?.basis === basisOf(store) && Math.abs(now - data.at) < resumableMs ? data.renewed : [];
 }
 

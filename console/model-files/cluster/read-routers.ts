@@ -1,16 +1,16 @@
-/** Reads all pages of the lists of routers. */
+/** Reads all pages of the lists of routers and entities. */
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import { pollUntil } from '../../../messaging/util/poll.js';
 
-const pageLimit = 500;
+export const pageLimit = 500;
 
-export async function routerEntities(client: ApiClient): Promise<readonly Entity[]> {
+export async function allOfKind(client: ApiClient, kind: string, limit = 1_000): Promise<readonly Entity[]> {
   const found: Entity[] = [];
   for (;;) {
-    const page = await client.request('model.list', { kind: 'router', after: found.at(-1)?.id, limit: pageLimit });
+    const page = await client.request('model.list', { kind, after: found.at(-1)?.id, limit });
     found.push(...page.entities);
     if (!page.more || page.entities.length === 0) return found;
   }

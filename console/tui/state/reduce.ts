@@ -107,10 +107,14 @@ function afterInput(before: State, [state, effects]: Step<State>): Step<State> {
 
 /** Applies several messages in order. */
 export function reduceAll(state: State, messages: readonly Message[]): Step<State> {
+  return inOrder(state, messages, reduce);
+}
+
+function inOrder<T>(state: State, items: readonly T[], apply: (state: State, item: T) => Step<State>): Step<State> {
   const effects: Effect[] = [];
   let current = state;
-  for (const message of messages) {
-    const [next, wanted] = reduce(current, message);
+  for (const item of items) {
+    const [next, wanted] = apply(current, item);
     current = next;
     effects.push(...wanted);
   }
@@ -211,12 +215,5 @@ const polls: readonly ((state: State) => Step<State>)[] = [
 
 /** Requests data that is not published. Each kind has its own interval and one request at a time. */
 function poll(state: State): Step<State> {
-  const effects: Effect[] = [];
-  let current = state;
-  for (const each of polls) {
-    const [next, wanted] = each(current);
-    current = next;
-    effects.push(...wanted);
-  }
-  return [current, effects];
+  return inOrder(state, polls, (current, each) => each(current));
 }

@@ -305,25 +305,30 @@ export interface View {
   readonly history: readonly string[];
 }
 
-/** Times that the console takes itself are steady times. Times from controllers are timestamps: see `wallTime`. */
-export interface State extends Moment {
-  readonly startedAt: number;
+/** The part of the state that is given when the console starts. */
+interface Given extends Moment {
   readonly cluster: string;
-  readonly origin: Origin;
   readonly operator: string;
   readonly version: string;
   /** Makes the request ids of this console unique, together with a counter. */
   readonly nonce: string;
-  readonly count: number;
   /** While locked, the console makes no changes. */
   readonly locked: boolean;
-  /** NATS refuses changes from the operator's credentials. */
-  readonly readOnly: boolean;
   readonly theme: ThemeName;
   /** Number of colours that the terminal shows. */
   readonly colorDepth: ColorDepth;
-  readonly keymap: Keymap;
   readonly size: { readonly columns: number; readonly rows: number };
+  readonly stageDefaults?: StageDefaults | undefined;
+}
+
+/** Times that the console takes itself are steady times. Times from controllers are timestamps: see `wallTime`. */
+export interface State extends Given {
+  readonly startedAt: number;
+  readonly origin: Origin;
+  readonly count: number;
+  /** NATS refuses changes from the operator's credentials. */
+  readonly readOnly: boolean;
+  readonly keymap: Keymap;
   /** First line of the last page of the text that was drawn last. Only the screen knows how long its text is. */
   readonly lastPageTop: number;
   readonly connection: Connection;
@@ -332,7 +337,6 @@ export interface State extends Moment {
   readonly routers: RouterData;
   readonly routerEntities: RouterEntities;
   readonly rollout: RolloutData;
-  readonly stageDefaults?: StageDefaults | undefined;
   readonly rejections: RejectionData;
   readonly events: EventData;
   readonly history: HistoryData;
@@ -348,21 +352,12 @@ export interface State extends Moment {
   readonly view: View;
 }
 
-export interface StartingPoint extends Moment {
-  readonly cluster: string;
+export interface StartingPoint extends Given {
   readonly origin?: Origin | undefined;
-  readonly operator: string;
-  readonly version: string;
-  readonly nonce: string;
-  readonly locked: boolean;
-  readonly theme: ThemeName;
-  readonly colorDepth: ColorDepth;
-  readonly stageDefaults?: StageDefaults | undefined;
   /** Default: the built-in keys. */
   readonly keymap?: Keymap;
   /** Commands typed into the palette of earlier consoles, newest last. */
   readonly history?: readonly string[];
-  readonly size: { readonly columns: number; readonly rows: number };
 }
 
 const untouchedList: ListView = { index: 0, id: null, top: 0, filter: '', marks: [], sort: null };

@@ -14,11 +14,11 @@ import { userClaimsOf } from '../../../../messaging/nats/creds.js';
 import { entriesInTags } from '../../../../messaging/revocation.js';
 import { type KeyEntry, type KeyHolder, keyPageMax } from '../../../../messaging/schemas/keys.js';
 import { readTextFile } from '../../../../messaging/util/text-file.js';
+import { allOfKind } from '../../../model-files/cluster/read-routers.js';
 import { type Access, flagsOf, withControllers } from '../access.js';
 import { isQuorumHeard } from '../controller-checks.js';
 import { systemUser } from '../deployment.js';
 import { earlierEntry, entriesOf, withEntries } from '../key-entries.js';
-import { allOfKind } from '../model-mark.js';
 import type { AuthStore } from '../store.js';
 
 export type RecordedKey = Pick<KeyEntry, 'role' | 'name' | 'publicKey'>;

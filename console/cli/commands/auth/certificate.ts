@@ -13,8 +13,8 @@ import { fileNames } from '../../../admin/auth/nats-config.js';
 import { readPlan } from '../../../admin/auth/plan-file.js';
 import { reload } from '../../../admin/auth/reload.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
-import { setting, yesSetting } from '../../config/common.js';
-import { list, onOff, text } from '../../config/setting.js';
+import { setting, switchSetting, yesSetting } from '../../config/common.js';
+import { list, text } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { usageError } from '../command.js';
 import { accessOf, done, folderSetting, openStore, pending, reachSettings } from './common.js';
@@ -31,16 +31,13 @@ export const authCertificateCommand = defineFolderCommand({
       flag: 'nats-host',
       placeholder: 'HOST,...',
       repeatable: true,
-      group: 'Options',
       describe: 'Names or addresses of the hosts of the NATS servers, as clients reach them',
       defaultText: 'as before',
       schema: z.union([z.undefined(), list(text(hostSchema))]),
     }),
-    authority: setting({
+    authority: switchSetting({
       flag: 'authority',
-      group: 'Options',
       describe: 'Also renew the certificate authority for ten years. It keeps its key, so clients stay connected',
-      schema: onOff,
     }),
     yes: yesSetting,
   },

@@ -19,8 +19,8 @@ import { modeOf } from '../../../admin/auth/mode.js';
 import { signingKeyFile } from '../../../admin/auth/operator/signing-keys.js';
 import { readPlan, stayingHosts } from '../../../admin/auth/plan-file.js';
 import { AuthStore } from '../../../admin/auth/store.js';
-import { connectionSettings, setting } from '../../config/common.js';
-import { choice, onOff, path, type SettingTable, text } from '../../config/setting.js';
+import { connectionSettings, setting, switchSetting } from '../../config/common.js';
+import { choice, path, type SettingTable, text } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { argument, type ExitCode, usageError } from '../command.js';
 
@@ -29,7 +29,6 @@ export const folderSetting = setting({
   env: 'QUORATE_AUTH_DIR',
   key: 'auth.dir',
   placeholder: 'DIR',
-  group: 'Options',
   completes: 'directory',
   describe: 'Folder with the seeds and the configuration of nats-server; anyone who can read it has full access',
   defaultText: './quorate-auth',
@@ -49,13 +48,11 @@ export const reachSettings = {
   tlsFirst: connectionSettings.tlsFirst,
 } as const satisfies SettingTable;
 
-export const acceptUntestedSetting = setting({
+export const acceptUntestedSetting = switchSetting({
   flag: 'accept-untested',
   env: 'QUORATE_AUTH_ACCEPT_UNTESTED',
   key: 'auth.acceptUntested',
-  group: 'Options',
   describe: 'Trust the confirmation of a server or leaf node that cannot be tested from this machine',
-  schema: onOff,
 });
 
 export const roleArgument = argument({

@@ -40,7 +40,6 @@ export const authEnrolCommand = defineFolderCommand({
     valid: setting({
       flag: 'valid',
       placeholder: 'TIME',
-      group: 'Options',
       describe: 'How long the token is valid',
       defaultText: formatDuration(validDefaultMs),
       schema: durationMs(validMinMs, validMaxMs).default(validDefaultMs),
@@ -48,7 +47,6 @@ export const authEnrolCommand = defineFolderCommand({
     scope: setting({
       flag: 'scope',
       placeholder: 'whole|own',
-      group: 'Options',
       describe: "What the key can read: the whole model, or only the router's own part",
       defaultText: 'its previous scope, else whole',
       schema: choice(['whole', 'own']).optional(),
@@ -57,7 +55,6 @@ export const authEnrolCommand = defineFolderCommand({
       flag: 'router-nats',
       placeholder: 'URL,...',
       repeatable: true,
-      group: 'Options',
       describe: 'NATS servers that the router will connect to',
       defaultText: 'its leaf node, else --nats',
       schema: reachSetting.schema,

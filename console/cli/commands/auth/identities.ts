@@ -43,7 +43,6 @@ export const authAddCommand = defineFolderCommand({
     access: setting({
       flag: 'access',
       placeholder: 'admin|read-only',
-      group: 'Options',
       choices: [...operatorAccesses],
       describe: 'What an operator may do',
       defaultText: 'read-only',
@@ -52,7 +51,6 @@ export const authAddCommand = defineFolderCommand({
     publicKey: setting({
       flag: 'public-key',
       placeholder: 'KEY',
-      group: 'Options',
       describe: 'Public NKey (U...) of a key created elsewhere',
       schema: anyText.refine(isPublicUserKey, 'is not a public user NKey').optional(),
     }),

@@ -13,8 +13,8 @@ import { hostSchema } from '../../../admin/auth/host.js';
 import { keysFor } from '../../../admin/auth/keys.js';
 import { modeOf } from '../../../admin/auth/mode.js';
 import { fileNames } from '../../../admin/auth/nats-config.js';
-import { connectionSettings, setting, yesSetting } from '../../config/common.js';
-import { anyText, choice, integer, list, onOff, path, text } from '../../config/setting.js';
+import { connectionSettings, setting, switchSetting, yesSetting } from '../../config/common.js';
+import { anyText, choice, integer, list, path, text } from '../../config/setting.js';
 import { defineGroup, usageError } from '../command.js';
 import { connectionFlags, done, folderSetting, openStore } from './common.js';
 import { defineFolderCommand } from './folder-command.js';
@@ -50,7 +50,6 @@ export const authInitCommand = defineFolderCommand({
     mode: setting({
       flag: 'mode',
       placeholder: 'static|operator',
-      group: 'Options',
       choices: [...keyModes],
       describe:
         "static: the keys are listed in the configuration of nats-server. operator (recommended): they are JWTs of NATS's operator mode",
@@ -61,7 +60,6 @@ export const authInitCommand = defineFolderCommand({
       flag: 'nats-host',
       placeholder: 'HOST,...',
       repeatable: true,
-      group: 'Options',
       describe: 'Names or addresses of the hosts of the NATS servers, as clients reach them',
       defaultText: defaultHost,
       schema: hostList.default([defaultHost]),
@@ -69,7 +67,6 @@ export const authInitCommand = defineFolderCommand({
     port: setting({
       flag: 'nats-port',
       placeholder: 'PORT',
-      group: 'Options',
       describe: 'Port of the NATS servers',
       defaultText: String(defaultPort),
       schema: integer(1, 65_535).default(defaultPort),
@@ -78,7 +75,6 @@ export const authInitCommand = defineFolderCommand({
       flag: 'controller-ids',
       placeholder: 'ID,...',
       repeatable: true,
-      group: 'Options',
       describe: 'Ids of the controllers',
       defaultText: 'ctrl1,ctrl2,ctrl3',
       schema: list(text(nodeIdSchema)).default(['ctrl1', 'ctrl2', 'ctrl3']),
@@ -87,7 +83,6 @@ export const authInitCommand = defineFolderCommand({
       flag: 'operator-names',
       placeholder: 'NAME,...',
       repeatable: true,
-      group: 'Options',
       describe: 'Names of operators who may change everything',
       defaultText: 'admin',
       schema: list(text(nodeIdSchema)).default(['admin']),
@@ -95,7 +90,6 @@ export const authInitCommand = defineFolderCommand({
     natsFolder: setting({
       flag: 'nats-folder',
       placeholder: 'DIR',
-      group: 'Options',
       describe: 'Where the folder nats/, or hosts/HOST, will be on the hosts of the NATS servers',
       defaultText: 'where it is created',
       schema: path.optional(),
@@ -103,7 +97,6 @@ export const authInitCommand = defineFolderCommand({
     reloadCommand: setting({
       flag: 'reload-command',
       placeholder: 'COMMAND',
-      group: 'Options',
       describe: reloadCommandText,
       defaultText: 'SIGHUP to the nats-server of this machine',
       schema: anyText.optional(),
@@ -212,15 +205,12 @@ export const authSetCommand = defineFolderCommand({
     reloadCommand: setting({
       flag: 'reload-command',
       placeholder: 'COMMAND',
-      group: 'Options',
       describe: reloadCommandText,
       schema: anyText.optional(),
     }),
-    signal: setting({
+    signal: switchSetting({
       flag: 'reload-by-signal',
-      group: 'Options',
       describe: 'Remove the command: send SIGHUP to the nats-server of this machine',
-      schema: onOff,
     }),
     yes: yesSetting,
   },

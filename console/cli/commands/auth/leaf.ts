@@ -13,8 +13,8 @@ import { operatorMode } from '../../../admin/auth/keys.js';
 import { withInstalledCertificate } from '../../../admin/auth/leaf-certificates.js';
 import { fileNames } from '../../../admin/auth/nats-config.js';
 import { readPlan, stayingHosts } from '../../../admin/auth/plan-file.js';
-import { setting, yesSetting } from '../../config/common.js';
-import { integer, list, onOff, path, text } from '../../config/setting.js';
+import { setting, switchSetting, yesSetting } from '../../config/common.js';
+import { integer, list, path, text } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { argument, type ExitCode, usageError } from '../command.js';
 import {
@@ -52,7 +52,6 @@ export const authLeafCommand = defineFolderCommand({
     host: setting({
       flag: 'host',
       placeholder: 'HOST',
-      group: 'Options',
       describe: 'Its name or address, as its routers reach it',
       defaultText: 'as before',
       schema: text(hostSchema).optional(),
@@ -60,7 +59,6 @@ export const authLeafCommand = defineFolderCommand({
     port: setting({
       flag: 'port',
       placeholder: 'PORT',
-      group: 'Options',
       describe: 'Its port for routers',
       defaultText: `as before, or ${defaultPort}`,
       schema: integer(1, 65_535).optional(),
@@ -68,7 +66,6 @@ export const authLeafCommand = defineFolderCommand({
     routers: setting({
       flag: 'routers',
       placeholder: 'ID,...',
-      group: 'Options',
       describe: 'Ids of all routers behind it, including those that will enrol later',
       defaultText: 'as before',
       schema: z.union([z.undefined(), list(text(identifierSchema))]),
@@ -76,7 +73,6 @@ export const authLeafCommand = defineFolderCommand({
     folder: setting({
       flag: 'nats-folder',
       placeholder: 'DIR',
-      group: 'Options',
       describe: 'Where the folder will be on that host',
       defaultText: `as before, or ${defaultFolder}`,
       schema: path.optional(),
@@ -84,17 +80,14 @@ export const authLeafCommand = defineFolderCommand({
     stateFolder: setting({
       flag: 'state-folder',
       placeholder: 'DIR',
-      group: 'Options',
       describe: 'Where its server keeps the revocations',
       defaultText: `as before, or ${defaultStateFolder}`,
       schema: path.optional(),
     }),
-    dropOld: setting({
+    dropOld: switchSetting({
       flag: 'drop-old',
-      group: 'Options',
       describe:
         'Create nothing, but revoke the links before the one that this leaf node uses, and record that its new certificate is installed',
-      schema: onOff,
     }),
     yes: yesSetting,
   },

@@ -5,11 +5,9 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { type Access, flagsOf, keyPathOf } from '../../../admin/auth/access.js';
 import { identityOf, known } from '../../../admin/auth/deployment.js';
-import type { Applied } from '../../../admin/auth/effect.js';
-import { appliedJson } from '../../../admin/auth/effect.js';
+import { type Applied, appliedJson } from '../../../admin/auth/effect.js';
 import { modeOf } from '../../../admin/auth/mode.js';
-import { setting } from '../../config/common.js';
-import { onOff } from '../../config/setting.js';
+import { switchSetting } from '../../config/common.js';
 import type { Output } from '../../output/output.js';
 import { type ExitCode, usageError } from '../command.js';
 import {
@@ -37,17 +35,13 @@ export const authRotateCommand = defineFolderCommand({
   settings: {
     directory: folderSetting,
     ...reachSettings,
-    keepOld: setting({
+    keepOld: switchSetting({
       flag: 'keep-old',
-      group: 'Options',
       describe: 'Keep the old key valid too, for now',
-      schema: onOff,
     }),
-    dropOld: setting({
+    dropOld: switchSetting({
       flag: 'drop-old',
-      group: 'Options',
       describe: 'Create no new key, but revoke the old one that --keep-old kept',
-      schema: onOff,
     }),
     acceptsUntested: acceptUntestedSetting,
     ...keyWorkflowSettings,

@@ -30,7 +30,6 @@ const configuredId = (env: string, key: string) =>
   setting({
     env,
     key,
-    group: 'Options',
     hidden: true,
     describe: 'Id of the service whose credentials these are',
     schema: text(identifierSchema).optional(),
@@ -70,7 +69,6 @@ export const checkNatsCommand = defineCommand({
     role: setting({
       flag: 'role',
       placeholder: 'ROLE',
-      group: 'Options',
       choices: ['controller', 'router', 'operator', 'read-only'],
       describe:
         'Whose permissions to test: controller, router, operator, or read-only (an operator who may change nothing). A config file with `node.id` or `router.id` implies the role of that service, and a creds file from `quorate auth` implies the role of its owner',
@@ -80,7 +78,6 @@ export const checkNatsCommand = defineCommand({
     id: setting({
       flag: 'id',
       placeholder: 'NAME',
-      group: 'Options',
       describe:
         'Id of the controller or router, or name of the operator, whose credentials these are; `node.id` or `router.id` of the config file also gives it',
       defaultText: 'for an operator --as, else "check"',

@@ -15,8 +15,8 @@ import { jsonBytes } from '../../../../messaging/util/json-size.js';
 import { eventRowOf } from '../../../presentation/event-row.js';
 import { formatCount, formatTime } from '../../../presentation/format.js';
 import { fitted } from '../../../presentation/text.js';
-import { clientSettings, setting, watchSetting } from '../../config/common.js';
-import { anyText, choice, integer, list, onOff, pastTime } from '../../config/setting.js';
+import { clientSettings, setting, switchSetting, watchSetting } from '../../config/common.js';
+import { anyText, choice, integer, list, pastTime } from '../../config/setting.js';
 import { type Output, styleOf } from '../../output/output.js';
 import { type CommandContext, defineCommand, usageError } from '../command.js';
 import { type Session, withSession } from '../session.js';
@@ -41,7 +41,6 @@ export const eventsCommand = defineCommand({
       alias: 'n',
       placeholder: 'NAME,...',
       repeatable: true,
-      group: 'Options',
       choices: namespaces,
       describe: 'Only these namespaces: cluster, router, entityChange, alert',
       schema: list(choice(namespaces)).optional(),
@@ -51,14 +50,12 @@ export const eventsCommand = defineCommand({
       alias: 't',
       placeholder: 'TYPE,...',
       repeatable: true,
-      group: 'Options',
       describe: 'Only these types, such as leadership.gained, router-online or created',
       schema: list(anyText).optional(),
     }),
     kinds: setting({
       flag: 'kind',
       placeholder: 'KIND,...',
-      group: 'Options',
       choices: historyKinds,
       describe: 'Only these kinds: alert, election, member, operation, router, model',
       schema: list(choice(historyKinds)).optional(),
@@ -67,7 +64,6 @@ export const eventsCommand = defineCommand({
       flag: 'router',
       placeholder: 'ID,...',
       repeatable: true,
-      group: 'Options',
       completes: 'router',
       describe: 'Only events about these routers',
       schema: list(anyText).optional(),
@@ -75,7 +71,6 @@ export const eventsCommand = defineCommand({
     since: setting({
       flag: 'since',
       placeholder: 'INDEX',
-      group: 'Options',
       describe:
         'Start in the past: 2h, 3d or a time such as 2026-12-20T09:30. A plain number is an index, and starts with the changes of the model after it; 0 starts with the oldest change that is kept',
       schema: sinceSchema.optional(),
@@ -83,23 +78,19 @@ export const eventsCommand = defineCommand({
     until: setting({
       flag: 'until',
       placeholder: 'TIME',
-      group: 'Options',
       describe: 'Stop at this time in the past, given as in --since',
       schema: pastTime().optional(),
     }),
     count: setting({
       flag: 'count',
       placeholder: 'N',
-      group: 'Options',
       describe: 'Stop after this many events',
       schema: integer(1, Number.MAX_SAFE_INTEGER).optional(),
     }),
     watch: setting({ ...watchSetting, describe: 'Has no effect, because this command follows events by default' }),
-    once: setting({
+    once: switchSetting({
       flag: 'no-follow',
-      group: 'Options',
       describe: 'With --since: stop after the newest event, instead of waiting for more',
-      schema: onOff,
     }),
     ...clientSettings,
   },

@@ -25,7 +25,6 @@ export const incidentsCommand = defineCommand({
     since: setting({
       flag: 'since',
       placeholder: 'TIME',
-      group: 'Options',
       describe: 'Only incidents since this time: 2h, 3d, or a time such as 2026-12-20T09:30',
       defaultText: '7d',
       schema: pastTime().optional(),
@@ -33,7 +32,6 @@ export const incidentsCommand = defineCommand({
     until: setting({
       flag: 'until',
       placeholder: 'TIME',
-      group: 'Options',
       describe: 'Only incidents until this time',
       schema: pastTime().optional(),
     }),

@@ -14,12 +14,12 @@ import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { readCluster } from '../../../admin/cluster-view.js';
 import { isReadOnly } from '../../../admin/read-only.js';
 import { formatBytes } from '../../../presentation/format.js';
-import { clientSettings, setting, yesSetting } from '../../config/common.js';
-import { anyText, onOff } from '../../config/setting.js';
+import { clientSettings, nodeSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
+import { anyText } from '../../config/setting.js';
 import { ProgressLine } from '../../output/progress.js';
 import { argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
 import { type ClientSettings, withSession } from '../session.js';
-import { nodeSetting, wholeFileMaxMs } from './snapshot.js';
+import { wholeFileMaxMs } from './snapshot.js';
 
 export const snapshotSaveCommand = defineCommand({
   path: ['snapshot', 'save'],
@@ -40,11 +40,10 @@ export const snapshotSaveCommand = defineCommand({
     name: setting({
       flag: 'name',
       placeholder: 'NAME',
-      group: 'Options',
       describe: 'Save this snapshot of `quorate snapshot list` instead of a new one',
       schema: anyText.optional(),
     }),
-    force: setting({ flag: 'force', group: 'Options', describe: 'Replace FILE if it exists', schema: onOff }),
+    force: switchSetting({ flag: 'force', describe: 'Replace FILE if it exists' }),
     yes: yesSetting,
     ...clientSettings,
   },

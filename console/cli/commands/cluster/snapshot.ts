@@ -1,15 +1,21 @@
 /** `quorate snapshot`: writes, lists and verifies snapshots of the model. */
 import { resolve } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
-import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import type { SnapshotView } from '../../../../messaging/schemas/api.js';
 import { readCluster } from '../../../admin/cluster-view.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { snapshotColumns } from '../../../presentation/columns/snapshots.js';
 import { countsInWords, formatBytes } from '../../../presentation/format.js';
-import { clientSettings, requestIdSetting, setting, watchSetting, yesSetting } from '../../config/common.js';
-import { anyText, text } from '../../config/setting.js';
+import {
+  clientSettings,
+  nodeSetting,
+  requestIdSetting,
+  setting,
+  watchSetting,
+  yesSetting,
+} from '../../config/common.js';
+import { anyText } from '../../config/setting.js';
 import { printedColumns } from '../../output/shared-columns.js';
 import { tableLines } from '../../output/table.js';
 import { printList, type Shown } from '../../output/watch.js';
@@ -19,17 +25,6 @@ import { listSnapshots, type SnapshotList } from './list-snapshots.js';
 
 /** Timeout for writing or reading a whole snapshot. Either takes half a minute for a million entities. */
 export const wholeFileMaxMs = 300_000;
-
-export const nodeSetting = (describe: string, defaultText: string) =>
-  setting({
-    flag: 'node',
-    placeholder: 'ID',
-    group: 'Options',
-    completes: 'controller',
-    describe,
-    defaultText,
-    schema: text(nodeIdSchema).optional(),
-  });
 
 export const snapshotGroup = defineGroup({
   path: ['snapshot'],
@@ -51,7 +46,6 @@ export const snapshotCreateCommand = defineCommand({
     name: setting({
       flag: 'name',
       placeholder: 'FILE',
-      group: 'Options',
       describe: 'Name of the file, in the backup directory of the controller',
       defaultText: 'made from the time',
       schema: anyText.optional(),

@@ -19,7 +19,7 @@ import { wallTime } from '../../../../messaging/util/steady-time.js';
 import { softwareVersion } from '../../../../messaging/version.js';
 import { readCluster } from '../../../admin/cluster-view.js';
 import { clockStamp, formatBytes, plural } from '../../../presentation/format.js';
-import { clientSettings, setting, yesSetting } from '../../config/common.js';
+import { clientSettings, fileSetting, setting, yesSetting } from '../../config/common.js';
 import { durationMs, path, repeated } from '../../config/setting.js';
 import { type ArchivedFile, tarOf } from '../../output/tar.js';
 import { type CommandContext, defineCommand } from '../command.js';
@@ -38,20 +38,15 @@ export const supportBundleCommand = defineCommand({
   description:
     'Contains status, health, members, operations, routers, the history of events with its incidents, the events and metrics received while it listens, the last changes of the model, the configuration without secrets, and the logs you name. For entities, it contains only kind, id, name and version. It also works if the cluster is down, and says what could not be collected, and why.',
   settings: {
-    output: setting({
+    output: fileSetting({
       flag: 'output',
       alias: 'o',
-      placeholder: 'FILE',
-      group: 'Options',
-      completes: 'file',
       describe: 'Where to write it',
       defaultText: './quorate-support-CLUSTER-TIME.tar.gz',
-      schema: path.optional(),
     }),
     listenMs: setting({
       flag: 'listen',
       placeholder: 'TIME',
-      group: 'Options',
       describe: 'How long to listen to events and metrics',
       defaultText: '10s',
       schema: durationMs(0, 600_000)
@@ -62,7 +57,6 @@ export const supportBundleCommand = defineCommand({
       flag: 'log',
       placeholder: 'FILE',
       repeatable: true,
-      group: 'Options',
       completes: 'file',
       describe: 'Include this log of a controller, router or nats-server (at most the last 8 MiB)',
       schema: repeated(path),

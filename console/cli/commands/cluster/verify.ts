@@ -8,8 +8,8 @@ import { formatPosition } from '../../../../messaging/position.js';
 import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
 import { readCluster } from '../../../admin/cluster-view.js';
 import { listed } from '../../../presentation/format.js';
-import { clientSettings, setting, yesSetting } from '../../config/common.js';
-import { durationMs, onOff } from '../../config/setting.js';
+import { clientSettings, setting, switchSetting, yesSetting } from '../../config/common.js';
+import { durationMs } from '../../config/setting.js';
 import { type CommandContext, defineCommand } from '../command.js';
 import { withSession } from '../session.js';
 
@@ -20,11 +20,9 @@ export const verifyCommand = defineCommand({
     'Each member hashes its whole model at the same position, while writes continue. Members that do not reach that position in time are listed. The leader runs the same comparison on a schedule, and immediately if this command finds a difference, and then raises an alarm that names the minority. Exit code 1 if models differ, or if fewer than two of several members could be compared.',
   changes: (_words, flags) => flags['acknowledge'] !== undefined,
   settings: {
-    acknowledge: setting({
+    acknowledge: switchSetting({
       flag: 'acknowledge',
-      group: 'Options',
       describe: 'If all members hold the same model, clear the alarm voted-after-loss',
-      schema: onOff,
     }),
     yes: yesSetting,
     ...clientSettings,

@@ -31,7 +31,6 @@ export const logLevelCommand = defineCommand({
     forMs: setting({
       flag: 'for',
       placeholder: 'TIME',
-      group: 'Options',
       describe: 'Only for this long, such as 10m',
       defaultText: 'until it is set again',
       schema: durationMs(1_000, 86_400_000).optional(),

@@ -18,10 +18,11 @@ import {
   dryRunSetting,
   requestIdSetting,
   setting,
+  switchSetting,
   understoodSetting,
   yesSetting,
 } from '../../config/common.js';
-import { anyText, list, onOff, text } from '../../config/setting.js';
+import { anyText, list, text } from '../../config/setting.js';
 import { isOutdated } from '../../output/confirm.js';
 import { argument, type CommandContext, defineCommand } from '../command.js';
 import { withSession } from '../session.js';
@@ -43,17 +44,14 @@ const optionSettings = {
   leaveBehind: setting({
     flag: 'leave-behind',
     placeholder: 'ID,...',
-    group: 'Options',
     completes: 'controller',
     repeatable: true,
     describe: 'Discard the entries that these reachable members have and the chosen survivor lacks',
     schema: list(text(nodeIdSchema)).optional(),
   }),
-  fromRemoved: setting({
+  fromRemoved: switchSetting({
     flag: 'from-removed',
-    group: 'Options',
     describe: 'Allow continuing with a controller that was removed from the cluster',
-    schema: onOff,
   }),
   dryRun: dryRunSetting('Show what the survivors hold, and change nothing'),
   yes: setting({ ...yesSetting, describe: 'Do not ask for confirmation; needs --i-understand' }),
@@ -87,7 +85,6 @@ export const recoverCommand = defineCommand({
     id: setting({
       flag: 'id',
       placeholder: 'ID',
-      group: 'Options',
       describe: 'With --data-dir: id of the controller, if the directory no longer records it',
       defaultText: 'as the directory says',
       schema: text(nodeIdSchema).optional(),
@@ -95,7 +92,6 @@ export const recoverCommand = defineCommand({
     owner: setting({
       flag: 'owner-cluster',
       placeholder: 'NAME',
-      group: 'Options',
       describe: 'With --data-dir: name of its cluster, if the directory no longer records it',
       defaultText: 'as the directory says',
       schema: text(identifierSchema).optional(),

@@ -5,8 +5,14 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { beforeReset } from '../../../../messaging/health/removed.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { shellOperands, shellWord } from '../../../../messaging/util/shell-word.js';
-import { dataDirectorySetting, dryRunSetting, setting, understoodSetting, yesSetting } from '../../config/common.js';
-import { onOff } from '../../config/setting.js';
+import {
+  dataDirectorySetting,
+  dryRunSetting,
+  setting,
+  switchSetting,
+  understoodSetting,
+  yesSetting,
+} from '../../config/common.js';
 import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
 import type { Output } from '../../output/output.js';
 import { type CommandContext, defineCommand } from '../command.js';
@@ -23,11 +29,9 @@ export const resetCommand = defineCommand({
   settings: {
     dataDirectory: dataDirectorySetting,
     dryRun: dryRunSetting('Show what the directory holds, and change nothing'),
-    noBackup: setting({
+    noBackup: switchSetting({
       flag: 'no-backup',
-      group: 'Options',
       describe: 'Delete the old contents instead of keeping a backup',
-      schema: onOff,
     }),
     yes: setting({ ...yesSetting, describe: 'Do not ask for confirmation; needs --i-understand' }),
     understood: understoodSetting('NODE', 'Id of the controller whose directory it is, instead of typing it'),

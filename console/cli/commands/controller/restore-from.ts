@@ -15,12 +15,13 @@ import {
   controllerIdFlag,
   dataDirectoryFlag,
   defaultServer,
+  fileSetting,
   setting,
+  switchSetting,
 } from '../../config/common.js';
-import { onOff, path, text } from '../../config/setting.js';
+import { path, text } from '../../config/setting.js';
 import { type CommandContext, usageError } from '../command.js';
-import type { ClientSettings, Session } from '../session.js';
-import { originOf, withSession } from '../session.js';
+import { type ClientSettings, originOf, type Session, withSession } from '../session.js';
 
 /** Loaded on demand, so that `--help` does not wait for SQLite. */
 const loadOffline = () => import('../../../../node/server/start/restore-offline.js');
@@ -30,13 +31,9 @@ type SnapshotFile = ReturnType<Offline['readForRestore']>;
 const withFrom = 'With --from: ';
 
 export const restoreFromSettings = {
-  from: setting({
+  from: fileSetting({
     flag: 'from',
-    placeholder: 'FILE',
-    group: 'Options',
-    completes: 'file',
     describe: 'Start a new cluster from this snapshot, in the blank directory of a stopped controller',
-    schema: path.optional(),
   }),
   dataDirectory: setting({
     ...dataDirectoryFlag,
@@ -55,26 +52,21 @@ export const restoreFromSettings = {
   }),
   // These settings name other sources of the initial model. They are read only to detect a conflict with --from,
   // because they may be configured for the next start.
-  bootstrap: setting({
+  bootstrap: switchSetting({
     env: 'QUORATE_BOOTSTRAP',
     key: 'node.bootstrap',
-    group: 'Options',
     hidden: true,
     describe: 'Read only to detect a conflict with --from',
-    schema: onOff,
   }),
-  standalone: setting({
+  standalone: switchSetting({
     env: 'QUORATE_STANDALONE',
     key: 'node.standalone',
-    group: 'Options',
     hidden: true,
     describe: 'Read only to detect a conflict with --from',
-    schema: onOff,
   }),
   restoreFrom: setting({
     env: 'QUORATE_RESTORE_FROM',
     key: 'node.restoreFrom',
-    group: 'Options',
     hidden: true,
     describe: 'Read only to detect a conflict with --from',
     schema: path.optional(),

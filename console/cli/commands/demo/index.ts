@@ -4,8 +4,8 @@ import { findNatsServer } from '../../../../messaging/testing/programs.js';
 import { shellWord } from '../../../../messaging/util/shell-word.js';
 import { plural } from '../../../../messaging/util/words.js';
 import { packageRoot } from '../../../place.js';
-import { setting, yesSetting } from '../../config/common.js';
-import { integer, onOff, path, type SettingValues } from '../../config/setting.js';
+import { directorySetting, setting, switchSetting, yesSetting } from '../../config/common.js';
+import { integer, type SettingValues } from '../../config/setting.js';
 import { type CommandContext, defineCommand, type ExitCode, usageError } from '../command.js';
 import { consoleSettings } from '../console.js';
 import { DemoDirectory } from './record.js';
@@ -15,7 +15,6 @@ const settings = {
   controllers: setting({
     flag: 'controllers',
     placeholder: 'N',
-    group: 'Options',
     describe: 'How many controllers, 1 to 9',
     defaultText: '3',
     schema: integer(1, 9).default(defaultControllers),
@@ -23,44 +22,31 @@ const settings = {
   routers: setting({
     flag: 'routers',
     placeholder: 'N',
-    group: 'Options',
     describe: 'How many routers, 0 to 50',
     defaultText: '5',
     schema: integer(0, 50).default(5),
   }),
-  standalone: setting({
+  standalone: switchSetting({
     flag: 'standalone',
-    group: 'Options',
     describe:
       'The first controller is standalone, and the others wait to be joined, so that you can try quorate migrate',
-    schema: onOff,
   }),
-  headless: setting({
+  headless: switchSetting({
     flag: 'headless',
-    group: 'Options',
     describe: 'Do not open the console; print status and events until Ctrl-C',
-    schema: onOff,
   }),
-  keep: setting({
+  keep: switchSetting({
     flag: 'keep',
-    group: 'Options',
     describe: 'Leave the cluster running, and say how to attach to it and how to stop it',
-    schema: onOff,
   }),
-  stop: setting({
+  stop: switchSetting({
     flag: 'stop',
-    group: 'Options',
     describe: 'Stop a demo that was started with --keep',
-    schema: onOff,
   }),
-  dataDirectory: setting({
+  dataDirectory: directorySetting({
     flag: 'data-dir',
-    placeholder: 'DIR',
-    group: 'Options',
-    completes: 'directory',
     describe: 'Keep data and logs here, and continue with them next time',
     defaultText: 'a temporary one; with --keep ~/.local/state/quorate/demo',
-    schema: path.optional(),
   }),
   // These settings are not read from a config file, because QUORATE_CONFIG may still point to the file of an earlier
   // demo.

@@ -1,9 +1,8 @@
 /** Runs one demo from start to end. Whatever fails, all its processes are stopped, unless the demo is to be kept. */
 
 import { EventEmitter } from 'node:events';
-import { userInfo } from 'node:os';
-import { toIdentifier } from '../../../../messaging/identifiers.js';
 import { shellWord } from '../../../../messaging/util/shell-word.js';
+import { loginName } from '../../config/common.js';
 import type { Output } from '../../output/output.js';
 import type { CommandContext } from '../command.js';
 import { showConsole, type themes } from '../console.js';
@@ -80,7 +79,7 @@ export async function runDemo(context: CommandContext, options: DemoOptions): Pr
       quiet = true;
       filling.catch(() => undefined);
       const processControl = { ...controlOf(plan, up), setup: filling };
-      await showConsole(context, { ...up, processControl, cluster: demoCluster, operator: operatorName() }, options);
+      await showConsole(context, { ...up, processControl, cluster: demoCluster, operator: loginName('demo') }, options);
       return;
     }
     await Promise.race([filling, aborted(leaving.signal)]);
@@ -114,7 +113,7 @@ async function bringUp(plan: DemoPlan, withScreens: boolean): Promise<RunningDem
   const connection = await openConnection({ servers: [nats.url], name: 'quorate demo' });
   try {
     const controllers = new Map<string, Child>();
-    const options = launchOptions(plan, operatorName(), controllers);
+    const options = launchOptions(plan, loginName('demo'), controllers);
     const processes = new ClusterProcesses(demoCluster, nats.url, undefined, connection, options);
     await Promise.all([startControllers(plan, processes), withScreens && import('../../../tui/screens/app.js')]);
     const status = servingStatus(processes);
@@ -200,12 +199,4 @@ function hasSpare({ standalone, mode, controllers, directory }: DemoOptions): bo
 
 function numbered(prefix: string, count: number): readonly string[] {
   return Array.from({ length: count }, (_, index) => `${prefix}${index + 1}`);
-}
-
-function operatorName(): string {
-  try {
-    return toIdentifier(userInfo().username);
-  } catch {
-    return 'demo';
-  }
 }

@@ -12,9 +12,9 @@ import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { isUnicast } from '../../../admin/auth/host.js';
 import { readHostsPlan } from '../../../admin/auth/plan-file.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
-import { setting } from '../../config/common.js';
+import { setting, switchSetting } from '../../config/common.js';
 import { type Context, contextsPath, readContexts, storeContext } from '../../config/contexts.js';
-import { durationMs, onOff, text } from '../../config/setting.js';
+import { durationMs, text } from '../../config/setting.js';
 import { checkLines } from '../../output/operation-lines.js';
 import type { Output } from '../../output/output.js';
 import { type CommandContext, inTarget, usageError } from '../command.js';
@@ -25,17 +25,14 @@ export const sshUserSchema = text(z.string().regex(/^\w[\w.-]*$/, 'is not the na
 export const hostTimeoutSetting = setting({
   flag: 'host-timeout',
   placeholder: 'TIME',
-  group: 'Options',
   describe: 'With --ssh: how long each step on a host may take',
   defaultText: '5m',
   schema: durationMs(1_000, 3_600_000).default(300_000),
 });
 
-export const acceptDowntimeSetting = setting({
+export const acceptDowntimeSetting = switchSetting({
   flag: 'accept-downtime',
-  group: 'Options',
   describe: 'Stop the services of this host even if the cluster then loses its quorum',
-  schema: onOff,
 });
 
 /** Shows the findings. @throws QuorateError `check-failed` with the first one that has failed. */

@@ -22,8 +22,8 @@ import {
 } from '../../../admin/auth/plan-file.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
 import { plannedHost, withHost, withoutHost } from '../../../deploy/plan.js';
-import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
-import { onOff, type SettingValues, text } from '../../config/setting.js';
+import { clientSettings, dryRunSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
+import { type SettingValues, text } from '../../config/setting.js';
 import { confirm, isOutdated } from '../../output/confirm.js';
 import { Output } from '../../output/output.js';
 import { acceptUntestedSetting, adviceLines, done, folderSetting, openStore, remainingAccess } from '../auth/common.js';
@@ -79,7 +79,6 @@ export const deployAddCommand = defineFolderCommand({
     id: setting({
       flag: 'id',
       placeholder: 'ID',
-      group: 'Options',
       describe: 'Id of the new controller',
       defaultText: 'the first of ctrl1, ctrl2 and so on that was never used',
       schema: text(nodeIdSchema).optional(),
@@ -87,7 +86,6 @@ export const deployAddCommand = defineFolderCommand({
     replaces: setting({
       flag: 'replaces',
       placeholder: 'ID',
-      group: 'Options',
       completes: 'member',
       describe: 'Id of the controller to replace; the new host may have the same address',
       schema: text(nodeIdSchema).optional(),
@@ -95,17 +93,14 @@ export const deployAddCommand = defineFolderCommand({
     sshUser: setting({
       flag: 'ssh',
       placeholder: 'USER',
-      group: 'Options',
       describe: 'Install the bundle through ssh, as root or as a user who may use sudo without a password',
       defaultText: 'you install it',
       schema: sshUserSchema.optional(),
     }),
     hostTimeoutMs: hostTimeoutSetting,
-    noWait: setting({
+    noWait: switchSetting({
       flag: 'no-wait',
-      group: 'Options',
       describe: 'Only write the bundle; run the command again without this flag when the host is installed',
-      schema: onOff,
     }),
     ...shared,
   },

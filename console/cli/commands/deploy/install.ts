@@ -2,8 +2,8 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import type { Change } from '../../../deploy/changes.js';
 import { findNatsProgram } from '../../../deploy/programs.js';
-import { dryRunSetting, setting, yesSetting } from '../../config/common.js';
-import { durationMs, onOff, path } from '../../config/setting.js';
+import { dryRunSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
+import { durationMs, path } from '../../config/setting.js';
 import { checkLines, findingLines } from '../../output/operation-lines.js';
 import type { Output } from '../../output/output.js';
 import { done } from '../auth/common.js';
@@ -17,7 +17,6 @@ export const installSettings = {
   timeoutMs: setting({
     flag: 'timeout',
     placeholder: 'TIME',
-    group: 'Options',
     describe: 'How long to wait for each service to become ready',
     defaultText: '60s',
     schema: durationMs(1_000, 3_600_000).default(60_000),
@@ -57,18 +56,14 @@ export const deployInstallCommand = (allCommands: () => readonly Command[]): Com
       }),
     },
     settings: {
-      newKeys: setting({
+      newKeys: switchSetting({
         flag: 'new-keys',
-        group: 'Options',
         describe:
           'Accept a bundle of a new deployment for the same cluster and controller: the keys are replaced, and the data stays',
-        schema: onOff,
       }),
-      behindNat: setting({
+      behindNat: switchSetting({
         flag: 'behind-nat',
-        group: 'Options',
         describe: 'Install even if the address in the bundle is not on a network interface of this host',
-        schema: onOff,
       }),
       acceptsDowntime: acceptDowntimeSetting,
       ...installSettings,

@@ -25,8 +25,8 @@ import {
 import type { AuthStore } from '../../../admin/auth/store.js';
 import { firstPlan, isReplacing } from '../../../deploy/plan.js';
 import { plural } from '../../../presentation/format.js';
-import { dryRunSetting, setting, yesSetting } from '../../config/common.js';
-import { integer, list, onOff, type SettingValues, text } from '../../config/setting.js';
+import { dryRunSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
+import { integer, list, type SettingValues, text } from '../../config/setting.js';
 import { accessOf, done, folderSetting, openStore, reachSettings } from '../auth/common.js';
 import { defineFolderCommand } from '../auth/folder-command.js';
 import { type CommandContext, defineGroup, usageError } from '../command.js';
@@ -66,7 +66,6 @@ const settings = {
   cluster: setting({
     flag: 'cluster',
     placeholder: 'NAME',
-    group: 'Options',
     describe: 'Name of the new cluster, and of its context',
     schema: text(identifierSchema.regex(/^[A-Za-z0-9]/, 'must begin with a letter or a digit')).optional(),
   }),
@@ -74,27 +73,22 @@ const settings = {
     flag: 'hosts',
     placeholder: 'HOST,...',
     repeatable: true,
-    group: 'Options',
     describe: 'Names or addresses of the hosts, as routers, operators and the hosts themselves reach them',
     schema: hostsSchema,
   }),
-  kubernetes: setting({
+  kubernetes: switchSetting({
     flag: 'kubernetes',
-    group: 'Options',
     describe: 'Create manifests for Kubernetes instead of bundles for hosts',
-    schema: onOff,
   }),
   image: setting({
     flag: 'image',
     placeholder: 'IMAGE',
-    group: 'Options',
     describe: 'Kubernetes: the image that you have built from deploy/container/Containerfile',
     schema: imageSchema.optional(),
   }),
   natsImage: setting({
     flag: 'nats-image',
     placeholder: 'IMAGE',
-    group: 'Options',
     describe: 'Kubernetes: the image of nats-server',
     defaultText: defaultNatsImage,
     schema: imageSchema.optional(),
@@ -102,7 +96,6 @@ const settings = {
   namespace: setting({
     flag: 'kube-namespace',
     placeholder: 'NAME',
-    group: 'Options',
     describe: 'Kubernetes: a namespace for this cluster alone',
     defaultText: 'quorate',
     schema: namespaceSchema.optional(),
@@ -110,7 +103,6 @@ const settings = {
   replicas: setting({
     flag: 'replicas',
     placeholder: 'N',
-    group: 'Options',
     describe: 'Kubernetes: number of controllers',
     defaultText: '3',
     schema: integer(1, votersMax).optional(),
@@ -119,7 +111,6 @@ const settings = {
     flag: 'external-hosts',
     placeholder: 'HOST,...',
     repeatable: true,
-    group: 'Options',
     describe: 'Kubernetes: names under which you expose NATS, for its certificate and your context',
     defaultText: '127.0.0.1, through kubectl port-forward',
     schema: hostsSchema,

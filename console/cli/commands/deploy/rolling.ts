@@ -1,7 +1,6 @@
 /** `quorate deploy upgrade`, `finalize`, `rollback` and `renew`: change all hosts through ssh, one at a time. */
-import { nodeIdSchema } from '../../../../messaging/identifiers.js';
-import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
-import { durationMs, onOff, path, text } from '../../config/setting.js';
+import { clientSettings, dryRunSetting, nodeSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
+import { durationMs, path } from '../../config/setting.js';
 import { folderSetting } from '../auth/common.js';
 import { defineFolderCommand } from '../auth/folder-command.js';
 import { always, argument } from '../command.js';
@@ -12,20 +11,11 @@ const settings = {
   sshUser: setting({
     flag: 'ssh',
     placeholder: 'USER',
-    group: 'Options',
     required: true,
     describe: 'Log in to the hosts as this user: root, or a user who may use sudo without a password',
     schema: sshUserSchema,
   }),
-  only: setting({
-    flag: 'node',
-    placeholder: 'ID',
-    group: 'Options',
-    completes: 'member',
-    describe: 'Change only the host of this controller, even if the controller is down',
-    defaultText: 'all hosts',
-    schema: text(nodeIdSchema).optional(),
-  }),
+  only: nodeSetting('Change only the host of this controller, even if the controller is down', 'all hosts', 'member'),
   hostTimeoutMs: hostTimeoutSetting,
   directory: folderSetting,
   dryRun: dryRunSetting('Run the checks, show the order of the hosts, and change nothing'),
@@ -37,7 +27,6 @@ const settings = {
 const probationSetting = setting({
   flag: 'probation',
   placeholder: 'TIME',
-  group: 'Options',
   describe: 'How long the new version must stay healthy and commit writes before the upgrade becomes final',
   defaultText: '30s',
   schema: durationMs(1_000, 86_400_000).default(30_000),
@@ -63,11 +52,9 @@ export const deployUpgradeCommand = defineFolderCommand({
   settings: {
     ...settings,
     probationMs: probationSetting,
-    noFinalize: setting({
+    noFinalize: switchSetting({
       flag: 'no-finalize',
-      group: 'Options',
       describe: 'Keep the way back open, and new features disabled, until you run `quorate deploy finalize`',
-      schema: onOff,
     }),
   },
   examples: [

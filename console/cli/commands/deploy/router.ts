@@ -6,8 +6,7 @@ import { configuredRouter } from '../../../admin/auth/router-config.js';
 import { agentFindings } from '../../../deploy/agent-unit.js';
 import * as at from '../../../deploy/layout.js';
 import { hostConfigPaths } from '../../../deploy/layout.js';
-import { setting } from '../../config/common.js';
-import { path } from '../../config/setting.js';
+import { fileSetting } from '../../config/common.js';
 import { defineCommand } from '../command.js';
 import { givenToken, tokenSettings } from '../routers/given-token.js';
 import { agentToInstall } from './agent.js';
@@ -19,13 +18,9 @@ export const deployRouterCommand = defineCommand({
   description: `Run it as root. It does what \`quorate router enrol\` does, in ${at.routerFolder}, then installs and starts quorate-router.service, and waits until the router has the model. Run it again without a token to update the unit and the rules, or after you have upgraded the package or Node. It restarts the router only if something has changed.\nIf ${hostConfigPaths.router} has \`router.apply\`, the router is an agent. Its service then runs as root, and may write to the folders of its files.`,
   settings: {
     ...tokenSettings,
-    agentFile: setting({
+    agentFile: fileSetting({
       flag: 'agent',
-      placeholder: 'FILE',
-      group: 'Options',
-      completes: 'file',
       describe: 'Install an agent, with the section `router.apply` of this YAML file',
-      schema: path.optional(),
     }),
     ...installSettings,
   },

@@ -5,8 +5,7 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { ok, warn } from '../../../../messaging/finding.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import * as at from '../../../deploy/layout.js';
-import { dryRunSetting, setting, understoodSetting, yesSetting } from '../../config/common.js';
-import { onOff } from '../../config/setting.js';
+import { dryRunSetting, switchSetting, understoodSetting, yesSetting } from '../../config/common.js';
 import { confirm, isOutdated, namedInScript, refuseUnnamed } from '../../output/confirm.js';
 import { defineCommand } from '../command.js';
 import { verboseSetting } from '../operations/verbose.js';
@@ -21,11 +20,9 @@ export const deployUninstallCommand = defineCommand({
   description:
     'Run it as root. It stops both services and removes their units, unless that would cost the cluster its quorum. The data, the keys and the settings stay, so `quorate deploy install` brings the same controller back. It does not change the members of the cluster: run `quorate deploy remove` first if the host leaves for good. The package, the system users and a router on this host stay.',
   settings: {
-    deletesData: setting({
+    deletesData: switchSetting({
       flag: 'delete-data',
-      group: 'Options',
       describe: `Also delete the keys, the settings, and ${at.dataFolder} with its backups; this cannot be undone`,
-      schema: onOff,
     }),
     acceptsDowntime: acceptDowntimeSetting,
     dryRun: dryRunSetting('Run the checks, list what would change, and change nothing'),

@@ -31,7 +31,6 @@ const plainWord = /^(?!-)[\p{L}\p{M}\p{N}_.,:@%+=/-]+$/u;
 const nodeSetting = setting({
   flag: 'node',
   placeholder: 'ID',
-  group: 'Options',
   describe: 'The controller that has the file',
   schema: anyText.optional(),
 });

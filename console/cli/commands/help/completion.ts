@@ -3,8 +3,7 @@
  * definitions.
  */
 
-import type { Asked, Completes, Setting } from '../../config/setting.js';
-import { choice } from '../../config/setting.js';
+import { type Asked, type Completes, choice, type Setting } from '../../config/setting.js';
 import { argument, type Command, defineCommand } from '../command.js';
 import { isCalled, splitLine } from '../parse.js';
 import { allSettings, childrenOf } from './help.js';

@@ -20,8 +20,8 @@ import { formatCount, plural } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
 import { pendingEntities } from '../../../rollout/pending-entities.js';
 import { unfinishedRollout } from '../../../rollout/start.js';
-import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
-import { choice, onOff, path, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
+import { clientSettings, dryRunSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
+import { choice, path, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
 import { confirm } from '../../output/confirm.js';
 import { ProgressLine } from '../../output/progress.js';
 import { always, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
@@ -43,7 +43,6 @@ const inputSettings = {
     alias: 'f',
     placeholder: 'PATH',
     repeatable: true,
-    group: 'Options',
     completes: 'file',
     describe: 'A YAML, JSON or CSV file, or a folder with such files at any depth; - is standard input',
     schema: repeated(path),
@@ -51,7 +50,6 @@ const inputSettings = {
   kind: setting({
     flag: 'kind',
     placeholder: 'KIND',
-    group: 'Options',
     choices: kinds,
     describe: 'Kind of the entities that do not name one',
     schema: choice(kinds).optional(),
@@ -59,21 +57,16 @@ const inputSettings = {
   set: setting({
     flag: 'applyset',
     placeholder: 'NAME',
-    group: 'Options',
     describe: `Name of the set that owns these entities; it is kept in their tag ${applySetTag}`,
     schema: text(identifierSchema).optional(),
   }),
-  prune: setting({
+  prune: switchSetting({
     flag: 'prune',
-    group: 'Options',
     describe: 'Delete the entities of that set that are no longer in the files',
-    schema: onOff,
   }),
-  allowEmpty: setting({
+  allowEmpty: switchSetting({
     flag: 'allow-empty',
-    group: 'Options',
     describe: 'Accept files and folders without entities; with --prune, this can delete the whole set',
-    schema: onOff,
   }),
 } as const satisfies SettingTable;
 type Input = SettingValues<typeof inputSettings>;
@@ -92,11 +85,9 @@ export const applyCommand = defineCommand({
   changes: always,
   settings: {
     ...inputSettings,
-    overwrite: setting({
+    overwrite: switchSetting({
       flag: 'overwrite',
-      group: 'Options',
       describe: 'Update an entity even if it no longer has the `version` that its file names',
-      schema: onOff,
     }),
     dryRun: dryRunSetting(),
     yes: yesSetting,

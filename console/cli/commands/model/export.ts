@@ -15,8 +15,8 @@ import {
 } from '../../../model-files/formats/export-file.js';
 import { countsInWords, plural } from '../../../presentation/format.js';
 import { harmlessLines } from '../../../presentation/text.js';
-import { clientSettings, setting, yesSetting } from '../../config/common.js';
-import { choice, path } from '../../config/setting.js';
+import { clientSettings, fileSetting, setting, yesSetting } from '../../config/common.js';
+import { choice } from '../../config/setting.js';
 import type { Io } from '../../output/output.js';
 import { ProgressLine } from '../../output/progress.js';
 import { defineCommand } from '../command.js';
@@ -29,20 +29,15 @@ export const exportCommand = defineCommand({
   description:
     'Writes all entities as of one position, with their ids, versions and times, while the cluster accepts writes. `quorate import` reads the file into this or another cluster; a checksum reveals a truncated or changed file. CSV is meant for spreadsheets, and has no checksum, versions or times. Members, operations and the history are not included: use `quorate snapshot create` for those.',
   settings: {
-    file: setting({
+    file: fileSetting({
       flag: 'file',
       alias: 'f',
-      placeholder: 'FILE',
-      group: 'Options',
-      completes: 'file',
       describe: 'Write to this file, which appears once it is complete',
       defaultText: 'standard output',
-      schema: path.optional(),
     }),
     format: setting({
       flag: 'format',
       placeholder: 'FORMAT',
-      group: 'Options',
       choices: ['json', 'yaml', 'csv'],
       describe: 'json, yaml or csv',
       defaultText: 'by the extension of the file, else json',

@@ -65,7 +65,6 @@ export const importCommand = defineCommand({
     kind: setting({
       flag: 'kind',
       placeholder: 'KIND',
-      group: 'Options',
       choices: kinds,
       describe: 'Kind of all rows of a table that has no column `kind`',
       schema: choice(kinds).optional(),

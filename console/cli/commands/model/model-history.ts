@@ -38,7 +38,6 @@ export const modelHistoryCommand = defineCommand({
     limit: setting({
       flag: 'limit',
       placeholder: 'N',
-      group: 'Options',
       describe: 'Show at most this many',
       defaultText: String(limitDefault),
       schema: integer(1, limitMax).default(limitDefault),

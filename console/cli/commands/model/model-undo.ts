@@ -16,8 +16,8 @@ import {
   undoWarnings,
 } from '../../../presentation/past-changes.js';
 import { inputOfEdits } from '../../../rollout/edit-plan.js';
-import { clientSettings, dryRunSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
-import { onOff, text } from '../../config/setting.js';
+import { clientSettings, dryRunSetting, requestIdSetting, switchSetting, yesSetting } from '../../config/common.js';
+import { text } from '../../config/setting.js';
 import { confirm, isOutdated } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, followUp, inTarget } from '../command.js';
 import { abortForOverride, abortNotice, overriddenRollout, rolloutInTheWay } from '../rollout/override.js';
@@ -42,18 +42,14 @@ export const modelUndoCommand = defineCommand({
     }),
   },
   settings: {
-    only: setting({
+    only: switchSetting({
       flag: 'only',
-      group: 'Options',
       describe: 'Undo only the change at this position, not the other changes of the same command',
-      schema: onOff,
     }),
-    overwrite: setting({
+    overwrite: switchSetting({
       flag: 'overwrite',
-      group: 'Options',
       describe:
         'Undo even if an entity was changed again since: restores the fields that CHANGE affected, and keeps the others',
-      schema: onOff,
     }),
     dryRun: dryRunSetting(),
     yes: yesSetting,

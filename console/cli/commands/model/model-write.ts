@@ -19,8 +19,8 @@ import {
 import { withoutKeyTags, withoutSetTag } from '../../../model-files/formats/key-tags.js';
 import { clean } from '../../../presentation/text.js';
 import type { Edit } from '../../../rollout/edit-plan.js';
-import { clientSettings, requestIdSetting, setting, yesSetting } from '../../config/common.js';
-import { anyText, integer, path, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
+import { clientSettings, fileSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
+import { anyText, integer, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
 import { confirm, isOutdated } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
 import { abortForEdits, abortForOverride, abortNotice, rolloutBlockingDeletion } from '../rollout/override.js';
@@ -42,7 +42,6 @@ const optionalKind = argument({
 const versionSetting = setting({
   flag: 'if-version',
   placeholder: 'N',
-  group: 'Options',
   describe: 'Only if the entity still has this version',
   schema: integer(1, Number.MAX_SAFE_INTEGER).optional(),
 });
@@ -50,7 +49,6 @@ const inputSettings = {
   name: setting({
     flag: 'name',
     placeholder: 'NAME',
-    group: 'Options',
     describe: 'Name of the entity, unique in its kind',
     schema: text(entityNameSchema).optional(),
   }),
@@ -58,7 +56,6 @@ const inputSettings = {
     flag: 'tag',
     placeholder: 'KEY=VALUE',
     repeatable: true,
-    group: 'Options',
     describe: 'Tag to set; KEY- removes it',
     schema: repeated(anyText),
   }),
@@ -67,19 +64,14 @@ const inputSettings = {
     keepsNewline: true,
     placeholder: 'KEY=VALUE',
     repeatable: true,
-    group: 'Options',
     describe:
       'Field of the spec to set, such as disabled=true, roleAttributes=[a,b] or data.listen=8443; the value is YAML, and null removes the field',
     schema: repeated(anyText),
   }),
-  file: setting({
+  file: fileSetting({
     flag: 'file',
     alias: 'f',
-    placeholder: 'FILE',
-    group: 'Options',
-    completes: 'file',
     describe: 'Read entities from this YAML, JSON or CSV file, or folder; - is standard input',
-    schema: path.optional(),
   }),
 } as const satisfies SettingTable;
 type Input = SettingValues<typeof inputSettings>;
@@ -95,7 +87,6 @@ export const modelCreateCommand = defineCommand({
       flag: 'id',
       env: undefined,
       placeholder: 'ID',
-      group: 'Options',
       describe: 'Id of the entity',
       defaultText: 'one is made',
       schema: text(entityIdSchema).optional(),

@@ -17,8 +17,8 @@ import { entityYaml } from '../../../model-files/formats/entity-document.js';
 import { entityFieldColumns, labelColumn } from '../../../presentation/columns/entities.js';
 import { byText, formatCount } from '../../../presentation/format.js';
 import { didYouMean } from '../../../presentation/suggest.js';
-import { clientSettings, setting, watchSetting } from '../../config/common.js';
-import { anyText, integer, onOff, repeated } from '../../config/setting.js';
+import { clientSettings, setting, switchSetting, watchSetting } from '../../config/common.js';
+import { anyText, integer, repeated } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { printedColumns } from '../../output/shared-columns.js';
 import { type Column, tableLines } from '../../output/table.js';
@@ -55,11 +55,9 @@ export const refArgument = argument({
   describe: 'Name or id of the entity',
   schema: entityNameSchema,
 });
-const staleSetting = setting({
+const staleSetting = switchSetting({
   flag: 'stale',
-  group: 'Options',
   describe: 'Allow a faster answer that may be out of date',
-  schema: onOff,
 });
 
 export const modelGroup = defineGroup({
@@ -86,7 +84,6 @@ export const modelListCommand = defineCommand({
     filter: setting({
       flag: 'filter',
       placeholder: 'TEXT',
-      group: 'Options',
       describe: 'Only entities whose name or id contains this text',
       schema: anyText.optional(),
     }),
@@ -95,7 +92,6 @@ export const modelListCommand = defineCommand({
       alias: 'l',
       placeholder: 'SELECTOR',
       repeatable: true,
-      group: 'Options',
       describe: "Only entities with these tags, role attributes or fields, such as site=berlin,tier!=db or '#edge'",
       schema: repeated(anyText),
     }),
@@ -103,7 +99,6 @@ export const modelListCommand = defineCommand({
     limit: setting({
       flag: 'limit',
       placeholder: 'N',
-      group: 'Options',
       describe: 'Show at most this many',
       defaultText: 'all',
       schema: integer(1, 10_000_000).optional(),

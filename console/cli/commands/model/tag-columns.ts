@@ -7,7 +7,6 @@ export const tagColumnsSetting = setting({
   alias: 'L',
   placeholder: 'KEYS',
   repeatable: true,
-  group: 'Options',
   describe: 'Show these tags or fields as columns, such as site,spec.cost',
   schema: repeated(anyText),
 });

@@ -128,7 +128,6 @@ export const joinCommand = defineCommand({
     role: setting({
       flag: 'role',
       placeholder: 'ROLE',
-      group: 'Options',
       choices: ['voter', 'learner'],
       describe: 'Role of the new member: voter or learner',
       defaultText: 'voter',

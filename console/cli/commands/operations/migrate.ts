@@ -1,7 +1,7 @@
 /** `quorate migrate`: turns a standalone controller into the first member of a cluster, and back. */
-import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifiers.js';
-import { clientSettings, setting } from '../../config/common.js';
-import { list, onOff, text } from '../../config/setting.js';
+import { identifierSchema } from '../../../../messaging/identifiers.js';
+import { clientSettings, nodeSetting, setting, switchSetting } from '../../config/common.js';
+import { list, text } from '../../config/setting.js';
 import { always, defineCommand } from '../command.js';
 import { understoodSettings } from './confirm-flags.js';
 import { operationSettings, runOperation } from './operation-flow.js';
@@ -13,26 +13,15 @@ export const migrateCommand = defineCommand({
     'The routers stay connected. The controller backs up its model, pauses writes (clients retry automatically), turns the model into the first snapshot of a new timeline in one transaction, and accepts writes again once the routers have followed. Then it verifies that each connected router has the same model on the new timeline. If the controller is killed at any moment, it starts again in its old or its new form, and continues. Join the other controllers afterwards, with `quorate members join ID`. With --rollback, one member becomes standalone again and the others are removed; its legacy indexes continue above any that was ever used.',
   changes: always,
   settings: {
-    rollback: setting({
+    rollback: switchSetting({
       flag: 'rollback',
-      group: 'Options',
       describe: 'From a cluster to a standalone controller; the other members are removed permanently',
-      schema: onOff,
     }),
-    node: setting({
-      flag: 'node',
-      placeholder: 'ID',
-      group: 'Options',
-      completes: 'member',
-      describe: 'With --rollback: the member that stays',
-      defaultText: 'the leader',
-      schema: text(nodeIdSchema).optional(),
-    }),
+    node: nodeSetting('With --rollback: the member that stays', 'the leader', 'member'),
     leaveBehind: setting({
       flag: 'leave-behind',
       placeholder: 'ROUTER,...',
       repeatable: true,
-      group: 'Options',
       completes: 'router',
       describe: 'Routers that do not understand the new indexes; they are refused until they are upgraded',
       schema: list(text(identifierSchema)).optional(),

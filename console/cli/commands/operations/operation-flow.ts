@@ -19,8 +19,8 @@ import { recheckForOlderLeader } from '../../../admin/recheck.js';
 import { plural } from '../../../presentation/format.js';
 import { isFinished, laterWritesTexts, resumptionSentences, titleOf } from '../../../presentation/operation.js';
 import { operationTitle } from '../../../presentation/workflow-names.js';
-import { dryRunSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
-import { type Asked, onOff, type SettingTable, type SettingValues } from '../../config/setting.js';
+import { dryRunSetting, requestIdSetting, switchSetting, yesSetting } from '../../config/common.js';
+import type { Asked, SettingTable, SettingValues } from '../../config/setting.js';
 import { confirm, showDifferences } from '../../output/confirm.js';
 import { planLines } from '../../output/operation-lines.js';
 import { StepPrinter } from '../../output/step-printer.js';
@@ -33,11 +33,9 @@ import { verboseSetting } from './verbose.js';
 export const operationSettings = {
   dryRun: dryRunSetting('Run the checks, show what would change, and change nothing'),
   yes: yesSetting,
-  detach: setting({
+  detach: switchSetting({
     flag: 'detach',
-    group: 'Options',
     describe: 'Do not wait until it is done; print the id of the operation',
-    schema: onOff,
   }),
   requestId: requestIdSetting,
   verbose: verboseSetting(),

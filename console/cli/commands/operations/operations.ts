@@ -25,7 +25,6 @@ export const operationsCommand = defineCommand({
     limit: setting({
       flag: 'limit',
       placeholder: 'N',
-      group: 'Options',
       describe: 'Show at most this many',
       defaultText: '20',
       schema: integer(1, 100).default(20),

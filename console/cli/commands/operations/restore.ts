@@ -4,12 +4,11 @@ import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
-import { nodeIdSchema } from '../../../../messaging/identifiers.js';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { askAgainMs, type RestoreParameters, readLocal, upload } from '../../../admin/snapshot-upload.js';
 import { stagingOf } from '../../../presentation/snapshots.js';
-import { clientSettings, defaultCluster, setting, understoodSetting } from '../../config/common.js';
-import { anyText, onOff, text } from '../../config/setting.js';
+import { clientSettings, defaultCluster, nodeSetting, switchSetting, understoodSetting } from '../../config/common.js';
+import { anyText } from '../../config/setting.js';
 import { always, argument, type CommandContext, defineCommand, usageError } from '../command.js';
 import { restoreFrom, restoreFromSettings } from '../controller/restore-from.js';
 import { operationSettings, runOperation } from './operation-flow.js';
@@ -32,21 +31,11 @@ export const restoreCommand = defineCommand({
     }),
   },
   settings: {
-    node: setting({
-      flag: 'node',
-      placeholder: 'ID',
-      group: 'Options',
-      completes: 'controller',
-      describe: 'FILE is the name of a file in the backup directory of this controller',
-      defaultText: 'FILE is a local file',
-      schema: text(nodeIdSchema).optional(),
-    }),
+    node: nodeSetting('FILE is the name of a file in the backup directory of this controller', 'FILE is a local file'),
     ...operationSettings,
-    list: setting({
+    list: switchSetting({
       flag: 'list',
-      group: 'Options',
       describe: 'List the entities that it restores, changes and deletes, up to 100 of each kind',
-      schema: onOff,
     }),
     understood: understoodSetting(
       'CLUSTER',

@@ -1,5 +1,5 @@
-import { setting } from '../../config/common.js';
-import { onOff, type Setting } from '../../config/setting.js';
+import { switchSetting } from '../../config/common.js';
+import type { Setting } from '../../config/setting.js';
 
 export const verboseSetting = (describe = 'Also list the checks that passed'): Setting<boolean> =>
-  setting({ flag: 'verbose', group: 'Options', describe, schema: onOff });
+  switchSetting({ flag: 'verbose', describe });

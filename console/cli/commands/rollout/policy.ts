@@ -5,7 +5,7 @@ import { namesText } from '../../../../messaging/rollout.js';
 import { type PolicyView, type RolloutPolicy, retryModes } from '../../../../messaging/schemas/rollout-policy.js';
 import { defaultBakeMs, withoutFinalAll } from '../../../../messaging/stage-sizes.js';
 import { formatDuration, plural } from '../../../../messaging/util/words.js';
-import { allOfKind } from '../../../admin/auth/model-mark.js';
+import { allOfKind } from '../../../model-files/cluster/read-routers.js';
 import { formatTime } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
 import { clientSettings, requestIdSetting, setting, yesSetting } from '../../config/common.js';
@@ -33,7 +33,6 @@ const policySettings = {
   retry: setting({
     flag: 'retry',
     placeholder: 'MODE',
-    group: 'Options',
     choices: retryModes,
     describe:
       'For `set`: with `manual`, a change that has failed or was aborted is refused unless its command has --retry-failed',

@@ -20,15 +20,8 @@ import { planLines } from '../../../rollout/plan-text.js';
 import { planWithinPolicy, readFailures, usesStages } from '../../../rollout/policy.js';
 import type { StageInput, StagePlan } from '../../../rollout/stage-plan.js';
 import { requireStages, startRollout, type UnfinishedRollout } from '../../../rollout/start.js';
-import { setting } from '../../config/common.js';
-import {
-  durationMs,
-  formatDuration,
-  onOff,
-  type SettingTable,
-  type SettingValues,
-  text,
-} from '../../config/setting.js';
+import { setting, switchSetting } from '../../config/common.js';
+import { durationMs, formatDuration, type SettingTable, type SettingValues, text } from '../../config/setting.js';
 import { type CommandContext, usageError } from '../command.js';
 import { driveSettings } from './drive-settings.js';
 import { type CompletedRollout, followRollout, rolloutCommand } from './follow.js';
@@ -52,14 +45,12 @@ export const stageDefaults = {
   defaultStages: setting({
     key: 'rollout.stages',
     placeholder: 'LIST',
-    group: 'Options',
     describe: 'The stages of `apply` and of edits of configs, unless --stages is given',
     schema: stagesSchema,
   }),
   defaultBakeMs: setting({
     key: 'rollout.bake',
     placeholder: 'TIME',
-    group: 'Options',
     describe: 'The bake time, unless --bake is given',
     schema: bakeSchema,
   }),
@@ -69,7 +60,6 @@ export const stageSettings = {
   stages: setting({
     flag: 'stages',
     placeholder: 'LIST',
-    group: 'Options',
     describe:
       'Roll the change out in stages: counts, percentages, selectors or @names, such as 1,25%,100% or site=lab,50%; a rollout policy replaces the default',
     defaultText: 'rollout.stages in the config file, else none',
@@ -78,7 +68,6 @@ export const stageSettings = {
   bakeMs: setting({
     flag: 'bake',
     placeholder: 'TIME',
-    group: 'Options',
     describe:
       'How long the routers of each stage must stay connected and healthy; a rollout policy replaces the default',
     defaultText: `rollout.bake in the config file, else ${formatDuration(defaultBakeMs)}`,
@@ -87,7 +76,6 @@ export const stageSettings = {
   tolerate: setting({
     flag: 'tolerate',
     placeholder: 'AMOUNT',
-    group: 'Options',
     describe: 'How many routers may fail without undoing the rollout: a count, or a percentage of those reached so far',
     defaultText: 'that of the rollout policy, else 0',
     schema: z.preprocess(String, toleranceSchema).optional(),
@@ -95,16 +83,13 @@ export const stageSettings = {
   spread: setting({
     flag: 'spread',
     placeholder: 'TAG',
-    group: 'Options',
     describe: 'Never put all routers that share a value of this tag into one stage',
     defaultText: 'that of the rollout policy',
     schema: text(rolloutPolicySchema.shape.spread.unwrap()).optional(),
   }),
-  retry: setting({
+  retry: switchSetting({
     flag: 'retry-failed',
-    group: 'Options',
     describe: 'Repeat a change that has failed or was aborted, under a rollout policy with `--retry manual`',
-    schema: onOff,
   }),
   overridePolicy: overrideSetting,
   ...driveSettings,

@@ -92,7 +92,6 @@ const rules: z.ZodType<ApplyRules> = z
 
 export const applySetting = setting({
   key: 'router.apply',
-  group: 'Options',
   describe: 'The files and the commands for each program, as described in docs/guides/agent.md',
   schema: rules.optional(),
 });

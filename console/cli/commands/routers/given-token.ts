@@ -1,7 +1,7 @@
 /** The two ways to give an enrolment token to a command. */
 import type { EnrolmentToken } from '../../../admin/auth/token.js';
-import { setting } from '../../config/common.js';
-import { anyText, path, type SettingValues } from '../../config/setting.js';
+import { fileSetting, setting } from '../../config/common.js';
+import { anyText, type SettingValues } from '../../config/setting.js';
 import { usageError } from '../command.js';
 import { readGiven } from '../given-file.js';
 
@@ -10,18 +10,13 @@ export const tokenSettings = {
     flag: 'token',
     env: 'QUORATE_ENROL_TOKEN',
     placeholder: 'TOKEN',
-    group: 'Options',
     describe:
       'The token that `quorate auth enrol router NAME` printed; other users of this machine may see it, but it works only once',
     schema: anyText.optional(),
   }),
-  tokenFrom: setting({
+  tokenFrom: fileSetting({
     flag: 'token-from',
-    placeholder: 'FILE',
-    group: 'Options',
-    completes: 'file',
     describe: 'File that holds the token, - for standard input',
-    schema: path.optional(),
   }),
 } as const;
 

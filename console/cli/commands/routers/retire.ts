@@ -18,10 +18,11 @@ import { type Access, accessTo, flagsOf, isDetour } from '../../../admin/auth/ac
 import { hasToken, identityOf } from '../../../admin/auth/deployment.js';
 import { type Applied, appliedJson, isConfirmed } from '../../../admin/auth/effect.js';
 import { revokeKeys } from '../../../admin/auth/keys.js';
-import { allOfKind, markRevoked, routerEntity } from '../../../admin/auth/model-mark.js';
+import { markRevoked, routerEntity } from '../../../admin/auth/model-mark.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';
-import { clientSettings, dryRunSetting, setting, yesSetting } from '../../config/common.js';
-import { onOff, text } from '../../config/setting.js';
+import { allOfKind } from '../../../model-files/cluster/read-routers.js';
+import { clientSettings, dryRunSetting, switchSetting, yesSetting } from '../../config/common.js';
+import { text } from '../../config/setting.js';
 import { confirm, isOutdated } from '../../output/confirm.js';
 import { checkLines } from '../../output/operation-lines.js';
 import { acceptUntestedSetting, appliedLines, done, folderSetting, openStore } from '../auth/common.js';
@@ -41,12 +42,10 @@ export const routersRetireCommand = defineFolderCommand({
   },
   settings: {
     directory: folderSetting,
-    keepKey: setting({
+    keepKey: switchSetting({
       flag: 'keep-key',
-      group: 'Options',
       describe:
         'Revoke nothing, because `quorate auth` does not manage the keys; a router that is still running will then reappear',
-      schema: onOff,
     }),
     acceptsUntested: acceptUntestedSetting,
     dryRun: dryRunSetting('Run the checks, and change nothing'),

@@ -8,7 +8,7 @@ import { parseCreds, userClaimsOf } from '../../../../messaging/nats/creds.js';
 import { subjectsOf } from '../../../../messaging/subjects.js';
 import { obtainCreds, overRouterLink } from '../../../admin/auth/key-request.js';
 import { currentServers } from '../../../admin/auth/router-config.js';
-import { connectionSettings, setting, yesSetting } from '../../config/common.js';
+import { connectionSettings, dataDirectoryFlag, setting, yesSetting } from '../../config/common.js';
 import { path } from '../../config/setting.js';
 import { defineCommand } from '../command.js';
 import { connectionOptions } from '../session.js';
@@ -21,12 +21,8 @@ export const routerRotateCommand = defineCommand({
   settings: {
     ...connectionSettings,
     dataDirectory: setting({
-      flag: 'data-dir',
-      env: 'QUORATE_DATA_DIR',
+      ...dataDirectoryFlag,
       key: 'router.dataDir',
-      placeholder: 'DIR',
-      group: 'Options',
-      completes: 'directory',
       describe: 'Data directory of the router, with the servers that it has learned',
       defaultText: 'the folder of the creds file',
       schema: path.optional(),

@@ -36,7 +36,6 @@ export const routerCommand = defineCommand({
       env: 'QUORATE_ROUTER_ID',
       key: 'router.id',
       placeholder: 'ID',
-      group: 'Options',
       required: true,
       describe: 'Id of the router, unique in the cluster',
       schema: text(identifierSchema),
@@ -47,7 +46,6 @@ export const routerCommand = defineCommand({
       env: 'QUORATE_ROUTER_SCOPE',
       key: 'router.scope',
       placeholder: 'whole|own',
-      group: 'Options',
       describe:
         'Entities to keep: the whole model, or only those that concern this router. A key with the scope own implies own',
       schema: choice(['whole', 'own']).default('whole'),
@@ -57,7 +55,6 @@ export const routerCommand = defineCommand({
       env: 'QUORATE_ROUTER_MAX_MODEL_AGE',
       key: 'router.maxModelAge',
       placeholder: 'TIME',
-      group: 'Options',
       describe: 'Start without a model if the saved one is older than this, such as 12h or 7d',
       defaultText: 'no limit',
       schema: durationMs(1, 3_650 * 86_400_000).optional(),
@@ -67,7 +64,6 @@ export const routerCommand = defineCommand({
       env: 'QUORATE_ROUTER_KEEPALIVE',
       key: 'router.keepalive',
       placeholder: 'TIME',
-      group: 'Options',
       describe:
         'For a metered link: how often an idle router reports, up to 5m. It is offline after three such intervals',
       defaultText: '5s',
@@ -78,7 +74,6 @@ export const routerCommand = defineCommand({
     timeoutMs: setting({
       flag: 'timeout',
       placeholder: 'TIME',
-      group: 'Options',
       describe: 'With --dry-run: how long to wait for the current model',
       defaultText: '15s for a controller to answer, and 10m for the model',
       schema: durationMs(1_000, 86_400_000).optional(),

@@ -1,7 +1,7 @@
 /** `quorate routers`: shows the routers as the controllers see them. */
 
 import { parseSelector } from '../../../../messaging/model/selector.js';
-import { allRouters, routerEntities } from '../../../model-files/cluster/read-routers.js';
+import { allOfKind, allRouters, pageLimit } from '../../../model-files/cluster/read-routers.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { labelColumn } from '../../../presentation/columns/entities.js';
 import {
@@ -20,8 +20,8 @@ import {
   selectedRouters,
   withoutEntity,
 } from '../../../presentation/labelled-routers.js';
-import { clientSettings, setting, watchSetting } from '../../config/common.js';
-import { anyText, onOff, repeated } from '../../config/setting.js';
+import { clientSettings, setting, switchSetting, watchSetting } from '../../config/common.js';
+import { anyText, repeated } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
 import { printedColumns } from '../../output/shared-columns.js';
 import { type Column, tableLines } from '../../output/table.js';
@@ -37,7 +37,6 @@ export const routersCommand = defineCommand({
     filter: setting({
       flag: 'filter',
       placeholder: 'TEXT',
-      group: 'Options',
       describe: 'Only routers whose id or version contains this text',
       schema: anyText.optional(),
     }),
@@ -46,17 +45,14 @@ export const routersCommand = defineCommand({
       alias: 'l',
       placeholder: 'SELECTOR',
       repeatable: true,
-      group: 'Options',
       describe: "Only routers whose entity has these tags or role attributes, such as site=berlin or '#edge'",
       schema: repeated(anyText),
     }),
     tagColumns: tagColumnsSetting,
-    offline: setting({
+    offline: switchSetting({
       flag: 'offline',
-      group: 'Options',
       describe:
         'Only routers that are offline, refused, unhealthy, drifted, not serving or not in sync, or that reject a change',
-      schema: onOff,
     }),
     watch: watchSetting,
     ...clientSettings,
@@ -72,7 +68,10 @@ export const routersCommand = defineCommand({
     const needsEntities = selectors.length + given.tagColumns.length > 0;
     return withSession(context, given, async ({ client }) => {
       await printList(context, given, async () => {
-        const routers = labelledRouters(await allRouters(client), needsEntities ? await routerEntities(client) : []);
+        const routers = labelledRouters(
+          await allRouters(client),
+          needsEntities ? await allOfKind(client, 'router', pageLimit) : [],
+        );
         return shown(context.out, selectedRouters(routers, selectors), given);
       });
     });

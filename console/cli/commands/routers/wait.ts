@@ -11,8 +11,8 @@ import { plural } from '../../../../messaging/util/words.js';
 import { clean } from '../../../presentation/text.js';
 import { type FollowOptions, followWrite, type WriteOutcome } from '../../../rollout/follow-write.js';
 import { Baseline, keepsWrittenValues } from '../../../rollout/older-leader.js';
-import { setting } from '../../config/common.js';
-import { durationMs, formatDuration, onOff, type SettingTable, type SettingValues } from '../../config/setting.js';
+import { setting, switchSetting } from '../../config/common.js';
+import { durationMs, formatDuration, type SettingTable, type SettingValues } from '../../config/setting.js';
 import { type CommandContext, followUp } from '../command.js';
 import { takeBack } from '../model/take-back.js';
 import { ProgressLine } from './wait-progress.js';
@@ -22,25 +22,20 @@ export const waitDefaultMs = 60_000;
 const undoWaitDefaultMs = 120_000;
 
 export const waitSettings = {
-  wait: setting({
+  wait: switchSetting({
     flag: 'wait',
-    group: 'Options',
     describe: 'Wait until every online router has applied the change; fail if one rejects it or is lost',
-    schema: onOff,
   }),
   waitTimeoutMs: setting({
     flag: 'wait-timeout',
     placeholder: 'TIME',
-    group: 'Options',
     describe: 'Wait for the routers, and fail after this time; --undo-on-reject doubles the default',
     defaultText: formatDuration(waitDefaultMs),
     schema: durationMs(1, 86_400_000).optional(),
   }),
-  undoOnReject: setting({
+  undoOnReject: switchSetting({
     flag: 'undo-on-reject',
-    group: 'Options',
     describe: 'Wait for the routers, and undo the change if one rejects it or is lost',
-    schema: onOff,
   }),
 } as const satisfies SettingTable;
 

@@ -8,8 +8,7 @@ import { clockStamp, plural } from '../../../presentation/format.js';
 import { flashed } from '../input/navigation.js';
 import { marksMax, savedRowsMax } from '../limits.js';
 import type { Step } from '../messages.js';
-import type { ListName, State } from '../state.js';
-import { withView } from '../state.js';
+import { type ListName, type State, withView } from '../state.js';
 import type { FoldedRow } from './folded-events.js';
 import { cursorOf, marksOf, selectedRow, shownRows, tableOf, withCursor } from './rows.js';
 
