@@ -31,7 +31,8 @@ test('behind the gate, the hash covers the code of a refusal, but not its senten
 });
 
 test('refusals by the policy are worded as in 0.5.0, whose members hash the sentences', (t) => {
-  const said = (forMs: number | null) => allowanceRefusal({ limit: 1, used: [{ router: 'a', forMs }] }, ['b'])?.message;
+  const said = (forMs: number | null) =>
+    allowanceRefusal({ limit: 1, used: [{ router: 'a', forMs }] }, ['b'], 'online router')?.message;
   const start = 'this would change or stop 1 online router (b); the rollout policy allows 1 in one bake time';
   t.is(said(null), `${start}, and the change of a still counts in the unfinished rollout`);
   t.is(said(30_000), `${start}, and the change of a still counts for another 30 s`);
