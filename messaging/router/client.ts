@@ -242,7 +242,7 @@ class NatsRouterClient implements RouterClient {
   #onDirect(direct: RouterDirect): void {
     switch (direct.what) {
       case 'retry':
-        this.#heartbeats.reset();
+        this.#heartbeats.reset('retry');
         return this.#reporter.retry();
       case 'current':
         this.#onCurrent(direct.position, direct.reachIndex);

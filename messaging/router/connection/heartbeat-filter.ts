@@ -8,11 +8,12 @@ export type Outgoing = { readonly heartbeat: Heartbeat } | { readonly keepalive:
 
 const situationsKeptMax = 8;
 
-/** The heartbeat in ever more detail: the situation, then with attempts, with the words of reasons, and all of it. */
+/** The heartbeat in ever more detail: the situation, then with its counts, with the words of reasons, and all of it. */
 function viewsOf(text: string): readonly [string, string, string, string] {
   const reasons = /"reason":"(?:[^"\\]|\\.)*"/g;
   const bare = text.replace(reasons, '');
-  return [bare.replace(/"attempts":\d+/g, ''), bare, text.replace(reasons, (each) => each.replace(/\d+/g, '')), text];
+  const situation = bare.replace(/"attempts":\d+|"counters":\{[^}]*\}/g, '');
+  return [situation, bare, text.replace(reasons, (each) => each.replace(/\d+/g, '')), text];
 }
 
 function isWorse(before: Heartbeat['applied'], now: Heartbeat['applied']): boolean {
@@ -29,10 +30,10 @@ export class HeartbeatFilter {
   /** For each view, the time at which its allowance of repeated reports is whole again. */
   #restoredAtMs: number[] = [];
 
-  /** Makes the next heartbeat go out in full. */
-  reset(): void {
+  /** Makes the next heartbeat go out in full. After a retry, an operator also waits for the reports that follow. */
+  reset(cause?: 'retry'): void {
     this.#last = undefined;
-    this.#restoredAtMs = [];
+    if (cause === 'retry') this.#restoredAtMs = [];
   }
 
   /** The position in the heartbeat with this serial number, if that is the last one. */

@@ -67,6 +67,23 @@ for (const [trouble, reportAt, news] of troubles)
     t.not(pass(news, 719), null);
   });
 
+test('a new session does not renew the allowance for reports of the same trouble, but a retry does', (t) => {
+  const filter = new HeartbeatFilter();
+  const sentIn = (hellos: number, cause?: 'retry') => {
+    filter.reset(cause);
+    const reports = [...Array(10).keys()].map((ms) => ({
+      position,
+      rejected: [],
+      rejectedCount: 0,
+      health: { healthy: false, reason: `after ${ms} ms` },
+    }));
+    return reports.filter((applied) =>
+      filter.pass({ ...idle, applied, counters: { hellos } }, { heartbeatMs: 5_000, keepaliveMs: 300_000 }, 0),
+    ).length;
+  };
+  t.deepEqual([sentIn(1), sentIn(2), sentIn(2, 'retry')], [4, 1, 4]);
+});
+
 test('a keepalive stands only for the heartbeat that it names, and never repeats a checksum', (t) => {
   const keepalives = new Keepalives();
   keepalives.remember({ ...idle, serial: 2, sum });
