@@ -34,6 +34,7 @@ export async function startRemoteRouter(site: Site, id: string, options: RemoteO
     const bus = server === homeServer ? site.bus : other;
     if (server === undefined || bus === undefined) throw new QuorateError('nats-unreachable');
     const connection = bus.connect({ owner, inbox, server, kbitPerSecond });
+    connection.isBehindLostLink = connections[0]?.isBehindLostLink ?? false;
     connections.push(connection);
     return connection.asNats;
   };

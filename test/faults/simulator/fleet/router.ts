@@ -19,7 +19,8 @@ export class SimulatedRouter {
   readonly #mustKeep: (id: string) => boolean;
   readonly #onDropped: (id: string) => void;
   #client: RouterClient | undefined;
-  #connection: BusConnection | undefined;
+  /** The connections of the running process, including those of its trials. */
+  #connections: BusConnection[] = [];
   #last: Position | undefined;
   /** The entities that have changed at that position. One change can move several into a part, or out of it. */
   readonly #changedAtLast = new Set<string>();
@@ -58,9 +59,12 @@ export class SimulatedRouter {
     const { time, bus, directory, trace, violate } = this.#site;
     const owner = new SimulatedProcess((error) => violate('router ends', `${this.id}: ${String(error)}`));
     const open: Parameters<typeof connectRouterWith>[0] = async ({ inbox = '' }) => {
-      this.#connection = bus.connect({ owner, inbox });
-      return this.#connection.asNats;
+      const connection = bus.connect({ owner, inbox });
+      connection.isBehindLostLink = this.#connections[0]?.isBehindLostLink ?? false;
+      this.#connections.push(connection);
+      return connection.asNats;
     };
+    this.#connections = [];
     this.#client = await time.within(owner, () =>
       connectRouterWith(open, {
         cluster: clusterName,
@@ -82,11 +86,11 @@ export class SimulatedRouter {
   }
 
   setConnected(isConnected: boolean): void {
-    this.#connection?.setUp(isConnected);
+    for (const each of this.#connections) each.setUp(isConnected);
   }
 
   setLinked(isLinked: boolean): void {
-    if (this.#connection !== undefined) this.#connection.isBehindLostLink = !isLinked;
+    for (const each of this.#connections) each.isBehindLostLink = !isLinked;
   }
 
   /** The age of the model, if the router considers it stale. */
@@ -96,8 +100,8 @@ export class SimulatedRouter {
 
   /** While the router is faulty, it stores attributes that differ from those it was sent. */
   setFaulty(isFaulty: boolean): void {
-    if (this.#connection === undefined) return;
-    this.#connection.garble = isFaulty ? (text) => text.replaceAll('["z","a"]', '["y","a"]') : undefined;
+    for (const each of this.#connections)
+      each.garble = isFaulty ? (text) => text.replaceAll('["z","a"]', '["y","a"]') : undefined;
   }
 
   #check({ type, entity, position, source }: RouterChange): void {
