@@ -94,8 +94,13 @@ export function replaceFileSync(
 /** Gives a complete, synced file its final name in the same folder, so that the name survives a loss of power. */
 export function renameDurably(from: string, to: string): void {
   renameSync(from, to);
+  syncEntry(to);
+}
+
+/** Syncs the name of a file or folder, where the folder that holds it allows that. */
+export function syncEntry(path: string): void {
   try {
-    syncFolder(dirname(to));
+    syncFolder(dirname(path));
   } catch (error) {
     ignoreUnsyncable(error);
   }

@@ -1,8 +1,9 @@
 /** A recursive `mkdir` that reports the real cause of a failure. Node's own reports a read-only disk as ENOENT. */
 import { mkdirSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { syncEntry } from './atomic-file.js';
 
-/** Creates the directory and its missing parents. Returns those that were created, outermost first. */
+/** Creates the directory and its missing parents durably. Returns those that were created, outermost first. */
 export function makeDirectory(given: string, mode?: number): readonly string[] {
   const path = resolve(given);
   if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) return [];
@@ -14,5 +15,6 @@ export function makeDirectory(given: string, mode?: number): readonly string[] {
     if (statSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) throw error;
     return parents;
   }
+  syncEntry(path);
   return [...parents, path];
 }

@@ -4,12 +4,13 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { QuorateError, validate } from '../../../messaging/errors.js';
 import { authorityNamePrefix } from '../../../messaging/nats/certificates.js';
 import { writeSecretFile } from '../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../messaging/nats/nkeys.js';
+import { makeDirectory } from '../../../messaging/util/make-directory.js';
 import { pollUntil } from '../../../messaging/util/poll.js';
 import { shellWord } from '../../../messaging/util/shell-word.js';
 import { readTextFile, reasonOf } from '../../../messaging/util/text-file.js';
@@ -180,7 +181,7 @@ export class AuthStore {
    */
   write(path: string, text: string): void {
     try {
-      mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+      makeDirectory(dirname(path), 0o700);
       writeSecretFile(path, text);
     } catch (error) {
       throw unwritable(path, error);

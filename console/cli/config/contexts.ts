@@ -3,11 +3,12 @@
  * any itself. All contexts are in one file, which is replaced as a whole.
  */
 
-import { existsSync, mkdirSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import { replaceFileSync } from '../../../messaging/util/atomic-file.js';
+import { makeDirectory } from '../../../messaging/util/make-directory.js';
 import { firstProblem, plainWords } from '../../../messaging/util/schema-problem.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
 import { userFolder } from '../../local/user-folders.js';
@@ -83,7 +84,7 @@ export function readContexts(path: string): Contexts {
 }
 
 export function writeContexts(path: string, { current, byName }: Contexts): void {
-  mkdirSync(dirname(path), { recursive: true });
+  makeDirectory(dirname(path));
   replaceFileSync(path, toYaml({ current, contexts: byName }), { isShared: true });
 }
 

@@ -15,9 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { constants } from 'node:os';
-import { dirname, join } from 'node:path';
-import { syncFolder } from '../../../messaging/util/atomic-file.js';
-import { makeDirectory } from '../../../messaging/util/make-directory.js';
+import { join } from 'node:path';
 
 /** Whether the file system is full, or the quota of the user or project is used up. */
 export function isNoRoom(error: unknown): boolean {
@@ -48,20 +46,6 @@ export function trialWrite(folder: string): NodeJS.ErrnoException | undefined {
   } catch (error) {
     return Object.assign(error as NodeJS.ErrnoException, { path: folder });
   }
-}
-
-/** Creates a folder with any missing parents, and syncs their names. Returns the first folder that was created. */
-export function makeFolder(path: string): string | undefined {
-  const made = makeDirectory(path, 0o700);
-  for (const folder of made) {
-    try {
-      syncFolder(dirname(folder));
-    } catch (error) {
-      // The parent folder may be writable but not readable.
-      if ((error as NodeJS.ErrnoException).code !== 'EACCES') throw error;
-    }
-  }
-  return made[0];
 }
 
 export function sizeOf(path: string): number {

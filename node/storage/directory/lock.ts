@@ -6,9 +6,10 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
+import { makeDirectory } from '../../../messaging/util/make-directory.js';
 import { type Connection, toStorageError } from '../database.js';
 import { Database } from '../sqlite.js';
-import { giveToOwner, makeFolder } from './files.js';
+import { giveToOwner } from './files.js';
 
 export interface DirectoryLock {
   readonly directory: string;
@@ -25,7 +26,7 @@ export function lockDirectory(directory: string): DirectoryLock {
   const path = join(directory, lockFileName);
   let database: Connection | undefined;
   try {
-    const made = makeFolder(directory);
+    const [made] = makeDirectory(directory, 0o700);
     // A new directory gets the same owner as its parent folder.
     if (made !== undefined) giveToOwner(made, statSync(dirname(made)));
     database = new Database(path, { timeout: 0 });

@@ -3,9 +3,10 @@ import { readdirSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import { comparable } from '../../../messaging/position.js';
+import { makeDirectory } from '../../../messaging/util/make-directory.js';
 import type { ModelMeta } from '../../model/store.js';
 import type { Index } from '../../raft/types.js';
-import { emptyFolder, makeFolder, removeDatabase } from '../directory/files.js';
+import { emptyFolder, removeDatabase } from '../directory/files.js';
 import { snapshotsFolderName, transferFolderName } from '../directory/names.js';
 import type { SnapshotFile, SnapshotOrigin } from '../types.js';
 import type { StorageWorker } from './worker.js';
@@ -70,8 +71,8 @@ export class SnapshotShelf {
     const described = { softwareVersion, clusterName, createdAt, createdBy: nodeId, origin };
     const author = sequence === undefined ? described : { ...described, sequence };
     const copyTo = this.#lostModel();
-    // If the data directory was deleted, this recreates it. `makeFolder` makes it accessible only to its owner.
-    if (copyTo !== undefined) makeFolder(dirname(target));
+    // If the data directory was deleted, this recreates it. The mode makes it accessible only to its owner.
+    if (copyTo !== undefined) makeDirectory(dirname(target), 0o700);
     const file =
       copyTo === undefined ? await this.#writeInWorker(target, author) : writeSnapshot(copyTo, target, author);
     this.written += 1;
