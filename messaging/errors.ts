@@ -13,6 +13,9 @@ interface ErrorEntry {
   readonly retry: boolean;
 }
 
+export const gateRemedy =
+  'Upgrade the members that run an older version (`quorate members`). After `quorate deploy upgrade`, make the upgrade final: `quorate deploy finalize --ssh USER`.';
+
 const entry = (meaning: string, remedy: string, retry = false): ErrorEntry => ({ meaning, remedy, retry });
 
 export const errorTable = {
@@ -181,8 +184,8 @@ export const errorTable = {
     'Report the error. To continue without this member, remove it with `quorate members remove ID`, make it blank with `quorate reset --data-dir DIR`, and join it again.',
   ),
   'gate-closed': entry(
-    'This feature is not enabled yet, because a member runs an older version.',
-    'Upgrade the members that run an older version (`quorate members`). The leader then enables the feature automatically.',
+    'This feature is not enabled yet, because a member runs an older version, or an upgrade is not final.',
+    gateRemedy,
   ),
   // start-up and storage
   'data-dir-locked': entry(

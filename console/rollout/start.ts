@@ -1,7 +1,7 @@
 /** Finds an unfinished rollout, and starts a new one. */
 import { createHash } from 'node:crypto';
 import type { ApiClient } from '../../messaging/api-client.js';
-import { QuorateError } from '../../messaging/errors.js';
+import { gateRemedy, QuorateError } from '../../messaging/errors.js';
 import { newRequestId } from '../../messaging/identifiers.js';
 import { isUnfinished, type RolloutView, type StagedRollout } from '../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
@@ -31,12 +31,12 @@ export function requireStages(
       'gate-closed',
       '--tolerate, --until-stage and --detach need the feature rollout-policy, which is not enabled yet',
       {
-        remedy: 'Nothing was changed. Upgrade all controllers, or leave out these flags.',
+        remedy: `Nothing was changed. ${gateRemedy} Or leave out these flags.`,
       },
     );
   if (gates.includes('staged-rollouts')) return;
   throw new QuorateError('gate-closed', 'stages need the feature staged-rollouts, which is not enabled yet', {
-    remedy: 'Nothing was changed. Upgrade all controllers, or give `--stages none`.',
+    remedy: `Nothing was changed. ${gateRemedy} Or give \`--stages none\`.`,
   });
 }
 

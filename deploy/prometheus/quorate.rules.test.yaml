@@ -592,3 +592,26 @@ tests:
       - eval_time: 10m
         alertname: QuorateRoutersUnhealthy
         exp_alerts: []
+
+  - name: an upgrade that nobody makes final
+    interval: 1m
+    input_series:
+      - series: quorate_upgrade_pending{cluster="c", node="n1"}
+        values: 1x130 0x20
+      - series: quorate_upgrade_pending{cluster="c", node="n2"}
+        values: 0x150
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: QuorateUpgradeNotFinal
+        exp_alerts: []
+      - eval_time: 2h5m
+        alertname: QuorateUpgradeNotFinal
+        exp_alerts:
+          - exp_labels: { severity: info, cluster: c }
+            exp_annotations:
+              summary: The upgrade of cluster c is not final
+              description: The upgrade has been open for two hours. New features stay disabled until it is final.
+              remedy: "Run `quorate deploy finalize --ssh USER`, or go back with `quorate deploy rollback --ssh USER`."
+      - eval_time: 2h20m
+        alertname: QuorateUpgradeNotFinal
+        exp_alerts: []

@@ -307,3 +307,13 @@ groups:
           summary: Controllers of cluster {{ $labels.cluster }} run different versions
           description: A rolling upgrade normally takes minutes, but the versions have differed for two hours.
           remedy: "`quorate members` shows the version of each member. Upgrade the remaining members with `quorate upgrade`."
+
+      - alert: QuorateUpgradeNotFinal
+        expr: max by (cluster) (quorate_upgrade_pending) == 1
+        for: 2h
+        labels:
+          severity: info
+        annotations:
+          summary: The upgrade of cluster {{ $labels.cluster }} is not final
+          description: The upgrade has been open for two hours. New features stay disabled until it is final.
+          remedy: "Run `quorate deploy finalize --ssh USER`, or go back with `quorate deploy rollback --ssh USER`."

@@ -362,7 +362,10 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
       takesWrites: false,
     });
   }
-  const { survived, survives } = toleranceOf(facts, spare);
+  // A voter without free space may fail at the next write.
+  const lacksSpace = (voter: string) => reasons.some(({ code, node }) => code === 'no-free-space' && node === voter);
+  const dependable = spareVoters(configuration, (voter) => isAble(voter) && !lacksSpace(voter));
+  const { survived, survives } = toleranceOf(facts, Math.max(0, dependable));
   const refused = refusedWrites(record.status, reasons, survived, ableVoters);
   if (refused !== null) return refused;
   const [worst] = worstFirst(reasons);

@@ -3,7 +3,7 @@ import { isLoopback } from '../nats/security.js';
 import type { NatsServerStatus, Place } from '../schemas/hosts.js';
 import { byText } from '../util/words.js';
 import { type ClusterFacts, configurationOf, withoutSilent } from './members.js';
-import { deploymentOf, placeOfServer, statusesOf } from './places.js';
+import { placeOfServer, statusesOf } from './places.js';
 import type { Reason } from './reason.js';
 import { howTo, renewalRemedy } from './remedies.js';
 import { spareVoters } from './voters.js';
@@ -54,7 +54,7 @@ export function missingServerReasons(facts: ClusterFacts): readonly Reason[] {
   return servers
     .filter((server) => !isUp(server))
     .map((server) => {
-      const { problem, remedy } = serverProblemOf(server, deploymentOf(facts));
+      const { problem, remedy } = serverProblemOf(server, placeOfServer(facts, server.address));
       return {
         code: 'nats-server-missing',
         // A server that no setting names may have been removed on purpose.
@@ -69,9 +69,8 @@ export function missingServerReasons(facts: ClusterFacts): readonly Reason[] {
 /** Describes a server that is not up. */
 export function serverProblemOf(
   { address, state, discovered }: NatsServerStatus,
-  deployment: Place | undefined,
+  place: Place,
 ): { readonly problem: string; readonly remedy: string } {
-  const place = placeOfServer(deployment, address);
   const server = `NATS server ${address}`;
   if (state === 'untrusted')
     return { problem: `${server} has no valid certificate`, remedy: renewalRemedy(place.platform, 'certificate') };

@@ -12,7 +12,7 @@ export function awaitedRestart({ parameters, state, steps }: OperationView): str
 /** The ids of the operations that `quorate deploy` drives begin with this. */
 const deployOperationPrefix = 'deploy-';
 
-export const isDrivenByDeploy = ({ id }: OperationView): boolean => id.startsWith(deployOperationPrefix);
+export const isDrivenByDeploy = ({ id }: Pick<OperationView, 'id'>): boolean => id.startsWith(deployOperationPrefix);
 
 /** Who is to restart the member. */
 export function restarterOf(operation: OperationView): string {

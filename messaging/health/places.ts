@@ -37,6 +37,13 @@ export function hostsOfMembers(
 
 /** Where a controller runs, according to its own status or to those of the others. Null if that is unknown. */
 export function placeAmong(statuses: readonly NodeStatus[], id: string): Place | null {
+  const place = machineOf(statuses, id);
+  return place !== null && statuses.some(({ uninstalled }) => uninstalled?.includes(id))
+    ? { ...place, isUninstalled: true }
+    : place;
+}
+
+function machineOf(statuses: readonly NodeStatus[], id: string): Place | null {
   const own = statuses.find(({ node }) => node === id)?.host;
   if (own !== undefined) return own;
   for (const status of statuses) {
@@ -53,8 +60,10 @@ export function placeOf(facts: Pick<ClusterFacts, 'nodes'>, id: string): Place |
 }
 
 /** Where the NATS server with this address runs. The address of a pod begins with its name. */
-export function placeOfServer(deployment: Place | undefined, address: string): Place {
-  const { platform, namespace } = deployment ?? {};
+export function placeOfServer(facts: ClusterFacts, address: string): Place {
+  const { platform, namespace } = deploymentOf(facts) ?? {};
   const host = hostOf(address);
-  return { name: platform === 'kubernetes' ? host.replace(/\..*/, '') : host, platform, namespace };
+  const uninstalled = statusesOf(facts).flatMap((status) => status.uninstalled ?? []);
+  const place = uninstalled.map((id) => placeOf(facts, id)).find((each) => each?.name === host);
+  return place ?? { name: platform === 'kubernetes' ? host.replace(/\..*/, '') : host, platform, namespace };
 }

@@ -149,7 +149,7 @@ function outsiderReasons(row: MemberRow, leader: Leader | null, commands: Remedy
             'is blank, and is not joined automatically: its id belonged to a member that was removed.',
             leader.record.status.gates.includes('id-reuse')
               ? `Join it as a new member: ${commands.join(row.id)}`
-              : 'Upgrade all members, then join it. Or start it with a new --id, and join that one.',
+              : 'Upgrade all members, make the upgrade final, and join it. Or start it with a new --id, and join that one.',
           ),
         ];
       return [
@@ -239,10 +239,7 @@ function insiderReasons(
   commands: RemedyCommands,
 ): readonly Reason[] {
   if (hasLostFiles(row)) return [];
-  const found = [
-    contactReason(row, leader, howToStart(facts, [row.id], commands), retirement.ifLost),
-    catchUpReason(row),
-  ];
+  const found = [contactReason(row, leader, howToStart(facts, [row.id], commands), retirement), catchUpReason(row)];
   const { record } = row;
   if (record?.status.state === 'damaged') {
     found.push(
@@ -271,7 +268,12 @@ function insiderReasons(
 }
 
 /** Reports a member that this process or the leader cannot reach, or that answers too slowly. */
-function contactReason(row: MemberRow, leader: Leader | null, start: string, ifLost: string): Reason | null {
+function contactReason(
+  row: MemberRow,
+  leader: Leader | null,
+  start: string,
+  { place, ifLost }: Retirement,
+): Reason | null {
   const { progress } = row;
   const grave: Level = row.membership === 'voter' ? 'bad' : 'warn';
   // If the leader cannot reach the member and its last status is old, that status does not prove that the member is running.
@@ -279,6 +281,15 @@ function contactReason(row: MemberRow, leader: Leader | null, start: string, ifL
   const unheard = row.silent || (progress !== null && !answersLeader && (row.ageMs ?? 0) > staleAfterMs);
   if (unheard && !(row.leads && leader !== null)) {
     const how = silenceOf(row);
+    const orElse = leader === null ? 'It cannot be removed while there is no leader.' : ifLost;
+    if (place?.isUninstalled)
+      return about(
+        row,
+        'member-silent',
+        grave,
+        `(${row.membership}) was uninstalled.`,
+        `Install it again${start}. ${orElse}`,
+      );
     return answersLeader
       ? about(
           row,
@@ -292,7 +303,7 @@ function contactReason(row: MemberRow, leader: Leader | null, start: string, ifL
           'member-silent',
           grave,
           joinPhrases([`(${row.membership}) `, how, '.']),
-          `Start it${start}, or fix its network. ${leader === null ? 'It cannot be removed while there is no leader.' : ifLost}`,
+          `Start it${start}, or fix its network. ${orElse}`,
         );
   }
   if (progress === null) return null;

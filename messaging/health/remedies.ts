@@ -12,6 +12,7 @@ export function serviceCommand(
   action: ServiceAction,
   service: Service = 'controller',
 ): string | null {
+  if (place?.isUninstalled && (action === 'start' || action === 'restart')) return 'quorate deploy install BUNDLE';
   if (place?.platform === 'systemd')
     return action === 'log' ? `journalctl --unit quorate-${service}` : `systemctl ${action} quorate-${service}`;
   if (place?.platform !== 'kubernetes' || action === 'stop') return null;

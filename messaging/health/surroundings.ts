@@ -6,13 +6,22 @@
 import { volatile } from '../util/phrase.js';
 import { formatDuration } from '../util/words.js';
 import { clockOffsetMsMax } from './limits.js';
-import { type ClusterFacts, configurationOf, isFresh } from './members.js';
+import { type ClusterFacts, configurationOf, isFresh, leaderOf } from './members.js';
 import { natsServersOf } from './nats-servers.js';
 import { type Reason, statementOf } from './reason.js';
 import { majority } from './voters.js';
 
 export function surroundingReasons(facts: ClusterFacts): readonly Reason[] {
-  return [...clockReasons(facts), ...natsReasons(facts)];
+  return [...clockReasons(facts), ...natsReasons(facts), ...leafReasons(facts)];
+}
+
+function leafReasons(facts: ClusterFacts): readonly Reason[] {
+  const leaves = leaderOf(facts)?.record.status.untestedLeaves ?? [];
+  if (leaves.length === 0) return [];
+  const named = `${leaves.slice(0, 3).join(', ')}${leaves.length > 3 ? ` and ${leaves.length - 3} more` : ''}`;
+  const sentence = `The leader could not test leaf node ${named}, so it is not known whether revoked keys work there.`;
+  const remedy = 'If the leaf node runs, `quorate auth push` asks it through its link.';
+  return [{ code: 'leaf-untested', level: 'info', sentence, remedy, node: null, shellOnly: true }];
 }
 
 /**

@@ -15,7 +15,7 @@ export const hostStatusSchema = z.object({
 });
 export type HostStatus = z.infer<typeof hostStatusSchema>;
 /** Where a controller or a NATS server runs. */
-export type Place = Omit<HostStatus, 'freeBytes'>;
+export type Place = Omit<HostStatus, 'freeBytes'> & { readonly isUninstalled?: true };
 
 export const natsServerStatusSchema = z.object({
   /** `HOST:PORT` */

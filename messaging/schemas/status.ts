@@ -192,6 +192,10 @@ export const nodeStatusSchema = z.object({
   gates: z.array(z.string()).default([]),
   /** True while the upgrade of this host can be rolled back. No feature gate is raised meanwhile. */
   upgradePending: z.boolean().optional(),
+  /** The members whose hosts were uninstalled. Absent if there are none. */
+  uninstalled: z.array(z.string()).optional(),
+  /** The leaf nodes that the leader cannot reach to test their revocations and certificates. Absent if there are none. */
+  untestedLeaves: z.array(z.string()).optional(),
   /** Index of the newest model change that this controller has published as leader. */
   publishedIndex: z.int(),
   /** Numbers of online routers and of all known routers. The leader adds the other fields if any router is affected. */

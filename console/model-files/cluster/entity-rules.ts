@@ -89,7 +89,8 @@ export function closedGate(gate: FeatureGate, leader: Pick<NodeStatus, 'gates' |
     .map(({ id, version }) => `${id} (${version})`);
   if (older.length === 0)
     return new QuorateError('gate-closed', `the feature ${gate} is not enabled yet`, {
-      remedy: 'Wait a few seconds: the leader enables it when it has heard from all members.',
+      remedy:
+        'If an upgrade is not final, run `quorate deploy finalize --ssh USER`. Otherwise, wait until the leader has heard from all members.',
     });
   const verb = older.length === 1 ? 'does' : 'do';
   return new QuorateError(

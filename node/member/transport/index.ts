@@ -22,6 +22,7 @@ export type PeerVerb =
   | 'history.read'
   /** Asks when the receiver last heard some routers. */
   | 'routers.known'
+  | 'host.uninstalled'
   | 'stop.reserve'
   | 'stop.release'
   /** Asks for a description of the snapshot for this follower. */

@@ -20,6 +20,7 @@ import { type Bootstrapper, promiseAskSchema } from '../start/bootstrap-expect.j
 import type { Candidate } from '../start/candidate.js';
 import { clusterPlanSchema } from '../start/cluster-plan.js';
 import type { Recovery } from '../start/recovery.js';
+import type { Watches } from '../watch/index.js';
 import { missedRoutersSchema } from '../watch/missed-routers.js';
 
 /** The parts of a controller that answer other controllers. */
@@ -30,6 +31,7 @@ export interface PeerParts {
   readonly snapshotServer: SnapshotServer;
   readonly restoreFiles: RestoreFiles;
   readonly history: History;
+  readonly watches: Pick<Watches, 'uninstalled'>;
   readonly services: { readonly operations: OperationService | undefined; readonly routers: RouterService | undefined };
 }
 
@@ -66,6 +68,7 @@ const peerHandlers: Readonly<Record<PeerVerb, PeerHandler>> = {
   'routers.known': ({ services }, { read }) =>
     services.routers?.roster.lastHeard(read(missedRoutersSchema).routers) ?? [],
   'history.read': ({ history }, { body }) => history.answerPeer(body),
+  'host.uninstalled': ({ watches }, { from }) => watches.uninstalled.add(from),
   'stop.reserve': (parts, { from, read }) => operationsOf(parts).reserveStop(read(reservationRequestSchema).id, from),
   'stop.release': (parts, { from, read }) => operationsOf(parts).releaseStop(read(reservationRequestSchema).id, from),
 };

@@ -6,6 +6,7 @@ import type { SnapshotServer } from '../../member/snapshot-transfer.js';
 import { type ApiServer, requestsMax } from '../api/index.js';
 import type { ScheduledBackups } from '../backups/schedule.js';
 import type { Context } from '../context/index.js';
+import type { ServerAudit } from '../enrolment/server-audit.js';
 import type { ControllerFacts } from '../observe/index.js';
 import { buildStatus, StatusPublisher } from '../publish/status.js';
 import type { LocalReplica } from '../replica/local-replica.js';
@@ -18,6 +19,7 @@ export interface ReportParts {
   readonly watches: Watches;
   readonly services: Services;
   readonly api: ApiServer;
+  readonly serverAudit: ServerAudit;
   readonly stagedRollouts: StagedRollouts;
   readonly backups: ScheduledBackups | undefined;
   readonly snapshotServer: SnapshotServer;
@@ -52,7 +54,7 @@ export class Report {
   status(sequence = this.publisher.sequence): NodeStatus {
     const { config, clock, connections, storage, version, ignoredSettings, httpAddress, state } = this.#context;
     const { events, transport, alarms, tickMs } = this.#context;
-    const { replica, watches, services, api, backups } = this.#parts;
+    const { replica, watches, services, api, backups, serverAudit } = this.#parts;
     const counters = {
       ...replica.current?.counters,
       requests: api.counters.requests,
@@ -96,6 +98,8 @@ export class Report {
       ...status,
       ...this.#context.hostWatch?.status(),
       clusterId: state.clusterId(),
+      uninstalled: watches.uninstalled.ids,
+      untestedLeaves: serverAudit.untestedLeaves(),
       ...rollouts,
     };
   }

@@ -56,31 +56,25 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
   const api = new ApiServer(context, (from) => keyRegister.refuseRevoked(from));
   const services = new Services(context, { watches, replica, snapshotServer, restoreFiles, api });
   const stagedRollouts = new StagedRollouts(context);
-  const report = new Report(context, { watches, replica, snapshotServer, backups, api, services, stagedRollouts });
+  const reported = { watches, replica, snapshotServer, backups, api, services, stagedRollouts, serverAudit };
+  const report = new Report(context, reported);
   const candidate = new Candidate(context, { credentials: watches.credentials, replica, services });
   const bootstrapLock = new BootstrapLock(context, { report });
   const earlier = new EarlierCluster(context, { board });
   const bootstrapper = new Bootstrapper(context, { bootstrapLock, earlier, board, report, replica, adopt: begin });
   const recovery = new Recovery(context, { report, pause, resume });
   const parts = {
-    watches,
-    replica,
-    snapshotServer,
+    ...reported,
     restoreFiles,
     history,
     recentMetrics,
-    backups,
     catalogue,
     downloads,
-    api,
-    services,
-    stagedRollouts,
     report,
     candidate,
     bootstrapper,
     recovery,
     keyRegister,
-    serverAudit,
   };
   log.describe(() => ({ term: replica.member?.core.term }));
   informMember(context, parts);

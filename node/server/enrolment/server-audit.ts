@@ -72,6 +72,7 @@ export class ServerAudit {
   readonly #sources: AuditSources;
   readonly #tested = new Map<string, Tested>();
   #raised: readonly string[] = [];
+  #untested: string[] = [];
   #register = { due: 0, found: 0, readAtMs: Number.NEGATIVE_INFINITY };
   #nextLookAtMs = 0;
   #round = 0;
@@ -84,6 +85,11 @@ export class ServerAudit {
   /** Makes every test due. */
   repeat(): void {
     this.#round += 1;
+  }
+
+  /** Leaf nodes are often unreachable from the leader, so this is no alarm. */
+  untestedLeaves(): string[] | undefined {
+    return this.#untested.length === 0 ? undefined : this.#untested;
   }
 
   /** Runs the tests that are due. Call it about once a second. Never rejects. */
@@ -128,6 +134,8 @@ export class ServerAudit {
     for (const key of this.#raised) if (!findings.has(key)) alarms.clear(key);
     for (const [key, finding] of findings) alarms.raise(key, finding);
     this.#raised = [...findings.keys()];
+    const away = targets.filter((target) => this.#tested.get(labelOf(target))?.state === 'away');
+    this.#untested = away.flatMap(({ leaf }) => leaf ?? []);
   }
 
   async #registerLevel(): Promise<number> {

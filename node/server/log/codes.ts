@@ -225,6 +225,11 @@ export const logCodes = {
     meaning: 'The disk of the data directory is full: the controller accepts no writes, but serves reads.',
     remedy: 'Free space on that disk; the controller then resumes automatically.',
   },
+  'no-free-space': {
+    level: 'warn',
+    meaning: 'The disk of the data directory is full, but no write has failed yet.',
+    remedy: 'Free space on that disk.',
+  },
   'data-dir-lost': {
     level: 'error',
     meaning:

@@ -56,6 +56,13 @@ export const controllerMetrics: readonly Metric[] = [
     }),
   },
   {
+    name: 'quorate_upgrade_pending',
+    type: 'gauge',
+    group: 'Controller',
+    help: 'Whether the upgrade of this host is not final, which keeps new features disabled',
+    read: of(({ status }) => one(status.upgradePending === true)),
+  },
+  {
     name: 'quorate_operation_running',
     type: 'gauge',
     group: 'Controller',

@@ -11,6 +11,7 @@ import type { EventPublisher } from './events.js';
 /** Every alarm code; docs/guides/operations.md gives the meaning and the remedy of each. */
 export const alarmCodes = [
   'storage-full',
+  'no-free-space',
   'disk-slow',
   'data-dir-lost',
   'cannot-open-files',

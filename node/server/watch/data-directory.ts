@@ -1,6 +1,6 @@
 /**
  * Watches the data directory for faults that no write would report: files that were deleted or replaced while they are
- * open, a disk that became read-only while the controller is idle, and a lack of inodes or file descriptors.
+ * open, a disk that became read-only while the controller is idle, and a lack of space, inodes or file descriptors.
  */
 import { closeSync, openSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,6 +10,8 @@ import { raftFileName } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
 
 const lookEveryMs = 250;
+/** File systems refuse writes a little before their last block is used. */
+const freeBytesMin = 256 * 1024;
 
 export class DataDirectoryWatch {
   readonly #context: Context;
@@ -48,12 +50,23 @@ export class DataDirectoryWatch {
     const { storage, dataDirectory, signals } = this.#context;
     const lost = storage.lostFile();
     if (lost !== null) return void signals.emit('failed', new QuorateError('data-dir-lost', lost));
-    const problem = problemOf(dataDirectory);
+    const { problem, isFull } = examine(dataDirectory);
     if (problem?.code === 'read-only-disk') {
       this.stop();
       return void signals.emit('failed', problem);
     }
     this.#reportLack(problem?.code === 'too-many-files' || problem?.code === 'storage-full' ? problem : undefined);
+    this.#reportSpace(isFull);
+  }
+
+  /** Only a warning, because writes continue in the space that the files have. `storage-full` replaces it when one fails. */
+  #reportSpace(isFull: boolean): void {
+    const { nodeId, dataDirectory, alarms } = this.#context;
+    const [code, summary] = ['no-free-space', 'the disk has no free space'] as const;
+    if (!isFull || alarms.list().some((alarm) => alarm.code === 'storage-full')) return alarms.clear(code);
+    const message = `the disk of ${nodeId} is full: backups fail, and the next write may fail too`;
+    const remedy = `Free space on the disk of ${dataDirectory}.`;
+    alarms.raise(code, { code, severity: 'warning', message, remedy, summary });
   }
 
   /**
@@ -72,18 +85,20 @@ export class DataDirectoryWatch {
   }
 }
 
-function problemOf(directory: string): QuorateError | undefined {
+function examine(directory: string): { readonly problem?: QuorateError; readonly isFull: boolean } {
   try {
     // Opening a file for writing detects a disk that the kernel has made read-only, without writing anything. SQLite
     // holds no lock on this file.
     closeSync(openSync(join(directory, `${raftFileName}-wal`), 'r+'));
-    const { files, ffree } = statfsSync(directory);
-    // Some file systems have no fixed number of inodes, and report zero for both.
-    if (files === 0 || ffree > 0) return undefined;
-    return new QuorateError('storage-full', `the file system of ${directory} has no free inodes`, {
+    const { files, ffree, blocks, bavail, bsize } = statfsSync(directory);
+    // Some file systems have no fixed number of inodes or blocks, and report zero for both.
+    const isFull = blocks > 0 && bavail * bsize < freeBytesMin;
+    if (files === 0 || ffree > 0) return { isFull };
+    const problem = new QuorateError('storage-full', `the file system of ${directory} has no free inodes`, {
       remedy: 'Delete files on that file system; `df -i` shows the free inodes.',
     });
+    return { problem, isFull };
   } catch (error) {
-    return toQuorateError(error);
+    return { problem: toQuorateError(error), isFull: false };
   }
 }

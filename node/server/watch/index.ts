@@ -20,6 +20,7 @@ import { SenderWatch } from './senders.js';
 import { StatusBoard } from './status-board.js';
 import { SubscriptionWatch } from './subscriptions.js';
 import { TimelineWatch } from './timelines.js';
+import { UninstalledMembers } from './uninstalled.js';
 import { VersionWatch } from './versions.js';
 
 export class Watches {
@@ -33,6 +34,7 @@ export class Watches {
   readonly rivals: RivalClusters;
   readonly senders: SenderWatch;
   readonly subscriptions: SubscriptionWatch;
+  readonly uninstalled: UninstalledMembers;
   readonly #context: Context;
   #stopLookingAtExpiry: (() => void) | undefined;
 
@@ -48,7 +50,9 @@ export class Watches {
     this.board = new StatusBoard(context, { senders: this.senders });
     this.dataLoss = new DataLossWatch(context, { board: this.board });
     this.logExtents = new LogExtents(context, { board: this.board });
-    for (const watch of [new TimelineWatch(context), new VersionWatch(context), this.rivals, new ModelKeeper(context)])
+    this.uninstalled = new UninstalledMembers(context);
+    const versions = new VersionWatch(context);
+    for (const watch of [new TimelineWatch(context), versions, this.rivals, new ModelKeeper(context), this.uninstalled])
       this.board.onStatus((status) => watch.heard(status));
     context.signals.on('twinHeard', (status) => this.#heardTwin(status));
   }

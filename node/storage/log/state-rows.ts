@@ -21,6 +21,8 @@ const notesSchema = z.object({
   promisedAfterLoss: z.literal(true).optional(),
   /** The alarm of the last comparison, if the members' models differed. */
   modelsDiffer: z.object({ message: z.string(), remedy: z.string() }).optional(),
+  /** The members whose hosts were uninstalled, and that have been silent since. */
+  uninstalled: z.array(z.string()).optional(),
 });
 export type Notes = z.infer<typeof notesSchema>;
 

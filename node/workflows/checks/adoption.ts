@@ -1,4 +1,5 @@
 /** Checks that run before routers discard their model and follow this cluster. */
+import { gateRemedy } from '../../../messaging/errors.js';
 import type { FeatureGate } from '../../../messaging/feature-gates.js';
 import { formatCount, listed, plural } from '../../../messaging/util/words.js';
 import { type Check, fail, ok, warn } from './check.js';
@@ -8,7 +9,7 @@ const namedMax = 3;
 
 export const adoptionUnderstood: Check = {
   name: 'adoption-understood',
-  remedy: 'Upgrade the older members. The leader then enables the feature automatically.',
+  remedy: gateRemedy,
   answer: ({ gates, adoption }) => {
     if (gates.some(({ gate }) => gate === adoptionGate)) return ok('all members support it; the journal is kept');
     const missing = `the feature ${adoptionGate} is not enabled yet`;

@@ -3,6 +3,7 @@
  * clock, disk and NATS connection, because the candidate will depend on them as a member.
  */
 
+import { gateRemedy } from '../../../messaging/errors.js';
 import { maxPayloadNeededBytes, natsRoundTripFailMs, natsRoundTripWarnMs } from '../../../messaging/nats/needs.js';
 import { agreeVersion } from '../../../messaging/protocol.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
@@ -73,8 +74,7 @@ export const candidateNotMember: Check = {
 
 export const candidateIdUnused: Check = {
   name: 'candidate-id-unused',
-  remedy:
-    'Upgrade all members, which enables the feature id-reuse. Or start the controller with a new --id, and join that id.',
+  remedy: `It needs the feature id-reuse. ${gateRemedy} Or start the controller with a new --id, and join that id.`,
   ofCandidate: true,
   answer: ({ configuration, gates }, { target }) => {
     if (!configuration.removed.includes(target)) return ok(`the id ${target} was never used`);
@@ -159,7 +159,7 @@ export const candidateNameUnique = ofCandidate({
 
 export const candidateVersion = ofCandidate({
   name: 'candidate-version',
-  remedy: 'Install the version of the members on the candidate.',
+  remedy: 'Install the version of the members on the candidate, and restart it.',
   judge: (candidate, { leader, members }, { target }) => {
     const strangers = [leader, ...members].filter(
       (member) => agreeVersion(member.protocol, candidate.protocol) === null,
@@ -177,7 +177,8 @@ export const candidateVersion = ofCandidate({
 
 export const candidateFeatures = ofCandidate({
   name: 'candidate-features',
-  remedy: 'Install the version of the members on the candidate. An enabled feature is never disabled again.',
+  remedy:
+    'Install the version of the members on the candidate, and restart it. An enabled feature is never disabled again.',
   judge: (candidate, { gates }, { target }) => {
     const beyond = gatesBeyond(gates, candidate.protocol);
     return beyond.length === 0

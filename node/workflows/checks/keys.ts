@@ -1,4 +1,5 @@
 /** Checks that run before a controller's key is revoked or rotated. */
+import { gateRemedy } from '../../../messaging/errors.js';
 import type { FeatureGate } from '../../../messaging/feature-gates.js';
 import type { OperationParameters } from '../../../messaging/index.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
@@ -15,7 +16,7 @@ export function cutsOff(parameters: OperationParameters): boolean {
 
 export const keyOperationsUnderstood: Check = {
   name: 'key-operations-understood',
-  remedy: 'Upgrade the older members. The leader then enables the feature automatically.',
+  remedy: gateRemedy,
   answer: ({ gates }) =>
     gates.some(({ gate }) => gate === keysGate)
       ? ok('all members support this operation')

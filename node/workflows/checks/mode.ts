@@ -1,5 +1,6 @@
 /** Checks that run before a migration from a standalone controller to a cluster, and before a rollback. */
 
+import { gateRemedy } from '../../../messaging/errors.js';
 import type { FeatureGate, IndexType, OperationParameters, WorkflowParameters } from '../../../messaging/index.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { plural } from '../../../messaging/util/words.js';
@@ -155,7 +156,7 @@ export const routersUnderstandLegacy: Check = {
 
 export const rollbackUnderstood: Check = {
   name: 'rollback-understood',
-  remedy: 'Upgrade the older members. The leader then enables the feature automatically.',
+  remedy: gateRemedy,
   answer: ({ gates }) =>
     gates.some(({ gate }) => gate === rollbackGate)
       ? ok('all members support it')

@@ -1,4 +1,5 @@
 /** Checks of a file that is to replace the model. */
+import { gateRemedy } from '../../../messaging/errors.js';
 import type { FeatureGate } from '../../../messaging/feature-gates.js';
 import { formatPosition, relateTimelines } from '../../../messaging/position.js';
 import { namesText } from '../../../messaging/rollout.js';
@@ -82,7 +83,7 @@ export const membersReachable: Check = {
 
 export const restoreUnderstood: Check = {
   name: 'restore-understood',
-  remedy: 'Upgrade the older members. The leader then enables the feature automatically.',
+  remedy: gateRemedy,
   answer: ({ gates }) =>
     gates.some(({ gate }) => gate === restoreGate)
       ? ok('all members support it')

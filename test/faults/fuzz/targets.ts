@@ -35,6 +35,7 @@ const peerVerbs: readonly PeerVerb[] = [
   'history.read',
   'stop.reserve',
   'stop.release',
+  'host.uninstalled',
 ];
 const verbs = [...Object.keys(apiVerbs), 'no.such', 'model', '__proto__', 'toString'];
 const events = [

@@ -78,6 +78,7 @@ test('docs/reference/protocol.md lists every verb that controllers send to each 
     'history.read': true,
     'stop.reserve': true,
     'stop.release': true,
+    'host.uninstalled': true,
     'membership.ask': true,
   };
   const section = protocol.split('### Requests between controllers')[1]?.split('\n## ')[0] ?? '';

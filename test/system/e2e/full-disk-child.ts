@@ -10,6 +10,7 @@ import type { NodeStatus } from '../../../messaging/index.js';
 import { inspectDirectory } from '../../../node/storage/index.js';
 import { callQuorate } from '../../support/cli.js';
 import { type ClusterOptions, startCluster, steadyLeader, type TestCluster } from '../../support/cluster.js';
+import { nodesWith, untilHealth } from '../../support/health.js';
 import { SmallDisk } from '../../support/small-disk.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
@@ -40,6 +41,15 @@ async function clusterOnSmallDisks(more: ClusterOptions, firstBytes: number): Pr
   const cluster = await startCluster(options);
   for (const disk of disks.values()) disk.resize(diskBytes);
   return { cluster, disks };
+}
+
+async function idleMemberIsFull({ cluster, disks }: OnSmallDisks): Promise<void> {
+  await untilHealth(cluster, 'a healthy cluster', ({ level }) => level === 'ok');
+  disks.get('n3')?.fill();
+  const health = await untilHealth(cluster, 'the alarm', (now) => nodesWith(now, 'no-free-space') === 'n3');
+  assert.deepEqual([health.level, health.failuresSurvived, health.takesWrites], ['warn', 0, true]);
+  disks.get('n3')?.free();
+  await untilHealth(cluster, 'its end', ({ level }) => level === 'ok');
 }
 
 const alarmed = (cluster: TestCluster, id: string): boolean =>
@@ -403,6 +413,7 @@ const scenarios = {
     firstBytes: roomyBytes,
     parts: [fullAtTheSwitch],
   },
+  idle: { options: { nodeArguments: steadyLeader }, firstBytes: roomyBytes, parts: [idleMemberIsFull] },
   standalone: { options: { standalone: true }, firstBytes: roomyBytes, parts: [standaloneIsFull] },
 };
 const { options, firstBytes, parts } = scenarios[process.argv[2] as keyof typeof scenarios];

@@ -173,3 +173,21 @@ test('an announced server is missed for a day, unless it has moved or has never 
     serversMax,
   );
 });
+
+test('a host that was uninstalled is installed again, not started', (t) => {
+  const servers = [server(1), server(2), server(3, down)];
+  const { reasons } = judgeHealth(
+    factsOf(deployed(1, servers, withoutN3), deployed(2, servers, { uninstalled: ['n3'] })),
+  );
+  t.like(reasons[0], { sentence: 'n3 (voter) was uninstalled.' });
+  t.is(reasons.length, 2);
+  for (const { remedy } of reasons) t.regex(remedy, /^\D*\(on h3: `quorate deploy install BUNDLE`\)/);
+});
+
+test('a leaf node that the leader could not test is named, and does not lower the health', (t) => {
+  const servers = numbers.map((n) => server(n));
+  const statuses = numbers.map((n) => deployed(n, servers, n === 1 ? { untestedLeaves: ['site'] } : {}));
+  const { level, reasons } = judgeHealth(factsOf(...statuses));
+  t.is(level, 'ok');
+  t.regex(reasons[0]?.sentence ?? '', /could not test leaf node site/);
+});
