@@ -19,11 +19,8 @@ export interface ControllerFacts {
   /** See `KeyLoss`. */
   readonly revoked: readonly string[];
   readonly serverVersion: string;
-  /**
-   * The controller's answer to `key.get`. It is `older` if the controller's version does not support that verb, and
-   * null if the controller does not answer.
-   */
-  readonly key: ApiResult<'key.get'> | 'older' | null;
+  /** The controller's answer to `key.get`. It is `older` if the controller's version does not support that verb. */
+  readonly key: ApiResult<'key.get'> | 'older' | 'unknown';
 }
 
 /** How long to collect statuses on the first attempt. Controllers usually answer within one round trip. */
@@ -51,11 +48,11 @@ async function askAs(access: Access, id: string, who: typeof registrar): Promise
     access,
     async (client, connection): Promise<ControllerFacts> => {
       const statuses = await collectStatuses(client);
-      const key = statuses.some(({ node }) => node === id)
+      const key: ControllerFacts['key'] = statuses.some(({ node }) => node === id)
         ? await client
             .request('key.get', {}, { node: id })
-            .catch((error: unknown) => (toQuorateError(error).code === 'unknown-verb' ? ('older' as const) : null))
-        : null;
+            .catch((error: unknown) => (toQuorateError(error).code === 'unknown-verb' ? 'older' : 'unknown'))
+        : 'unknown';
       const revoked = statuses
         .map(({ node }) => node)
         .filter((name) => wasRevoked(access.deployment, { role: 'controller', name }));
@@ -64,7 +61,7 @@ async function askAs(access: Access, id: string, who: typeof registrar): Promise
     { who },
   );
   return facts instanceof QuorateError
-    ? { statuses: [], unreachable: facts.message, revoked: [], serverVersion: '', key: null }
+    ? { statuses: [], unreachable: facts.message, revoked: [], serverVersion: '', key: 'unknown' }
     : facts;
 }
 

@@ -6,6 +6,7 @@ import type { ApiClient } from '../../../messaging/api-client.js';
 import { toQuorateError } from '../../../messaging/errors.js';
 import { revokedTag, tokenTag } from '../../../messaging/revocation.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
+import { shellOperands } from '../../../messaging/util/shell-word.js';
 
 export type Marked = 'disabled' | 'was-disabled';
 
@@ -29,7 +30,7 @@ export async function markRevoked(client: ApiClient, router: string, now: number
 
 /** Enables a router that gets a new key, if it was disabled only by the revocation. */
 export async function markEnrolled(client: ApiClient, router: string): Promise<void> {
-  const entity = await routerEntity(client, router).catch(() => null);
+  const entity = await routerEntity(client, router);
   if (entity?.tags[revokedTag] === undefined) return;
   await client.request('model.update', {
     kind: 'router',
@@ -37,6 +38,9 @@ export async function markEnrolled(client: ApiClient, router: string): Promise<v
     patch: { spec: { disabled: false }, tags: { [revokedTag]: null } },
   });
 }
+
+export const notEnabled = (router: string, { message }: Error): string =>
+  `router ${router} stays disabled if it was revoked before (${message}). Enable it with \`quorate model update router ${shellOperands(router, ' --set disabled=false')}\`.`;
 
 export async function routerEntity(
   client: ApiClient,

@@ -14,7 +14,7 @@ import { isOwnInbox, subjectPatternsOf, subjectsOf, subjectToken } from '../../.
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { accessTo, connectAs, registrar } from './access.js';
 import { enrolled, registrarName } from './deployment.js';
-import { markEnrolled } from './model-mark.js';
+import { markEnrolled, notEnabled } from './model-mark.js';
 import { reload, reloadCommandRemedy, reloadsAll } from './reload.js';
 import type { AuthStore } from './store.js';
 
@@ -60,7 +60,7 @@ export async function runRegistrar(options: RegistrarOptions): Promise<void> {
       await connection.flush();
       const { sentence } = await reload(store, changed);
       say(`router ${router} is enrolled; ${sentence}`);
-      await markEnrolled(client, router);
+      await markEnrolled(client, router).catch((error: unknown) => say(notEnabled(router, toQuorateError(error))));
     } catch (error) {
       const refusal = toQuorateError(error);
       sayRefusal(`router ${router} is not enrolled: ${refusal.message}`);

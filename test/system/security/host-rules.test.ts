@@ -69,7 +69,7 @@ function audited(target: AuditTarget) {
   return async (seconds: number, change: Partial<typeof world> = {}): Promise<string> => {
     Object.assign(world, change);
     for (const end = world.ms + seconds * 1_000; world.ms < end; world.ms += 1_000) await audit.look();
-    return [...raised.values()].join();
+    return [...raised.values(), ...(audit.untestedLeaves() ?? []).map((leaf) => `${leaf} untested`)].join();
   };
 }
 
@@ -87,7 +87,7 @@ test('only a server that keeps accepting revoked keys raises the alarm', async (
 
 test("a leaf node's recorded certificate counts unless another is seen", async (t) => {
   const after = audited({ url: 'a', leaf: 'site', certificateExpiresAt: dayMs });
-  t.is(await after(2, { seen: { state: 'away' } }), 'leaf-certificate-expires');
+  t.is(await after(2, { seen: { state: 'away' } }), 'leaf-certificate-expires,site untested');
   t.is(await after(70, { seen: { certificateExpiresAt: 700 * dayMs } }), '');
 });
 
@@ -131,7 +131,12 @@ test('--drop-old keeps the link in use and later ones, and works while the leaf 
     ['c', 'b', { used: 'c', later: [] }],
     ['ac', 'c', { used: 'c', later: [] }],
   ] as const;
-  for (const [connected, own, wanted] of rows) t.deepEqual(chooseLinks(links, new Set(connected), own), wanted);
+  const chosen = (connected: string, own: string | undefined, others: 'absent' | 'unknown') =>
+    chooseLinks(links, (key) => (connected.includes(key) ? 'connected' : others), own);
+  for (const [connected, own, wanted] of rows) {
+    t.deepEqual(chosen(connected, own, 'absent'), wanted);
+    t.deepEqual(chosen(connected, own, 'unknown'), connected === '' ? 'unknown' : wanted, 'while a server is silent');
+  }
 });
 
 test("a member's address replaces the planned one only if its id was issued twice", (t) => {

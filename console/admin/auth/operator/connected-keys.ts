@@ -42,13 +42,15 @@ async function listJwts(
   return { jwts: [...jwts], isComplete: request.expected === held.hosts.length };
 }
 
-/** Returns the keys and the user names of the open connections, and whether every server listed them. */
-export async function connectedKeys(
-  access: Access,
-): Promise<{ readonly keys: ReadonlySet<string>; readonly names: ReadonlySet<string>; readonly isComplete: boolean }> {
+/** A user is `absent` only if every server has listed its connections. */
+export type Presence = 'connected' | 'absent' | 'unknown';
+
+/** Lists the open connections once, and returns a function that looks up a user by its public key or its name. */
+export async function connectedUsers(access: Access): Promise<(keyOrName: string) => Presence> {
   const { jwts, isComplete } = await listJwts(access, states.open);
   const users = jwts.flatMap((jwt) => userClaimsOf(jwt) ?? []);
-  return { keys: new Set(users.map(({ sub }) => sub)), names: new Set(users.map(({ name }) => name)), isComplete };
+  const seen = new Set(users.flatMap(({ sub, name }) => [sub, name]));
+  return (keyOrName) => (seen.has(keyOrName) ? 'connected' : isComplete ? 'absent' : 'unknown');
 }
 
 /** Returns the keys that are neither revoked nor known to the folder, and whether every server listed its connections. */

@@ -8,7 +8,7 @@ import type { Deployment } from '../deployment.js';
 import { entriesOf, withEntries } from '../key-entries.js';
 import { bundleFileOf, type HostsPlan, hostOperatorOf, readHostsPlan } from '../plan-file.js';
 import type { AuthStore } from '../store.js';
-import { connectedKeys } from './connected-keys.js';
+import { connectedUsers } from './connected-keys.js';
 import { claimsIn } from './register.js';
 
 export function isIssuedTwice(held: Deployment, name: string): boolean {
@@ -73,6 +73,5 @@ export function warnOfUnusedKeys(access: Access): void {
 /** Whether this folder has withdrawn the key, and the servers report no connection with it. */
 export async function isUnusedKey(access: Access, publicKey: string): Promise<boolean> {
   if (!access.deployment.unusedKeys?.some((each) => each.publicKey === publicKey)) return false;
-  const { keys, isComplete } = await connectedKeys(access);
-  return isComplete && !keys.has(publicKey);
+  return (await connectedUsers(access))(publicKey) === 'absent';
 }

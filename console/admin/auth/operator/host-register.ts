@@ -1,7 +1,7 @@
 /** Merges the folder's hosts and leaf nodes with those that the cluster knows, in both directions. */
 import { isDeepStrictEqual } from 'node:util';
 import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError } from '../../../../messaging/errors.js';
+import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { hostsOfMembers } from '../../../../messaging/health/places.js';
 import { changedHosts } from '../../../../messaging/host-register.js';
 import type { HostEntry, HostRegister } from '../../../../messaging/schemas/hosts.js';
@@ -25,6 +25,7 @@ import {
 import type { AuthStore } from '../store.js';
 import { readAccount } from './account.js';
 import { isIssuedTwice, warnOfUnusedKeys, withdrawDisplacedHosts } from './host-conflicts.js';
+import { isBeforeRegister } from './register.js';
 import { refusedIn } from './revocations.js';
 import { witnessKey } from './signing-keys.js';
 
@@ -41,11 +42,12 @@ const once = { retry: false } as const;
 
 async function readHosts(client: ApiClient): Promise<ClusterHosts> {
   const leader = await client.request('status.get', {}, { ...once, node: 'leader' });
-  const isEnabled = leader.gates.includes('host-register');
-  return {
-    leader,
-    register: isEnabled ? await client.request('host.list', {}, once).catch(() => undefined) : undefined,
-  };
+  if (!leader.gates.includes('host-register')) return { leader, register: undefined };
+  const register = await client.request('host.list', {}, once).catch((error: unknown) => {
+    if (!isBeforeRegister(toQuorateError(error))) throw error;
+    return undefined;
+  });
+  return { leader, register };
 }
 
 function planWith(plan: HostsPlan, held: Deployment, { leader, register, revocations = {} }: ClusterHosts): HostsPlan {
@@ -61,13 +63,18 @@ function planWith(plan: HostsPlan, held: Deployment, { leader, register, revocat
   });
 }
 
+const notMerged = ({ message }: QuorateError): string =>
+  `the hosts in this folder were not merged with those of the cluster: ${message}`;
+
 /** The plan that `exchangeHosts` would store. */
 export async function previewPlan(access: Access): Promise<HostsPlan> {
   const plan = readHostsPlan(access.store);
-  const found = access.registerError ?? (await withControllers(access, readHosts));
-  return found instanceof QuorateError
-    ? plan
-    : planWith(plan, access.deployment, { ...found, revocations: access.serverRevocations });
+  if (access.registerError !== undefined) return plan;
+  const found = await withControllers(access, readHosts);
+  if (!(found instanceof QuorateError))
+    return planWith(plan, access.deployment, { ...found, revocations: access.serverRevocations });
+  access.warn?.(notMerged(found));
+  return plan;
 }
 
 /** Call it after the keys were merged. The result leads to the current servers, unless others were given. */
@@ -80,8 +87,7 @@ export async function exchangeHosts(access: Access, now: number): Promise<Access
     await record(client, store, found, false);
     return found.register?.revocationLevel;
   });
-  if (level instanceof QuorateError)
-    access.warn?.(`the hosts in this folder were not merged with those of the cluster: ${level.message}`);
+  if (level instanceof QuorateError) access.warn?.(notMerged(level));
   const deployment = store.read();
   const isOwn = access.servers.join() === serversOf(access.deployment).join();
   const servers = isOwn ? serversOf(deployment) : access.servers;

@@ -78,8 +78,13 @@ export async function withServerRevocations(access: Access): Promise<Access> {
   return { ...access, serverRevocations: mergeAccounts(await accountsOnServers(access)).revocations };
 }
 
+/** Commands go on without the servers. Each push reads them again, and never drops a revocation. */
 async function accountsOnServers(access: Access): Promise<readonly AccountState[]> {
-  return (await withResolvers(access, (resolvers) => resolvers.lookUp()))?.accounts ?? [];
+  const found = await withResolvers(access, (resolvers) => resolvers.lookUp());
+  if (found !== 'unknown') return found.accounts;
+  if (access.registerError === undefined)
+    access.warn?.('the NATS servers did not list their revocations, so it is not known whether they have all of them');
+  return [];
 }
 
 /**

@@ -62,7 +62,7 @@ export function push(
       return changed;
     });
     const undelivered = await deliver(access, now, wanted.holder);
-    if (first === null) return { applied: notPushed(access, resolvers), undelivered };
+    if (first === 'unknown') return { applied: notPushed(access, resolvers), undelivered };
     const probe = createKeyPair();
     const expiresAt = first.time + trialValidMs;
     // Only the cluster's servers accept the key of a link. Any other key also works at every leaf node.
@@ -92,10 +92,11 @@ export function push(
 function withRevocation(
   held: Deployment,
   { revokes, usesReserve = false }: Push,
-  found: Lookup | null,
+  found: Lookup | 'unknown',
   now: number,
 ): Deployment {
-  const { revocations } = mergeAccounts([readAccount(trustOf(held).accountJwt), ...(found?.accounts ?? [])]);
+  const onServers = found === 'unknown' ? [] : found.accounts;
+  const { revocations } = mergeAccounts([readAccount(trustOf(held).accountJwt), ...onServers]);
   const before = withEntries(held, refusedIn(revocations, entriesOf(held), now));
   const after = withEntries(before, revokes?.(entriesOf(before)) ?? []);
   const allOf = (deployment: Deployment) => mergeRevocations([revocations, revocationsOf(entriesOf(deployment))]);
@@ -124,7 +125,7 @@ async function settle({
   for (let round = 0; round < roundsMax; round += 1) {
     if (round > 1) await sleep(Math.random() * roundsApartMaxMs);
     const found = await resolvers.lookUp();
-    if (found === null) return null;
+    if (found === 'unknown') return null;
     const held = inOperatorMode(store.read(), 'a push');
     const known = mergeAccounts([readAccount(held.trust.accountJwt), ...resolvers.seen()]);
     const revocations = mergeRevocations([known.revocations, revocationsOf(entriesOf(held)), probe], found.time);

@@ -92,9 +92,11 @@ export function systemEntries(store: AuthStore): readonly KeyEntry[] {
 }
 
 /** Whether the controllers, or the permissions on the NATS servers, are those of a release without the register. */
-export function predatesRegister({ registerError }: Access): boolean {
-  return ['gate-closed', 'unknown-verb', 'unsupported-version', 'nats-refused'].includes(registerError?.code ?? '');
-}
+export const isBeforeRegister = ({ code }: QuorateError): boolean =>
+  ['gate-closed', 'unknown-verb', 'unsupported-version', 'nats-refused'].includes(code);
+
+export const predatesRegister = ({ registerError }: Access): boolean =>
+  registerError !== undefined && isBeforeRegister(registerError);
 
 /** The entries in the folder and, for a cluster without the register, those in the tags of its routers. */
 export async function knownEntries(access: Access): Promise<readonly KeyEntry[] | QuorateError> {

@@ -65,20 +65,21 @@ export class Resolvers {
     return [...this.#seen.values()];
   }
 
-  /** Returns null if no server could be read, which is not the same as a server without revocations. */
-  async lookUp(): Promise<Lookup | null> {
+  /** The result is unknown if no server could be read. */
+  async lookUp(): Promise<Lookup | 'unknown'> {
     const groups = new Map<NatsConnection, Omit<Lookup, 'isComplete'>>();
     const servers = new Set<string>();
     const isRead = ({ info }: NatsConnection): boolean => servers.has(info?.server_name ?? '');
     for (const connection of this.connections.values()) {
-      const found = isRead(connection) ? null : await this.#lookUpThrough(connection);
-      if (found === null) continue;
+      if (isRead(connection)) continue;
+      const found = await this.#lookUpThrough(connection);
+      if (found === 'unknown') continue;
       groups.set(connection, found);
       for (const name of found.servers) servers.add(name);
     }
     this.#groups = [...groups.keys()];
     this.#servers = [...servers];
-    if (groups.size === 0) return null;
+    if (groups.size === 0) return 'unknown';
     return {
       servers: this.#servers,
       accounts: [...groups.values()].flatMap(({ accounts }) => accounts),
@@ -118,7 +119,7 @@ export class Resolvers {
   }
 
   /** The answers to a lookup do not name their servers, so it first asks which servers have the account. */
-  async #lookUpThrough(connection: NatsConnection): Promise<Omit<Lookup, 'isComplete'> | null> {
+  async #lookUpThrough(connection: NatsConnection): Promise<Omit<Lookup, 'isComplete'> | 'unknown'> {
     const { account } = this.#trust;
     const { cluster, hosts } = this.#access.deployment;
     const lists = await gather(
@@ -135,7 +136,7 @@ export class Resolvers {
     };
     const jwts =
       holders === 0 ? [] : await gather(connection, request, (answer) => (answer.data.length > 0 ? answer : undefined));
-    if (lists.length === 0 || jwts.length < holders) return null;
+    if (lists.length === 0 || jwts.length < holders) return 'unknown';
     return {
       servers: lists.map(({ server }) => server.name),
       accounts: jwts.flatMap((answer) => this.#read(answer) ?? []),

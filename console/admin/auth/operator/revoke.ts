@@ -17,6 +17,8 @@ import { push } from './push.js';
 import { knownEntries, predatesRegister, systemEntries, whyUnreached } from './register.js';
 import { findRouter, routerIdIn } from './routers.js';
 
+const unlisted = 'not every NATS server listed its connections, which could show further keys';
+
 export async function find(access: Access, { role, name }: Target): Promise<Target> {
   const entries = entriesOf(access.deployment, systemEntries(access.store));
   if (role === 'key') return findKey(entries, name);
@@ -29,7 +31,9 @@ export async function find(access: Access, { role, name }: Target): Promise<Targ
   }
   const holder = { role, name };
   if (heldBy(entries, holder).length > 0) return holder;
-  if (role !== 'leaf' && heldBy((await unknownKeys(access)).entries, holder).length > 0) return holder;
+  const connected = role === 'leaf' ? null : await unknownKeys(access);
+  if (heldBy(connected?.entries ?? [], holder).length > 0) return holder;
+  if (connected?.isComplete === false) access.warn?.(unlisted);
   const where =
     access.registerError === undefined
       ? ''
@@ -127,7 +131,7 @@ async function revokeIdentity(
       : [
           `the register was not checked for keys that another copy of the folder has issued: ${whyUnreached(access, undelivered)}`,
         ]),
-    ...(connected.isComplete ? [] : ['not every NATS server listed its connections, which could show further keys']),
+    ...(connected.isComplete ? [] : [unlisted]),
     ...(wasRestored
       ? ['the register comes from a backup or a recovery, and may lack a later key that has not connected recently']
       : []),

@@ -10,7 +10,7 @@ import { appliedJson } from '../../../admin/auth/effect.js';
 import { entriesOf } from '../../../admin/auth/key-entries.js';
 import type { OpenKeys } from '../../../admin/auth/keys.js';
 import { modeOf } from '../../../admin/auth/mode.js';
-import { markEnrolled } from '../../../admin/auth/model-mark.js';
+import { markEnrolled, notEnabled } from '../../../admin/auth/model-mark.js';
 import { setting, watchSetting, yesSetting } from '../../config/common.js';
 import { anyText, choice } from '../../config/setting.js';
 import type { Output } from '../../output/output.js';
@@ -74,8 +74,10 @@ export const authAddCommand = defineFolderCommand({
     const applied = await keys.add(folder, { role, name, access }, given.publicKey, Date.now());
     refuseWithoutEffect(folder, applied, `${role} ${name} cannot connect yet`);
     // If the router was revoked earlier, mark it as enrolled again. Otherwise the controllers would keep refusing it.
-    if (role === 'router' && folder.deployment.revoked.some((each) => each.role === role && each.name === name))
-      await withControllers(folder, (client) => markEnrolled(client, name));
+    if (role === 'router' && folder.deployment.revoked.some((each) => each.role === role && each.name === name)) {
+      const failure = await withControllers(folder, (client) => markEnrolled(client, name));
+      if (failure !== undefined) out.warn(notEnabled(name, failure));
+    }
     const seedFile = given.publicKey === undefined ? keyPathOf(folder, given) : null;
     const { signsKeys } = modeOf(folder);
     const jwtFile = signsKeys && seedFile === null ? folder.store.jwtFile(given) : undefined;

@@ -32,14 +32,14 @@ import {
 
 export type RotateSettings = KeyWorkflowSettings & Who & { readonly keepOld: boolean; readonly dropOld: boolean };
 
-const keyInFile = ({ key }: ControllerFacts): string | null => (key === null || key === 'older' ? null : key.publicKey);
+const keyInFile = ({ key }: ControllerFacts): string | null => (typeof key === 'string' ? null : key.publicKey);
 
 const storesItsKey = (access: Access, { key }: ControllerFacts): boolean =>
-  modeOf(access).signsKeys && key !== null && key !== 'older' && key.mayReplace;
+  modeOf(access).signsKeys && typeof key !== 'string' && key.mayReplace;
 
 /** With static keys, a controller that reads its seed from this folder has the new key as soon as it is written. */
 function readsFolder(access: Access, who: Who, { key }: ControllerFacts): boolean {
-  if (modeOf(access).signsKeys || key === null || key === 'older') return false;
+  if (modeOf(access).signsKeys || typeof key === 'string') return false;
   return key.fileId !== undefined && key.fileId === fileIdOf(keyPathOf(access, who));
 }
 
@@ -57,7 +57,7 @@ function lossFindings(access: Access, id: string, facts: ControllerFacts): reado
     known(deployment, 'controller', id).previousKey === null
       ? `Use ${rotate('--keep-old')}, copy the new file to its host, and then use --drop-old.`
       : `Copy the new file to its host, and then run ${rotate('--drop-old')}.`;
-  const isCutOffForGood = modeOf(access).reloadsServers && facts.key !== null;
+  const isCutOffForGood = modeOf(access).reloadsServers && facts.statuses.some(({ node }) => node === id);
   const findings = [
     ...keyLossFindings({ ...facts, id, remedy }),
     ...(isCutOffForGood ? reloadFindings(id, facts.serverVersion, deployment.hosts.length, remedy) : []),
