@@ -125,7 +125,7 @@ export async function followCluster(
   };
 }
 
-function viewOf(facts: ClusterFacts): ClusterView {
+export function viewOf(facts: ClusterFacts): ClusterView {
   return { facts, health: withoutStableSentences(judgeHealth(facts)), rows: membersOf(facts) };
 }
 

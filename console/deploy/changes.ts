@@ -3,9 +3,10 @@
  * can therefore be previewed, interrupted at any point, and repeated.
  */
 
-import { chmodSync, lchownSync, lstatSync, mkdirSync, readFileSync, type Stats, statSync } from 'node:fs';
+import { chmodSync, lchownSync, lstatSync, readFileSync, type Stats, statSync } from 'node:fs';
 import { QuorateError } from '../../messaging/errors.js';
-import { replaceFileSync } from '../../messaging/util/atomic-file.js';
+import { replaceFileSync, syncFolder } from '../../messaging/util/atomic-file.js';
+import { makeDirectory } from '../../messaging/util/make-directory.js';
 import { reasonOf } from '../../messaging/util/text-file.js';
 import { runsReplacedProgram } from './programs.js';
 import type { HostFile, Ownership, Service } from './services.js';
@@ -16,7 +17,7 @@ export interface Change {
   readonly key: string;
   /** Describes the change in the imperative, such as `create the user quorate`. */
   readonly title: string;
-  /** True if the change affects one file or folder. */
+  /** True if the change writes one file or folder, which it also syncs. */
   readonly isOfPath?: boolean;
   /** The unit that the change stops or restarts, if it is running. */
   readonly stops?: string;
@@ -79,9 +80,10 @@ function folderChanges(folder: Ownership): readonly Change[] {
   const found = statOf(folder.path, 'folder');
   if (found !== undefined && isOwnedAs(found, folder)) return [];
   const apply = (): void => {
-    mkdirSync(folder.path, { recursive: true, mode: 0o700 });
+    makeDirectory(folder.path, 0o700);
     lchownSync(folder.path, ...idsOf(folder));
     chmodSync(folder.path, folder.mode);
+    syncFolder(folder.path);
   };
   return [onFiles(folder, `${found === undefined ? 'create' : 'protect'} ${described(folder)}`, apply)];
 }

@@ -5,9 +5,11 @@ import { existsSync, readdirSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import * as z from 'zod';
+import { QuorateError } from '../../messaging/errors.js';
 import { fail, ok } from '../../messaging/finding.js';
 import { isLoopback } from '../../messaging/nats/security.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
+import { parseOrUndefined } from '../../messaging/util/atomic-file.js';
 import { shellOption } from '../../messaging/util/shell-word.js';
 import { readTextFile } from '../../messaging/util/text-file.js';
 import { oldVersionFindings } from '../admin/nats-check/judge.js';
@@ -108,15 +110,18 @@ export function readOccupancy(): Occupancy {
   };
 }
 
+/** Null if no bundle is installed. @throws QuorateError if the record is damaged, which must not pass for that. */
 export function readRecord(): Installed | null {
-  try {
-    return recordSchema.parse(JSON.parse(readTextFile(at.recordFile)));
-  } catch {
-    return null;
-  }
+  if (!existsSync(at.recordFile)) return null;
+  const record = recordSchema.safeParse(parseOrUndefined(readTextFile(at.recordFile))).data;
+  if (record !== undefined) return record;
+  throw new QuorateError('invalid-config', `${at.recordFile} is damaged`, {
+    remedy: `Copy that file from another host, and set its \`id\` to that in ${hostConfigPaths.controller}, and \`madeAt\` to 0.`,
+  });
 }
 
-const uninstall = 'To reuse this host, delete that controller with `quorate deploy uninstall --delete-data`.';
+export const uninstallAdvice =
+  'To reuse this host, delete that controller with `quorate deploy uninstall --delete-data`.';
 const clearHost = `To reuse this host, run \`systemctl disable --now quorate-controller quorate-nats\`, and move ${[hostConfigPaths.controller, at.recordFile, at.keysFolder, at.dataFolder, at.natsStateFolder].join(' ')} away.`;
 
 /**
@@ -129,13 +134,13 @@ export function occupancyFinding(bundle: Bundle, { installed, leftover, hasKey }
     return fail(check, `${leftover} belongs to a controller that no bundle has installed`, clearHost);
   if (installed !== null && (installed.cluster !== bundle.cluster || installed.id !== bundle.id)) {
     const other = installed.account === bundle.account ? 'the cluster' : 'another deployment, named';
-    return fail(check, `this host has ${installed.id} of ${other} ${installed.cluster}`, uninstall);
+    return fail(check, `this host has ${installed.id} of ${other} ${installed.cluster}`, uninstallAdvice);
   }
   if (installed !== null && installed.account !== bundle.account && !newKeys)
     return fail(
       check,
       `this host has ${installed.id} of another deployment, named ${installed.cluster}`,
-      `To replace all keys of this cluster and keep its data, give --new-keys. ${uninstall}`,
+      `To replace all keys of this cluster and keep its data, give --new-keys. ${uninstallAdvice}`,
     );
   if (installed !== null && installed.madeAt > bundle.madeAt)
     return fail(

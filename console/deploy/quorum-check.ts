@@ -24,7 +24,9 @@ export function answeredFinding(
   view: ClusterView,
   { isRunning, stopsLastServer }: { readonly isRunning: boolean; readonly stopsLastServer: boolean },
 ): Finding {
-  if (view.rows.length === 0 && isRunning) return unknownFinding('no controller answers');
+  const isHeard = view.rows.some((row) => row.leads || (row.id === id && row.record !== null));
+  if (isRunning && !isHeard)
+    return unknownFinding(view.rows.length === 0 ? 'no controller answers' : `neither ${id} nor a leader answers`);
   return quorumFinding(id, configurationOf(view.facts)?.configuration, ableIn(view), stopsLastServer);
 }
 
@@ -34,7 +36,7 @@ function ableIn({ rows, health }: ClusterView): readonly string[] {
   return rows.filter(({ record }) => record?.status.state === 'member').map(({ id }) => id);
 }
 
-function unknownFinding(cause: string): Finding {
+export function unknownFinding(cause: string): Finding {
   const sentence = `it is not known whether the cluster keeps its quorum: ${cause}`;
   return fail(check, sentence, `Check \`quorate status\` on another machine. ${downtimeAdvice}`);
 }

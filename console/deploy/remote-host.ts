@@ -5,6 +5,7 @@
 import { join } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../messaging/errors.js';
+import { nodeStatusSchema } from '../../messaging/schemas/status.js';
 import { parseOrUndefined } from '../../messaging/util/atomic-file.js';
 import { pollUntil } from '../../messaging/util/poll.js';
 import { readTextFile } from '../../messaging/util/text-file.js';
@@ -16,6 +17,7 @@ import type { PackageFile } from './package-file.js';
 import { downtimeAdvice } from './quorum-check.js';
 import {
   type Login,
+  remoteWord,
   runSsh,
   type SshOptions,
   type SshResult,
@@ -47,14 +49,17 @@ const previousSchema = stagedSchema.extend({
   version: z.string(),
   /** False if that is the package in use. */
   isKept: z.boolean(),
-  /** The protocol version that the data needs; null if the data cannot be read. */
-  needs: z.int().nullable(),
+  /** The protocol version that the data needs. */
+  needs: z.int().or(z.literal('unknown')),
   /** Why the services would refuse their settings; empty if they accept them. */
   problem: z.string(),
 });
 export type Previous = z.infer<typeof previousSchema>;
 
+const observationSchema = z.object({ statuses: z.array(nodeStatusSchema).catch([]), isRunning: z.boolean() });
+
 const stepFailures = {
+  discard_staged: 'the package could not be deleted',
   hold_gates: 'the upgrade could not be marked as pending',
   release_gates: 'the upgrade could not be marked as final',
   discard_previous: 'the previous package could not be deleted',
@@ -70,9 +75,14 @@ function answerIn<T>(stdout: string, schema: z.ZodType<T>): T | undefined {
   return schema.safeParse(parseOrUndefined(/^quorate-host (.*)\n/m.exec(stdout)?.[1] ?? '')).data;
 }
 
-function stepWords(step: string, { timeoutMs }: SshOptions, args: readonly string[]): readonly string[] {
+export function stepWords(
+  step: string,
+  { timeoutMs }: Pick<SshOptions, 'timeoutMs'>,
+  args: readonly string[],
+): readonly string[] {
   const script = readTextFile(join(packageRoot, 'deploy', 'ssh', 'host.sh'));
-  return ['sh', '-c', script, 'quorate-deploy', step, String(Math.ceil(timeoutMs / 1_000)), ...args];
+  const command = `script=${remoteWord(script)}; eval "$script"`;
+  return ['sh', '-c', command, 'quorate-deploy', step, String(Math.ceil(timeoutMs / 1_000)), ...args];
 }
 
 export class RemoteHost {
@@ -138,16 +148,27 @@ export class RemoteHost {
   }
 
   /** Runs the checks of `install`, and stops nothing. */
-  async check(bundle: string, staged: PackageFile | null): Promise<void> {
-    const result = await this.#run('check', [staged?.sha256 ?? ''], bundle);
+  async check(bundle: string, staged: PackageFile | null, isDryRun: boolean): Promise<void> {
+    const result = await this.#run('check', [staged?.sha256 ?? '', isDryRun ? 'dry-run' : ''], bundle);
     if (result.failure !== null) throw failed('a check on the host has failed', result);
   }
 
+  /** Verifies what a rollback would install. @throws QuorateError if it is damaged */
   async previous(): Promise<Previous> {
     const result = await this.#run('inspect', [], '');
     const previous = answerIn(result.stdout, previousSchema);
-    if (previous === undefined) throw failed(`the previous package of ${this.id} does not run`, result);
-    return previous;
+    if (previous !== undefined) return previous;
+    if (result.code !== refusedExitCode) throw failed(`the previous package of ${this.id} was not verified`, result);
+    const [cause, remedy] = result.stderr.split('\n').slice(-2);
+    throw new QuorateError('check-failed', `${this.id} on ${this.planned.address} has no way back: ${cause}`, {
+      remedy,
+    });
+  }
+
+  /** What the host itself sees of the cluster. */
+  async observe(): Promise<z.infer<typeof observationSchema> | 'unknown'> {
+    if (!this.#isLocked) return 'unknown';
+    return answerIn((await this.#run('observe', [], '')).stdout, observationSchema) ?? 'unknown';
   }
 
   async perform(step: keyof typeof stepFailures): Promise<void> {

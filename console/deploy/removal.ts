@@ -12,7 +12,7 @@ const units = [at.units.controller, at.units.nats];
 const dataPaths = [
   at.dataFolder,
   at.natsStateFolder,
-  at.savedFolder,
+  ...['', '.new', '.old'].map((suffix) => at.savedFolder + suffix),
   at.upgradePendingFile,
   at.keysFolder,
   at.natsFolder,

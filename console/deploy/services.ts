@@ -86,6 +86,7 @@ export function controllerService(bundle: Bundle): Service {
   const unit = unitOf(at.units.controller, [nodeProgram(), program, 'node', '--config', config]);
   return {
     unit: at.units.controller,
+    inputs: [program],
     user,
     home: at.dataFolder,
     folders: [configFolder, { path: at.keysFolder, mode: 0o700, owner: user, group: user }, unit.folder],

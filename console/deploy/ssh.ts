@@ -4,8 +4,6 @@ import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import type { Writable } from 'node:stream';
 import { QuorateError } from '../../messaging/errors.js';
-import { fail, ok } from '../../messaging/finding.js';
-import type { Finding } from '../../messaging/schemas/operations.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { reasonOf } from '../../messaging/util/text-file.js';
 import { systemFolders } from './system.js';
@@ -47,7 +45,8 @@ const outputBytesMax = 64 * 1024;
 const lastOutputMs = 1_000;
 
 /** Unlike `shellWord`, this quotes line breaks in a way that every POSIX shell understands. */
-const remoteWord = (word: string): string => (/^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`);
+export const remoteWord = (word: string): string =>
+  /^[\w./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 
 /** Standard input carries data, so sudo cannot ask for a password. */
 const asRoot = (user: string, words: readonly string[]): string =>
@@ -108,15 +107,16 @@ export const withTimeToDiagnose = (options: SshOptions): SshOptions => ({
   timeoutMs: options.timeoutMs + diagnosisMs,
 });
 
-/** The `secure_path` of sudo may lack /usr/local/bin, where npm puts the program. */
-const quorateWords = ['sh', '-c', `PATH=$PATH:${systemFolders.join(':')}; exec "$@"`, 'sh', 'quorate'];
-
-export async function programFinding(host: Login, options: SshOptions): Promise<Finding> {
-  const { failure, stderr } = await runSsh(host, [...quorateWords, '--version'], '', options);
-  if (failure === null) return ok('host-ready', `${host.address} is reachable through ssh, and has Quorate`);
-  const remedy = `Make \`${sshLine(host, ['true'])}\` work without a password, and install Node and Quorate there below /usr or /usr/local.`;
-  return fail('host-ready', `quorate cannot be run on ${host.address}: ${failure}`, `${stderr}\n${remedy}`.trim());
-}
+/**
+ * The `secure_path` of sudo may lack /usr/local/bin, or list it last. As in a login shell, it comes first, unless Quorate
+ * does not run with the Node there.
+ */
+const withPath = [
+  `PATH=$PATH:${systemFolders.join(':')}`,
+  'if PATH=/usr/local/bin:$PATH quorate --version >/dev/null 2>&1; then PATH=/usr/local/bin:$PATH; fi',
+  'exec "$@"',
+].join('; ');
+export const quorateWords = ['sh', '-c', withPath, 'sh', 'quorate'];
 
 /**
  * Installs the bundle at a path of this machine, and leaves no copy of it on the host. Returns the host's output.

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { QuorateError } from '../../messaging/errors.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { packageRoot } from '../place.js';
+import { unitFolder } from './layout.js';
 
 /** Timeout for a program. It is longer than a unit may take to stop. */
 const runMaxMs = 120_000;
@@ -21,14 +22,19 @@ export function outputOf(program: string, ...args: readonly string[]): string | 
   return status === 0 ? stdout.trim() : null;
 }
 
-/** Runs a program. @throws QuorateError `operation-failed` with the program's error output. */
-export function run(program: string, ...args: readonly string[]): void {
-  const { status, stderr, error } = spawn(program, args);
-  if (status === 0) return;
+/** Returns the output of a program. @throws QuorateError `operation-failed` with the program's error output. */
+export function run(program: string, ...args: readonly string[]): string {
+  const { status, stdout, stderr, error } = spawn(program, args);
+  if (status === 0) return stdout.trim();
   const line = [program, ...args].map(shellWord).join(' ');
   throw new QuorateError('operation-failed', `\`${line}\` failed: ${error?.message ?? stderr.trim()}`, {
     remedy: 'Correct that, and run the same command again: it continues where it stopped.',
   });
+}
+
+/** Writes to disk what other programs have left in memory: the package, Node, users, and the links of enabled units. */
+export function flushDisks(): void {
+  run('sync', '-f', '/etc', unitFolder, '/var/lib', packageRoot, process.execPath);
 }
 
 /** Returns the numeric id of a user or group, or null if it does not exist. */
@@ -52,7 +58,7 @@ export interface UnitState {
 export function unitState(unit: string): UnitState {
   const properties =
     '--property=ActiveState,UnitFileState,InvocationID,MainPID,ExecStart,ExecMainStartTimestampMonotonic';
-  const lines = (outputOf('systemctl', 'show', properties, unit) ?? '').split('\n');
+  const lines = run('systemctl', 'show', properties, unit).split('\n');
   const value = (name: string): string => lines.find((line) => line.startsWith(`${name}=`))?.split('=')[1] ?? '';
   // `process.hrtime` and systemd's timestamp both use CLOCK_MONOTONIC, so they can be subtracted.
   const runningMs =
@@ -70,7 +76,7 @@ export function unitState(unit: string): UnitState {
 /** The settings that the controller's unit gives as variables. Upgrades read them with the same script. */
 export function controllerEnvironment(): NodeJS.ProcessEnv {
   const script = join(packageRoot, 'deploy', 'ssh', 'host.sh');
-  const output = outputOf('sh', script, 'with_unit_settings', '0', process.execPath, 'env', '-0') ?? '';
+  const output = run('sh', script, 'with_unit_settings', '0', process.execPath, 'env', '-0');
   return Object.fromEntries(
     output
       .split('\0')

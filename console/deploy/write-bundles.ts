@@ -37,18 +37,32 @@ export async function ensureKey(store: AuthStore, id: string, now: number): Prom
 export async function writeBundle(
   store: AuthStore,
   plan: HostsPlan,
-  { id, address, founder }: PlannedHost,
+  host: PlannedHost,
   now: number,
 ): Promise<string | null> {
+  const { id, founder } = host;
   if (wasRevoked(store.read(), { role: 'controller', name: id })) return null;
   if (founder) await ensureKey(store, id, now);
+  if (founder || hasKey(store, id)) await hostOperatorCreds(store, id, now);
+  const file = bundleFileOf(store, id);
+  store.write(file, bundleOf(store, plan, host, now));
+  return file;
+}
+
+const hasKey = (store: AuthStore, name: string): boolean => existsSync(store.credsFile({ role: 'controller', name }));
+
+/** A bundle with the keys that the folder holds. It writes nothing. */
+export function bundleOf(
+  store: AuthStore,
+  plan: HostsPlan,
+  { id, address, founder }: PlannedHost,
+  now: number,
+): string {
   const { cluster, hosts, port, trust } = inOperatorMode(store.read(), 'a bundle');
   const extra = ['', `include ./${natsLocalFile}`];
   const server = { host: address, folder: natsFolder, stateFolder: natsStateFolder, pidFile: null, extra };
   const { files, state } = natsHostFiles(store, server, now);
-  const hasSeed = existsSync(store.credsFile({ role: 'controller', name: id }));
-  const file = bundleFileOf(store, id);
-  const bundle = encodeBundle({
+  return encodeBundle({
     cluster,
     account: trust.account,
     id,
@@ -60,9 +74,7 @@ export async function writeBundle(
     authority: readTextFile(store.authorityFile),
     natsFiles: [...files],
     natsState: [...state],
-    keyFiles: hasSeed ? controllerFiles(store, id).filter(({ secret }) => secret) : [],
-    clientCreds: founder || hasSeed ? await hostOperatorCreds(store, id, now) : heldOperatorCreds(store, id),
+    keyFiles: hasKey(store, id) ? controllerFiles(store, id).filter(({ secret }) => secret) : [],
+    clientCreds: heldOperatorCreds(store, id),
   });
-  store.write(file, bundle);
-  return file;
 }

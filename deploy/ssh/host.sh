@@ -1,6 +1,8 @@
 # The steps of `quorate deploy upgrade`, `renew`, `finalize` and `rollback` on one host. They send this script through
 # ssh, and run it as root. It is a shell script because it must work with any installed version, even a broken one.
+# The power may fail at any line, so everything is flushed to disk before a later line or step depends on it.
 #   STEP TIMEOUT_SECONDS [ARGUMENT...]
+# The variable `script` holds this text.
 set -eu
 umask 022
 cd /
@@ -14,10 +16,11 @@ settings=/etc/quorate/quorate.yaml
 units='etc/systemd/system/quorate-controller.service etc/systemd/system/quorate-nats.service'
 drop_in=/etc/systemd/system/quorate-controller.service.d/10-program.conf
 main=dist/packed/quorate.js
+checksums=.sha256sums
 
 # Exit code 3 tells the command that the services and their files are unchanged.
 refuse() {
-  printf '%s\n' "$1" >&2
+  printf '%s\n' "$@" >&2
   exit 3
 }
 
@@ -40,6 +43,26 @@ locate() {
   if [ -x "$NATS_SERVER" ]; then export NATS_SERVER; else unset NATS_SERVER; fi
 }
 
+flush() {
+  sync -f /etc/quorate /etc/systemd/system /var/lib "$(dirname "$package")"
+}
+
+# Renames before it deletes, so that an interruption leaves no partial folder to go back to.
+discard() {
+  rm -rf "$1.old"
+  if [ -e "$1" ]; then mv "$1" "$1.old"; fi
+  flush
+  rm -rf "$1.old"
+}
+
+# Copies $1 to $2, which is whole at every moment.
+replace() {
+  mkdir -p "$(dirname "$2")"
+  cp -Ppf "$1" "$2.partial"
+  sync -f "$(dirname "$2")"
+  mv "$2.partial" "$2"
+}
+
 # A step continues if its ssh session is lost, so the next one waits for it.
 await_other_steps() {
   exec 8>/run/quorate-deploy-step.lock
@@ -56,11 +79,15 @@ hold() {
     const fs = require("node:fs");
     const [folder, saved, npm, nats, pending] = process.argv.slice(1);
     const read = (file) => (fs.existsSync(file) ? fs.readFileSync(file, "utf8") : null);
+    let version = null;
+    try {
+      version = JSON.parse(read(folder + "/package.json")).version ?? null;
+    } catch {}
     console.log("\nquorate-host", JSON.stringify({
       installed: JSON.parse(read("/etc/quorate/installed.json")),
       authority: read("/etc/quorate/ca.pem"),
       folder,
-      version: JSON.parse(read(folder + "/package.json"))?.version ?? null,
+      version,
       hasNpm: npm !== "",
       isNatsActive: nats === "active",
       isUnfinished: fs.existsSync(saved + "/go-back"),
@@ -96,9 +123,19 @@ await_line() {
   done
 }
 
+# Prints the versions of the package in the current folder, and fails unless the package and its SQLite load.
+versions_here() {
+  # npm reports no error if it could not install an optional dependency.
+  "$node" -e 'new (require("better-sqlite3"))(":memory:")' 2>/dev/null &&
+    timeout -v "$(left)" "$node" $main version --json | tr -d '\n' | grep protocol
+}
+
 # Installs the package from standard input next to the one in use, and prints its versions. $1 is its SHA-256.
 stage() {
   await_other_steps
+  # --prefix would also move the host's global configuration of npm, which may name a mirror.
+  npm_config_globalconfig=$(npm config get globalconfig)
+  export npm_config_globalconfig
   rm -rf "$staging"
   mkdir -p "$staging/$1"
   trap 'rm -rf "$staging"' EXIT
@@ -108,64 +145,93 @@ stage() {
   timeout -v -k 5 "$(left)" npm install --global --prefix "$PWD" --ignore-scripts --no-audit --no-fund \
     --no-update-notifier --loglevel error ./quorate.tgz >&2
   cd lib/node_modules/quorate
-  # npm reports no error if it could not install an optional dependency.
-  "$node" -e 'new (require("better-sqlite3"))(":memory:")' 2>/dev/null || refuse 'better-sqlite3 is missing or does not load'
-  versions=$(timeout -v "$(left)" "$node" $main version --json)
+  versions=$(versions_here) || refuse 'the package does not run, or better-sqlite3 is missing or does not load'
   (try_controller)
-  printf '\nquorate-host %s\n' "$(printf %s "$versions" | tr -d '\n')"
+  flush
+  printf '\nquorate-host %s\n' "$versions"
   trap - EXIT
 }
 
-# Prints a script that takes the host back, and fails unless both services then keep running. Keys, data and the edits of
-# the operator never go back, and a bundle does only if the host has not been seen to work with it. $1 is the condition
-# under which the package goes back. The script can be repeated.
+discard_staged() {
+  await_other_steps
+  rm -rf "$staging"
+}
+
+# Unpacks the archive $1 into memory, if it exists.
+unpack() {
+  [ -f "$1" ] || return 0
+  tar -xpf "$1" -C "$unpacked" 2>/dev/null && tar -xOf "$1" ${units%% *} 2>/dev/null | grep -q ExecStart ||
+    refuse "$1 is damaged" 'Delete that file on the host, which then keeps its present units and bundle.'
+}
+
+# Verifies everything that the way back will install, and unpacks the files. $1 is true if the package goes back too.
+verify_way_back() {
+  unpacked=$(mktemp -d -p /run)
+  trap 'rm -rf "$unpacked"' EXIT
+  unpack $saved/files.tar
+  $1 || return 0
+  unpack "$previous.tar"
+  kept=$previous
+  [ -d "$kept" ] || kept=$package
+  # Release 0.5.0 kept its packages without checksums.
+  versions=$(cd "$kept" && { [ ! -f "$previous/$checksums" ] || sha256sum -c --status $checksums; } && versions_here) ||
+    refuse "the package in $kept is damaged" \
+      "Delete that folder on the host. To go back, install the earlier version there: \`npm install --global ./quorate-VERSION.tgz\`."
+}
+
+# The settings go back only if the operator has not edited them since.
+restores_settings() {
+  cmp -s $settings $saved/after.yaml && [ -s $saved/before.yaml ]
+}
+
+# Takes the host back, and fails unless both services then keep running. Keys, data and the edits of the operator never go
+# back, and a bundle does only if the host has not been seen to work with it. $1 is true if the package goes back too.
+# It can be repeated.
 way_back() {
-  cat <<END
-set -e
-exec 8>/run/quorate-deploy-step.lock
-flock 8
-systemctl stop quorate-controller
-# Deleting the package first makes room on a full disk.
-if $1 && [ -d '$previous' ]; then rm -rf '$package'; fi
-if [ -f $saved/files.tar ]; then tar -xpf $saved/files.tar -C /; fi
-if cmp -s $settings $saved/after.yaml; then
-  cp -p $saved/before.yaml $settings.partial
-  mv $settings.partial $settings
-fi
-if $1 && [ -d '$previous' ]; then
-  if [ -f '$previous.tar' ]; then tar -xpf '$previous.tar' -C /; fi
-  mv '$previous' '$package'
-fi
-END
-  cat <<'END'
-systemctl daemon-reload
-# systemd may have unloaded a unit that is stopped.
-systemctl reset-failed quorate-nats quorate-controller 2>/dev/null || :
-systemctl restart quorate-nats quorate-controller
-started=$(systemctl show --property InvocationID quorate-nats quorate-controller)
-sleep 3
-for unit in quorate-nats quorate-controller; do
-  if systemctl --quiet is-active $unit && echo "$started" | grep -qx "$(systemctl show --property InvocationID $unit)"; then continue; fi
-  journalctl --quiet --output cat --lines 8 --unit $unit >&2
-  echo "$unit does not keep running." >&2
-  exit 1
-done
-END
+  await_other_steps
+  verify_way_back "$1"
+  systemctl stop quorate-controller
+  # Deleting the package first makes room on a full disk.
+  if $1 && [ -d "$previous" ]; then rm -rf "$package"; fi
+  (cd "$unpacked" && find . ! -type d) | while read -r file; do replace "$unpacked/$file" "/$file"; done
+  if restores_settings; then replace $saved/before.yaml $settings; fi
+  flush
+  if $1 && [ -d "$previous" ]; then mv "$previous" "$package"; fi
+  flush
+  systemctl daemon-reload
+  # systemd may have unloaded a unit that is stopped.
+  systemctl reset-failed quorate-nats quorate-controller 2>/dev/null || :
+  systemctl restart quorate-nats quorate-controller
+  started=$(systemctl show --property InvocationID quorate-nats quorate-controller)
+  sleep 3
+  for unit in quorate-nats quorate-controller; do
+    if systemctl --quiet is-active $unit && echo "$started" | grep -qx "$(systemctl show --property InvocationID $unit)"; then continue; fi
+    journalctl --quiet --output cat --lines 8 --unit $unit >&2
+    echo "$unit does not keep running." >&2
+    exit 1
+  done
+  rm -rf "$staging"
+  discard $saved
+  if $1; then rm -f $pending "$previous.tar" "$package/$checksums"; fi
+  flush
+}
+
+# The step that the saved script `go-back` runs.
+go_back() {
+  if [ -f $saved/upgrade ]; then way_back true; else way_back false; fi
+  echo 'The earlier files are restored, and the services were restarted. Check the cluster with: quorate status'
 }
 
 # Saves the files that an installation replaces, with a script that restores them.
 save() {
-  rm -rf $saved
-  mkdir -m 700 $saved
-  tar -cf $saved/partial.tar --exclude=local.conf etc/quorate/ca.pem etc/quorate/installed.json etc/quorate/nats $units
-  mv $saved/partial.tar $saved/files.tar
-  cat >$saved/go-back <<END
-$(way_back "[ -f $saved/upgrade ]")
-if [ -f $saved/upgrade ]; then rm -f $pending '$previous.tar'; fi
-rm -rf $saved '$staging'
-echo 'The earlier files are restored, and the services were restarted. Check the cluster with: quorate status'
-END
-  : >"$saved/incarnation-$1"
+  rm -rf $saved.new
+  mkdir -m 700 $saved.new
+  # gzip adds a checksum to the archive.
+  tar -czf $saved.new/files.tar --exclude=local.conf etc/quorate/ca.pem etc/quorate/installed.json etc/quorate/nats $units
+  printf 'set -- go_back 600\n%s\n' "$script" >$saved.new/go-back
+  : >"$saved.new/incarnation-$1"
+  discard $saved
+  mv $saved.new $saved
 }
 
 # Uses only options that every release has. The command has already verified that this is the host of the bundle.
@@ -223,7 +289,7 @@ nats_problem() {
     case $said in *'variable reference'*) ;; *) printf '%s\n' "$said" ;; esac
 }
 
-# Runs the checks of an installation. The quorum is checked when it is the turn of this host.
+# Runs the checks of an installation. The quorum is checked when it is the turn of this host. $2 is set in a dry run.
 check() {
   receive "$1"
   option=$("$node" "$next/$main" deploy install --help | grep -o -m 1 -e --accept-downtime || :)
@@ -232,7 +298,17 @@ check() {
   output=$(settings_problem "$next" $settings)
   [ -z "$output" ] || refuse "$output"
   # An interrupted final step may have left a package behind, to which no later rollback must return.
-  [ -f $pending ] || [ -f $saved/go-back ] || rm -rf "$previous" "$previous.tar"
+  [ -n "$2" ] || [ -f $pending ] || [ -f $saved/go-back ] || discard_previous
+}
+
+keep_package() {
+  tar -czf "$previous.new" $units
+  (cd "$package" && find . -type f ! -name $checksums -exec sha256sum {} + >$checksums)
+  flush
+  mv "$previous.new" "$previous.tar"
+  flush
+  mv "$package" "$previous"
+  flush
 }
 
 # Installs the bundle from standard input, and restarts the controller. $1 is the incarnation of the controller if it is
@@ -242,20 +318,16 @@ switch() {
   output=$(install_with "$next" --dry-run) || refuse "$output"
   # A second attempt must not replace the last state that worked.
   if [ ! -f $saved/go-back ] || { [ -n "$1" ] && [ ! -f "$saved/incarnation-$1" ]; }; then save "$1"; fi
-  cmp -s $settings $saved/after.yaml || cp -p $settings $saved/before.yaml
-  trap 'cp $settings $saved/after.yaml' EXIT
+  cmp -s $settings $saved/after.yaml || replace $settings $saved/before.yaml
+  trap 'replace $settings $saved/after.yaml; flush' EXIT
   if [ -n "$2" ]; then
     : >$saved/upgrade
     hold_gates
     # The previous package is that of the last final version, however many upgrades follow it.
-    if [ -d "$previous" ]; then
-      rm -rf "$package"
-    else
-      tar -cf "$previous.tar" $units
-      mv "$package" "$previous"
-    fi
+    if [ -d "$previous" ]; then rm -rf "$package"; else keep_package; fi
     mv "$next" "$package"
   fi
+  flush
   # An installation restarts a service whose files are newer than its process.
   touch $drop_in
   output=$(install_with "$package") || {
@@ -267,42 +339,60 @@ switch() {
 
 finish() {
   await_other_steps
-  rm -rf $saved "$staging"
+  rm -rf "$staging"
+  discard $saved
 }
 
 hold_gates() {
   echo 'Run `quorate deploy finalize` or `quorate deploy rollback` on the machine with the keys.' >$pending
-  sync $pending /etc/quorate
+  flush
 }
 
 release_gates() {
   await_other_steps
-  rm -rf $saved $pending
-  sync /etc/quorate
+  discard $saved
+  rm -f $pending
+  flush
 }
 
 discard_previous() {
   await_other_steps
-  rm -rf "$staging" "$previous.tar"
-  # Rename first, so that an interruption leaves no partial package to go back to.
-  if [ -d "$previous" ]; then mv "$previous" "$staging"; fi
-  rm -rf "$staging"
+  rm -f "$previous.tar"
+  discard "$previous"
+}
+
+# Prints the statuses that this host hears, and whether its controller has run all the while.
+observe() {
+  before=$(systemctl show --property InvocationID quorate-controller)
+  for each in "$package" "$previous"; do
+    said=$(timeout -k 1 15 "$node" "$each/$main" status --json --config /etc/quorate/client.yaml --timeout 5s 2>/dev/null) || :
+    [ -z "$said" ] || break
+  done
+  state=$(systemctl show --property ActiveState --value quorate-controller)
+  [ "$before" = "$(systemctl show --property InvocationID quorate-controller)" ] || state=restarted
+  printf %s "$said" | "$node" -e '
+    let statuses = [];
+    try {
+      statuses = JSON.parse(require("node:fs").readFileSync(0, "utf8")).controllers ?? [];
+    } catch {}
+    console.log("\nquorate-host", JSON.stringify({ statuses, isRunning: process.argv[1] === "active" }));
+  ' "$state"
 }
 
 # Prints the version that a rollback would leave on this host, the protocol version that the data needs, and why the
 # services would not start.
 inspect() {
-  if [ -d "$previous" ]; then cd "$previous"; else cd "$package"; fi
-  versions=$(timeout -v "$(left)" "$node" $main version --json)
+  verify_way_back true
+  cd "$kept"
   data=$(with_unit_settings "$node" printenv QUORATE_DATA_DIR | grep .) ||
     data=$(sed -n "s/^ *dataDir: *[\"']\{0,1\}\([^\"'#]*[^\"'# ]\).*/\1/p" $settings)
   restored=$settings
-  if cmp -s $settings $saved/after.yaml; then restored=$saved/before.yaml; fi
+  if restores_settings; then restored=$saved/before.yaml; fi
   problem=$(settings_problem "$PWD" $restored)
   [ -n "$problem" ] || [ -f $saved/files.tar ] || problem=$(cd / && nats_problem)
   "$node" -e '
     const [versions, data, isKept, problem] = process.argv.slice(1);
-    let needs = null;
+    let needs = "unknown";
     try {
       const model = new (require("better-sqlite3"))(data + "/model.db", { readonly: true });
       const gates = model.prepare("SELECT value FROM records WHERE bucket = ?").pluck().all("gate");
@@ -313,9 +403,7 @@ inspect() {
 }
 
 roll_back() {
-  sh -c "$(way_back true)" >&2
-  await_other_steps
-  rm -rf $saved "$staging" "$previous.tar" $pending
+  way_back true
 }
 
 # `deploy install` uses this step too, also before the first installation.

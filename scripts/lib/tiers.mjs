@@ -43,6 +43,7 @@ export const long = [
 export const mainPaths = [
   'faults/simulator/disk.test.ts',
   'project/deploy/plan.test.ts',
+  'project/deploy/rollback.test.ts',
   'project/deploy/rolling.test.ts',
   'system/e2e/standalone.test.ts',
   'system/e2e/survival.test.ts',

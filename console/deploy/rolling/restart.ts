@@ -16,7 +16,7 @@ import { shellOperands } from '../../../messaging/util/shell-word.js';
 import { inOrder } from '../../../messaging/util/words.js';
 import { plainHost } from '../../admin/auth/host.js';
 import type { PlannedHost } from '../../admin/auth/plan-file.js';
-import { readCluster } from '../../admin/cluster-view.js';
+import { type ClusterView, readCluster } from '../../admin/cluster-view.js';
 import { isFinished } from '../../presentation/operation.js';
 
 export interface ClusterSession {
@@ -28,6 +28,9 @@ export interface ClusterSession {
   readonly timeoutMs: number;
 }
 
+type MemberStatus = Pick<NodeStatus, 'incarnation' | 'version' | 'gates' | 'upgradePending'> &
+  Partial<Pick<NodeStatus, 'raft' | 'operation'>>;
+
 export interface Members {
   /** The members that answer, and acknowledge the leader's entries. */
   readonly healthy: readonly string[];
@@ -37,7 +40,8 @@ export interface Members {
   readonly untrusted: readonly string[];
   readonly leader: string | undefined;
   readonly configuration?: ConfigurationView | undefined;
-  readonly statuses: ReadonlyMap<string, Pick<NodeStatus, 'incarnation' | 'version' | 'gates' | 'upgradePending'>>;
+  readonly statuses: ReadonlyMap<string, MemberStatus>;
+  /** True only if that was observed. */
   readonly takesWrites: boolean;
   readonly sentence: string;
 }
@@ -49,7 +53,10 @@ const settleMaxMs = 5_000;
 const healthyLooksMin = 3;
 
 export async function observeMembers({ client, cluster, hosts }: ClusterSession): Promise<Members> {
-  const { rows, health, facts } = await readCluster(client, cluster);
+  return membersIn(await readCluster(client, cluster), hosts);
+}
+
+export function membersIn({ rows, health, facts }: ClusterView, hosts: readonly PlannedHost[]): Members {
   const healthy = rows.filter(
     ({ record, progress, leads }) =>
       record?.status.state === 'member' && inabilityOf({ progress, leads, status: record.status }) === null,

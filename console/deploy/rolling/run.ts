@@ -7,7 +7,7 @@ import { readTextFile } from '../../../messaging/util/text-file.js';
 import { inOrder, plural } from '../../../messaging/util/words.js';
 import type { Access } from '../../admin/auth/access.js';
 import { isAuthorityDue, renewAuthority } from '../../admin/auth/authority.js';
-import { inOperatorMode } from '../../admin/auth/deployment.js';
+import { inOperatorMode, wasRevoked } from '../../admin/auth/deployment.js';
 import { folderFlags } from '../../admin/auth/folder-flags.js';
 import { openKeys } from '../../admin/auth/keys.js';
 import type { HostsPlan } from '../../admin/auth/plan-file.js';
@@ -16,7 +16,7 @@ import { isNewer } from '../../presentation/versions.js';
 import { hostOperatorCreds } from '../host-operator.js';
 import type { PackageFile } from '../package-file.js';
 import type { RemoteHost } from '../remote-host.js';
-import { writeBundle } from '../write-bundles.js';
+import { bundleOf, writeBundle } from '../write-bundles.js';
 import { gatesFinding, hostFinding, inRollingOrder, planFinding } from './checks.js';
 import { endRenewal, recordRenewed, renewedHosts } from './renewal.js';
 import { awaitRecovery, type ClusterSession, inOperation, type Members, planRestart, readMembers } from './restart.js';
@@ -39,6 +39,7 @@ export interface RollingRun {
   readonly hosts: readonly RemoteHost[];
   /** Whether the operator has named one host. */
   readonly isNamed: boolean;
+  readonly isDryRun: boolean;
   /** The command that takes all hosts back. */
   readonly rollbackCommand: string;
   readonly progress: Progress;
@@ -93,7 +94,7 @@ export async function findingsOf(
   }
   const newer = due.filter(({ facts }) => target !== null && isNewer(facts.version ?? '', target.version));
   if (newer.length > 0) {
-    const limit = 'It is refused before any restart if the cluster uses a feature that the package lacks.';
+    const limit = 'It is refused if the cluster uses a feature that the package lacks.';
     findings.push(warn('downgrade', `this is a downgrade for ${inOrder(idsOf(newer))}`, limit));
   }
   const plan = await planRestart(session, first.id, target === null);
@@ -102,17 +103,27 @@ export async function findingsOf(
   return [...findings, fail('quorum-without-it', sentence, `Add hosts first, or ${manualProcedure}`)];
 }
 
+/** Runs the checks on the hosts, with the package and their new bundles. A dry run leaves nothing behind. */
+export async function checkHosts(run: RollingRun, due: readonly RemoteHost[], before: Members): Promise<void> {
+  const { progress, target, isDryRun } = run;
+  try {
+    if (target !== null) for (const host of due) await stage(run, host, target, before).catch(stopAt(run, host, due));
+    if (!isDryRun) await prepareKeys(run, due);
+    for (const host of due) {
+      const checking = newBundle(run, host).then((bundle) => host.check(bundle, target, isDryRun));
+      await progress.during(`Checking ${host.id}`, checking).catch(stopAt(run, host, due));
+    }
+  } finally {
+    if (isDryRun && target !== null) await Promise.allSettled(due.map((host) => host.perform('discard_staged')));
+  }
+}
+
 export async function changeAll(run: RollingRun, due: readonly RemoteHost[], before: Members): Promise<void> {
   const { progress, store, target, hosts } = run;
   const isRecorded = target === null && !run.isNamed;
   for (const host of hosts) if (host.facts.isUnfinished && !due.includes(host)) await host.finish();
-  if (target !== null) for (const host of due) await stage(run, host, target, before).catch(stopAt(run, host, due));
-  else if (isAuthorityDue(store, Date.now())) progress.warn(renewAuthority(store, Date.now()).notice);
-  await prepareKeys(run, due);
-  for (const host of due) {
-    const checking = newBundle(run, host).then((bundle) => host.check(bundle, target));
-    await progress.during(`Checking ${host.id}`, checking).catch(stopAt(run, host, due));
-  }
+  if (target === null && isAuthorityDue(store, Date.now())) progress.warn(renewAuthority(store, Date.now()).notice);
+  await checkHosts(run, due, before);
   let left = due;
   while (left.length > 0) {
     // The leader may have changed, so choose the next host from the present state.
@@ -138,16 +149,17 @@ async function prepareKeys({ store, keyAccess }: RollingRun, due: readonly Remot
   await openKeys(access, 'use', Date.now());
 }
 
-async function stage({ progress }: RollingRun, host: RemoteHost, target: PackageFile, members: Members): Promise<void> {
+async function stage(run: RollingRun, host: RemoteHost, target: PackageFile, members: Members): Promise<void> {
+  const { progress, isDryRun } = run;
   const { address } = host.planned;
   const protocol = await progress.during(`Copying the package to ${address}`, host.stage(target));
   const raised = [...members.statuses.values()].flatMap(({ gates }) => gates);
   refuseFailed([gatesFinding(target.version, protocol, raised)]);
   // A kept package that cannot read the data is no way back, so the one in use takes its place.
-  const kept = host.facts.isPending ? await host.previous().catch(() => null) : null;
-  if (kept !== null && isFailed(gatesFinding(kept.version, kept.protocol, raised)))
+  const kept = host.facts.isPending ? await host.previous() : null;
+  if (!isDryRun && kept !== null && isFailed(gatesFinding(kept.version, kept.protocol, raised)))
     await host.perform('discard_previous');
-  progress.done(`version ${target.version} is ready on ${address}`);
+  progress.done(`version ${target.version} ${isDryRun ? 'starts' : 'is ready'} on ${address}`);
 }
 
 export function refuseFailed(findings: readonly Finding[]): void {
@@ -155,7 +167,9 @@ export function refuseFailed(findings: readonly Finding[]): void {
   if (failed !== undefined) throw new QuorateError('check-failed', failed.sentence, { remedy: failed.remedy });
 }
 
-async function newBundle({ store, plan }: RollingRun, host: RemoteHost): Promise<string> {
+async function newBundle({ store, plan, isDryRun }: RollingRun, host: RemoteHost): Promise<string> {
+  if (isDryRun && !wasRevoked(store.read(), { role: 'controller', name: host.id }))
+    return bundleOf(store, plan, host.planned, Date.now());
   const bundle = await writeBundle(store, plan, host.planned, Date.now());
   if (bundle === null)
     throw new QuorateError('not-found', `the key of ${host.id} was revoked`, {

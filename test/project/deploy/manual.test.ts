@@ -18,8 +18,8 @@ import { sshRefused } from '../hosts/sshd.js';
 
 const refused =
   machinesRefused('systemd') ?? sshRefused() ?? (findTool('prometheus') === undefined ? 'needs prometheus' : null);
-/** kubernetes.test.ts and upgrade.long.test.ts run the blocks of these sections. */
-const elsewhere = ['Kubernetes', 'Upgrade'];
+/** kubernetes.test.ts, upgrade.long.test.ts and by-hand.test.ts run the blocks of these sections. */
+const elsewhere = ['Kubernetes', 'Upgrade', 'Manual setup'];
 const unread = new Set(blocksOf('deployment.md').filter(({ heading }) => !elsewhere.includes(heading)));
 const securityBlocks = blocksOf('security.md');
 const replacesKeys = ({ heading }: Block): boolean => heading === 'Replacing all keys';
@@ -182,6 +182,8 @@ chapter('a busy cluster is refused before a key is issued or a host is changed',
   const id = await operator.succeed('quorate upgrade ctrl4 --yes --detach');
   for (const flags of ['--dry-run', '--ssh root --yes'])
     await refuses(t, operator, `quorate deploy add 10.0.0.5 ${flags}`, new RegExp(`${id}.*nothing was changed`));
+  const alias = 'echo 10.0.0.2 second >>/etc/hosts; quorate deploy add second --dry-run';
+  await refuses(t, operator, alias, /second is another name of 10\.0\.0\.2, the host of ctrl2/);
   await operator.succeed(`! grep -r ctrl5 quorate-auth && quorate operations cancel ${id} --yes`);
 });
 
@@ -279,12 +281,14 @@ chapter('the unit stops cleanly, starts again after SIGKILL, and does not retry 
 chapter('a host that was uninstalled returns as the same member', async (t) => {
   const first = await host(1);
   await first.succeed('quorate deploy uninstall --yes');
+  await sees('quorate status', /^(?!.*systemctl start).*ctrl1 \(voter\) was uninstalled/s);
   t.regex(
     (await first.run('quorate doctor')).stdout,
     /It would start as a member.*is not installed.*deploy install.*this host: 1 thing is wrong/s,
   );
   t.regex(await first.succeed('quorate deploy install ctrl1.bundle'), /ctrl1 runs, and is a member/);
   await sees('quorate status', /Healthy: 3 of 3/);
+  t.notRegex(await operator.succeed('quorate status --json'), /uninstalled/);
 });
 
 chapter('a Prometheus on another machine scrapes a controller', async (t) => {

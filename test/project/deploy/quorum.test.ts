@@ -7,7 +7,7 @@ import { judgeHealth } from '../../../messaging/health/judge.js';
 import { membersOf } from '../../../messaging/health/members.js';
 import { spareVotersWithout } from '../../../messaging/health/voters.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { progressOf, statusOf } from '../../ui/console/fixtures.js';
+import { blankStatus, progressOf, statusOf } from '../../ui/console/fixtures.js';
 
 for (const [voters, outgoing, able, spare] of [
   ['a', '', 'a', -1],
@@ -59,4 +59,5 @@ test('the leader says which voters count; without one, all that answer do, and s
   t.is(judged([statusOf('n1', { raft: { progress } }), ...followers]), 'fail');
   t.is(judged(followers), 'fail');
   t.deepEqual([judged([]), judged([], false)], ['fail', 'ok']);
+  t.is(judged([blankStatus('spare')]), 'fail', 'a blank controller knows nothing of the members');
 });

@@ -10,6 +10,7 @@ import { AuthStore } from '../../../console/admin/auth/store.js';
 import { retirementAdvice } from '../../../console/cli/commands/deploy/hosts.js';
 import { certificateFindings } from '../../../console/deploy/bundle-checks.js';
 import { hostOperatorCreds } from '../../../console/deploy/host-operator.js';
+import { newHostFinding } from '../../../console/deploy/new-host.js';
 import { readPackageFile } from '../../../console/deploy/package-file.js';
 import { firstPlan } from '../../../console/deploy/plan.js';
 import { quorumFinding } from '../../../console/deploy/quorum-check.js';
@@ -23,15 +24,8 @@ import {
 import { probationProblem } from '../../../console/deploy/rolling/finalize.js';
 import { recordRenewed, renewedHosts } from '../../../console/deploy/rolling/renewal.js';
 import { type Members, recoveryProblem } from '../../../console/deploy/rolling/restart.js';
-import {
-  planOfMembers,
-  type RollbackFacts,
-  restartFinding,
-  rollbackFinding,
-} from '../../../console/deploy/rolling/rollback.js';
 import { installThroughSsh, runSsh } from '../../../console/deploy/ssh.js';
 import { withRenewalIn } from '../../../messaging/nats/authority-renewal.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { gateToRaise } from '../../../node/server/leader/gate-keeper.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
@@ -224,40 +218,6 @@ test("a host keeps its read-only key, and never gets an administrator's key of t
   t.is(await hostOperatorCreds(store, 'b', now), undefined);
 });
 
-test('a rollback needs a host that holds the gates, and a version that can read the data of every host', (t) => {
-  const usual = {
-    id: 'a',
-    version: '1',
-    protocol: { min: 1, max: 9 },
-    needs: 9,
-    isKept: true,
-    isPending: true,
-    problem: '',
-  };
-  const judged = (...hosts: Partial<RollbackFacts>[]) => rollbackFinding(hosts.map((host) => ({ ...usual, ...host })));
-  t.is(judged({}, { isPending: false }, { needs: null }).outcome, 'ok');
-  t.regex(judged({}, { needs: 10, isKept: false }).sentence, /cannot read the data/);
-  t.regex(judged({ isPending: false }).sentence, /it is final/);
-  t.is(judged().outcome, 'fail');
-  t.regex(judged({}, { id: 'b', problem: 'a typo' }).sentence, /b would not start with version 1: a typo/);
-  t.is(judged({}, { problem: 'a typo', isKept: false, isPending: false }).outcome, 'ok', 'that host is not restarted');
-});
-
-test('a rollback costs a working cluster its quorum only if the operator accepts that', (t) => {
-  const configuration = { voters: [...'abc'], votersOutgoing: [], learners: [], learnersNext: [], removed: [] };
-  const usual = { configuration, withoutNats: [], untrusted: [], leader: 'b', statuses: new Map(), sentence: '' };
-  for (const [healthy, due, takesWrites, accepts, expected] of [
-    ['abc', 'a', true, false, 'ok'],
-    ['ab', 'ab', true, false, 'fail'],
-    ['ab', 'ab', true, true, 'warn'],
-    ['ab', 'abc', true, false, 'ok'],
-    ['ab', 'ab', false, false, 'ok'],
-    ['bc', 'a', true, false, 'ok'],
-  ] as const)
-    t.is(restartFinding('a', [...due], { ...usual, healthy: [...healthy], takesWrites }, accepts).outcome, expected);
-  t.is(restartFinding('a', [], null, false).outcome, 'ok');
-});
-
 test('an upgrade to a release that cannot hold its features back promises no way back', (t) => {
   const judged = (from: string, to: string, mustStayOpen = true) =>
     reversibilityFindings(to, [from], mustStayOpen)[0]?.outcome;
@@ -322,10 +282,27 @@ test('a host that reaches its own time limit still reports the cause', async (t)
   await t.throwsAsync(installThroughSsh({ ...planned, bundle: '/dev/null' }, options), { message: /exit code 1/ });
 });
 
-test('a rollback from an old folder takes the member that has the address of a former one', (t) => {
-  const member = (id: string, host: string) => ({ id, addresses: [`tls://${host}:4222`] });
-  const members = [member('ctrl2', 'b'), member('ctrl5', 'a')] as NodeStatus['members'];
-  const host = { name: 'b', platform: 'systemd' } as NodeStatus['host'];
-  const { hosts } = planOfMembers(firstPlan(['a', 'b']), { host, addresses: ['tls://b:4222'], members });
-  t.is(hosts.map(({ id, address }) => `${id} ${address}`).join(), 'ctrl2 b,ctrl5 a');
+/** Runs the command on this machine, with the folder `local` in place of /usr/local/bin, and `system` first on the PATH. */
+function hostWith(programs: Readonly<Record<string, string>>) {
+  const root = temporaryDirectory('host');
+  for (const folder of ['local', 'system']) mkdirSync(path.join(root, folder));
+  for (const [file, text] of Object.entries(programs)) writeFileSync(path.join(root, file), text, { mode: 0o755 });
+  const moved = `s,/usr/local/bin,${root}/local,g; s,/etc/quorate,${root},`;
+  return mockSsh(`for last; do :; done; PATH=${root}/system:$PATH; eval "$(printf %s "$last" | sed '${moved}')"`);
+}
+
+test('a new host is refused for its version or its controller, and may have an old Node in either folder', async (t) => {
+  const node = '#!/bin/sh\necho \'{"version":"1","protocol":{"min":1,"max":1}}\'';
+  const old = '#!/bin/sh\nexit 2';
+  const judged = async (programs: Record<string, string>, raised: string[] = []) => {
+    const options = hostWith({ 'local/quorate': '#!/usr/bin/env node\n', ...programs });
+    return (await newHostFinding(planned, raised, options)).sentence;
+  };
+  t.regex(await judged({ 'local/node': node, 'system/node': old }), /is reachable/);
+  t.regex(await judged({ 'local/node': old, 'system/node': node }), /is reachable/);
+  t.regex(await judged({ 'local/node': old, 'system/node': old }), /cannot be run/);
+  t.regex(await judged({ 'local/node': node }, ['model-import']), /does not support model-import/);
+  const record = (id: string) => ({ 'installed.json': JSON.stringify({ cluster: 'c', account: 'A', id, madeAt: 0 }) });
+  t.regex(await judged({ 'local/node': node, ...record('ctrl2') }), /is the host of ctrl2 of c already/);
+  t.regex(await judged({ 'local/node': node, ...record('ctrl1') }), /is reachable/);
 });

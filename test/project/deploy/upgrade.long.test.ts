@@ -4,6 +4,7 @@
  */
 import path from 'node:path';
 import test, { type ExecutionContext } from 'ava';
+import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { softwareVersion } from '../../../messaging/version.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { type RunningProcess, startProcess } from '../../support/process.js';
@@ -34,9 +35,12 @@ const healthy = () => operator.sees('quorate status', /3 of 3 voters.*survives 1
 
 /** The ids of the hosts that are still to be upgraded, in their order. */
 async function dueHosts(): Promise<readonly string[]> {
-  const { hosts } = JSON.parse(await operator.succeed(`${upgrade} --dry-run --json`));
-  return hosts.map(({ id }: { id: string }) => id);
+  const { controllers }: { controllers: NodeStatus[] } = JSON.parse(await operator.succeed('quorate status --json'));
+  const due = controllers.filter(({ version }) => version !== softwareVersion);
+  return due.toSorted((one, other) => Number(leads(one)) - Number(leads(other))).map(({ node }) => node);
 }
+
+const leads = ({ raft }: NodeStatus): boolean => raft?.role === 'leader';
 
 function show(transcript: string): string {
   if (process.env['QUORATE_TEST_TRANSCRIPT'] !== undefined) console.log(transcript);
@@ -82,7 +86,11 @@ step('a mistake in the settings of the last NATS server is found before any rest
   t.timeout(stepMaxMs);
   const last = await hostOf((await dueHosts()).at(-1) ?? '');
   await last.succeed('echo "htp: 8222" >/etc/quorate/nats/local.conf');
-  await refuses(t, upgrade, /nats-server refuses[\s\S]*htp[\s\S]*Done: no host\. Not changed: ctrl1, ctrl2 and ctrl3/);
+  await refuses(
+    t,
+    `${upgrade} --dry-run`,
+    /nats-server refuses[\s\S]*htp[\s\S]*Done: no host\. Not changed: ctrl1, ctrl2 and ctrl3/,
+  );
   await last.succeed(': >/etc/quorate/nats/local.conf');
 });
 
@@ -100,7 +108,8 @@ for (const place of failingPlaces)
     await failing.succeed(`sed -i '/^node:/a\\  fullHeartbeats: true' ${settings}`);
     await refuses(t, rollback, /would not start with version 0\.4\.0.*node\.fullHeartbeats.*nothing was changed/);
     await failing.succeed(`sed -i '/fullHeartbeats/d; s/keep: 28/keep: 99/' ${settings}`);
-    show(await operator.succeed(`${rollback} 2>&1`));
+    // Nothing listens on that port, so the rollback has to ask the hosts.
+    show(await operator.succeed(`${rollback} --nats tls://10.0.0.1:4223 2>&1`));
     t.regex(await failing.succeed(`cat ${settings}`), /keep: 99/, 'an edit of the operator stays');
     await healthy();
     t.deepEqual(await Promise.all(ids.map(versionOn)), Array(3).fill('quorate 0.4.0'));
@@ -154,7 +163,12 @@ step('the commands of the manual finish the upgrade, and no write fails or is lo
 step('a downgrade is refused before any restart once the new features are enabled', async (t) => {
   t.timeout(stepMaxMs);
   await operator.sees('quorate status --verbose', /rollout-policy/);
-  await refuses(t, 'quorate deploy upgrade old.tgz --ssh root --yes', /0\.4\.0 does not support[\s\S]*Done: no host/);
+  for (const flag of ['--dry-run', '--yes'])
+    await refuses(
+      t,
+      `quorate deploy upgrade old.tgz --ssh root ${flag}`,
+      /0\.4\.0 does not support[\s\S]*Done: no host/,
+    );
   await refuses(t, 'quorate deploy rollback --ssh root --yes', /it is final/);
   t.deepEqual(await dueHosts(), []);
 });

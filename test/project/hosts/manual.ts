@@ -29,9 +29,9 @@ export interface Block {
 
 const textOf = (page: string): string => readFileSync(path.join(checkoutRoot, 'docs', 'guides', page), 'utf8');
 
-/** Returns the `text` block that starts with `beginning`. Such a block holds the contents of a file. */
+/** Returns the `text` or `yaml` block that starts with `beginning`. Such a block holds the contents of a file. */
 export function textBlockOf(page: string, beginning: string): string {
-  const bodies = [...textOf(page).matchAll(/^```text\n([\s\S]*?)^```/gm)].map(([, body = '']) => body);
+  const bodies = [...textOf(page).matchAll(/^```(?:text|yaml)\n([\s\S]*?)^```/gm)].map(([, body = '']) => body);
   const found = bodies.find((body) => body.startsWith(beginning));
   if (found === undefined) throw new Error(`${page} has no block that begins with "${beginning}"`);
   return found;
@@ -55,6 +55,7 @@ function lineOf(text: string): Line {
 }
 
 function readyLineOf(command: string): RegExp {
+  if (command.startsWith('quorate node ')) return /blank: waiting/;
   if (!command.startsWith('nats-server ')) return /Waiting for \S+ to start|the model has|accepting enrolments/;
   return command.includes('/leaf/') ? /Leafnode connection created/ : /Server is ready/;
 }

@@ -1,7 +1,9 @@
 /** The checks that `quorate deploy add` runs before it issues a key or touches the new host. */
+import { lookup } from 'node:dns/promises';
 import { toQuorateError } from '../../../../messaging/errors.js';
 import { fail, warn } from '../../../../messaging/finding.js';
 import type { Finding, WorkflowParameters } from '../../../../messaging/schemas/operations.js';
+import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { type PlannedHost, readHostsPlan } from '../../../admin/auth/plan-file.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
 import { staleFolderRemedy } from '../../../deploy/rolling/checks.js';
@@ -18,6 +20,14 @@ export function workflowOf({ id, replaces }: PlannedHost): WorkflowParameters {
 /** These checks need the new controller, so only the workflow can run them. `quorum-after` counts its vote. */
 const needsCandidate = ({ check }: Finding): boolean => check.startsWith('candidate-') || check === 'quorum-after';
 
+/** A name that this machine cannot resolve is left to the checks on the host. */
+async function hostOnSameMachine(added: PlannedHost, hosts: readonly PlannedHost[]): Promise<PlannedHost | undefined> {
+  const others = hosts.filter(({ id }) => id !== added.replaces);
+  const resolving = [added, ...others].map(({ address }) => lookup(address, { all: true }).catch(() => []));
+  const [own = [], ...theirs] = await Promise.all(resolving);
+  return others.find((_, at) => theirs[at]?.some(({ address }) => own.some((each) => each.address === address)));
+}
+
 /** Asks the cluster. --dry-run and --no-wait also work without one, and then warn that nothing was checked. */
 export async function clusterFindings(
   context: CommandContext,
@@ -30,7 +40,13 @@ export async function clusterFindings(
   store: AuthStore,
   host: PlannedHost,
 ): Promise<readonly Finding[]> {
-  const isPlanned = readHostsPlan(store).hosts.some(({ id }) => id === host.id);
+  const { hosts } = readHostsPlan(store);
+  const isPlanned = hosts.some(({ id }) => id === host.id);
+  const twin = isPlanned ? undefined : await hostOnSameMachine(host, hosts);
+  if (twin !== undefined) {
+    const remedy = `If that machine was reinstalled, give ${shellOption('replaces', twin.id)}.`;
+    return [fail('address', `${host.address} is another name of ${twin.address}, the host of ${twin.id}`, remedy)];
+  }
   try {
     refuseOtherCluster(context, given, store);
     return await withSession(context, given, async ({ client }) => {
@@ -44,9 +60,10 @@ export async function clusterFindings(
       const { findings } = await client.request('operation.plan', workflowOf(host), { signal: context.signal });
       const ofCluster = findings.filter((finding) => !needsCandidate(finding));
       if (given.sshUser === undefined || ofCluster.some(({ outcome }) => outcome === 'fail')) return ofCluster;
-      const { programFinding } = await import('../../../deploy/ssh.js');
-      const login = { user: given.sshUser, address: host.address };
-      return [...ofCluster, await programFinding(login, { ...context, timeoutMs: given.hostTimeoutMs })];
+      const { newHostFinding } = await import('../../../deploy/new-host.js');
+      const { gates } = await client.request('status.get', {}, { node: 'leader' });
+      const options = { ...context, timeoutMs: given.hostTimeoutMs };
+      return [...ofCluster, await newHostFinding({ ...host, user: given.sshUser }, gates, options)];
     });
   } catch (error) {
     const { code, message } = toQuorateError(error);

@@ -1,6 +1,8 @@
 import { toQuorateError } from '../../../../messaging/errors.js';
 import { fail } from '../../../../messaging/finding.js';
+import { requestPeer } from '../../../../messaging/nats/peer-request.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
+import { subjectsOf } from '../../../../messaging/subjects.js';
 import { pollLast } from '../../../../messaging/util/poll.js';
 import { readCluster } from '../../../admin/cluster-view.js';
 import type { Change } from '../../../deploy/changes.js';
@@ -128,4 +130,19 @@ function askCluster(context: CommandContext, id: string, stopsNats: boolean): Pr
     };
     return pollLast(look, ({ outcome }) => outcome === 'ok', { timeoutMs: patienceMs, everyMs: 0 });
   });
+}
+
+/** Tells the other controllers that this host is uninstalled. */
+export async function announceRemoval(context: CommandContext, id: string): Promise<void> {
+  try {
+    const given = asHostController(id);
+    await withSession(context, given, async ({ client, connection }) => {
+      const { nodes } = (await readCluster(client, given.cluster)).facts;
+      const subjects = [...nodes.keys()].map((to) => subjectsOf(given.cluster).peer(to, id, 'host.uninstalled'));
+      const options = { what: 'the announcement', timeoutMs: patienceMs };
+      await Promise.allSettled(subjects.map((each) => requestPeer(connection, each, new Uint8Array(), options)));
+    });
+  } catch {
+    // Only the wording of their advice depends on it.
+  }
 }

@@ -2,6 +2,7 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import type { Change } from '../../../deploy/changes.js';
 import { findNatsProgram } from '../../../deploy/programs.js';
+import { flushDisks } from '../../../deploy/system.js';
 import { dryRunSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
 import { durationMs, path } from '../../config/setting.js';
 import { checkLines, findingLines } from '../../output/operation-lines.js';
@@ -170,6 +171,7 @@ export class Report {
         continue;
       }
       change.apply();
+      if (change.isOfPath !== true) flushDisks();
       if (paths.length <= pathsShownMax || !paths.includes(change)) out.note(`  ${done(out, change.title)}`);
       else if (change === paths.at(-1)) out.note(`  ${done(out, `write ${paths.length} files and folders`)}`);
     }
@@ -178,6 +180,7 @@ export class Report {
   async end(verify: () => Promise<Finding>): Promise<void> {
     const out = this.#out;
     if (this.#changes.size === 0) out.note('Nothing needs to change.');
+    if (!this.#dryRun) flushDisks();
     const seen = this.#dryRun ? [] : [await verify()];
     const findings = [...this.#findings, ...seen];
     if (out.json) out.printJson({ id: this.#id, dryRun: this.#dryRun, findings, changes: [...this.#changes.values()] });

@@ -6,23 +6,25 @@ import { fail, warn } from '../../../../messaging/finding.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { inOrder, plural } from '../../../../messaging/util/words.js';
 import { inOperatorMode } from '../../../admin/auth/deployment.js';
-import { type PlannedHost, readHostsPlan } from '../../../admin/auth/plan-file.js';
+import { type HostsPlan, type PlannedHost, readHostsPlan } from '../../../admin/auth/plan-file.js';
 import { plannedHost } from '../../../deploy/plan.js';
 import type { RemoteHost } from '../../../deploy/remote-host.js';
 import { staleFolderRemedy } from '../../../deploy/rolling/checks.js';
 import {
-  areServing,
   clusterPatienceMs,
-  goesBack,
   type Rollback,
-  type RollbackFacts,
   restartAdvice,
-  restartFinding,
   rollBack,
-  rollbackFinding,
   settledMembers,
   withPresentMembers,
 } from '../../../deploy/rolling/rollback.js';
+import {
+  areServing,
+  goesBack,
+  type RollbackFacts,
+  restartFinding,
+  rollbackFinding,
+} from '../../../deploy/rolling/rollback-checks.js';
 import { idsOf } from '../../../deploy/rolling/run.js';
 import { confirm, isOutdated } from '../../output/confirm.js';
 import { done, openStore } from '../auth/common.js';
@@ -32,6 +34,7 @@ import { refuseOtherCluster, requireChecks } from './common.js';
 import { type Given, lockHost, progressOn, withAdvice } from './rolling-common.js';
 
 const answerMaxMs = 5_000;
+const bothWork = 'Both versions work side by side. Run the same command again when every host can go back.';
 
 interface Reached {
   readonly hosts: RemoteHost[];
@@ -44,12 +47,14 @@ export async function rollBackHosts(
   given: Given & { readonly acceptsDowntime: boolean },
 ): Promise<void> {
   const store = openStore(given.directory);
-  let plan = readHostsPlan(store);
+  const stored = readHostsPlan(store);
   refuseOtherCluster(context, given, store);
   const { account } = inOperatorMode(store.read(), 'a rollback').trust;
   const reached: Reached = { hosts: [], facts: [], findings: [] };
   const { signal } = context;
-  const run: Rollback = {
+  const rollbackOf = (plan: HostsPlan): Rollback => ({
+    cluster: given.cluster,
+    plan,
     hosts: reached.hosts,
     acceptsDowntime: given.acceptsDowntime,
     signal,
@@ -58,18 +63,13 @@ export async function rollBackHosts(
       withSession(context, { ...given, timeoutMs: Math.min(given.timeoutMs, answerMaxMs) }, ({ client }) =>
         work({ client, cluster: given.cluster, hosts: plan.hosts, signal, timeoutMs: clusterPatienceMs }),
       ),
-  };
-  plan = await run.withCluster((session) => withPresentMembers(session, plan)).catch(() => plan);
+  });
+  const plan = await withPresentMembers(rollbackOf(stored));
   const chosen = given.only === undefined ? plan.hosts : [plannedHost(plan, given.only)];
   try {
     for (const planned of chosen) await reach(context, given, { ...planned, account }, reached);
-    await checkAndRollBack(
-      context,
-      given,
-      run,
-      reached,
-      idsOf(chosen).filter((id) => !idsOf(reached.facts).includes(id)),
-    );
+    const leftOut = idsOf(chosen).filter((id) => !idsOf(reached.facts).includes(id));
+    await checkAndRollBack(context, given, rollbackOf(plan), reached, leftOut);
   } finally {
     for (const host of reached.hosts) host.unlock();
   }
@@ -103,7 +103,7 @@ async function checkAndRollBack(
   given: Given,
   run: Rollback,
   reached: Reached,
-  unreached: readonly string[],
+  leftOut: readonly string[],
 ): Promise<void> {
   const { out, signal } = context;
   const due = reached.facts.filter(goesBack);
@@ -112,7 +112,7 @@ async function checkAndRollBack(
     const members = await settledMembers(run);
     return ids.map((id) => restartFinding(id, ids, members, run.acceptsDowntime));
   };
-  const findings = [...reached.findings, rollbackFinding(reached.facts), ...(await restarts())];
+  const findings = [...reached.findings, rollbackFinding(reached.facts, leftOut), ...(await restarts())];
   requireChecks(out, findings, given.verbose);
   const preview = reached.facts
     .map(({ id, version }) => `  ${id} ${ids.includes(id) ? 'returns to' : 'stays at'} version ${version}`)
@@ -122,21 +122,21 @@ async function checkAndRollBack(
     const purpose = `take ${plural(due.length, 'host')} back${inTarget(context)}`;
     await confirm(out, { action: 'roll back', word: given.cluster, purpose, yes: given.yes, signal });
     if (await isOutdated(out, given.yes, async () => worseFindings(findings, await restarts())))
-      return checkAndRollBack(context, given, run, reached, unreached);
+      return checkAndRollBack(context, given, run, reached, leftOut);
     const after = await rollBack(
       run,
       run.hosts.filter(({ id }) => ids.includes(id)),
     ).catch((error: unknown) => {
       throw withAdvice(error, '', 'To continue, run the same command again.');
     });
-    const unknown = [...(after?.statuses ?? [])].flatMap(([id, { upgradePending }]) =>
+    const unknown = [...after.statuses].flatMap(([id, { upgradePending }]) =>
       upgradePending === true && given.only === undefined ? id : [],
     );
-    const missed = [...new Set([...unreached, ...unknown])];
+    const missed = [...new Set([...leftOut, ...unknown])];
     const outcome = `the previous package runs on ${inOrder(ids)}`;
     if (missed.length > 0)
       throw new QuorateError('operation-failed', `${outcome}, but ${inOrder(missed)} could not be taken back`, {
-        remedy: 'Both versions work side by side. Run the same command again when ssh reaches every host.',
+        remedy: [...reached.findings.map(({ remedy }) => remedy), bothWork].join('\n'),
         details: { done: ids, unchanged: missed },
       });
     if (!areServing(ids, after))

@@ -13,6 +13,7 @@ import { abandonedOperation, cancelOperation, readMembers } from '../../../deplo
 import {
   adoptAuthority,
   changeAll,
+  checkHosts,
   checkPlan,
   findingsOf,
   idsOf,
@@ -75,6 +76,7 @@ async function withHosts(
         target,
         hosts,
         isNamed: given.only !== undefined,
+        isDryRun: given.dryRun,
         rollbackCommand,
         progress: progressOn(context),
       };
@@ -131,7 +133,8 @@ async function checkAndChange(
   );
   const preview =
     due.length === 0 ? 'No host needs to change.' : [`\nTo ${purpose}, in this order:`, ...lines, ''].join('\n');
-  if (!given.dryRun) {
+  if (given.dryRun) await checkHosts(run, due, members);
+  else {
     out.note(preview);
     const finalizes = target !== null && given.noFinalize !== true && hosts.some(({ facts }) => facts.isPending);
     if (due.length > 0 || finalizes)

@@ -18,7 +18,7 @@ const settings = {
   only: nodeSetting('Change only the host of this controller, even if the controller is down', 'all hosts', 'member'),
   hostTimeoutMs: hostTimeoutSetting,
   directory: folderSetting,
-  dryRun: dryRunSetting('Run the checks, show the order of the hosts, and change nothing'),
+  dryRun: dryRunSetting('Run all checks, also on the hosts, show their order, and change nothing'),
   yes: yesSetting,
   verbose: verboseSetting(),
   ...clientSettings,
@@ -86,14 +86,14 @@ export const deployRollbackCommand = defineFolderCommand({
   path: ['deploy', 'rollback'],
   summary: 'Take all hosts back from an upgrade that is not final',
   description:
-    'Restarts one host at a time with the package that it has kept, and keeps all data. It needs only ssh, and no quorum. It refuses a version that cannot read the data or the settings, and a restart that would cost a working cluster its quorum. If a host is unreachable, it takes the others back, and the exit code is 1. If it is interrupted, run it again.',
+    'Restarts one host at a time with the package that it has kept, and keeps all data. It needs only ssh, and no quorum. It refuses a version that cannot read the data or the settings, and a restart that may cost the cluster its quorum. If a host is unreachable, or its kept package is damaged, it takes the others back, and the exit code is 1. If it is interrupted, run it again.',
   changes: always,
   settings: {
     ...settings,
     dryRun: dryRunSetting(),
     acceptsDowntime: {
       ...acceptDowntimeSetting,
-      describe: 'Restart hosts even if a working cluster then loses its quorum',
+      describe: 'Restart hosts even if a working cluster then loses its quorum, or if that is unknown',
     },
   },
   examples: [{ comment: 'After an upgrade has failed', line: 'quorate deploy rollback --ssh root' }],

@@ -78,6 +78,9 @@ export const deployUninstallCommand = defineCommand({
       { ...given, id, changes, timeoutMs: otherOperationMaxMs },
       async (findings, reserved) => {
         report.require(findings.filter(({ outcome }) => outcome === 'fail'));
+        report.apply(reserved.filter(({ stops }) => stops !== undefined));
+        // The key is needed for this, and is deleted with the data.
+        if (!given.dryRun && changes.length > 0) await host.announceRemoval(context, id);
         report.apply(reserved);
       },
     );

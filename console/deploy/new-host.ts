@@ -1,0 +1,38 @@
+import * as z from 'zod';
+import { fail, ok } from '../../messaging/finding.js';
+import { versionRangeSchema } from '../../messaging/protocol.js';
+import type { Finding } from '../../messaging/schemas/operations.js';
+import { parseOrUndefined } from '../../messaging/util/atomic-file.js';
+import { recordSchema, uninstallAdvice } from './host-checks.js';
+import { recordFile } from './layout.js';
+import { gatesFinding } from './rolling/checks.js';
+import { type Login, quorateWords, runSsh, type SshOptions, type SshResult, sshLine } from './ssh.js';
+
+const versionSchema = z.object({ version: z.string(), protocol: versionRangeSchema });
+
+/** Checks a new host for the faults that would stop its installation or its join. */
+export async function newHostFinding(
+  host: Login & { readonly id: string },
+  raised: readonly string[],
+  options: SshOptions,
+): Promise<Finding> {
+  const check = 'host-ready';
+  const { failure, stdout, stderr } = await runSsh(host, [...quorateWords, 'version', '--json'], '', options);
+  const remedy = `Make \`${sshLine(host, ['true'])}\` work without a password, and install Node and Quorate there below /usr or /usr/local.`;
+  if (failure !== null)
+    return fail(check, `quorate cannot be run on ${host.address}: ${failure}`, `${stderr}\n${remedy}`.trim());
+  const record = recordSchema.safeParse(objectIn(await runSsh(host, ['cat', recordFile], '', options))).data;
+  if (record !== undefined && record.id !== host.id)
+    return fail(check, `${host.address} is the host of ${record.id} of ${record.cluster} already`, uninstallAdvice);
+  const program = versionSchema.safeParse(objectIn({ stdout })).data;
+  const features = program && gatesFinding(program.version, program.protocol, raised);
+  if (features?.outcome !== 'fail') return ok(check, `${host.address} is reachable through ssh, and has Quorate`);
+  return {
+    ...features,
+    remedy: `Install the version of the members on ${host.address}, and run the same command again.`,
+  };
+}
+
+/** A login may print other text around it. */
+const objectIn = ({ stdout }: Pick<SshResult, 'stdout'>): unknown =>
+  parseOrUndefined(/^\{.*\}/ms.exec(stdout)?.[0] ?? '');
