@@ -4,7 +4,7 @@
  */
 
 import { eastAsianWidth } from 'get-east-asian-width';
-import { BoundedMap } from '../../messaging/util/bounded-map.js';
+import { boundedCache } from '../../messaging/util/caches.js';
 import { asPhrase, type Phrase } from '../../messaging/util/phrase.js';
 
 const ascii = /^[\x20-\x7e]*$/;
@@ -53,7 +53,7 @@ export function cells(text: string): number {
 }
 
 /** Caches widths, because the same texts are drawn repeatedly and measuring them is most of the work. */
-const widths = new BoundedMap<string, number>(4_096);
+const widths = boundedCache<string, number>(4_096);
 
 /** Cuts the text to `width` cells and marks the cut with an ellipsis. */
 export function cut(text: string, width: number): string {

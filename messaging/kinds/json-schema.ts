@@ -12,7 +12,7 @@ import { Ajv2019 } from 'ajv/dist/2019.js';
 import { Ajv2020 } from 'ajv/dist/2020.js';
 import draft04 from 'ajv-draft-04';
 import { RE2JS } from 're2js';
-import { BoundedMap } from '../util/bounded-map.js';
+import { boundedCache } from '../util/caches.js';
 import { isJsonMap, type JsonMap, shortened } from './document.js';
 import { Formats } from './schema-formats.js';
 import { isAnnotation, withOrdinaryKeys } from './schema-keywords.js';
@@ -55,7 +55,7 @@ export class SchemaChecker {
   readonly #msMax: number;
   readonly #formats = new Formats();
   /** Cache of compiled validators, keyed by the schema's JSON. */
-  readonly #compiled = new BoundedMap<string, ValidateFunction>(compiledMax);
+  readonly #compiled = boundedCache<string, ValidateFunction>(compiledMax);
   /** Validators of the schemas themselves, by dialect. */
   readonly #metas = new Map<string, Ajv>();
 

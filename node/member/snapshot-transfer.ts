@@ -7,7 +7,7 @@ import { decode, encode } from '@msgpack/msgpack';
 import * as z from 'zod';
 import { QuorateError, validate } from '../../messaging/errors.js';
 import { relateTimelines } from '../../messaging/position.js';
-import { BoundedMap } from '../../messaging/util/bounded-map.js';
+import { boundedCache } from '../../messaging/util/caches.js';
 import type { Index, NodeId } from '../raft/index.js';
 import type { ChunkSource, SnapshotFile, StagedSnapshot, Staging, Storage } from '../storage/index.js';
 import type { Clock } from './clock.js';
@@ -73,8 +73,8 @@ const chunkSchema = z.object({
 export class SnapshotServer {
   readonly #storage: Storage;
   /** Snapshots described to followers, by checksum, so that a follower can ask for their chunks. */
-  readonly #described = new BoundedMap<string, SnapshotFile>(describedMax);
-  readonly #progress = new BoundedMap<NodeId, SnapshotProgress>(followersMax);
+  readonly #described = boundedCache<string, SnapshotFile>(describedMax);
+  readonly #progress = boundedCache<NodeId, SnapshotProgress>(followersMax);
   sentBytes = 0;
 
   constructor(storage: Storage) {

@@ -5,7 +5,7 @@
  */
 
 import { QuorateError } from '../../../messaging/errors.js';
-import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { boundedCache } from '../../../messaging/util/caches.js';
 import type { Outcome } from '../../model/index.js';
 import type { Index, Leadership, Term } from '../../raft/index.js';
 import type { Clock } from '../clock.js';
@@ -47,7 +47,7 @@ export class PendingProposals {
   readonly #waiting = new Map<Index, Waiting>();
   /** Forwarded proposals that have no outcome yet, by proposal id. */
   readonly #forwarded = new Map<string, { readonly callback: ProposalCallback; readonly cancel: () => void }>();
-  readonly #remembered = new BoundedMap<Index, AppliedEntry>(rememberedMax);
+  readonly #remembered = boundedCache<Index, AppliedEntry>(rememberedMax);
 
   /** `committed` is called with the latency of each committed proposal and the current time. */
   constructor(clock: Clock, committed: (latencyMs: number, nowMs: number) => void) {

@@ -8,7 +8,7 @@
 import type { HistoryMark } from '../../../messaging/history-mark.js';
 import { comparable } from '../../../messaging/position.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
-import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { boundedCache } from '../../../messaging/util/caches.js';
 import { areWritesPaused } from '../../member/callers/pause.js';
 import { readBarrier } from '../../member/callers/requests.js';
 import type { Replica } from '../../member/replica.js';
@@ -61,7 +61,7 @@ export class LostHistory {
   /** The routers that still had changes beyond the model after a read barrier, each with its `generation`. */
   #beyond = new Map<string, number>();
   /** The kept files that were reported in time, by history id and router. A record names only a few routers. */
-  readonly #reported = new BoundedMap<string, true>(reportedMax);
+  readonly #reported = boundedCache<string, true>(reportedMax);
   #stopLooking: (() => void) | undefined;
   #startedAtMs = 0;
   #looking = false;

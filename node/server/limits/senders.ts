@@ -3,7 +3,7 @@
  * identified by its token in the subject, which NATS permissions enforce.
  */
 
-import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { boundedCache, type Cache } from '../../../messaging/util/caches.js';
 import { TokenBucket } from './token-bucket.js';
 export interface SenderLimitsOptions {
   /** Requests that one sender may send per second. This is also the burst size. */
@@ -19,11 +19,11 @@ const retryAfterMinMs = 50;
 
 export class SenderLimits {
   readonly #options: SenderLimitsOptions;
-  readonly #buckets: BoundedMap<string, TokenBucket>;
+  readonly #buckets: Cache<string, TokenBucket>;
 
   constructor(options: SenderLimitsOptions) {
     this.#options = options;
-    this.#buckets = new BoundedMap(options.sendersMax);
+    this.#buckets = boundedCache(options.sendersMax);
   }
 
   /** Counts a request and returns 0 if it is allowed. Otherwise returns the milliseconds until `sender` may retry. */

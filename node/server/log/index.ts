@@ -2,7 +2,7 @@
  * The controller's log: JSON lines, or short coloured lines on a terminal. Each warning has a code from the table in
  * `codes.ts`. Warnings that may repeat often are written at most once a second. Secrets are removed from every line.
  */
-import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { boundedCache } from '../../../messaging/util/caches.js';
 import { type LogFields, type LogFormat, type LogLevel, logLevels, logLine } from '../../../messaging/util/log-line.js';
 import type { Clock } from '../../member/clock.js';
 import { type FailureCode, logCode, type WarningCode } from './codes.js';
@@ -48,7 +48,7 @@ export function createLog(options: LogOptions): Log {
 class LineLog implements Log {
   readonly tail: LogTail;
   readonly #options: LogOptions;
-  readonly #limits = new BoundedMap<string, { since: number; leftOut: number }>(limitedMax);
+  readonly #limits = boundedCache<string, { since: number; leftOut: number }>(limitedMax);
   #level: LogLevel;
   #moment: () => LogFields = () => ({});
 

@@ -6,7 +6,7 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { QuorateError } from '../../../messaging/errors.js';
-import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { boundedCache } from '../../../messaging/util/caches.js';
 import type { HttpWanted } from '../config.js';
 
 /** The response of a route. If the route throws, the response has status 500. */
@@ -88,7 +88,7 @@ function listen(host: string, port: number, routes: HttpRoutes): Promise<HttpSer
 }
 
 function limitConnections(server: Server): void {
-  const open = new BoundedMap<Socket, true>(connectionsMax, (idlest) => idlest.destroy());
+  const open = boundedCache<Socket, true>(connectionsMax, (idlest) => idlest.destroy());
   server.on('connection', (socket) => {
     open.set(socket, true);
     socket.once('close', () => open.delete(socket));

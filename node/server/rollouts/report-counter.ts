@@ -13,7 +13,7 @@ import {
   type ReportSummary,
   rolloutListedMax,
 } from '../../../messaging/schemas/rollout.js';
-import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { boundedCache, type Cache } from '../../../messaging/util/caches.js';
 import type { ModelStore } from '../../model/index.js';
 import { listRemedy, metaOf } from '../changes/past-changes.js';
 import { described, type LastChange, lastChangeOf, listRejections } from '../changes/rejections.js';
@@ -34,8 +34,8 @@ const routerIdsKeptMs = 10_000;
 export class ReportCounter {
   readonly #model: ModelStore;
   readonly #now: () => number;
-  readonly #commands = new BoundedMap<string, Promise<CommandChanges>>(searchesKeptMax);
-  readonly #lastChanges = new BoundedMap<string, Promise<LastChange | undefined>>(searchesKeptMax);
+  readonly #commands = boundedCache<string, Promise<CommandChanges>>(searchesKeptMax);
+  readonly #lastChanges = boundedCache<string, Promise<LastChange | undefined>>(searchesKeptMax);
   #routerIds: { readonly ids: readonly string[]; readonly atMs: number } | null = null;
 
   constructor(model: ModelStore, now: () => number) {
@@ -206,7 +206,7 @@ function certaintyOf({ final, rejection }: Extract<RouterVerdict, { state: 'reje
   return final === undefined ? 1 : final ? 2 : 0;
 }
 
-function cached<T>(known: Map<string, Promise<T>>, key: string, search: () => Promise<T>): Promise<T> {
+function cached<T>(known: Cache<string, Promise<T>>, key: string, search: () => Promise<T>): Promise<T> {
   const found = known.get(key);
   if (found !== undefined) return found;
   const searching = search();

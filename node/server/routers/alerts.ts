@@ -4,7 +4,7 @@ import { toQuorateError, validate } from '../../../messaging/errors.js';
 import type { Msg } from '../../../messaging/nats/connection.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
 import { type RouterAlert, routerAlertSchema } from '../../../messaging/schemas/router.js';
-import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { boundedCache } from '../../../messaging/util/caches.js';
 import type { OwnCounters, RouterServiceOptions } from './contract.js';
 import { refusalByModel } from './hello.js';
 import { serviceLimits as limits } from './limits.js';
@@ -17,7 +17,7 @@ export interface RouterAlertsOptions extends Pick<RouterServiceOptions, 'isLeade
 
 export class RouterAlerts {
   readonly #options: RouterAlertsOptions;
-  readonly #taken = new BoundedMap<string, true>(limits.alertsRememberedMax);
+  readonly #taken = boundedCache<string, true>(limits.alertsRememberedMax);
 
   constructor(options: RouterAlertsOptions) {
     this.#options = options;

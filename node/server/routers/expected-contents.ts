@@ -4,7 +4,7 @@ import { formatSum, termOf } from '../../../messaging/entity-sum.js';
 import type { ModelGraph } from '../../../messaging/model/graph.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { ModelReport, ModelSum, RouterView } from '../../../messaging/schemas/router.js';
-import { SizedCache } from '../../../messaging/util/sized-cache.js';
+import { cached, sizedCache } from '../../../messaging/util/caches.js';
 import { type Layer, layersOf, perLayer } from './layers.js';
 import { serviceLimits as limits } from './limits.js';
 import { mayPredateConfigs, pythonHashOf } from './older-hashes.js';
@@ -17,15 +17,15 @@ const termBytes = 48;
 
 export class ExpectedContents {
   /** Most entities do not change from one position to the next. */
-  readonly #terms = new SizedCache<Entity, bigint>(limits.digestsCacheBytes);
-  readonly #texts = new SizedCache<Entity, string>(limits.digestsCacheBytes);
+  readonly #terms = sizedCache<Entity, bigint>(limits.digestsCacheBytes, () => termBytes);
+  readonly #texts = sizedCache<Entity, string>(limits.digestsCacheBytes, ({ length }) => length);
   readonly #sorted = perLayer((layer) => layer.toSorted(byKindAndId));
   readonly #wholeHash = perLayer((layer) => hashOf(this.#sorted(layer), hashedText));
   readonly #pythonHash = perLayer((layer) => pythonHashOf([...layer]));
   readonly #sum = perLayer(async (layer) => {
     let sum = 0n;
     await inSlices(layer, (entity) => {
-      sum += this.#terms.get(entity) ?? this.#terms.set(entity, termOf(entity), termBytes);
+      sum += cached(this.#terms, entity, termOf);
     });
     return sum;
   });
@@ -54,12 +54,7 @@ export class ExpectedContents {
     if (layers.length <= 1) return report.entitiesSha256 === (await this.#wholeHash(layers[0] ?? []));
     // Sorting a few runs that are in order takes linear time.
     const entities = layers.flatMap(this.#sorted).sort(byKindAndId);
-    return report.entitiesSha256 === (await hashOf(entities, (each) => this.#texts.get(each) ?? this.#textOf(each)));
-  }
-
-  #textOf(entity: Entity): string {
-    const text = hashedText(entity);
-    return this.#texts.set(entity, text, text.length);
+    return report.entitiesSha256 === (await hashOf(entities, (each) => cached(this.#texts, each, hashedText)));
   }
 }
 

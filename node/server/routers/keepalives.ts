@@ -1,11 +1,11 @@
 /** Remembers the last heartbeat of each router, for which its keepalives stand. Pure. */
 import type { Heartbeat, Keepalive } from '../../../messaging/schemas/router.js';
-import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { boundedCache } from '../../../messaging/util/caches.js';
 import { serviceLimits as limits } from './limits.js';
 import { withShortReasons } from './router-record.js';
 
 export class Keepalives {
-  readonly #last = new BoundedMap<string, Heartbeat>(limits.routersMax);
+  readonly #last = boundedCache<string, Heartbeat>(limits.routersMax);
 
   remember(heartbeat: Heartbeat): void {
     if (heartbeat.serial === undefined) return this.forget(heartbeat.router);

@@ -6,7 +6,7 @@
 import { isList, type ModelGraph } from '../../../messaging/model/graph.js';
 import { below, type Vertex } from '../../../messaging/model/vertices.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
-import { SizedCache } from '../../../messaging/util/sized-cache.js';
+import { type Cache, sizedCache } from '../../../messaging/util/caches.js';
 import { serviceLimits as limits } from './limits.js';
 import { runInSlices, type Work } from './slices.js';
 
@@ -19,7 +19,7 @@ interface Found {
 }
 
 const wholes = new WeakMap<ModelGraph, { readonly revision: number; readonly layer: Layer }>();
-const caches = new WeakMap<ModelGraph, SizedCache<string, Found>>();
+const caches = new WeakMap<ModelGraph, Cache<string, Found>>();
 const memberBytes = 40;
 
 /**
@@ -65,7 +65,7 @@ function* partOf(graph: ModelGraph, router: string, withConfigs: boolean): Work<
       }
     return { revision: graph.revision, members, layer: [...members] };
   }
-  const cache = caches.get(graph) ?? new SizedCache<string, Found>(limits.layersCacheBytes);
+  const cache = caches.get(graph) ?? sizedCache<string, Found>(limits.layersCacheBytes, bytesOfLayer);
   caches.set(graph, cache);
   let [key, changedAt] = [String(withConfigs), 0];
   for (const groups of [[...large], [...wide]]) {
@@ -73,7 +73,7 @@ function* partOf(graph: ModelGraph, router: string, withConfigs: boolean): Work<
     for (const group of groups) changedAt = Math.max(changedAt, group.changedAt);
     const known = cache.get(key);
     const shared = known !== undefined && known.revision >= changedAt ? known : yield* collect(groups);
-    if (shared !== known) cache.set(key, shared, key.length + shared.members.size * memberBytes);
+    if (shared !== known) cache.set(key, shared);
     found.unshift(shared);
   }
   return [yield* collect(own), ...found].map(({ layer }) => layer);
@@ -88,3 +88,5 @@ export function perLayer<Value>(make: (layer: Layer) => Value): (layer: Layer) =
     return value;
   };
 }
+
+const bytesOfLayer = ({ members }: Found, key: string): number => key.length + members.size * memberBytes;

@@ -1,6 +1,6 @@
 /** Encodes pages on demand. They consist of cached pieces, because many routers ask for the same runs of entities. */
 import type { Entity } from '../../../messaging/schemas/model.js';
-import { SizedCache } from '../../../messaging/util/sized-cache.js';
+import { sizedCache } from '../../../messaging/util/caches.js';
 import type { Layer } from './layers.js';
 import { serviceLimits as limits } from './limits.js';
 import { weightOf } from './slices.js';
@@ -13,7 +13,7 @@ interface Piece {
 
 export class PageBodies {
   /** The pieces by their first entity. */
-  readonly #pieces = new SizedCache<Entity, Piece>(limits.piecesCacheBytes);
+  readonly #pieces = sizedCache<Entity, Piece>(limits.piecesCacheBytes, ({ bytes }) => bytes.length);
   readonly #pieceBytes: number;
 
   constructor(pieceBytes: number) {
@@ -53,6 +53,8 @@ export class PageBodies {
       text += item;
     }
     const bytes = Buffer.from(text);
-    return this.#pieces.set(first, { entities: layer.slice(at, end), bytes }, bytes.length);
+    const piece = { entities: layer.slice(at, end), bytes };
+    this.#pieces.set(first, piece);
+    return piece;
   }
 }

@@ -10,7 +10,7 @@ import type { RouterEvent } from '../../../messaging/schemas/events.js';
 import type { Rejection } from '../../../messaging/schemas/rollout.js';
 import type { RouterDirect } from '../../../messaging/schemas/router.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { boundedCache } from '../../../messaging/util/caches.js';
 import { formatCount } from '../../../messaging/util/words.js';
 import type { ChangeSet } from './directed/part-log.js';
 import { serviceLimits as limits } from './limits.js';
@@ -45,7 +45,7 @@ const namedInStatusMax = 3;
 export class RouterReports {
   readonly #options: RouterReportsOptions;
   /** The published rejections of each router that has any. A new leader publishes unresolved rejections again. */
-  readonly #published = new BoundedMap<string, readonly Rejection[]>(limits.routersMax);
+  readonly #published = boundedCache<string, readonly Rejection[]>(limits.routersMax);
   readonly #promptedAtMs = new Map<string, number>();
   #rejections = 0;
 

@@ -25,7 +25,7 @@ import {
   type RouterView,
 } from '../../../messaging/schemas/router.js';
 import { keepaliveAddressee, subjectToken } from '../../../messaging/subjects.js';
-import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { boundedCache } from '../../../messaging/util/caches.js';
 import { compiled } from '../../../messaging/util/compiled-schema.js';
 import { RouterAlerts } from './alerts.js';
 import { RouterAnswers } from './answers.js';
@@ -64,7 +64,7 @@ class NatsRouterService implements RouterService {
   readonly #endpoints: EndpointBroadcast;
   readonly #listening: Subscription[] = [];
   readonly #stopTicking: () => void;
-  readonly #refusedAt = new BoundedMap<string, number>(limits.routersMax);
+  readonly #refusedAt = boundedCache<string, number>(limits.routersMax);
   readonly #counters: OwnCounters = {
     hellos: 0,
     hellosRefused: 0,

@@ -3,7 +3,7 @@
 import { QuorateError } from '../../../messaging/errors.js';
 import { type Position, relateTimelines } from '../../../messaging/position.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
-import { SizedCache } from '../../../messaging/util/sized-cache.js';
+import { type Cache, cached, sizedCache } from '../../../messaging/util/caches.js';
 import { serviceLimits as limits, type ServiceLimits } from './limits.js';
 import type { RouterModelReader } from './model-reader.js';
 
@@ -16,12 +16,12 @@ export interface SharedChangesOptions {
 export class SharedChanges {
   readonly #options: SharedChangesOptions;
   readonly #limits;
-  readonly #kept: SizedCache<string, Uint8Array>;
+  readonly #kept: Cache<string, Uint8Array>;
 
   constructor(options: SharedChangesOptions) {
     this.#options = options;
     this.#limits = { ...limits, ...options.limits };
-    this.#kept = new SizedCache(this.#limits.changesCacheBytes);
+    this.#kept = sizedCache(this.#limits.changesCacheBytes, ({ length }) => length);
   }
 
   /**
@@ -35,10 +35,7 @@ export class SharedChanges {
     if (position === null) throw new QuorateError('behind', 'this controller has no model yet');
     checkReachable(after, position);
     const key = `${position.timeline.id} ${position.indexType} ${after.index} ${position.index} ${replyBytesMax}`;
-    const kept = this.#kept.get(key);
-    if (kept !== undefined) return kept;
-    const answer = this.#encode(after, position, replyBytesMax);
-    return this.#kept.set(key, answer, answer.length);
+    return cached(this.#kept, key, () => this.#encode(after, position, replyBytesMax));
   }
 
   #encode(after: Position, position: Position, replyBytesMax: number): Uint8Array {

@@ -6,7 +6,7 @@
 import { createHash } from 'node:crypto';
 import { compress, encodePiece } from '../../../messaging/answer-piece.js';
 import type { SyncRequest } from '../../../messaging/schemas/router.js';
-import { SizedCache } from '../../../messaging/util/sized-cache.js';
+import { sizedCache } from '../../../messaging/util/caches.js';
 import { serviceLimits as limits } from './limits.js';
 
 type Request = Pick<SyncRequest, 'router' | 'bytesMax' | 'piece'>;
@@ -28,7 +28,7 @@ const keptBytesMax = 32 * 1024 * 1024;
 export class SplitAnswers {
   readonly #controller: string;
   /** The last split answer of each router. */
-  readonly #kept = new SizedCache<string, Answer>(keptBytesMax);
+  readonly #kept = sizedCache<string, Answer>(keptBytesMax, ({ bytes }) => bytes.length);
   readonly #now: () => number;
   #budget = { untilMs: Number.NEGATIVE_INFINITY, bytes: 0 };
 
@@ -69,7 +69,7 @@ export class SplitAnswers {
     if (fits && encoding === undefined) return bytes;
     const answer = { id: createHash('sha256').update(bytes).digest('base64url'), bytes, encoding };
     // A trial connection asks for one byte, and must not displace the answer that its router is fetching.
-    if (!fits && bytesMax > 1) this.#kept.set(request.router, answer, bytes.length);
+    if (!fits && bytesMax > 1) this.#kept.set(request.router, answer);
     return this.#pieceOf(answer, request);
   }
 

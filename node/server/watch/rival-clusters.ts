@@ -22,7 +22,7 @@ import {
   standingOf,
 } from '../../../messaging/health/two-clusters.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { boundedCache } from '../../../messaging/util/caches.js';
 import { shellOption, shellWord } from '../../../messaging/util/shell-word.js';
 import { type ClusterLineage, noteSuccessor, readLineage, type Successor, supersedes } from '../../storage/lineage.js';
 import type { Context } from '../context/index.js';
@@ -37,7 +37,7 @@ export class RivalClusters {
   readonly #context: Context;
   readonly #rivals = new Map<string, Standing & { readonly heardAtMs: number }>();
   /** The last statuses, by cluster and id, because two clusters may use the same ids. */
-  readonly #heard = new BoundedMap<string, { readonly status: NodeStatus; readonly heardAtMs: number }>(controllersMax);
+  readonly #heard = boundedCache<string, { readonly status: NodeStatus; readonly heardAtMs: number }>(controllersMax);
   #own: Standing | null = null;
   /** Null until this controller has started. */
   #lineage: ClusterLineage | null = null;
@@ -82,7 +82,7 @@ export class RivalClusters {
   heard(status: NodeStatus, isOwn = status.node === this.#context.nodeId): void {
     const heardAtMs = this.#context.clock.monotonicMs();
     this.#heard.set(`${status.clusterId} ${status.node}`, { status, heardAtMs });
-    for (const [key, each] of this.#heard) if (heardAtMs - each.heardAtMs > forgottenMs) this.#heard.delete(key);
+    for (const [key, each] of [...this.#heard]) if (heardAtMs - each.heardAtMs > forgottenMs) this.#heard.delete(key);
     if (isOwn) {
       this.#own = standingOf(status);
       this.#lineage = status;
@@ -103,7 +103,7 @@ export class RivalClusters {
   }
 
   #statuses(): readonly NodeStatus[] {
-    return [...this.#heard.values()].map(({ status }) => status);
+    return [...this.#heard.values()].reverse().map(({ status }) => status);
   }
 
   #heardOther(status: NodeStatus, heardAtMs: number): void {

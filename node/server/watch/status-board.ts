@@ -5,7 +5,7 @@ import { type ClusterFacts, heard, isOfEarlierDirectory } from '../../../messagi
 import type { Subscription } from '../../../messaging/nats/connection.js';
 import { type NodeStatus, nodeStatusSchema } from '../../../messaging/schemas/status.js';
 import { subjectToken } from '../../../messaging/subjects.js';
-import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { boundedCache } from '../../../messaging/util/caches.js';
 import { generationOf } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
 import { SenderLimits } from '../limits/senders.js';
@@ -42,7 +42,7 @@ const endedAfterMs = 5_000;
 const controllersMax = 128;
 
 export class StatusBoard {
-  readonly #heard = new BoundedMap<string, HeardStatus>(controllersMax);
+  readonly #heard = boundedCache<string, HeardStatus>(controllersMax);
   readonly #context: Context;
   readonly #parts: StatusBoardParts;
   readonly #listeners = new Set<(status: NodeStatus) => void>();
@@ -87,7 +87,7 @@ export class StatusBoard {
 
   /** Whether this process published the status. Its own statuses are recorded before they come back from NATS. */
   #isOwn(status: NodeStatus): boolean {
-    const own = this.#heard.get(this.#context.nodeId)?.status;
+    const own = this.#heard.peek(this.#context.nodeId)?.status;
     // This process may have raised its incarnation since it published the status.
     return own === undefined || (status.startedAt === own.startedAt && status.incarnation <= own.incarnation);
   }
@@ -106,7 +106,7 @@ export class StatusBoard {
       for (const listener of this.#listeners) listener(status);
       return;
     }
-    const last = this.#heard.get(status.node);
+    const last = this.#heard.peek(status.node);
     const entry = last !== undefined && isOfEarlierDirectory(last.status, status) ? undefined : last;
     const held = entry?.status;
     const now = this.#context.clock.monotonicMs();
@@ -148,7 +148,7 @@ export class StatusBoard {
   }
 
   get(node: string): HeardStatus | undefined {
-    return this.#heard.get(node);
+    return this.#heard.peek(node);
   }
 
   /** Ids of the other controllers of this cluster that have recently published a status. */
@@ -172,7 +172,7 @@ export class StatusBoard {
   }
 
   all(): readonly HeardStatus[] {
-    return [...this.#heard.values()];
+    return [...this.#heard.values()].reverse();
   }
 }
 

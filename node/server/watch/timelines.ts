@@ -13,7 +13,7 @@
 
 import { relateTimelines, type Timeline } from '../../../messaging/position.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { boundedCache } from '../../../messaging/util/caches.js';
 import { shellOption } from '../../../messaging/util/shell-word.js';
 import { type OtherLog, otherLogOf } from '../../member/transport/other-log.js';
 import { isRemoved } from '../../raft/index.js';
@@ -28,8 +28,8 @@ const conflictForgottenMs = 60_000;
 
 export class TimelineWatch {
   readonly #context: Context;
-  readonly #toldAtMs = new BoundedMap<string, number>(rememberedMax);
-  readonly #conflictHeardAtMs = new BoundedMap<string, number>(rememberedMax, (node) =>
+  readonly #toldAtMs = boundedCache<string, number>(rememberedMax);
+  readonly #conflictHeardAtMs = boundedCache<string, number>(rememberedMax, (node) =>
     this.#context.alarms.clear(`timeline-conflict.${node}`),
   );
 
@@ -126,7 +126,7 @@ export class TimelineWatch {
 
   #forgetSilent(): void {
     const now = this.#context.clock.monotonicMs();
-    for (const [node, heardAtMs] of this.#conflictHeardAtMs)
+    for (const [node, heardAtMs] of [...this.#conflictHeardAtMs])
       if (now - heardAtMs > conflictForgottenMs) this.#agrees(node);
   }
 }

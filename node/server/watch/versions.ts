@@ -6,7 +6,7 @@
 
 import { agreeVersion, type VersionRange } from '../../../messaging/protocol.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { boundedCache } from '../../../messaging/util/caches.js';
 import type { Context } from '../context/index.js';
 
 /** Maximum number of members that are tracked as incompatible. */
@@ -16,7 +16,7 @@ const forgottenMs = 60_000;
 
 export class VersionWatch {
   readonly #context: Context;
-  readonly #refusedAtMs = new BoundedMap<string, number>(rememberedMax, (node) =>
+  readonly #refusedAtMs = boundedCache<string, number>(rememberedMax, (node) =>
     this.#context.alarms.clear(`unsupported-version.${node}`),
   );
 
@@ -56,7 +56,7 @@ export class VersionWatch {
 
   #forgetSilent(): void {
     const now = this.#context.clock.monotonicMs();
-    for (const [node, atMs] of this.#refusedAtMs) if (now - atMs > forgottenMs) this.#understood(node);
+    for (const [node, atMs] of [...this.#refusedAtMs]) if (now - atMs > forgottenMs) this.#understood(node);
   }
 }
 

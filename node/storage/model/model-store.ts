@@ -8,7 +8,7 @@ import { promises as fs } from 'node:fs';
 import { dirname } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Entity, EntityPatch } from '../../../messaging/schemas/model.js';
-import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { boundedCache } from '../../../messaging/util/caches.js';
 import type { HashedModel } from '../../model/hash.js';
 import { LargeChanges, smallChangeBytesMax } from '../../model/large-changes.js';
 import type {
@@ -81,7 +81,7 @@ export class SqliteModelStore implements SelfDurableModelStore {
   #lastEntity: Entity | undefined;
   #lastBody = '';
   /** Config types by id. Each write of a config reads its type several times, and a schema can have 64 KiB. */
-  readonly #types = new BoundedMap<string, Entity>(cachedTypesMax);
+  readonly #types = boundedCache<string, Entity>(cachedTypesMax);
   /** Whether each commit is synced. */
   #syncCommits = false;
   /** Whether the callback of `transaction` is running. */

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 
 import { join } from 'node:path';
 import test from 'ava';
 import { replaceFile, replaceFileSync } from '../../../messaging/util/atomic-file.js';
-import { BoundedMap } from '../../../messaging/util/bounded-map.js';
+import { boundedCache, cached, sizedCache } from '../../../messaging/util/caches.js';
 import { type PollClock, pollUntil, retryWhile } from '../../../messaging/util/poll.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
@@ -66,16 +66,22 @@ test('a retry throws a lasting error at once, and the last transient one at the 
   );
 });
 
-test('a bounded map evicts the entry that was set longest ago', (t) => {
+test('a bounded cache evicts the entry that was used longest ago, and reports only that', (t) => {
   const evicted: string[] = [];
-  const map = new BoundedMap<string, number>(2, (key) => evicted.push(key));
+  const map = boundedCache<string, number>(2, (key) => evicted.push(key));
   map.set('a', 1).set('b', 2).set('a', 3).set('c', 4);
   t.deepEqual(
-    [...map],
+    [...map.rentries()],
     [
       ['a', 3],
       ['c', 4],
     ],
   );
   t.deepEqual(evicted, ['b']);
+});
+
+test('a cache that is limited in bytes evicts its oldest entries, except those that were read', (t) => {
+  const cache = sizedCache<number, number>(40_000, (value) => (value === 6 ? 50_000 : 10_000));
+  for (const key of [1, 2, 1, 3, 1, 4, 1, 5, 6]) t.is(cached(cache, key, Number), key);
+  t.deepEqual([...cache.rkeys()], [4, 1, 5]);
 });

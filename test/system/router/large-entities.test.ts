@@ -7,7 +7,6 @@ import { routerLimits } from '../../../messaging/router/limits.js';
 import { toChange } from '../../../messaging/router/sync/change.js';
 import { noChanges } from '../../../messaging/router/sync/change-buffer.js';
 import { jsonBytes } from '../../../messaging/util/json-size.js';
-import { SizedCache } from '../../../messaging/util/sized-cache.js';
 import { serviceLimits } from '../../../node/server/routers/limits.js';
 import { PageBodies } from '../../../node/server/routers/page-bodies.js';
 import { SyncPacer } from '../../../node/server/routers/sync-pacer.js';
@@ -84,14 +83,4 @@ test('syncs are encoded only while the connection has room, and are refused afte
   await t.throwsAsync(early, { code: 'overloaded' });
   await late;
   t.is(encoded, 5);
-});
-
-test('a full cache evicts its oldest entries, except those that were read', (t) => {
-  const cache = new SizedCache<number, number>(40_000);
-  for (const key of [1, 2, 3, 4, 5]) cache.set(key, cache.get(1) ?? key, 10_000);
-  cache.set(6, 6, 50_000);
-  t.deepEqual(
-    [1, 2, 3, 4, 5, 6].filter((key) => cache.get(key)),
-    [1, 4, 5],
-  );
 });

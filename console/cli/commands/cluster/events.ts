@@ -10,7 +10,7 @@ import { protocolVersion } from '../../../../messaging/protocol.js';
 import type { EntityChangeEvent, QuorateEvent } from '../../../../messaging/schemas/events.js';
 import type { HistoryPage } from '../../../../messaging/schemas/history.js';
 import { entityTypeOfKind, type ModelChange } from '../../../../messaging/schemas/model.js';
-import { BoundedMap } from '../../../../messaging/util/bounded-map.js';
+import { boundedCache } from '../../../../messaging/util/caches.js';
 import { jsonBytes } from '../../../../messaging/util/json-size.js';
 import { eventRowOf } from '../../../presentation/event-row.js';
 import { formatCount, formatTime } from '../../../presentation/format.js';
@@ -149,7 +149,7 @@ const pastBytesMax = 128 * 1024 * 1024;
 const keysMax = 10_000;
 
 function eventPrinter(out: Output, wanted: Wanted, end: () => void): (event: QuorateEvent) => void {
-  const seen = new BoundedMap<string, true>(keysMax);
+  const seen = boundedCache<string, true>(keysMax);
   let shown = 0;
   return (event) => {
     const row = eventRowOf(event, Date.now());

@@ -1,6 +1,6 @@
 /** Encodes steps as the JSON of `PartChange`. A step is serialised once for all the routers that receive it. */
 import type { PartChange } from '../../../../messaging/schemas/directed.js';
-import { SizedCache } from '../../../../messaging/util/sized-cache.js';
+import { sizedCache } from '../../../../messaging/util/caches.js';
 import { serviceLimits as limits } from '../limits.js';
 import type { LinkedStep, Step } from './part-log.js';
 
@@ -14,7 +14,7 @@ interface Encoded {
 const linkBytes = 40;
 
 export class StepEncoder {
-  readonly #kept = new SizedCache<Step, Encoded>(limits.changesCacheBytes);
+  readonly #kept = sizedCache<Step, Encoded>(limits.changesCacheBytes, ({ bytes }) => bytes);
 
   /** Encodes as many steps as fit into a message, separated by commas. `through` is the index of the last of them. */
   take(
@@ -46,7 +46,8 @@ export class StepEncoder {
     };
     const rest = JSON.stringify(change).slice(1);
     const encoded = { rest, bytes: Buffer.byteLength(rest) };
-    return this.#kept.set(step, encoded, encoded.bytes);
+    this.#kept.set(step, encoded);
+    return encoded;
   }
 }
 
