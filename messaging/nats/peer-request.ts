@@ -1,6 +1,7 @@
 /** A request to a controller, made with the key of a controller. */
 
 import { QuorateError, validate, wireErrorSchema } from '../errors.js';
+import { parseOrUndefined } from '../util/atomic-file.js';
 import { asRequestError, type NatsConnection } from './connection.js';
 
 /** The first byte of a reply between controllers, which marks it as a success or an error. */
@@ -20,15 +21,6 @@ export async function requestPeer(
     throw asRequestError(error, what);
   }
   if (answer[0] === answerOk) return answer.subarray(1);
-  throw QuorateError.fromWire(
-    validate(wireErrorSchema, parse(answer.subarray(1)), 'internal', `the answer to ${what} is not valid`),
-  );
-}
-
-function parse(bytes: Uint8Array): unknown {
-  try {
-    return JSON.parse(new TextDecoder().decode(bytes));
-  } catch {
-    return undefined;
-  }
+  const refusal = parseOrUndefined(new TextDecoder().decode(answer.subarray(1)));
+  throw QuorateError.fromWire(validate(wireErrorSchema, refusal, 'internal', `the answer to ${what} is not valid`));
 }

@@ -10,6 +10,7 @@ import { finished } from 'node:stream/promises';
 import { type DetailedPeerCertificate, type SecureContext, connect as secure, TLSSocket } from 'node:tls';
 import * as z from 'zod';
 import { QuorateError } from '../errors.js';
+import { parseOrUndefined } from '../util/atomic-file.js';
 import { isWebSocket } from './websocket.js';
 
 const infoSchema = z.object({
@@ -180,17 +181,9 @@ async function infoFrom(socket: Socket): Promise<ServerInfo> {
 }
 
 function infoIn(greeting: string): ServerInfo {
-  const parsed = infoSchema.safeParse(parsedOrNothing(/^INFO (\{.*\})\s*\r\n/.exec(greeting)?.[1] ?? ''));
+  const parsed = infoSchema.safeParse(parseOrUndefined(/^INFO (\{.*\})\s*\r\n/.exec(greeting)?.[1] ?? ''));
   if (parsed.success) return parsed.data;
   throw new Error('the answer is not from a nats-server');
-}
-
-function parsedOrNothing(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }
 
 /**

@@ -256,16 +256,7 @@ export const join: Workflow<ParametersOf<'join'>> = {
   controller: ({ node }) => node,
   candidate: ({ node }) => node,
   impact: ({ node, role }, facts) => impactWith(facts, { comes: role === 'voter' ? node : undefined }),
-  checks: [
-    cluster.leaderCommittedInTerm,
-    cluster.quorumHealthy,
-    ...cluster.nothingInProgress,
-    cluster.oneCluster,
-    cluster.oneTimeline,
-    ...candidate.candidateChecks,
-    member.quorumAfter,
-    cluster.votersOddAfter,
-  ],
+  checks: [...cluster.settledCluster, ...candidate.candidateChecks, member.quorumAfter, cluster.votersOddAfter],
   steps: [prepareCandidate, addLearner, catchUp, promote],
   verifications: [configurationHoldsIt, appliesAtLeader, saysMember],
 };

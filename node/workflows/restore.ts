@@ -272,11 +272,7 @@ export const restore: Workflow<ParametersOf<'restore'>> = {
     ]);
   },
   checks: [
-    cluster.leaderCommittedInTerm,
-    cluster.quorumHealthy,
-    ...cluster.nothingInProgress,
-    cluster.oneCluster,
-    cluster.oneTimeline,
+    ...cluster.settledCluster,
     checks.fileWhole,
     checks.fileHasContent,
     checks.fileOfThisCluster,

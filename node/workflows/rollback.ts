@@ -86,11 +86,7 @@ export const rollback: Workflow<ParametersOf<'rollback'>> = {
   impact: () => impactOf(1, 1),
   checks: [
     mode.isCluster,
-    cluster.leaderCommittedInTerm,
-    cluster.quorumHealthy,
-    ...cluster.nothingInProgress,
-    cluster.oneCluster,
-    cluster.oneTimeline,
+    ...cluster.settledCluster,
     mode.rollbackUnderstood,
     member.targetIsVoter,
     member.targetHealthy,

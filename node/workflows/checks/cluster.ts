@@ -145,3 +145,12 @@ export const votersOddAfter: Check = {
       : ok(`there will be ${plural(voters, 'voter')}`);
   },
 };
+
+/** The checks of a workflow that changes the whole cluster. */
+export const settledCluster: readonly Check[] = [
+  leaderCommittedInTerm,
+  quorumHealthy,
+  ...nothingInProgress,
+  oneCluster,
+  oneTimeline,
+];

@@ -241,3 +241,12 @@ export const targetCaughtUp: Check = {
     return progress.lag > transferLagMax || progress.state === 'snapshot' ? fail(said) : ok(said);
   },
 };
+
+/** The checks of a workflow after which the cluster has one voter less. */
+export const voterMayLeave: readonly Check[] = [
+  votersRemain,
+  quorumAfter,
+  failuresSurvived,
+  leaderTransferable,
+  newestStateKept,
+];
