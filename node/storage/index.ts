@@ -99,6 +99,7 @@ export * from './directory/reset.js';
 export { type HistoryRow, HistoryStore } from './history-store.js';
 export type { ModelHash, PreparedHash } from './model/hash-model.js';
 export {
+  applyRest,
   type Begun,
   type Recovered,
   type RecoverRequest,

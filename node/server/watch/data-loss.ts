@@ -15,6 +15,7 @@ import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellOperands, shellWord } from '../../../messaging/util/shell-word.js';
 import { writeWhenRoom } from '../../member/disk/full-disk.js';
 import type { Member } from '../../member/member.js';
+import { applyRest } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
 import type { StatusBoard } from './status-board.js';
 
@@ -165,7 +166,15 @@ export class DataLossWatch {
     const { storage, clock, log, dataDirectory } = this.#context;
     this.stop();
     const index = storage.model.meta()?.position.index ?? 0;
-    writeWhenRoom(clock, () => storage.raft.markRemoved({ by, index, leftBehindBy }));
+    writeWhenRoom(clock, () => {
+      storage.raft.markRemoved({ by, index, leftBehindBy });
+      // No leader will say which of the last entries were acknowledged, so the model that an operator saves gets them all.
+      try {
+        Array.from(applyRest({ raft: storage.raft, model: () => storage.model, restore: () => false }));
+      } catch (error) {
+        log.warn('left-behind', 'the model lacks the last entries of the log', { error: String(error) });
+      }
+    });
     const remedy = reuseRemedy(this.#context.nodeId, true, dataDirectory);
     log.warn('left-behind', 'left behind by a recovery', { by, epoch: leftBehindBy.epoch, remedy });
   }

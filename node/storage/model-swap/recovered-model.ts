@@ -110,7 +110,11 @@ export async function recoverCopy(
   copy: RecoveryCopy,
   request: Omit<RecoverRequest, 'record'> & Pick<ModelRecovery, 'record'>,
 ): Promise<ModelMeta> {
-  const seen = await applyAll(copy);
+  const seen = new Set<NodeId>();
+  for (const entries of applyRest(copy)) {
+    for (const id of namedIn(entries, copy.model().meta())) seen.add(id);
+    await copy.pause();
+  }
   request.onStep?.('apply');
   const model = copy.model();
   // A restore in the log may have begun a timeline of its own, and the new epoch must be higher than that one too.
@@ -140,27 +144,18 @@ export function logAfterRecovery({ position, term }: ModelMeta): {
   };
 }
 
-/**
- * Applies all entries after the model's position. Returns the ids of all members that appear in these entries or in the
- * resulting configurations.
- */
-async function applyAll(copy: RecoveryCopy): Promise<ReadonlySet<NodeId>> {
+/** Applies all entries after the model's position, committed or not, and yields each batch once it is applied. */
+export function* applyRest(copy: Omit<RecoveryCopy, 'pause'>): Generator<readonly Entry[]> {
   const { raft } = copy;
-  const seen = new Set<NodeId>();
-  for (let applied = copy.model().meta()?.position.index ?? 0; applied < raft.lastIndex(); ) {
-    const high = Math.min(applied + batchMax, raft.lastIndex()) + 1;
-    const entries = raft.entries(applied + 1, high, batchBytesMax);
+  const position = () => copy.model().meta()?.position.index ?? raft.lastIndex();
+  for (let applied = position(); applied < raft.lastIndex(); applied = position()) {
+    const entries = raft.entries(applied + 1, Math.min(applied + batchMax, raft.lastIndex()) + 1, batchBytesMax);
     if (entries === undefined || entries.length === 0)
       throw new QuorateError('damaged', `The model is at index ${applied}, but the next entry is not in the log.`);
     const taken = applySome(copy, entries);
-    if (taken.length === 0) return seen;
-    for (const id of namedIn(taken)) seen.add(id);
-    const meta = copy.model().meta();
-    for (const id of meta === undefined ? [] : membersOf(meta.configuration)) seen.add(id);
-    applied = meta?.position.index ?? applied + taken.length;
-    await copy.pause();
+    if (taken.length === 0) return;
+    yield taken;
   }
-  return seen;
 }
 
 /**
@@ -168,7 +163,7 @@ async function applyAll(copy: RecoveryCopy): Promise<ReadonlySet<NodeId>> {
  * missing, the later entries belong to a model that this directory never had. The function then returns no entries, and the
  * model stays as it was before the restore.
  */
-function applySome(copy: RecoveryCopy, entries: readonly Entry[]): readonly Entry[] {
+function applySome(copy: Omit<RecoveryCopy, 'pause'>, entries: readonly Entry[]): readonly Entry[] {
   const at = entries.findIndex((entry) => restoreIn(entry) !== undefined);
   const [first] = entries;
   if (at !== 0 || first === undefined) {
@@ -185,8 +180,9 @@ function applySome(copy: RecoveryCopy, entries: readonly Entry[]): readonly Entr
   return copy.restore(first, command, meta) ? [first] : [];
 }
 
-function namedIn(entries: readonly Entry[]): readonly NodeId[] {
-  return entries.flatMap((entry) => (entry.type === 'configuration' ? entry.change.changes.map(({ id }) => id) : []));
+function namedIn(entries: readonly Entry[], after: ModelMeta | undefined): readonly NodeId[] {
+  const changes = entries.flatMap((entry) => (entry.type === 'configuration' ? entry.change.changes : []));
+  return [...changes.map(({ id }) => id), ...(after === undefined ? [] : membersOf(after.configuration))];
 }
 
 /** A position after everything in the model and the log, in a term in which no member has voted. */

@@ -721,8 +721,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'entries above the commit index not kept by a recovery',
     file: 'node/storage/model-swap/recovered-model.js',
-    find: 'for (let applied = copy.model().meta()?.position.index ?? 0; applied < raft.lastIndex();) {',
-    replace: 'for (let applied = copy.model().meta()?.position.index ?? 0; applied < raft.hardState().commit;) {',
+    find: 'for (let applied = position(); applied < raft.lastIndex();',
+    replace: 'for (let applied = position(); applied < raft.hardState().commit;',
     why: 'The survivor lets go of what the lost leader had acknowledged.',
     profile: 'recoveries',
   },

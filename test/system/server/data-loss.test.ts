@@ -12,6 +12,7 @@ import { initialConfiguration } from '../../../node/raft/index.js';
 import { DataLossWatch } from '../../../node/server/watch/data-loss.js';
 import { SqliteRaftStore } from '../../../node/storage/log/raft-store.js';
 import { metaAt } from '../../core/storage/model-store-contract.js';
+import { nextTimeline, survivor } from '../../core/storage/recover-support.js';
 import { fakeContext } from '../../support/context.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 
@@ -66,4 +67,13 @@ test('a member counts as left behind even if its mark could not be written', (t)
   const mark = { by: 'n2', index: 3, leftBehindBy: { id: 'newer', epoch: 1_001 } };
   t.throws(() => store.markRemoved(mark));
   t.deepEqual(store.removedMark(), mark);
+});
+
+test('the model of a member that is left behind gets the end of its log, which may have been acknowledged', async (t) => {
+  const storage = await survivor(temporaryDirectory());
+  t.teardown(() => storage.close());
+  new DataLossWatch(fakeContext({ storage, dataDirectory: 'data' })).leftBehind('n2', nextTimeline);
+  const { manifest } = await storage.createSnapshot();
+  t.is(manifest.countByKind.service, 40);
+  t.deepEqual(storage.raft.removedMark()?.leftBehindBy, nextTimeline);
 });
