@@ -222,7 +222,7 @@ export const errorTable = {
   ),
   damaged: entry(
     'The data directory is damaged.',
-    'Find the damage with `quorate doctor --data-dir DIR`. Then remove the member with `quorate members remove ID`, make the directory blank with `quorate reset --data-dir DIR`, and join it again.',
+    'Find the damage with `quorate doctor --data-dir DIR`. If `quorate status` shows a leader, remove the member with `quorate members remove ID`, make the directory blank with `quorate reset --data-dir DIR`, and join it again.',
   ),
   'newer-schema': entry(
     'The data directory was written by a newer version.',

@@ -103,7 +103,7 @@ export interface StartRule {
 }
 
 const resetAndJoin =
-  'Remove it from the cluster with `quorate members remove {node}`, make it blank with `quorate reset --data-dir {directory}`, and join it again; if it was the only voter, `quorate doctor --data-dir {directory}` shows what is undamaged, and how to continue.';
+  'If `quorate status` shows a leader, remove this controller with `quorate members remove {node}`, make it blank with `quorate reset --data-dir {directory}`, and join it again. Otherwise keep the directory, which may hold the last copy: `quorate doctor --data-dir {directory}` shows what is undamaged, and how to continue.';
 const reset =
   'Make it blank with `quorate reset --data-dir {directory}` (a backup is kept), start it with a new --id, and join that id: `quorate members join ID`.';
 
@@ -381,7 +381,7 @@ export const startRules: readonly StartRule[] = [
       found:
         'The data directory {directory} contains the model of a member, but its log and its votes are missing. It cannot vote safely.',
       remedy:
-        'Remove it from the cluster with `quorate members remove {node}`, make it blank with `quorate reset --data-dir {directory}`, and join it again; if it was the only voter, continue with the model: `quorate recover --data-dir {directory} --id {node} --owner-cluster {cluster}`.',
+        'If `quorate status` shows a leader, remove this controller with `quorate members remove {node}`, make it blank with `quorate reset --data-dir {directory}`, and join it again. Otherwise keep the directory, and start the other voters. If it was the only voter, or the others are lost, continue with the model: `quorate recover --data-dir {directory} --id {node} --owner-cluster {cluster}`.',
     },
   },
   { name: 'joining', when: { raft: ['joining'], model: ['none'] }, outcome: 'start-member' },

@@ -211,7 +211,7 @@ export class DataLossWatch {
     const blank = `make it blank with \`quorate reset --data-dir ${shellWord(dataDirectory)}\``;
     return this.#isAlone()
       ? `No other member has its model. Stop it, and run \`quorate doctor --data-dir ${shellWord(dataDirectory)}\`: it shows what is undamaged, and how to continue.`
-      : `Replace it: stop it, ${blank}, start it under a new id, then \`quorate members replace ${shellOperands([nodeId, 'NEW'])}\`.`;
+      : `Replace it once \`quorate status\` shows a leader: stop it, ${blank}, start it under a new id, then \`quorate members replace ${shellOperands([nodeId, 'NEW'])}\`.`;
   }
 
   #isAlone(): boolean {

@@ -92,8 +92,8 @@ function examine(directory: string): Examination {
 }
 
 /**
- * Returns the remedy for lost votes or data. In a cluster with other voters, the member is replaced. A controller
- * without other voters has to continue from the data that is intact.
+ * Returns the remedy for lost votes or data. The member is replaced only if a leader proves that others have the data. A
+ * controller without other voters has to continue from the data that is intact.
  */
 function replaceRemedy(
   { directory, model }: DirectoryFacts,
@@ -101,12 +101,13 @@ function replaceRemedy(
   isModelWhole = model.damage.length === 0,
 ): string {
   const { node, cluster, voters, membership } = contents;
-  const isAlone = voters === 1 || membership === 'standalone';
-  if (!isAlone)
-    return `Remove it from the cluster with \`quorate members remove ${shellOperands(node ?? 'ID')}\`, make it blank with \`quorate reset --data-dir ${shellWord(directory)}\`, and join it again.`;
-  if (isModelWhole && membership !== 'standalone')
-    return `No other member has this data, and the model is undamaged: \`quorate recover --data-dir ${shellWord(directory)}\` starts a new log from the model. If that is refused, move raft.db away, with its -wal and -shm, and then: \`quorate recover --data-dir ${shellWord(directory)} ${shellOption('id', node ?? 'ID')} ${shellOption('owner-cluster', cluster ?? 'CLUSTER')}\`.`;
-  return `No other member has this data. Make it blank with \`quorate reset --data-dir ${shellWord(directory)}\` (a backup is kept), and start from the newest undamaged snapshot: \`quorate restore --from FILE ${shellOption('id', node ?? 'ID')} --data-dir ${shellWord(directory)}\`.`;
+  const [where, id] = [`--data-dir ${shellWord(directory)}`, shellOption('id', node ?? 'ID')];
+  const alone =
+    isModelWhole && model.meta !== null && membership !== 'standalone'
+      ? `The model is undamaged: \`quorate recover ${where}\` starts a new log from it. If that is refused, move raft.db away, with its -wal and -shm, and then: \`quorate recover ${where} ${id} ${shellOption('owner-cluster', cluster ?? 'CLUSTER')}\`.`
+      : `Make it blank with \`quorate reset ${where}\` (a backup is kept), and start from the newest undamaged snapshot: \`quorate restore --from FILE ${id} ${where}\`.`;
+  if (voters === 1 || membership === 'standalone') return `No other member has this data. ${alone}`;
+  return `If \`quorate status\` shows a leader, remove this controller with \`quorate members remove ${shellOperands(node ?? 'ID')}\`, make it blank with \`quorate reset ${where}\`, and join it again. Otherwise keep the directory, and start the other voters. Continue as follows only if no other voter has its data. ${alone}`;
 }
 
 // ------------------------------------------------------------------------------------------------------------- databases
@@ -224,7 +225,7 @@ function examinePositions(facts: DirectoryFacts, contents: DirectoryContents): r
   if (meta === null || damaged || raft.schema === 'newer' || model.schema === 'newer') return [];
   const { index, timeline } = meta.position;
   const stands = `The model is at ${formatPosition(meta.position)}, on timeline ${timeline.id} (epoch ${timeline.epoch})`;
-  const remedy = replaceRemedy(facts, contents);
+  const misfit = (sentence: string) => [fail('positions', sentence, replaceRemedy(facts, contents))];
   const point = raft.compactionPoint;
   switch (fitOf(facts)) {
     case 'fits': {
@@ -237,29 +238,13 @@ function examinePositions(facts: DirectoryFacts, contents: DirectoryContents): r
       ];
     }
     case 'model-behind-log':
-      return [
-        fail(
-          'positions',
-          `${stands}, and the log begins only after ${point.index}: the entries between are lost.`,
-          remedy,
-        ),
-      ];
+      return misfit(`${stands}, and the log begins only after ${point.index}: the entries between are lost.`);
     case 'model-ahead-of-log':
-      return [
-        fail('positions', `${stands}, and the log ends at ${raft.lastIndex}: acknowledged entries are lost.`, remedy),
-      ];
+      return misfit(`${stands}, and the log ends at ${raft.lastIndex}: acknowledged entries are lost.`);
     case 'other-timeline':
-      return [
-        fail('positions', `${stands}; the log continues another timeline (epoch ${point.timeline?.epoch}).`, remedy),
-      ];
+      return misfit(`${stands}; the log continues another timeline (epoch ${point.timeline?.epoch}).`);
     case 'other-cluster':
-      return [
-        fail(
-          'positions',
-          `The model belongs to the cluster ${meta.clusterId}, but the log to ${raft.identity?.clusterId}.`,
-          remedy,
-        ),
-      ];
+      return misfit(`The model belongs to the cluster ${meta.clusterId}, but the log to ${raft.identity?.clusterId}.`);
   }
 }
 

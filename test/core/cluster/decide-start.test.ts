@@ -141,6 +141,7 @@ function refused(
   t.is(outcome.code, code);
   t.regex(outcome.found, found);
   t.regex(outcome.remedy, /\S/);
+  if (outcome.remedy.includes('members remove')) t.regex(outcome.remedy, /^If `quorate status` shows a leader, /);
   t.regex(`${outcome.found} ${outcome.remedy}`, /^[^{}]*$/);
 }
 
@@ -289,7 +290,7 @@ test('the remedy for a damaged directory covers a sole voter and a standalone co
   };
   const voter = damaged(await member());
   const alone = damaged(await standalone());
-  t.regex(voter.outcome === 'refuse' ? voter.remedy : '', /only voter, `quorate doctor --data-dir \S+`/);
+  t.regex(voter.outcome === 'refuse' ? voter.remedy : '', /Otherwise keep .*`quorate doctor --data-dir \S+`/);
   t.regex(alone.outcome === 'refuse' ? alone.remedy : '', /`quorate restore --from FILE --id n1 --data-dir \S+`/);
   t.notRegex(alone.outcome === 'refuse' ? alone.remedy : '', /members remove/);
   t.is(alone.rule, 'damaged, of a standalone controller');

@@ -36,7 +36,7 @@ function remedyOf(voters: readonly string[], indexType: 'raft' | 'legacy', isRea
 
 test('the remedy for one damaged voter of several is to reset and replace it', (t) => {
   for (const remedy of [remedyOf(['n1', 'n2', 'n3'], 'raft'), remedyOf(['n1'], 'raft', false)])
-    t.regex(remedy, /`quorate reset --data-dir '\/var\/my data'`.*`quorate members replace n1 NEW`/);
+    t.regex(remedy, /shows a leader.*`quorate reset --data-dir '\/var\/my data'`.*`quorate members replace n1 NEW`/);
 });
 
 test('the remedy for the only copy of a damaged model is quorate doctor, never a reset or a replacement', (t) => {

@@ -108,7 +108,10 @@ test('doctor names a committed entry that does not match its checksum', async (t
   t.is(told.code, 1);
   t.deepEqual(told.named('fail'), ['raft.db']);
   t.regex(told.sentenceOf('raft.db'), /do not match their checksum: \d+\./);
-  t.regex(told.findings.find((each) => each.outcome === 'fail')?.remedy ?? '', /quorate members remove n1/);
+  t.regex(
+    told.findings.find((each) => each.outcome === 'fail')?.remedy ?? '',
+    /^If `quorate status` shows a leader, .*members remove n1.*Otherwise keep .*quorate recover/,
+  );
 });
 
 test('doctor names a committed entry whose term was changed', async (t) => {
