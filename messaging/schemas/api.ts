@@ -484,7 +484,7 @@ export const apiVerbs = {
       /** If true, uses the controller's own model, and needs no quorum. If false, the snapshot contains every acknowledged write. */
       stale: z.boolean().default(false),
       /** Opens this snapshot of `snapshot.list` instead of a new one, and never deletes it. Ignored before protocol version 11. */
-      name: backupNameSchema.optional(),
+      name: z.string().min(1).max(255).optional(),
     }),
     result: z.object({ id: z.string(), sizeBytes: z.int(), sha256: sha256Schema, position: positionSchema }),
   },

@@ -1,6 +1,6 @@
 /** Every backup that a controller lists can be verified, saved and restored, with all that it contains. */
-import { existsSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, renameSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import test from 'ava';
 import { connectRouter } from '../../../messaging/index.js';
 import { callQuorate, callWorkflow } from '../../support/cli.js';
@@ -44,6 +44,13 @@ test("a follower's scheduled backup is saved and restored, and the restore is un
   const take = (file: string) => api.request('restore.take', { name: file }, { node, requestId: 'take-once' });
   await take(name);
   await t.throwsAsync(take('other'), { code: 'invalid-request' }, 'a retry shares the work of the first attempt');
+
+  const renamed = 'copy (1) für heute.snapshot';
+  renameSync(copy, join(dirname(path), renamed));
+  t.is((await callQuorate(['snapshot', 'save', copy, '--name', renamed, '--node', node], { env })).code, 0);
+  await t.throwsAsync(api.request('snapshot.create', { name: `${name}-wal` }, { node }), {
+    message: /SQLite would take/,
+  });
 
   await restore(name, node);
   t.deepEqual(await servicesOf(cluster, node), ['kept0']);
