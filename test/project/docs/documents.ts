@@ -2,12 +2,14 @@
  * Writes the generated parts of docs/, which are the text between `<!-- made from the code: NAME -->` and
  * `<!-- end -->`. `fresh.test.ts` fails while one is stale.
  */
+
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { checkoutRoot } from '../../support/checkout.js';
 import { documents } from './links.js';
 import { protocolParts } from './protocol-parts.js';
 import { referenceParts } from './reference-parts.js';
+import { pagesWithTypes, SharedTypes } from './shared-types.js';
 
 export const parts: Readonly<Record<string, () => string>> = { ...protocolParts, ...referenceParts };
 
@@ -21,11 +23,14 @@ export function refreshed(document: string): string {
 }
 
 export function madeDocuments() {
+  const types = new SharedTypes();
   return documents()
-    .map(({ name, text }) => ({ name, written: text }))
-    .filter(({ name }) => name.startsWith('docs/'))
-    .filter(({ written }) => written.includes('<!-- end -->'))
-    .map((each) => ({ ...each, wanted: refreshed(each.written) }));
+    .filter(({ name, text }) => name.startsWith('docs/') && text.includes('<!-- end -->'))
+    .sort((one, other) => pagesWithTypes.indexOf(one.name) - pagesWithTypes.indexOf(other.name))
+    .map(({ name, text }) => {
+      const wanted = pagesWithTypes.includes(name) ? types.linked(name, refreshed(text)) : refreshed(text);
+      return { name, written: text, wanted };
+    });
 }
 
 /** Writes the stale documents, and returns their names. */

@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import test from 'ava';
-
 import type { PeerVerb } from '../../../node/member/transport/index.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { madeDocuments, parts, refreshed } from './documents.js';
 import { examplesIn } from './examples.js';
 import { schemaNamed } from './protocol-parts.js';
+import { SharedTypes } from './shared-types.js';
 
 const protocol = readFileSync(path.join(checkoutRoot, 'docs', 'reference', 'protocol.md'), 'utf8');
 
@@ -84,4 +84,20 @@ test('docs/reference/protocol.md lists every verb that controllers send to each 
   const section = protocol.split('### Requests between controllers')[1]?.split('\n## ')[0] ?? '';
   const listed = [...section.matchAll(/^\| `([^`]+)` \|/gm)].map(([, verb]) => verb);
   t.deepEqual(new Set(listed), new Set(Object.keys(verbs)));
+});
+
+test('fields that an earlier table lists are replaced by a link to it, unless they differ', (t) => {
+  const table = (heading: string, names: readonly string[]): string =>
+    `\n## ${heading}\n| field | type | description |\n| --- | --- | --- |\n${names.map((name) => `| \`${name}\` | any |\n`).join('')}`;
+  const nested = (prefix: string, names = 'abcd') => [prefix, ...[...names].map((name) => `${prefix}.${name}`)];
+  const tables = [
+    table('One', nested('x')),
+    table('Two', nested('y')),
+    table('Three', nested('x')),
+    table('Four', nested('x', 'abce')),
+  ];
+  const linked = new SharedTypes().linked('page.md', `<!-- made from the code: all -->${tables.join('')}<!-- end -->`);
+  t.true(linked.includes('| `y` | any | Its fields are those of `x` in [One](#one). |\n\n'));
+  t.true(linked.includes('## Three\nThe fields are those of [One](#one).\n'));
+  t.true(linked.includes(tables[0] ?? '?') && linked.includes(tables[3] ?? '?'));
 });

@@ -117,6 +117,12 @@ function lines(statement) {
     });
 }
 
+/** A page of the reference. Two of them link to shared types, and are read with these types written out. */
+function page(name) {
+  if (['json', 'protocol'].includes(name)) return run(inside('dist/test/project/docs/expanded.js'), name);
+  return readFileSync(inside('docs', 'reference', `${name}.md`), 'utf8');
+}
+
 /**
  * The table rows of a document whose first cell is `code`, keyed by their headings and that cell. `keep` selects the
  * cells to compare.
@@ -126,7 +132,7 @@ function tables(name, keep) {
   const at = [];
   let table = '';
   let where = '';
-  for (const line of readFileSync(inside('docs', 'reference', `${name}.md`), 'utf8').split('\n')) {
+  for (const line of page(name).split('\n')) {
     const [, marks, title] = /^(#+) (.*)/.exec(line) ?? [];
     if (marks !== undefined) {
       at.length = marks.length - 1;
