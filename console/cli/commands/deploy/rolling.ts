@@ -38,7 +38,7 @@ const procedure =
 export const deployUpgradeCommand = defineFolderCommand({
   path: ['deploy', 'upgrade'],
   summary: 'Upgrade all hosts to a package, one at a time, through ssh',
-  description: `Installs the package with npm on each host, together with a new bundle. ${procedure}\nIt ends with \`quorate deploy finalize\`. Until then, \`quorate deploy rollback\` takes all hosts back.`,
+  description: `Installs the package with npm on each host, together with a new bundle. ${procedure}\nIt ends with \`quorate deploy finalize\`. Until then, \`quorate deploy rollback\` takes all hosts back. For controllers that \`quorate deploy\` has not installed, use \`quorate upgrade\`.`,
   changes: always,
   args: {
     file: argument({

@@ -28,7 +28,7 @@ export const routerCommand = defineCommand({
   path: ['router'],
   summary: 'Run a router that follows the model, and can apply its configs to any program',
   description:
-    'Runs until SIGTERM or Ctrl-C. It keeps its model and the last good list of controllers in its data directory, and logs every change of the model to stderr: as JSON lines, or as short lines on a terminal.\nWith `router.apply` in the config file, it is an agent: it writes the configs to files, reloads your program, checks its health, and restores the previous files after a failure. See docs/guides/agent.md.',
+    'Runs until SIGTERM or Ctrl-C. It keeps its model and the last good list of controllers in its data directory, and logs every change of the model to stderr: as JSON lines, or as short lines on a terminal.\nWith `router.apply` in the config file, it is an agent: it writes the configs to files, reloads your program, checks its health, and restores the previous files after a failure. See docs/guides/agent.md.\nTo list the routers of a cluster, use `quorate routers`.',
   runsUntilStopped: true,
   settings: {
     id: setting({

@@ -33,6 +33,7 @@ import { withSession } from '../session.js';
 export const routersCommand = defineCommand({
   path: ['routers'],
   summary: 'List the routers with their sync state',
+  description: 'Asks the controllers about the whole fleet. To run a router on this machine, use `quorate router`.',
   settings: {
     filter: setting({
       flag: 'filter',
