@@ -21,7 +21,7 @@ async function costOver(pid: number, seconds: number): Promise<IdleCost> {
 }
 
 export async function measureIdle(size: Size, seconds: number): Promise<Record<'console' | 'leader', IdleCost>> {
-  const cluster = await startCluster({ controllers: 3, routers: 5 });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 3, routers: 5 });
   const terminal = await openPseudoTerminal(size);
   terminal.start([process.execPath, quorateMain, 'console', '--nats', cluster.natsUrl, '--cluster', cluster.name]);
   await terminal.whenShown((screen) => screen.includes('3 of 3 voters'));

@@ -65,7 +65,7 @@ const say = (line: string): void => void process.stderr.write(`${line}\n`);
 const text = 'x'.repeat(valueBytes);
 
 async function quorate(): Promise<System> {
-  const cluster = await startCluster({ controllers: 3 });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 3 });
   return {
     name: 'Quorate',
     async write(_writer, id) {

@@ -30,7 +30,11 @@ const routersPerServer = 10_000;
 const payload = Buffer.alloc(640, 'x');
 
 const home = await startNatsServer({ cluster: { name: 'bench', routes: [] } });
-const cluster = await startCluster({ natsUrl: home.url, nodeArguments: ['--election-timeout', '2s'] });
+const cluster = await startCluster({
+  timing: 'shipped',
+  natsUrl: home.url,
+  nodeArguments: ['--election-timeout', '2s'],
+});
 const subject = subjectsOf(cluster.name).event('entityChange.services');
 const listeners = await Promise.all(
   Array.from({ length: Math.ceil(routers / routersPerServer) }, async (_, place) => {

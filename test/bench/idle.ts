@@ -37,7 +37,7 @@ const settleMs = 70_000;
 const [packetBytes, recordBytes] = [52, 22];
 const configType = 'site.v1';
 
-const cluster = await startCluster({ natsConfig: 'http: "127.0.0.1:-1"' });
+const cluster = await startCluster({ timing: 'shipped', natsConfig: 'http: "127.0.0.1:-1"' });
 const leaderStatus = () => cluster.api.request('status.get', {}, { node: 'leader', timeoutMs: patienceMs });
 const create = (kind: string, id: string, spec: Record<string, unknown>) =>
   cluster.api.request('model.create', { kind, id, name: id, spec }, { timeoutMs: patienceMs });

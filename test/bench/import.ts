@@ -61,7 +61,7 @@ function writeGenerated(file: string): void {
 }
 
 async function clusterOf(name: string): Promise<TestCluster> {
-  const cluster = await startCluster({ controllers: 3, name });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 3, name });
   const isRaised = (gates: readonly string[]) => gates.includes('model-import');
   await cluster.waitUntil((all) => [...all.values()].every(({ gates }) => isRaised(gates)), 'imports', 60_000);
   return cluster;

@@ -56,7 +56,7 @@ const reads: Readonly<Record<string, (reader: Reader, signal: AbortSignal) => Pr
 
 export async function measureLargeConfigs(clients: readonly number[], seconds: number, report: Report): Promise<void> {
   const env = { NODE_OPTIONS: `--max-old-space-size=${heapMebibytes} --max-semi-space-size=8` };
-  const cluster = await startCluster({ controllers: 1, env });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 1, env });
   const peak = (): Figures => {
     const status = readFileSync(`/proc/${cluster.node('n1').process?.pid}/status`, 'utf8');
     return { peakMiB: mebibytes(1024 * Number(/VmHWM:\s+(\d+)/.exec(status)?.[1])) };

@@ -77,7 +77,7 @@ interface OnDisk {
  */
 async function entitiesOnDisk(counts: readonly number[]): Promise<readonly OnDisk[]> {
   if (counts.length === 0) return [];
-  const cluster = await startCluster({ controllers: 1, nodeArguments });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 1, nodeArguments });
   const { dataDirectory } = cluster.node('n1');
   const rows: OnDisk[] = [];
   let created = 0;
@@ -157,7 +157,7 @@ function spreadOf(values: readonly number[]): Spread {
  * grows over time does not penalise one size alone.
  */
 async function sample(members: number, seconds: number): Promise<Sample> {
-  const cluster = await startCluster({ controllers: members, nodeArguments });
+  const cluster = await startCluster({ timing: 'shipped', controllers: members, nodeArguments });
   try {
     // Warm up, so that compilation and cold caches are not measured.
     await measure(writers, 1_000, writesOn(cluster, 'warm'));
@@ -235,7 +235,7 @@ interface Largest {
  * Each field has its maximum length, and free text uses three-byte characters.
  */
 async function largestEntity(): Promise<Largest> {
-  const cluster = await startCluster({ controllers: 1, nodeArguments });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 1, nodeArguments });
   let eventBytes = 0;
   cluster.connection.subscribe(`quorate.${cluster.name}.events.entityChange.>`, {
     callback: (_error, { data }) => {

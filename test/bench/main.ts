@@ -96,6 +96,7 @@ async function main(): Promise<void> {
     say('etcd is not here (its Debian package could not be fetched): measuring Quorate alone.');
   say(`starting three controllers${etcdBinary === undefined ? '' : ' and three etcd members'}`);
   const cluster = await startCluster({
+    timing: 'shipped',
     controllers: 3,
     // Raise the rate limit, because a single sender makes all requests.
     nodeArguments: ['--requests-per-second', '10000000'],

@@ -35,7 +35,7 @@ const patienceMs = 600_000;
 const restMs = 6_000;
 const createdAtOnce = 100;
 
-const cluster = await startCluster();
+const cluster = await startCluster({ timing: 'shipped' });
 
 async function createModel(): Promise<void> {
   const create = (kind: string, id: string, spec: Record<string, unknown>) =>

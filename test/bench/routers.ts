@@ -421,7 +421,7 @@ async function main(): Promise<void> {
   const env = given['leader-flags'] === '' ? undefined : { NODE_OPTIONS: given['leader-flags'] };
   const mix = mixOf();
   const began = performance.now();
-  const cluster = await startCluster({ controllers: 3, env });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 3, env });
   say(`${routers} routers (${scope}) in ${given.processes} processes, ${modelDrafts().length} entities, 3 controllers`);
   say(`${mix.whole.length} of them hold the whole model, and ${mix.released.length} run ${given.release}`);
   await createModel(cluster);

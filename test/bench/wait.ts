@@ -36,7 +36,7 @@ const restMs = 1_500;
  */
 const warmUpMs = 6_000;
 
-const cluster = await startCluster();
+const cluster = await startCluster({ timing: 'shipped' });
 await cluster.api.request('model.create', { kind: 'service', id: 'web', name: 'web' });
 let round = 0;
 

@@ -13,11 +13,16 @@ import {
   type Statuses,
   startOperation,
 } from '../../messaging/testing/cluster-processes.js';
-import type { LaunchOptions as ClusterOptions, Launch, TestProcess } from '../../messaging/testing/managed-process.js';
+import type { Launch, LaunchOptions, TestProcess } from '../../messaging/testing/managed-process.js';
 import { type NatsServer, startNatsServer } from './nats.js';
 import { quorateMain } from './process.js';
 
-export { type ClusterOptions, type Launch, type Statuses, startOperation, type TestProcess };
+export { type Launch, type Statuses, startOperation, type TestProcess };
+
+export interface ClusterOptions extends LaunchOptions {
+  /** By default, the controllers get `steadyLeader`. Benchmarks, and tests of lost leaders, use the `shipped` timeouts. */
+  readonly timing?: 'steady' | 'shipped';
+}
 
 export interface TestCluster {
   readonly name: string;
@@ -78,7 +83,7 @@ const pageSize = 1000;
 const requestTimeoutMs = 30_000;
 
 /**
- * Arguments of `quorate node` for tests that need a stable leader or term. With the default timing, a process that
+ * Arguments of `quorate node` that keep the leader and the term stable. With the shipped timing, a process that
  * stalls on a busy machine causes an election. With these arguments, however, a killed leader is replaced only after 3
  * to 6 s.
  */
@@ -103,7 +108,8 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
   const natsUrl = options.natsUrl ?? nats?.url ?? '';
   const name = options.name ?? 'test';
   const connection = await openConnection({ servers: natsUrl.split(','), name: 'test-cluster' });
-  const cluster = new RunningCluster(name, natsUrl, nats, connection, { requestTimeoutMs, ...options });
+  const nodeArguments = [...(options.timing === 'shipped' ? [] : steadyLeader), ...(options.nodeArguments ?? [])];
+  const cluster = new RunningCluster(name, natsUrl, nats, connection, { requestTimeoutMs, ...options, nodeArguments });
   try {
     await cluster.bootstrap(options.controllers ?? 3);
     if (isNewestVersion(options)) await cluster.waitUntil(haveAllGates, 'all feature gates to be raised');

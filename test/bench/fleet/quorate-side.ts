@@ -116,7 +116,7 @@ async function delivery({ cluster, fleet }: Setting, rounds: number): Promise<Fi
 }
 
 export async function measureQuorate(sizes: Sizes): Promise<Figures> {
-  const cluster = await startCluster({ controllers: 3, nodeArguments });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 3, nodeArguments });
   const electedAt = performance.now();
   const leadsForMs = (): number => performance.now() - electedAt;
   await forEachInFlight(modelDrafts(sizes), (draft) =>
@@ -146,7 +146,7 @@ export async function measureQuorate(sizes: Sizes): Promise<Figures> {
 }
 
 export async function quorateMemory(writes: number): Promise<Figures> {
-  const cluster = await startCluster({ controllers: 3, nodeArguments });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 3, nodeArguments });
   const tags = { value: 'x'.repeat(valueBytes) };
   await forEachInFlight(keys(writes), (id) =>
     cluster.api.request('model.create', { kind: 'service', id, name: id, tags }, { timeoutMs: patienceMs }),

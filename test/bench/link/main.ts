@@ -79,6 +79,7 @@ async function startServers() {
 const link = await startLink();
 const servers = await startServers();
 const cluster = await startCluster({
+  timing: 'shipped',
   controllers: 1,
   natsUrl: servers[0].url,
   nodeArguments: ['--advertise', url, '--insecure'],

@@ -10,6 +10,7 @@ const loadsAtOnce = 10;
 
 async function startController(heapMb: number) {
   const cluster = await startCluster({
+    timing: 'shipped',
     standalone: true,
     env: { NODE_OPTIONS: `--max-semi-space-size=8 --max-old-space-size=${heapMb}` },
   });

@@ -85,6 +85,7 @@ interface Settings {
 
 export async function measureQuorate(sizes: Sizes, { isDeliveryOnly, electionTimeout }: Settings): Promise<Figures> {
   const cluster = await startCluster({
+    timing: 'shipped',
     controllers: 3,
     natsConfig: 'http: "127.0.0.1:-1"',
     nodeArguments: [

@@ -24,6 +24,7 @@ const [program] = process.argv.slice(5);
 
 const disks = new Map<string, SmallDisk>();
 const cluster = await startCluster({
+  timing: 'shipped',
   directoryOf: (id) => {
     const disk = new SmallDisk(path.join(temporaryDirectory(id), 'disk'), diskBytes);
     disks.set(id, disk);

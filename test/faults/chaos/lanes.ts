@@ -47,6 +47,7 @@ export async function startLanes({ load, faultMs, program, say }: LanesOptions):
   const nats = await startNatsServer({ config: 'http: "127.0.0.1:-1"' });
   const proxy = await startLaneProxy(nats.port);
   const cluster = await startCluster({
+    timing: 'shipped',
     natsUrl: `nats://127.0.0.1:${proxy.port}`,
     ...(program === undefined ? {} : { launch: { main: program } }),
   });

@@ -27,6 +27,7 @@ const volume = new SmallDisk(path.join(temporaryDirectory('volume'), 'disk'), 2 
 const mountPoint = temporaryDirectory('mount');
 mount('--bind', volume.directory, mountPoint);
 const cluster = await startCluster({
+  timing: 'shipped',
   env: disks?.env,
   // At the level `debug`, each request produces a log line.
   nodeArguments: ['--log-level', 'debug', '--backup-every', '4s', '--backup-keep', '1', '--backup-dir', mountPoint],

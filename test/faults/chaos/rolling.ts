@@ -39,6 +39,7 @@ export async function restartRolling({
     return [...urls.slice(own), ...urls.slice(0, own)];
   };
   const cluster = await startCluster({
+    timing: 'shipped',
     natsUrl: urls.join(','),
     natsUrlOf: (id) => ownFirst(id).join(','),
     ...(program === undefined ? {} : { launch: { main: program } }),

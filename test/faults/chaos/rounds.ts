@@ -58,6 +58,7 @@ export async function startChaos(seed: number, say: (line: string) => void): Pro
   const nats = await startNatsCluster(natsServerCount);
   const disks = slowDisks();
   const cluster = await startCluster({
+    timing: 'shipped',
     env: disks?.env,
     controllers: controllerCount,
     natsUrl: nats.urls.join(','),

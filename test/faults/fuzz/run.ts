@@ -93,6 +93,7 @@ export interface FuzzCluster {
 export async function startFuzzCluster(nodeArguments: readonly string[] = []): Promise<FuzzCluster> {
   const heapDirectory = temporaryDirectory('heap');
   const cluster = await startCluster({
+    timing: 'shipped',
     controllers: 3,
     routers: 2,
     env: environment(heapDirectory),

@@ -19,7 +19,7 @@ const timeoutMs = 60_000;
  * @throws if a check fails
  */
 export async function setClusterBack(random: Random): Promise<number> {
-  const cluster = await startCluster();
+  const cluster = await startCluster({ timing: 'shipped' });
   const dataDirectory = temporaryDirectory('router');
   const router = await connectRouter({ cluster: cluster.name, id: 'r1', servers: [cluster.natsUrl], dataDirectory });
   try {

@@ -63,6 +63,7 @@ const progressTimeoutMs = 60_000;
 export async function startKillRun(options: KillOptions): Promise<KillRun> {
   const disks = new Map<string, SmallDisk>();
   const cluster = await startCluster({
+    timing: 'shipped',
     controllers: 3,
     name: 'kill',
     nodeArguments: compaction,

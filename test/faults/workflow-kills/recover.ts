@@ -24,7 +24,7 @@ export class RecoverWorld {
   ) {}
 
   static async start(): Promise<RecoverWorld> {
-    const cluster = await startCluster();
+    const cluster = await startCluster({ timing: 'shipped' });
     const acknowledged = Array.from({ length: written }, (_, number) => `w${number}`);
     for (const id of acknowledged)
       await cluster.api.request('model.create', { kind: 'service', id, name: id, spec: {} }, { timeoutMs: patienceMs });

@@ -31,7 +31,7 @@ export class World {
   }
 
   static async start(options: ClusterOptions): Promise<World> {
-    return new World(await startCluster(options));
+    return new World(await startCluster({ timing: 'shipped', ...options }));
   }
 
   get api(): TestCluster['api'] {

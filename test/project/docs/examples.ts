@@ -10,7 +10,7 @@ import { patiently } from '../../support/wait.js';
 
 /** Captures the examples from a new cluster. The keys are `SCHEMA WHAT`, as in the markers. */
 export async function captureExamples(): Promise<ReadonlyMap<string, unknown>> {
-  const cluster = await startCluster({ name: 'demo', controllers: 1 });
+  const cluster = await startCluster({ timing: 'shipped', name: 'demo', controllers: 1 });
   const subject = subjectsOf(cluster.name).api('leader', 'alice', 'model.create');
   const ask = async (body: unknown) =>
     (await cluster.connection.request(subject, JSON.stringify(body), patiently)).json();

@@ -35,7 +35,7 @@ function directoryOf(id: string): string {
 export async function takePictures(): Promise<void> {
   mkdirSync(folder, { recursive: true });
   rmSync(dataFolder, { recursive: true, force: true });
-  const cluster = await startCluster({ name: 'demo', joined: true, directoryOf });
+  const cluster = await startCluster({ timing: 'shipped', name: 'demo', joined: true, directoryOf });
   await Promise.all(routers.map((id) => cluster.startRouter(id)));
   const stop = new AbortController();
   await createModel(cluster.api, demoDrafts(routers), stop.signal);

@@ -56,7 +56,7 @@ export async function checkOlderRouters(dist: string): Promise<void> {
   const older: { connectRouter: typeof connectRouter } = await import(
     pathToFileURL(path.join(dist, 'messaging', 'index.js')).href
   );
-  const cluster = await startCluster({ controllers: 1 });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 1 });
   await cluster.waitUntil((all) => [...all.values()].some(({ gates }) => gates.includes('typed-config')), 'configs');
   const start = (connect: typeof connectRouter, id: string, scope: 'whole' | 'own'): Promise<RouterClient> =>
     connect({ id, scope, cluster: cluster.name, servers: [cluster.natsUrl], dataDirectory: temporaryDirectory(id) });

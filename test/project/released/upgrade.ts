@@ -70,7 +70,7 @@ function checkRouter(cluster: TestCluster, router: string, acknowledged: readonl
 async function real(dist: string): Promise<void> {
   const older: Launch = { main: path.join(dist, 'packed', 'quorate.js') };
   const newer: Launch = { main: quorateMain };
-  const cluster = await startCluster({ controllers: 3, routers: 2, launch: older });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 3, routers: 2, launch: older });
   const served = (): Promise<unknown> =>
     eventually(
       async () => {

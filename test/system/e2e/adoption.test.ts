@@ -61,7 +61,7 @@ async function swapDirectory(cluster: TestCluster, keptAs: string, next?: string
 
 test('routers wait for their own cluster, and follow another only after an adoption', async (t) => {
   t.timeout(5 * slowMs);
-  const cluster = await startCluster({ controllers: 1 });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 1 });
   const stoppedIn = temporaryDirectory('stopped');
   const [running, stopped] = [await startRouter(cluster, 'running'), await startRouter(cluster, 'stopped', stoppedIn)];
   await create(cluster, 'a', 'b');
@@ -98,7 +98,7 @@ test('routers wait for their own cluster, and follow another only after an adopt
 
 test("the restore of a lost cluster's backup takes over its routers, and no others", async (t) => {
   t.timeout(4 * slowMs);
-  const cluster = await startCluster({ controllers: 1 });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 1 });
   const router = await startRouter(cluster, 'edge');
   await create(cluster, 'a');
   await cluster.api.request('snapshot.create', { name: 'last.snapshot' }, { node: 'n1' });
@@ -123,7 +123,7 @@ test("the restore of a lost cluster's backup takes over its routers, and no othe
 
 test('a program may change its entities, and an older router that reports a different hash is left to the operator', async (t) => {
   t.timeout(3 * slowMs);
-  const cluster = await startCluster({ controllers: 1 });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 1 });
   await create(cluster, 'a');
   const router = await startRouter(cluster, 'sound');
   await holds(router, 'a');

@@ -13,7 +13,7 @@ const older = { env: { QUORATE_PROTOCOL_MAX: '1' } };
 
 test('a controller that returns alone serves a router, and does not replace its newer list of controllers', async (t) => {
   t.timeout(5 * patienceMs);
-  const cluster = await startCluster({ controllers: 3, routers: 1, launch: older });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 3, routers: 1, launch: older });
   const keptBy = (): string => {
     const file = path.join(cluster.router('r1').dataDirectory, endpointFileName);
     const { list } = JSON.parse(readFileSync(file, 'utf8')) as { list: unknown };

@@ -10,7 +10,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 
 const patienceMs = 60_000;
 const ids = ['n1', 'n2', 'n3'];
-const cluster = await startCluster();
+const cluster = await startCluster({ timing: 'shipped' });
 test.after.always(() => cluster.end());
 
 const create = (name: string) => cluster.api.request('model.create', { kind: 'service', name });

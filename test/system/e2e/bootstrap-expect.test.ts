@@ -38,7 +38,11 @@ test.serial(
   'late controllers are joined automatically, and a member that lost its volume rejoins with the same flags',
   async (t) => {
     t.timeout(180_000);
-    const cluster = await startCluster({ controllers: 1, nodeArguments: ['--bootstrap-expect', '3'] });
+    const cluster = await startCluster({
+      timing: 'shipped',
+      controllers: 1,
+      nodeArguments: ['--bootstrap-expect', '3'],
+    });
     // A controller may be a member before this test has seen it blank.
     await Promise.allSettled(['n2', 'n3'].map((id) => cluster.startBlank(id)));
     await cluster.waitUntil((all) => all.get('n1')?.raft?.configuration.voters.length === 3, 'three voters', 60_000);

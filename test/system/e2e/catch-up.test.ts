@@ -1,6 +1,6 @@
 /** A member that needs a snapshot catches up, whatever requests it is answering meanwhile. */
 import test from 'ava';
-import { startCluster, steadyLeader, type TestCluster } from '../../support/cluster.js';
+import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 
 const patienceMs = 60_000;
@@ -20,7 +20,7 @@ const requests: Record<string, (cluster: TestCluster, node: string) => Promise<u
 for (const [what, request] of Object.entries(requests))
   test.serial(`a member installs a snapshot while clients keep asking it for ${what}`, async (t) => {
     t.timeout(5 * patienceMs);
-    const cluster = await startCluster({ nodeArguments: [...steadyLeader, ...compaction] });
+    const cluster = await startCluster({ nodeArguments: compaction });
     const statusOf = (node: string) => cluster.api.request('status.get', {}, { node });
     const stoppedAt = (await statusOf(behind)).raft?.lastIndex ?? 0;
     await cluster.stop(behind);

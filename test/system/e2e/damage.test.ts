@@ -4,7 +4,7 @@ import path from 'node:path';
 import test from 'ava';
 import Database from 'better-sqlite3';
 import { QuorateError } from '../../../messaging/errors.js';
-import { startCluster, steadyLeader } from '../../support/cluster.js';
+import { startCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 import { startLoad } from './load.js';
 
@@ -61,7 +61,7 @@ const alarmOf = (id: string, code: string) =>
 const write = (name: string): Promise<unknown> =>
   cluster.api.request('model.create', { kind: 'service', id: name, name, spec: {} });
 
-const cluster = await startCluster({ controllers: 3, nodeArguments: steadyLeader });
+const cluster = await startCluster({ controllers: 3 });
 test.after.always(() => cluster.end());
 
 test.serial(

@@ -22,7 +22,7 @@ async function signOf(cluster: TestCluster): Promise<string> {
 
 test('a router of an earlier cluster blocks founding, even after a restart, until the old volume is back', async (t) => {
   t.timeout(3 * patienceMs);
-  const cluster = await startCluster({ controllers: 1, founding: true, routers: 1 });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 1, founding: true, routers: 1 });
   const { dataDirectory } = cluster.node('n1');
   await cluster.api.request('model.create', { kind: 'service', name: 'kept' });
   await eventually(async () => (await cluster.api.request('routers.list', {})).routers[0]?.inSync, {
@@ -49,7 +49,7 @@ test('a backup of an earlier cluster blocks founding, until quorate bootstrap is
   t.timeout(3 * patienceMs);
   const backups = temporaryDirectory('backups');
   const scheduled = ['--backup-every', '1h', '--backup-dir', backups];
-  const cluster = await startCluster({ controllers: 1, founding: true, nodeArguments: scheduled });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 1, founding: true, nodeArguments: scheduled });
   const bootstrap = (...more: readonly string[]) =>
     callQuorate(['bootstrap', '--nats', cluster.natsUrl, '--cluster', cluster.name, ...more]);
   const earlierId = cluster.statuses().get('n1')?.clusterId;
@@ -74,7 +74,7 @@ test('a backup directory that cannot be listed delays founding, until quorate bo
   t.timeout(3 * patienceMs);
   const backups = `${temporaryDirectory('backups')}/folder`;
   const scheduled = ['--backup-every', '1h', '--backup-dir', backups];
-  const cluster = await startCluster({ controllers: 1, founding: true, nodeArguments: scheduled });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 1, founding: true, nodeArguments: scheduled });
   await cluster.stop('n1');
   for (const lost of [cluster.node('n1').dataDirectory, backups]) rmSync(lost, { recursive: true, force: true });
   // A link to itself cannot be listed, not even by root.

@@ -2,11 +2,11 @@
 import test from 'ava';
 import type { QuorateEvent } from '../../../messaging/index.js';
 import { formatPosition } from '../../../messaging/position.js';
-import { startCluster, steadyLeader } from '../../support/cluster.js';
+import { startCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 import { startLoad } from './load.js';
 
-const cluster = await startCluster({ nodeArguments: steadyLeader });
+const cluster = await startCluster();
 test.after.always(() => cluster.end());
 
 test.serial('every controller answers as a NATS service', async (t) => {

@@ -3,7 +3,7 @@ import test from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Alarm } from '../../../messaging/index.js';
 import { callQuorate } from '../../support/cli.js';
-import { startCluster, steadyLeader } from '../../support/cluster.js';
+import { startCluster } from '../../support/cluster.js';
 import { startNatsServer } from '../../support/nats.js';
 import { startQuorate } from '../../support/process.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -14,7 +14,7 @@ const withoutLoad = (alarms: readonly Alarm[]) => alarms.filter(({ code }) => co
 
 test('a second cluster with the same name refuses to start, and never merges with the first if already running', async (t) => {
   const here = await startNatsServer({ cluster: { name: 'one', routes: [] } });
-  const pair = await startCluster({ controllers: 2, natsUrl: here.url, nodeArguments: steadyLeader });
+  const pair = await startCluster({ controllers: 2, natsUrl: here.url });
   const leader = await pair.leader();
   const [follower = ''] = await pair.followers();
   const elsewhere = await startNatsServer();

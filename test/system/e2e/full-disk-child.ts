@@ -9,7 +9,7 @@ import { QuorateError } from '../../../messaging/errors.js';
 import type { NodeStatus } from '../../../messaging/index.js';
 import { inspectDirectory } from '../../../node/storage/index.js';
 import { callQuorate } from '../../support/cli.js';
-import { type ClusterOptions, startCluster, steadyLeader, type TestCluster } from '../../support/cluster.js';
+import { type ClusterOptions, startCluster, type TestCluster } from '../../support/cluster.js';
 import { nodesWith, untilHealth } from '../../support/health.js';
 import { SmallDisk } from '../../support/small-disk.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -406,16 +406,23 @@ async function fullAtTheSwitch(all: OnSmallDisks): Promise<void> {
 const faultyMachine = new URL('./faulty-machine.js', import.meta.url).href;
 /** The parts of a scenario run in turn on one cluster. */
 const scenarios = {
-  leader: { options: { nodeArguments: steadyLeader }, firstBytes: diskBytes, parts: [leaderIsFull, modelIsFull] },
-  all: { options: { nodeArguments: ['--http', '127.0.0.1:0'] }, firstBytes: roomyBytes, parts: [oneAfterTheOther] },
+  leader: { options: {}, firstBytes: diskBytes, parts: [leaderIsFull, modelIsFull] },
+  all: {
+    options: { timing: 'shipped', nodeArguments: ['--http', '127.0.0.1:0'] },
+    firstBytes: roomyBytes,
+    parts: [oneAfterTheOther],
+  },
   restore: {
-    options: { env: { NODE_OPTIONS: `--import ${faultyMachine}`, QUORATE_TEST_MACHINE: 'full-at-switch' } },
+    options: {
+      timing: 'shipped',
+      env: { NODE_OPTIONS: `--import ${faultyMachine}`, QUORATE_TEST_MACHINE: 'full-at-switch' },
+    },
     firstBytes: roomyBytes,
     parts: [fullAtTheSwitch],
   },
-  idle: { options: { nodeArguments: steadyLeader }, firstBytes: roomyBytes, parts: [idleMemberIsFull] },
+  idle: { options: {}, firstBytes: roomyBytes, parts: [idleMemberIsFull] },
   standalone: { options: { standalone: true }, firstBytes: roomyBytes, parts: [standaloneIsFull] },
-};
+} as const;
 const { options, firstBytes, parts } = scenarios[process.argv[2] as keyof typeof scenarios];
 const running = await clusterOnSmallDisks(options, firstBytes);
 for (const part of parts) await part(running);

@@ -2,12 +2,12 @@
 import test from 'ava';
 import { readHistory, readIncidents } from '../../../messaging/history/read.js';
 import type { QuorateEvent } from '../../../messaging/index.js';
-import { startCluster, steadyLeader } from '../../support/cluster.js';
+import { startCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 
 const typeOf = (event: QuorateEvent): string => ('eventType' in event ? event.eventType : event.namespace);
 
-const cluster = await startCluster({ nodeArguments: steadyLeader });
+const cluster = await startCluster();
 test.after.always(() => cluster.end());
 
 test.serial(

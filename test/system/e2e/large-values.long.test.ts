@@ -6,7 +6,7 @@ import { jsonBytes } from '../../../messaging/util/json-size.js';
 import { recentIndexes } from '../../../node/model/index.js';
 import { pageBytesMax } from '../../../node/server/limits/answers.js';
 import { callQuorate } from '../../support/cli.js';
-import { startCluster, steadyLeader } from '../../support/cluster.js';
+import { startCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 
 const timeoutMs = 120_000;
@@ -14,7 +14,7 @@ const writes = 620;
 
 test('a command above the limit can be undone until others follow, and is then trimmed alike on all members', async (t) => {
   t.timeout(400_000);
-  const cluster = await startCluster({ controllers: 3, nodeArguments: steadyLeader });
+  const cluster = await startCluster({ controllers: 3 });
   const { api } = cluster;
   const create = (kind: string, id: string, spec = {}) =>
     api.request('model.create', { kind, id, name: id, spec }, { timeoutMs });

@@ -13,7 +13,7 @@ const slowMs = 90_000;
 
 test("after all controller disks and backups are lost, the model is recovered from a killed router's file", async (t) => {
   t.timeout(3 * slowMs);
-  const cluster = await startCluster({ controllers: 2, founding: true, routers: 1 });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 2, founding: true, routers: 1 });
   t.teardown(() => cluster.end());
   const { api } = cluster;
   const quorate = async (...args: readonly string[]): Promise<string> => {

@@ -11,7 +11,7 @@ const write = (cluster: TestCluster, name: string, timeoutMs = 30_000) =>
   cluster.api.request('model.create', { kind: 'service', name }, { timeoutMs });
 
 test('controllers that lose their files stop acknowledging, and their model can still be saved', async (t) => {
-  const cluster = await startCluster();
+  const cluster = await startCluster({ timing: 'shipped' });
   t.teardown(() => cluster.end());
   const directoryOf = (id: string): string => cluster.node(id).dataDirectory;
   const untilLost = (ids: string) =>
@@ -42,6 +42,7 @@ withPrlimit(
   'a controller without free file descriptors raises an alarm, and keeps accepting writes through compactions',
   async (t) => {
     const cluster = await startCluster({
+      timing: 'shipped',
       controllers: 1,
       nodeArguments: ['--compact-every', '10', '--compact-keep', '0'],
     });

@@ -27,7 +27,7 @@ function holds(router: RouterClient, names: string): Promise<unknown> {
 /** A cluster with the services `kept` and `lost`, and a copy of its directory that has only the first. */
 async function clusterWithCopy(t: ExecutionContext) {
   t.timeout(5 * timeoutMs);
-  const cluster = await startCluster({ controllers: 1 });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 1 });
   t.teardown(() => cluster.end());
   const { dataDirectory } = cluster.node('n1');
   const folder = temporaryDirectory('routers');

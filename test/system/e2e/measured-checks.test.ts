@@ -96,7 +96,7 @@ async function isExactly(t: ExecutionContext, cluster: TestCluster, node: string
 
 let cluster: TestCluster;
 test.before(async () => {
-  cluster = await startCluster({ controllers: 1, natsConfig: users });
+  cluster = await startCluster({ timing: 'shipped', controllers: 1, natsConfig: users });
 });
 
 for (const [place, candidate] of candidates.entries()) {
@@ -196,7 +196,7 @@ test.serial(
 
 test.serial('candidate-max-payload: the check reports a NATS server whose max_payload is too low', async (t) => {
   t.timeout(4 * patienceMs);
-  const narrow = await startCluster({ controllers: 1, natsConfig: 'max_payload: 393216' });
+  const narrow = await startCluster({ timing: 'shipped', controllers: 1, natsConfig: 'max_payload: 393216' });
   await narrow.startBlank('n2');
   await isExactly(t, narrow, 'n2', { check: 'candidate-max-payload', says: /up to 384.0 KiB, 512.0 KiB are needed/ });
   await narrow.end();

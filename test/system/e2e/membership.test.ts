@@ -1,14 +1,14 @@
 /** The membership workflows on real processes under load. None reports success before its effect has been verified. */
 import test from 'ava';
 import type { OperationView } from '../../../messaging/index.js';
-import { startCluster, startOperation, steadyLeader } from '../../support/cluster.js';
+import { startCluster, startOperation } from '../../support/cluster.js';
 import { scenario } from '../../support/shared-setup.js';
 import { eventually } from '../../support/wait.js';
 import { ended } from '../restore/support.js';
 import { startLoad } from './load.js';
 
 const step = scenario();
-const cluster = await startCluster({ nodeArguments: steadyLeader });
+const cluster = await startCluster();
 const load = startLoad(cluster.api, 1);
 const events: string[] = [];
 cluster.api.watchEvents((event) => events.push('eventType' in event ? event.eventType : ''), 'cluster.>');

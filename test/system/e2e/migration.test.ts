@@ -19,7 +19,7 @@ import { creationsIn, type Load, startLoad } from './load.js';
 const routers = ['r1'];
 
 const step = scenario();
-const cluster = await startCluster({ standalone: true, routers: routers.length });
+const cluster = await startCluster({ timing: 'shipped', standalone: true, routers: routers.length });
 for (const id of routers) await cluster.router(id).process?.waitForLog('"message":"live"');
 test.after.always(() => cluster.end());
 const recorded: NodeStatus[] = [];

@@ -11,7 +11,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { createAccount } from '../messaging/accounts.js';
 
 test('under a limit of 10 subscriptions the status says that writes fail, until the limit is raised', async (t) => {
-  const cluster = await startCluster({ controllers: 1 });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 1 });
   t.teardown(() => cluster.end());
   await cluster.nats.restart('max_subscriptions: 10');
   const limited = await untilHealth(cluster, 'the alarm', (health) => nodesWith(health, 'nats-subscriptions') === 'n1');

@@ -10,7 +10,7 @@ const leads = (cluster: TestCluster, id: string): Promise<unknown> =>
 
 test('the member with the highest priority takes leadership, and regains it after a crash or a manual transfer', async (t) => {
   t.timeout(240_000);
-  const cluster = await startCluster();
+  const cluster = await startCluster({ timing: 'shipped' });
   t.teardown(() => cluster.end());
   const [preferred = '', other = ''] = await cluster.followers();
   await cluster.restart(preferred, { env: { QUORATE_PRIORITY: '10' } });

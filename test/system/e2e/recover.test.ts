@@ -56,7 +56,7 @@ test.serial(
   'the survivor of three members is recovered, and the old majority stops when it hears of the recovery',
   async (t) => {
     t.timeout(180_000);
-    const cluster = await startCluster({ routers: 1 });
+    const cluster = await startCluster({ timing: 'shipped', routers: 1 });
     const before = await write(cluster, 'before', 5);
     await cluster.agrees();
     await Promise.all(['n1', 'n2'].map((id) => cluster.kill(id)));
@@ -109,7 +109,7 @@ test.serial(
   'of two survivors that recover at once only one succeeds, and the other controllers are left behind',
   async (t) => {
     t.timeout(180_000);
-    const cluster = await startCluster({ controllers: 5 });
+    const cluster = await startCluster({ timing: 'shipped', controllers: 5 });
     const begin = (node: string, leaveBehind: string[] = []) =>
       cluster.api.request('recovery.begin', { leaveBehind }, { node, timeoutMs: 60_000 });
     await t.throwsAsync(begin('n3'), { code: 'quorum-present' });
@@ -148,7 +148,7 @@ test.serial(
   'recover recommends a removed member that has the newest log, and recovering it keeps every write',
   async (t) => {
     t.timeout(180_000);
-    const cluster = await startCluster();
+    const cluster = await startCluster({ timing: 'shipped' });
     const recover = async (...args: readonly string[]) => {
       const reach = ['--nats', cluster.natsUrl, '--cluster', cluster.name, '--json'];
       const { stdout, stderr } = await callQuorate(['recover', ...args, ...reach], { timeoutMs: 90_000 });

@@ -46,7 +46,7 @@ async function isNeededVoter(cluster: TestCluster, id: string, other: string): P
 
 test.serial('after a removal an operator joins the id again, and the old directory does no harm', async (t) => {
   t.timeout(240_000);
-  const cluster = await startCluster();
+  const cluster = await startCluster({ timing: 'shipped' });
   t.teardown(() => cluster.end());
   await write(cluster, 'before');
   await cluster.kill('n3');
@@ -87,7 +87,7 @@ test.serial('after a removal an operator joins the id again, and the old directo
 
 test.serial('after a recovery the lost ids can be joined again, and a process on an old directory exits', async (t) => {
   t.timeout(240_000);
-  const cluster = await startCluster();
+  const cluster = await startCluster({ timing: 'shipped' });
   t.teardown(() => cluster.end());
   await write(cluster, 'before');
   await cluster.agrees();

@@ -13,7 +13,7 @@ const write = (cluster: TestCluster, name: string) =>
 onSlowDisks(
   'with disk syncs of 1.2 s the cluster accepts writes, reports the slow disks, and survives a leader crash',
   async (t) => {
-    const cluster = await startCluster({ env: disks?.env });
+    const cluster = await startCluster({ timing: 'shipped', env: disks?.env });
     t.teardown(() => cluster.end());
     const setAll = (syncMs: number): void => {
       for (const id of ['n1', 'n2', 'n3']) disks?.set(cluster.node(id).process?.pid, syncMs);
@@ -37,7 +37,7 @@ onSlowDisks(
 );
 
 onSlowDisks('a leader whose disk alone is slow hands over to a fast member', async (t) => {
-  const cluster = await startCluster({ env: disks?.env });
+  const cluster = await startCluster({ timing: 'shipped', env: disks?.env });
   t.teardown(() => cluster.end());
   const leader = await cluster.leader();
   // The delay is shorter than an election timeout, so only the preference for a fast disk can move the leadership.

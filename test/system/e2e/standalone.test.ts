@@ -10,7 +10,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { creationsIn, startLoad } from './load.js';
 
-const cluster = await startCluster({ standalone: true, routers: 1 });
+const cluster = await startCluster({ timing: 'shipped', standalone: true, routers: 1 });
 test.after.always(() => cluster.end());
 
 test.serial('a standalone controller answers the API like a leader, and reports that it is standalone', async (t) => {

@@ -1,11 +1,11 @@
 /** When real processes are killed, writes continue, and every member has all acknowledged writes in the same order. */
 import test, { type ExecutionContext } from 'ava';
-import { startCluster, steadyLeader } from '../../support/cluster.js';
+import { startCluster } from '../../support/cluster.js';
 import { type Load, startLoad } from './load.js';
 
 const members = ['n1', 'n2', 'n3'];
 const cluster = await startCluster({
-  nodeArguments: [...steadyLeader, '--compact-every', '60', '--compact-keep', '20'],
+  nodeArguments: ['--compact-every', '60', '--compact-keep', '20'],
 });
 test.after.always(() => cluster.end());
 

@@ -18,6 +18,7 @@ for (const [timeout, heartbeat] of [
 ] as const) {
   test(`election timeout ${timeout}: health reports an idle cluster as writable, and one without a quorum as not`, async (t) => {
     const cluster = await startCluster({
+      timing: 'shipped',
       nodeArguments: ['--election-timeout', timeout, '--heartbeat-interval', heartbeat],
     });
     t.teardown(() => cluster.end());

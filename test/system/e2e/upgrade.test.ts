@@ -14,7 +14,7 @@ import { supportedVersions } from '../../../messaging/protocol.js';
 import { endpointFileName, readEndpointFile } from '../../../messaging/router/disk/endpoint-file.js';
 import { endpointListSchema, heartbeatSchema } from '../../../messaging/schemas/router.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
-import { type Launch, startCluster, startOperation, steadyLeader, type TestCluster } from '../../support/cluster.js';
+import { type Launch, startCluster, startOperation, type TestCluster } from '../../support/cluster.js';
 import { wholeLines } from '../../support/process.js';
 import { eventually } from '../../support/wait.js';
 import { startLoad } from './load.js';
@@ -108,7 +108,7 @@ test('a rolling upgrade that starts with the routers leaves no router without co
     controllers: 3,
     routers: 3,
     launch: older,
-    nodeArguments: oldBuild === undefined ? steadyLeader : [],
+    timing: oldBuild === undefined ? 'steady' : 'shipped',
   });
   const witness = new Witness(cluster);
   await routersAreServed(cluster, ['r1', 'r2', 'r3']);

@@ -58,7 +58,7 @@ withFullDevice('every log line that cannot be written to a full disk is counted 
 });
 
 test('a controller survives a closed log pipe, and controllers and routers survive routine signals', async (t) => {
-  const cluster = await startCluster({ controllers: 1, routers: 1 });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 1, routers: 1 });
   t.teardown(() => cluster.end());
   const { file, reader } = openPipe();
   const where = ['--cluster', cluster.name, '--nats', cluster.natsUrl, '--data-dir', temporaryDirectory('n2')];

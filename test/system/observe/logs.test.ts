@@ -13,7 +13,7 @@ import { LogLevels } from '../../../node/server/log/levels.js';
 import { OperationLog } from '../../../node/server/operations/log.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { callQuorate } from '../../support/cli.js';
-import { startCluster, steadyLeader } from '../../support/cluster.js';
+import { startCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 
 const waitMs = 30_000;
@@ -216,7 +216,7 @@ test.serial(
   'a controller logs request ids, operation ids and the term, and a command or a signal changes its log level',
   async (t) => {
     t.timeout(240_000);
-    const cluster = await startCluster({ controllers: 2, joined: true, nodeArguments: steadyLeader });
+    const cluster = await startCluster({ controllers: 2, joined: true });
     try {
       const client = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
       const leader = await cluster.leader();

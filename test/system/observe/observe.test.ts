@@ -14,7 +14,7 @@ import { connectionsMax, type HttpServer, openHttp, text } from '../../../node/s
 import { Observer } from '../../../node/server/observe/index.js';
 import { metrics } from '../../../node/server/observe/metrics.js';
 import { findTool, toolPath } from '../../support/checkout.js';
-import { startCluster, steadyLeader, type TestCluster } from '../../support/cluster.js';
+import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { runProcess, runQuorate } from '../../support/process.js';
 import { eventually } from '../../support/wait.js';
 
@@ -283,7 +283,7 @@ test.serial(
     const cluster = await startCluster({
       joined: true,
       routers: 1,
-      nodeArguments: [...steadyLeader, '--http', '127.0.0.1:0'],
+      nodeArguments: ['--http', '127.0.0.1:0'],
     });
     try {
       const leader = await cluster.leader();

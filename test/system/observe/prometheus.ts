@@ -129,7 +129,7 @@ async function run(cluster: TestCluster, prometheus: Prometheus): Promise<void> 
 }
 
 async function main(): Promise<void> {
-  const cluster = await startCluster({ routers: 2, env: { QUORATE_HTTP: '127.0.0.1:0' } });
+  const cluster = await startCluster({ timing: 'shipped', routers: 2, env: { QUORATE_HTTP: '127.0.0.1:0' } });
   try {
     for (const [id, { http }] of cluster.statuses()) addresses.set(id, http ?? '');
     const prometheus = await startPrometheus([...addresses.values()]);

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import test from 'ava';
 import { connectRouter } from '../../../messaging/index.js';
 import { callQuorate, callWorkflow } from '../../support/cli.js';
-import { startCluster, steadyLeader } from '../../support/cluster.js';
+import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { createServices, fileAt, servicesOf } from './support.js';
@@ -12,7 +12,7 @@ import { createServices, fileAt, servicesOf } from './support.js';
 test("a follower's scheduled backup is saved and restored, and the restore is undone after the leader's death", async (t) => {
   t.timeout(240_000);
   const schedule = ['--backup-every', '3s', '--backup-keep', '100', '--backup-dir', temporaryDirectory('mount')];
-  const cluster = await startCluster({ nodeArguments: [...steadyLeader, ...schedule] });
+  const cluster = await startCluster({ nodeArguments: schedule });
   t.teardown(() => cluster.end());
   const { api } = cluster;
   const env = { QUORATE_NATS: cluster.natsUrl, QUORATE_CLUSTER: cluster.name };

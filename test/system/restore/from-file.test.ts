@@ -17,7 +17,7 @@ const cluster = 'burned';
 
 test('restore --from prepares only a blank directory, and prints a command that starts a cluster others can join', async (t) => {
   t.timeout(300_000);
-  const running = await startCluster({ controllers: 1, name: cluster });
+  const running = await startCluster({ timing: 'shipped', controllers: 1, name: cluster });
   const { api, natsUrl } = running;
   await createServices(api, 'kept', 5);
   const { path: made } = await api.request('snapshot.create', { name: 'left.snapshot' }, { node: 'n1' });

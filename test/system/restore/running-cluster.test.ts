@@ -5,13 +5,13 @@ import test from 'ava';
 import Database from 'better-sqlite3';
 import type { Operation, OperationPlan } from '../../../messaging/index.js';
 import { callQuorate, callWorkflow } from '../../support/cli.js';
-import { startCluster, steadyLeader } from '../../support/cluster.js';
+import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { createServices, sameHashes, servicesOf } from './support.js';
 
 test("quorate restore restores a local file or a controller's backup, and refuses invalid files or no confirmation", async (t) => {
   t.timeout(240_000);
-  const cluster = await startCluster({ nodeArguments: steadyLeader });
+  const cluster = await startCluster();
   const { api } = cluster;
   const env = { QUORATE_NATS: cluster.natsUrl, QUORATE_CLUSTER: cluster.name };
   const run = (...args: string[]) => callQuorate(['restore', ...args], { env, timeoutMs: 60_000 });

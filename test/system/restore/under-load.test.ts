@@ -6,7 +6,7 @@ import type { QuorateEvent } from '../../../messaging/index.js';
 import { connectRouter } from '../../../messaging/router/client.js';
 import { byCodeUnit } from '../../../node/model/index.js';
 import { inspectSnapshot } from '../../../node/storage/snapshots/inspect.js';
-import { startCluster, startOperation, steadyLeader } from '../../support/cluster.js';
+import { startCluster, startOperation } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { createServices, ended, fileAt, sameHashes, servicesOf, stage } from './support.js';
@@ -15,7 +15,7 @@ const slowMs = 120_000;
 
 test('a restore under load fails no write, and a router and a member that was down get the restored model', async (t) => {
   t.timeout(300_000);
-  const cluster = await startCluster({ nodeArguments: steadyLeader });
+  const cluster = await startCluster();
   const { api } = cluster;
   await createServices(api, 'kept', 30);
   await cluster.agrees(slowMs);

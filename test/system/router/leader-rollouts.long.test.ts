@@ -4,11 +4,11 @@ import { connectRouter, type RouterClient } from '../../../messaging/index.js';
 import { retiredTag, revokedTag } from '../../../messaging/revocation.js';
 import type { RenderingHandler } from '../../../messaging/router/config/config-handler.js';
 import { callQuorate } from '../../support/cli.js';
-import { startCluster, steadyLeader } from '../../support/cluster.js';
+import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
-const cluster = await startCluster({ controllers: 2, nodeArguments: steadyLeader });
+const cluster = await startCluster({ controllers: 2 });
 const { api } = cluster;
 const quorate = (line: string) =>
   callQuorate([...line.split(' '), '--nats', cluster.natsUrl, '--cluster', cluster.name], { timeoutMs: 60_000 });

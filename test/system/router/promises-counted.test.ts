@@ -67,7 +67,7 @@ async function createModel(cluster: TestCluster): Promise<void> {
 }
 
 test('routers get every change exactly once through a leader kill, a nats-server kill, a member restart and a restore', async (t) => {
-  const cluster = await startCluster({ controllers: 3 });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 3 });
   t.teardown(() => cluster.end());
   await createModel(cluster);
   const offline: string[] = [];
@@ -129,7 +129,7 @@ test('routers get every change exactly once through a leader kill, a nats-server
 });
 
 test('routers get every change exactly once through a migration and a rollback, without reloading the model', async (t) => {
-  const cluster = await startCluster({ standalone: true });
+  const cluster = await startCluster({ timing: 'shipped', standalone: true });
   t.teardown(() => cluster.end());
   await createModel(cluster);
   const fleets = await fleetsOn(t, cluster);

@@ -18,7 +18,7 @@ import { hasPython, startPythonRouter } from './support/python.js';
   'the Python router stays in sync through a pause, a migration and a lost connection',
   async (t) => {
     t.timeout(180_000);
-    const cluster = await startCluster({ standalone: true });
+    const cluster = await startCluster({ timing: 'shipped', standalone: true });
     const create = (id: string) =>
       cluster.api.request('model.create', {
         kind: 'service',

@@ -11,11 +11,11 @@ import {
   QuorateError,
   type RouterOptions,
 } from '../../../messaging/index.js';
-import { startCluster, steadyLeader } from '../../support/cluster.js';
+import { startCluster } from '../../support/cluster.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 
-const cluster = await startCluster({ controllers: 2, nodeArguments: [...steadyLeader, '--http', '127.0.0.1:0'] });
+const cluster = await startCluster({ controllers: 2, nodeArguments: ['--http', '127.0.0.1:0'] });
 const { api } = cluster;
 const events: string[] = [];
 api.watchEvents((event) => {

@@ -11,7 +11,7 @@ let cluster: TestCluster;
 let written = 0;
 
 test.before(async () => {
-  if (findTool('tmux') !== undefined) cluster = await startCluster({ controllers: 1 });
+  if (findTool('tmux') !== undefined) cluster = await startCluster({ timing: 'shipped', controllers: 1 });
 });
 
 function start(...args: readonly string[]): Promise<Terminal> {

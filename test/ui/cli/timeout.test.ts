@@ -20,7 +20,7 @@ const endsWithinMs = 45_000;
 
 test('commands end when the controllers freeze, before or during their work', async (t) => {
   t.timeout(180_000);
-  const cluster = await startCluster({ controllers: 3 });
+  const cluster = await startCluster({ timing: 'shipped', controllers: 3 });
   const env = { QUORATE_NATS: cluster.natsUrl, QUORATE_CLUSTER: cluster.name, QUORATE_TIMEOUT: '4s' };
   const file = path.join(temporaryDirectory('import'), 'services.csv');
   writeFileSync(file, ['kind,name', ...Array.from({ length: 30_000 }, (_, at) => `service,s${at}`)].join('\n'));

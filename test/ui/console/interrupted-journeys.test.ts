@@ -19,7 +19,7 @@ if (findTool('tmux') === undefined) {
     'the console migrates a standalone controller, and an upgrade survives the loss of its terminal and leader',
     async (t) => {
       t.timeout(240_000);
-      const cluster = await startCluster({ standalone: true, routers: 1, launch: older });
+      const cluster = await startCluster({ timing: 'shipped', standalone: true, routers: 1, launch: older });
       const first = await consoleOn(cluster);
       await first.waitForText(/n1 .*alone/u, waitMs);
       await command(first, 'migrate n1');

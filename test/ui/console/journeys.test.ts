@@ -1,7 +1,7 @@
 /** Complete tasks of an operator, performed with keys in a real terminal against real controllers. */
 import test from 'ava';
 import { findTool } from '../../support/checkout.js';
-import { startCluster, steadyLeader, type TestCluster } from '../../support/cluster.js';
+import { startCluster, type TestCluster } from '../../support/cluster.js';
 import type { Terminal } from '../../support/tmux.js';
 import { command, confirm, consoleOn, verified, waitMs } from './operator.js';
 
@@ -57,7 +57,7 @@ async function confirmRestore(terminal: Terminal, cluster: TestCluster): Promise
 if (findTool('tmux') === undefined) {
   test.skip('journeys through the console need tmux', () => undefined);
 } else {
-  const cluster = await startCluster({ controllers: 3, routers: 1, nodeArguments: steadyLeader });
+  const cluster = await startCluster({ controllers: 3, routers: 1 });
   test.after.always(() => cluster.end());
 
   test.serial(

@@ -14,7 +14,7 @@ test('following the advice for a lost directory, a removed id or a copied direct
     directories.set(id, directory);
     return directory;
   };
-  const cluster = await startCluster({ directoryOf });
+  const cluster = await startCluster({ timing: 'shipped', directoryOf });
   if ((await cluster.leader()) === 'n3') await cluster.transfer('n1');
   const reach = ['--nats', cluster.natsUrl, '--cluster', cluster.name];
   const run = (...args: readonly string[]) => callQuorate([...args, ...reach], { timeoutMs: 90_000 });

@@ -22,7 +22,11 @@ let stopped: string;
 let removed: string;
 
 test.before(async () => {
-  cluster = await startCluster({ controllers: 3, nodeArguments: ['--compact-every', '10', '--compact-keep', '5'] });
+  cluster = await startCluster({
+    timing: 'shipped',
+    controllers: 3,
+    nodeArguments: ['--compact-every', '10', '--compact-keep', '5'],
+  });
   await writeEntities(cluster, 30);
   await cluster.api.request('snapshot.create', { name: 'mine.snapshot' }, { node: 'n1' });
   await cluster.remove('n3');

@@ -25,7 +25,7 @@ const loseQuorum = once(async () => {
 });
 
 test.before(async () => {
-  cluster = await startCluster();
+  cluster = await startCluster({ timing: 'shipped' });
   await writeEntities(cluster, 10);
   await cluster.agrees();
 });

@@ -21,7 +21,7 @@ let killed: string;
 let removed: string;
 
 test.before(async () => {
-  cluster = await startCluster({ controllers: 2 });
+  cluster = await startCluster({ timing: 'shipped', controllers: 2 });
   await writeEntities(cluster, 20);
   await cluster.remove('n2');
   await cluster.waitUntil((all) => all.get('n2')?.state === 'removed', 'n2 to know that it is removed');

@@ -18,7 +18,7 @@ import { eventually } from '../../support/wait.js';
 
 const patience = { timeoutMs: 60_000 } as const;
 const directory = temporaryDirectory('n1');
-const cluster = await startCluster({ controllers: 1, directoryOf: () => directory });
+const cluster = await startCluster({ timing: 'shipped', controllers: 1, directoryOf: () => directory });
 const save = (...args: readonly string[]) =>
   callQuorate(['snapshot', 'save', ...args, '--nats', cluster.natsUrl, '--cluster', cluster.name], patience);
 const transfers = (): readonly string[] => readdirSync(join(directory, 'transfer'));

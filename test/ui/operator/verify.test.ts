@@ -5,7 +5,7 @@ import test from 'ava';
 import Database from 'better-sqlite3';
 import type { ClusterEvent } from '../../../messaging/index.js';
 import { callQuorate } from '../../support/cli.js';
-import { startCluster, steadyLeader, type TestCluster } from '../../support/cluster.js';
+import { startCluster, type TestCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';
 import { startLoad } from '../../system/e2e/load.js';
 import { writeEntities } from './directories.js';
@@ -14,7 +14,7 @@ let cluster: TestCluster;
 const timeoutMs = 300_000;
 
 test.before(async () => {
-  cluster = await startCluster({ controllers: 3, nodeArguments: steadyLeader, env: { QUORATE_COMPARE_EVERY: '1h' } });
+  cluster = await startCluster({ controllers: 3, env: { QUORATE_COMPARE_EVERY: '1h' } });
   await writeEntities(cluster, 20);
 });
 

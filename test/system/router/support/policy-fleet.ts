@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { connectRouter, formatPosition } from '../../../../messaging/index.js';
 import { callQuorate } from '../../../support/cli.js';
-import { startCluster, steadyLeader } from '../../../support/cluster.js';
+import { startCluster } from '../../../support/cluster.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
 
 export const ids = ['edge-1', 'edge-2', 'edge-3'];
@@ -23,7 +23,7 @@ export const fleet = (port: number): string =>
   );
 
 export async function startPolicyFleet(controllers: number) {
-  const cluster = await startCluster({ controllers, nodeArguments: steadyLeader });
+  const cluster = await startCluster({ controllers });
   const { api } = cluster;
   const quorate = (line: string) =>
     callQuorate([...line.split(' '), '--nats', cluster.natsUrl, '--cluster', cluster.name], { timeoutMs: 90_000 });
