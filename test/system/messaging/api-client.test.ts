@@ -1,4 +1,5 @@
 /** Tests the API client on a real nats-server, against a leader that the test impersonates. */
+import { mock } from 'node:test';
 import test from 'ava';
 import { withRequestIds } from '../../../console/cli/commands/request-ids.js';
 import type { ForeignConnection } from '../../../messaging/api-client.js';
@@ -6,14 +7,11 @@ import { type ApiClient, createApiClient } from '../../../messaging/api-client.j
 import { QuorateError } from '../../../messaging/errors.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
-import { median } from '../../bench/measure.js';
 import { startNatsServer } from '../../support/nats.js';
 import { runQuorate } from '../../support/process.js';
 import { eventually } from '../../support/wait.js';
 
 const cluster = 'test';
-/** After six attempts, no retry delay is shorter than this, which is half of the client's `retryWaitMaxMs`. */
-const shortestLateWaitMs = 125;
 const operation = '01a1fd4f-dd92-701d-9fb2-ffcd3d21ac22';
 
 test('with `retry: false`, a request is sent once, however long its timeout is', async (t) => {
@@ -26,47 +24,45 @@ test('with `retry: false`, a request is sent once, however long its timeout is',
   t.is(attempts, 1);
 });
 
-test('a client in backoff retries at once, with the same request id, when a new leader is announced', async (t) => {
-  const server = await startNatsServer();
-  const [connection, leader] = await Promise.all([
-    openConnection({ servers: [server.url], name: 'client' }),
-    openConnection({ servers: [server.url], name: 'leader' }),
-  ]);
-  const subjects = subjectsOf(cluster);
-  let requests = 0;
-  let isLeading = false;
-  const ids = new Set<string>();
-  leader.subscribe(subjects.apiTo('leader'), {
-    callback: (_error, message) => {
-      requests += 1;
-      ids.add((message.json() as { requestId: string }).requestId);
-      const error = new QuorateError(isLeading ? 'not-found' : 'transferring').toWire();
-      message.respond(JSON.stringify({ v: 1, ok: false, node: 'n1', error }));
-    },
-  });
-  await leader.flush();
-  const client = createApiClient({ connection, cluster, from: 'test' });
-  const waited: number[] = [];
-  for (let time = 0; time < 5; time += 1) {
-    [requests, isLeading] = [0, false];
-    ids.clear();
-    const refused = t.throwsAsync(client.request('operation.get', { id: operation }, { timeoutMs: 30_000 }));
-    await eventually(() => requests >= 6, { what: 'six attempts', intervalMs: 1 });
+test.serial(
+  'a client in backoff retries at once, with the same request id, when a new leader is announced',
+  async (t) => {
+    const server = await startNatsServer();
+    const [connection, leader] = await Promise.all([
+      openConnection({ servers: [server.url], name: 'client' }),
+      openConnection({ servers: [server.url], name: 'leader' }),
+    ]);
+    const subjects = subjectsOf(cluster);
+    let requests = 0;
+    let isLeading = false;
+    const ids = new Set<string>();
+    leader.subscribe(subjects.apiTo('leader'), {
+      callback: (_error, message) => {
+        requests += 1;
+        ids.add((message.json() as { requestId: string }).requestId);
+        const error = new QuorateError(isLeading ? 'not-found' : 'transferring').toWire();
+        message.respond(JSON.stringify({ v: 1, ok: false, node: 'n1', error }));
+      },
+    });
+    await leader.flush();
+    const client = createApiClient({ connection, cluster, from: 'test' });
+    // No timer fires, so only the announcement can end the backoff.
+    mock.timers.enable({ apis: ['setTimeout'] });
+    t.teardown(() => mock.timers.reset());
+    const backoff = Promise.withResolvers<unknown>();
+    const options = { timeoutMs: 3_600_000, onRetry: backoff.resolve };
+    const refused = t.throwsAsync(client.request('operation.get', { id: operation }, options), { code: 'not-found' });
+    await backoff.promise;
+    await connection.flush();
     isLeading = true;
-    const requestsBefore = requests;
-    const announcedAt = performance.now();
-    leader.publish(subjects.event('cluster.leadership.gained'), leadershipGained(time));
-    const error = await refused;
-    waited.push(performance.now() - announcedAt);
-    t.is((error as QuorateError | undefined)?.code, 'not-found', 'the answer of the new leader');
-    t.is(requests - requestsBefore, 1, 'once more, and not twice');
-    t.is(ids.size, 1);
-  }
-  // Use the median, because a round is meaningless if the client was not waiting yet or the machine paused.
-  t.true(median(waited) < shortestLateWaitMs / 2, `waited ${waited.map(Math.round).join(', ')} ms`);
-  await Promise.all([connection.close(), leader.close()]);
-  await server.stop();
-});
+    leader.publish(subjects.event('cluster.leadership.gained'), leadershipGained(0));
+    await refused;
+    t.deepEqual([requests, ids.size], [2, 1]);
+    mock.timers.reset();
+    await Promise.all([connection.close(), leader.close()]);
+    await server.stop();
+  },
+);
 
 test('a last attempt that the deadline cuts short does not hide why the earlier ones failed', async (t) => {
   const server = await startNatsServer();
