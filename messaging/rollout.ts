@@ -49,11 +49,14 @@ function fieldsOf(content: Content | null): ReadonlyMap<string, string> {
 
 /** Counts the online routers whose health check fails, and lists the first `listedMax`. Undefined if there are none. */
 export function unhealthyOf(
-  online: Iterable<Pick<RouterView, 'id' | 'applied'>>,
+  among: Iterable<Pick<RouterView, 'id' | 'applied'> & { readonly presence?: string }>,
   listedMax: number,
 ): UnhealthyRouters | undefined {
-  const all = [...online].filter(({ applied }) => applied?.health?.healthy === false);
-  const routers = all.slice(0, listedMax).map(({ id, applied }) => ({ router: id, reason: healthReasonOf(applied) }));
+  const all = [...among].filter(({ applied }) => applied?.health?.healthy === false);
+  const routers = all.slice(0, listedMax).map(({ id, applied, presence }) => ({
+    router: id,
+    reason: presence === 'offline' ? 'went offline' : healthReasonOf(applied),
+  }));
   return all.length === 0 ? undefined : { count: all.length, routers };
 }
 

@@ -6,6 +6,7 @@
 import { nthRequestId } from '../../../messaging/identifiers.js';
 import { configIdsOf, typeOfConfig } from '../../../messaging/kinds/config.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
+import { idsOf } from '../../../messaging/policy/admission.js';
 import { exposedTo } from '../../../messaging/policy/failed-changes.js';
 import { subjectsAmong } from '../../../messaging/policy/untried.js';
 import { handlesType } from '../../../messaging/rollout.js';
@@ -25,6 +26,8 @@ export interface Participants {
   readonly judged: readonly Progress[];
   readonly excused: readonly string[];
   readonly unrecovered: readonly string[];
+  /** Those of the unrecovered routers that fell silent after they were given the change. */
+  readonly unknown: readonly string[];
 }
 
 /** A fix may fail on a router with a fault of its own. But a change that heals none must not pass through them all. */
@@ -80,7 +83,7 @@ export function unhealthyWith(
   const ids = new Set(rollout.drivers === undefined ? [] : joining);
   for (const id of rollout.stage <= 1 && !rollout.passed ? exposedTo(rollout.repeats) : []) ids.delete(id);
   const added = [...reports.progress((id) => ids.has(id))].filter(({ applied }) => applied?.health?.healthy === false);
-  const all = [...(rollout.unhealthy ?? []).filter((id) => !ids.has(id)), ...added.map(({ id }) => id)];
+  const all = [...(rollout.unhealthy ?? []).filter((id) => !ids.has(id)), ...idsOf(added)];
   return all.length === 0 ? undefined : all;
 }
 
@@ -95,7 +98,7 @@ export function hasEarlierDataFailed({ rollout, plan }: PlannedStage, reports: R
 }
 
 export function evidenceOf(stage: PlannedStage, participants: Participants, reports: Reports): Evidence {
-  const [{ rollout, plan }, { judged, excused, unrecovered }] = [stage, participants];
+  const [{ rollout, plan }, { judged, excused, unrecovered, unknown }] = [stage, participants];
   const isOpen = !hasStagePassed(rollout) && (rollout.stage === 1 || rollout.stage < plan.stages.length);
   if (!isOpen && excused.length === 0) return { type: 'tested' };
   const changeOf = changesIn(stage);
@@ -120,6 +123,8 @@ export function evidenceOf(stage: PlannedStage, participants: Participants, repo
   );
   const bakesFirst = latest.some((id) => tests.has(id) || excused.includes(id) || unrecovered.includes(id));
   const chooseAmong = (wanted: readonly RouterChange[], isNeeded = false): Evidence => {
+    // The change may have killed a silent canary, so no further router is risked.
+    if (wanted.length > 0 && current.some((id) => unknown.includes(id))) return { type: 'missing' };
     const next = nextCanaries(wanted, stage, reports, current.filter((id) => unrecovered.includes(id)).length);
     if (next.routers.length > 0) return { type: 'untested', next, bakesFirst };
     return { type: isNeeded || mustWaitFor(wanted, stage, reports) ? 'missing' : 'tested' };
@@ -196,7 +201,7 @@ function nextCanaries(
   const chosen = healthy.length > 0 || unrecovered >= unhealthyRoundsMax * size ? healthy : able;
   // Routers of different stages may be each other's redundancy, so they do not go together.
   const next = chosen.filter((each) => each.stage === chosen[0]?.stage).slice(0, size);
-  return { routers: next.map(({ id }) => id), writes: next.flatMap(({ writes }) => writes) };
+  return { routers: idsOf(next), writes: next.flatMap(({ writes }) => writes) };
 }
 
 /** Whether untested data has to wait, because one of its routers may yet answer, or too many of them cannot. */
@@ -211,7 +216,7 @@ function mustWaitFor(wanted: readonly RouterChange[], { rollout }: PlannedStage,
 }
 
 function onlineAmong(changes: readonly RouterChange[], reports: Reports) {
-  const ids = new Set(changes.map(({ id }) => id));
+  const ids = new Set(idsOf(changes));
   return new Map(
     [...reports.progress((id) => ids.has(id))].flatMap((each) =>
       each.presence === 'online' ? [[each.id, each.applied]] : [],
@@ -238,12 +243,7 @@ function withoutCanary(
 function changesOf(stage: PlannedStage, changeOf: (router: string) => RouterChange, reports: Reports) {
   const all = stage.plan.stages.flat().filter(reports.isInService).map(changeOf);
   const later = all.filter((each) => each.stage > stage.rollout.stage);
-  const withdrawn = new Set(
-    withdrawnAmong(
-      later.map(({ id }) => id),
-      stage,
-    ),
-  );
+  const withdrawn = new Set(withdrawnAmong(idsOf(later), stage));
   const subjects = subjectsAmong(all);
   return {
     later: later.filter(({ id }) => !withdrawn.has(id)),

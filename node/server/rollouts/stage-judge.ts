@@ -73,9 +73,12 @@ export class StageJudge {
     );
     if (watch.excuse(rollout, summary, routers, nowMs)) return this.#judge(leading, stage, drives);
     const excused = watch.excusedIn(rollout).map(({ router }) => router);
+    const unknown = unrecovered.filter(
+      (id) => !leading.reports.presence.mayBeOnline(id) && !rollout.offline.includes(id),
+    );
     const needsEvidence = rollout.drivers !== undefined && summary.counts.pending === 0;
     const evidence = needsEvidence
-      ? evidenceOf(stage, { judged: routers, excused, unrecovered }, leading.reports)
+      ? evidenceOf(stage, { judged: routers, excused, unrecovered, unknown }, leading.reports)
       : undefined;
     const judged = watch.judge(
       isLeftEmpty(stage) ? { ...rollout, bakeMs: 0 } : rollout,
@@ -90,9 +93,6 @@ export class StageJudge {
       judged.canaries !== undefined &&
       rollout.reservation !== undefined &&
       leading.policy.hasJustChanged(withdrawnAmong(plan.stages[rollout.stage - 1] ?? [], stage));
-    const unknown = unrecovered.filter(
-      (id) => !leading.reports.presence.mayBeOnline(id) && !rollout.offline.includes(id),
-    );
     const isStranded =
       (judged.progress.state === 'failed' || judged.isOverdue) && hasEarlierDataFailed(stage, leading.reports);
     const serving = routers.filter(({ applied }) => applied?.health?.healthy && !applied.rejectedCount);

@@ -109,13 +109,8 @@ export async function reportsOfStage(
   }
   // A report that arrived during the count may be counted as applied, although it says that the router has stopped.
   const checked = new Set(settled.map(({ id }) => id));
-  if (
-    stoppedAmong(
-      present().filter((each) => !checked.has(each.id) && isSettled(each)),
-      stage,
-    ).length > 0
-  )
-    return reportsOfStage({ counter, reports }, stage, false, nowMs);
+  const late = present().filter((each) => !checked.has(each.id) && isSettled(each));
+  if (stoppedAmong(late, stage).length > 0) return reportsOfStage({ counter, reports }, stage, false, nowMs);
   const { counts } = counted;
   const isDisabled = (id: string): boolean => stage.model.get('router', id)?.spec['disabled'] === true;
   const summary = {

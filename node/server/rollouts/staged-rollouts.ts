@@ -15,6 +15,7 @@ import {
 } from '../../../messaging/report-verdict.js';
 import { endOfRollout, rolloutEventOf } from '../../../messaging/rollout-events.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
+import { rolloutListedMax } from '../../../messaging/schemas/rollout.js';
 import {
   isPaused,
   isUnfinished,
@@ -166,7 +167,7 @@ export class StagedRollouts {
       if (as === 'undone' || rollout.state === 'undoing') {
         // An abort must work even if the stage cannot be judged.
         const judged = await this.#judged(leading, rollout, false).catch(() => null);
-        return this.#undo(leading, rollout, reason, judged?.progress);
+        return this.#undo(leading, rollout, reason, judged?.progress, judged?.unknown);
       }
       if (unlessFailing === true) await this.#refuseFailing(leading, rollout);
       return this.#complete(leading, await this.#permitted(leading, rollout, rollout.stages.length));
@@ -278,8 +279,11 @@ export class StagedRollouts {
     given: StagedRollout,
     reason: string | undefined,
     progress?: StageProgress,
+    unknown: readonly string[] = [],
   ): Promise<StagedRollout> {
-    const failedOn = progress && failingRouters(progress, reason !== undefined);
+    const failing = progress && failingRouters(progress, reason !== undefined);
+    // If the stage waits and no router has failed, the change is suspected of having silenced its unhealthy canaries.
+    const failedOn = progress?.state === 'waiting' && !failing?.length ? unknown.slice(0, rolloutListedMax) : failing;
     const rollout =
       given.state === 'running'
         ? await this.#update(leading, given, {

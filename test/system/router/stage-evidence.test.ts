@@ -6,7 +6,7 @@ import { firstStage, written } from '../../support/reports.js';
 
 /** Each letter is a router. All get a shared config, and those in `sites` a config of their own too. */
 type Given = Partial<
-  Record<'stages' | 'sites' | 'same' | 'sick' | 'offline' | 'unhandled' | 'joined' | 'failedOn', string>
+  Record<'stages' | 'sites' | 'same' | 'sick' | 'offline' | 'unhandled' | 'joined' | 'failedOn' | 'silent', string>
 >;
 
 function stageOf({
@@ -18,6 +18,7 @@ function stageOf({
   unhandled = '',
   joined = '',
   failedOn = '',
+  silent = '',
 }: Given) {
   const planned = stages.split(' ').map((stage) => [...stage]);
   const all = planned.flat().map(
@@ -74,7 +75,7 @@ function stageOf({
   return {
     isStranded,
     unrecovered,
-    evidence: evidenceOf(stage as never, { judged, excused: [], unrecovered }, reports as never),
+    evidence: evidenceOf(stage as never, { judged, excused: [], unrecovered, unknown: [...silent] }, reports as never),
   };
 }
 
@@ -91,6 +92,8 @@ const table: readonly [title: string, Given, outcomeOrNextCanary: string][] = [
     { stages: 'abc de', joined: 'bc', sick: 'abcde' },
     'missing',
   ],
+  ['an unhealthy canary that falls silent is joined by no other', { sick: 'abcde', silent: 'a' }, 'missing'],
+  ['it is not joined by a healthy router either', { sick: 'a', silent: 'a' }, 'missing'],
   ['a single router that stays unhealthy confirms nothing', { stages: 'a', sick: 'a' }, 'missing'],
   ['untested data does not go to several offline routers', { same: 'a', offline: 'bcde' }, 'missing'],
   ['one offline router blocks nothing', { stages: 'a b', same: 'a', offline: 'b' }, 'tested'],

@@ -1,7 +1,7 @@
 /** Real controllers and three router clients that share the config `web`. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { connectRouter, formatPosition } from '../../../../messaging/index.js';
+import { type ConfigHandler, connectRouter, formatPosition } from '../../../../messaging/index.js';
 import { callQuorate } from '../../../support/cli.js';
 import { startCluster } from '../../../support/cluster.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
@@ -22,7 +22,7 @@ export const fleet = (port: number): string =>
     ...routersWith('configs: [web]'),
   );
 
-export async function startPolicyFleet(controllers: number) {
+export async function startPolicyFleet(controllers: number, more: Pick<ConfigHandler, 'health'> = {}) {
   const cluster = await startCluster({ controllers });
   const { api } = cluster;
   const quorate = (line: string) =>
@@ -37,7 +37,7 @@ export async function startPolicyFleet(controllers: number) {
         id,
         dataDirectory: temporaryDirectory(id),
       });
-      router.onConfig('web.v1', { apply: (data) => void ports.set(id, data?.['port']) });
+      router.onConfig('web.v1', { apply: (data) => void ports.set(id, data?.['port']), ...more });
       await router.whenLive();
       return router;
     }),
