@@ -106,15 +106,16 @@ export function repetitionText({ isWhole, message }: RepeatedChange): string {
 interface Attempt {
   readonly policy?: Pick<RolloutPolicy, 'retry'> | null;
   readonly retry?: boolean | undefined;
-  readonly stages: RolloutPlan['stages'];
+  /** Absent if the change is written at once. */
+  readonly stages?: RolloutPlan['stages'];
   /** Whether a router is online, and does not report that it is unhealthy. */
-  readonly isWell: (router: string) => boolean;
+  readonly isWell?: (router: string) => boolean;
 }
 
 /** While a router has not recovered from a change, the next attempt must begin with routers that had it already. */
 export function repetitionRefusal(
   repeated: RepeatedChange | undefined,
-  { policy, retry, stages, isWell }: Attempt,
+  { policy, retry, stages = [], isWell }: Attempt,
 ): QuorateError | null {
   if (repeated === undefined) return null;
   const refusal = (rule: string, remedy: string) =>
@@ -126,7 +127,7 @@ export function repetitionRefusal(
       'the rollout policy lets only an operator retry it',
       'If the cause was elsewhere, run the command once with `--retry-failed`.',
     );
-  const harmed = repeated.failedOn.filter((id) => !isWell(id) && stages.some((stage) => stage.includes(id)));
+  const harmed = repeated.failedOn.filter((id) => !isWell?.(id) && stages.some((stage) => stage.includes(id)));
   if (harmed.length === 0 || stages[0]?.every((id) => exposedTo(repeated).includes(id))) return null;
   return refusal(
     `it must first pass on ${namesText(harmed, harmed.length)}, now offline or unhealthy`,

@@ -69,6 +69,17 @@ test.serial('a change that was undone needs a retry, and gets no fresh canary wh
   await t.throwsAsync(start('edge-1', { bakeMs: 1 }), { ...refused, message: /was aborted.*only an operator/ });
   const apply = `apply -f ${fleet(81)} --applyset fleet --until-stage 1`;
   t.regex((await quorate(apply)).stderr, /--retry-failed/);
+  await api.request('model.create', {
+    kind: 'config',
+    id: 'copy',
+    name: 'copy',
+    spec: { type: 'web.v1', ...write.patch.spec },
+  });
+  const move = `apply -f ${fileOf('{kind: router, id: edge-2, name: edge-2, spec: {configs: [copy]}}')} --stages none --dry-run`;
+  for (const unstaged of [move, 'model update router edge-2 --set configs=[copy]'])
+    t.regex((await quorate(unstaged)).stderr, /--retry-failed/);
+  t.is((await quorate(`${move} --retry-failed`)).code, 0);
+  await api.request('model.delete', { kind: 'config', id: 'copy' });
   const retried = await quorate(`${apply} --retry-failed`);
   t.regex(retried.stdout, /tried before.*is paused/s, retried.stderr);
   await routers[0]?.close();

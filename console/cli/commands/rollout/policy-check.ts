@@ -4,6 +4,7 @@ import { QuorateError } from '../../../../messaging/errors.js';
 import { configIdsOf } from '../../../../messaging/kinds/config.js';
 import { nameKey } from '../../../../messaging/model/entity-key.js';
 import { limitedRouters } from '../../../../messaging/policy/allowance.js';
+import { type ModelChange, repeatedChange, repetitionRefusal } from '../../../../messaging/policy/failed-changes.js';
 import { afterWrites, type PendingWrite } from '../../../../messaging/policy/pending-writes.js';
 import { namesText } from '../../../../messaging/rollout.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
@@ -26,6 +27,7 @@ export const overrideSetting = understoodSetting(
 interface Given {
   readonly cluster: string;
   readonly overridePolicy?: string | undefined;
+  readonly retry?: boolean;
 }
 
 export class PolicyCheck {
@@ -33,12 +35,12 @@ export class PolicyCheck {
   readonly policy: CurrentPolicy | null;
   readonly #context: CommandContext;
   readonly #client: ApiClient;
-  readonly #cluster: string;
+  readonly #given: Given;
 
-  private constructor(context: CommandContext, client: ApiClient, cluster: string, policy: CurrentPolicy | null) {
+  private constructor(context: CommandContext, client: ApiClient, given: Given, policy: CurrentPolicy | null) {
     this.#context = context;
     this.#client = client;
-    this.#cluster = cluster;
+    this.#given = given;
     this.policy = policy;
   }
 
@@ -50,20 +52,20 @@ export class PolicyCheck {
     about: NodeStatus | readonly { readonly kind: string }[],
   ): Promise<PolicyCheck> {
     if (given.overridePolicy !== undefined || !('gates' in about || about.some(isLimitedKind)))
-      return new PolicyCheck(context, client, given.cluster, null);
+      return new PolicyCheck(context, client, given, null);
     const leader = 'gates' in about ? about : await client.request('status.get', {}, { node: 'leader' });
-    return new PolicyCheck(context, client, given.cluster, await readPolicy(client, leader));
+    return new PolicyCheck(context, client, given, await readPolicy(client, leader));
   }
 
   /**
    * Warns if the change stops several online routers, and returns them.
    * @throws QuorateError `policy-violation`
    */
-  async ofChange({
-    before,
-    after,
-  }: Readonly<Record<'before' | 'after', readonly Entity[]>>): Promise<readonly string[]> {
-    const { policy } = this;
+  async ofChange({ before, after }: ModelChange): Promise<readonly string[]> {
+    const [{ policy }, { retry }] = [this, this.#given];
+    const last = policy?.retry === 'manual' ? (await this.#client.request('rollout.get', {})).rollout : null;
+    const repetition = repetitionRefusal(repeatedChange(last?.failures ?? [], { before, after }), { policy, retry });
+    if (repetition !== null) throw repetition;
     if (limitedRouters(before, after).length < (policy === null ? 2 : 1)) return [];
     const routers = await settledRouters(this.#client);
     const impact = impactOf({ before, after, policy, routers });
@@ -73,7 +75,7 @@ export class PolicyCheck {
       : ' An offline router may still serve, so it counts for a day.';
     if (refusal !== null && policy !== null)
       throw new QuorateError('policy-violation', refusal.message, {
-        remedy: `Nothing was changed.${note} ${this.#wayOut(impact, policy, after)}\nIn an emergency, add \`${shellOption('i-understand', this.#cluster)}\`, which writes the whole change at once.`,
+        remedy: `Nothing was changed.${note} ${this.#wayOut(impact, policy, after)}\nIn an emergency, add \`${shellOption('i-understand', this.#given.cluster)}\`, which writes the whole change at once.`,
         details: { ...refusal.details, stopped: stopped.length },
       });
     if (stopped.length < 2) return [];
@@ -90,7 +92,7 @@ export class PolicyCheck {
     if (this.policy === null ? risky.filter(({ kind }) => kind === 'router').length < 2 : risky.length === 0) return [];
     const routers = await allOfKind(this.#client, 'router');
     // A leader of 0.2.0 does not know the kind `config`.
-    const hasConfigs = routers.some((router) => configIdsOf(router).length > 0);
+    const hasConfigs = this.policy !== null || routers.some((router) => configIdsOf(router).length > 0);
     const before = [...routers, ...(hasConfigs ? await allOfKind(this.#client, 'config') : [])];
     const ids = new Map(before.map((entity) => [nameKey(entity), entity.id]));
     const resolved = writes.map((write) =>
