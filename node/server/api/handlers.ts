@@ -229,7 +229,7 @@ export function createHandlers(
       const { after, limit } = params;
       return () => {
         const routers = service.routers(after, limit + 1);
-        const provisional = !service.reports.presence.census.isComplete || undefined;
+        const provisional = !service.reports.presence.isSettled || undefined;
         return { routers: routers.slice(0, limit), more: routers.length > limit, provisional };
       };
     },

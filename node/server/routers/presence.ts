@@ -286,8 +286,14 @@ export class Presence {
     }
   }
 
-  get census(): Pick<Census, 'isUnknown' | 'isComplete'> {
+  get census(): Pick<Census, 'isUnknown'> {
     return this.#liveness.census;
+  }
+
+  /** False while a router that this member may have missed has not had the time to speak. */
+  get isSettled(): boolean {
+    const isAwaited = (seen: Seen): boolean => seen.recalled && this.#liveness.presenceOf(seen) === 'unheard';
+    return this.#liveness.census.isComplete && !this.#routers.values().some(isAwaited);
   }
 
   register(router: string): void {

@@ -67,7 +67,7 @@ export class RouterReports {
     return (await this.#options.directed?.untouchedBy(changes)) ?? new Set();
   }
 
-  get presence(): Pick<Presence, 'online' | 'mayBeOnline' | 'ask' | 'census'> {
+  get presence(): Pick<Presence, 'online' | 'mayBeOnline' | 'ask' | 'census' | 'isSettled'> {
     return this.#options.presence;
   }
 

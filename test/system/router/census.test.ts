@@ -67,9 +67,27 @@ test('after a start, only silent routers are asked, and they are unknown until t
   hear('usual');
   t.deepEqual(run(8).flat(), ['metered', 'absent']);
   hear('metered', metered);
-  t.deepEqual([presence.mayBeOnline('absent'), presence.census.isComplete], [true, false]);
+  t.deepEqual([presence.mayBeOnline('absent'), presence.isSettled], [true, false]);
   t.deepEqual(run(100).flat(), ['absent', 'absent']);
-  t.deepEqual([presence.mayBeOnline('absent'), presence.census.isComplete, presence.known], [false, true, 2]);
+  t.deepEqual([presence.mayBeOnline('absent'), presence.isSettled, presence.known], [false, true, 2]);
+});
+
+test('after a restart, the list is provisional until each stored router is heard or overdue', (t) => {
+  const ids = ['early', 'late'];
+  for (const [heard, settledAfterSeconds] of [
+    [ids, 0],
+    [['early'], 5],
+  ] as const) {
+    const { presence, run, hear } = controllerOf(
+      ids,
+      ids.map((id) => ({ id, version: '', heardAt: Date.now() })),
+    );
+    run(3);
+    t.false(presence.isSettled);
+    for (const id of heard) hear(id);
+    run(settledAfterSeconds);
+    t.true(presence.isSettled);
+  }
 });
 
 test('a new leader asks the routers that are not online, and a member that reconnects also the quiet ones', (t) => {
