@@ -11,14 +11,13 @@ import type { CurrentPolicy, PolicyView, RolloutPolicy } from '../../../messagin
 import { failedChangeSchema, type RolloutPlan, type StagedRollout } from '../../../messaging/schemas/stages.js';
 import { countOf, parseStages } from '../../../messaging/stage-sizes.js';
 import { unlessPaused } from '../../member/callers/pause.js';
-import { type RequestContext, readBarrier } from '../../member/callers/requests.js';
+import { propose, type RequestContext, readBarrier } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
-import type { ProposalOutcome, Replica } from '../../member/replica.js';
+import type { Replica } from '../../member/replica.js';
 import {
   allowanceAt,
   configsOf,
   type EntityCommand,
-  encodeCommand,
   isGateRaised,
   limitedBy,
   type ModelStore,
@@ -68,13 +67,10 @@ export class PolicyGuard {
     await readBarrier(replica);
     requirePolicyGates(policy, (gate) => isGateRaised(model, gate));
     if (policyChanges(model).some((change) => change.requestId === requestId)) return this.view();
-    const data = encodeCommand({ type: 'policy.put', change: { requestId, at: clock.now(), by: from, policy } });
-    const proposed = await new Promise<ProposalOutcome>((resolve) =>
-      unlessPaused(replica, model).propose(data, resolve),
-    );
-    if (!proposed.ok) throw proposed.error;
+    const change = { requestId, at: clock.now(), by: from, policy };
+    const { index } = await propose(unlessPaused(replica, model), { type: 'policy.put', change });
     events.cluster('rollout.policy.changed', {
-      index: proposed.entry.index,
+      index,
       message:
         policy === null
           ? `${from} cleared the rollout policy`

@@ -28,18 +28,9 @@ import {
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { unlessPaused } from '../../member/callers/pause.js';
-import { readBarrier, refusalOf } from '../../member/callers/requests.js';
+import { propose, readBarrier, refusalOf } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
-import type { ProposalOutcome } from '../../member/replica.js';
-import {
-  encodeCommand,
-  isGateRaised,
-  type ModelStore,
-  policyOf,
-  positionOfRow,
-  rolloutKey,
-  writerOf,
-} from '../../model/index.js';
+import { isGateRaised, type ModelStore, policyOf, positionOfRow, rolloutKey, writerOf } from '../../model/index.js';
 import { changesBack, firstOf, metaOf } from '../changes/past-changes.js';
 import type { EventPublisher } from '../publish/events.js';
 import { earlyWith, unhealthyWith, withCanaries } from './canaries.js';
@@ -407,17 +398,13 @@ export class StagedRollouts {
 
   async #put({ replica }: LeaderContext, rollout: StagedRollout, plan: RolloutPlan | null): Promise<StagedRollout> {
     const before = this.#record();
-    const data = encodeCommand({ type: 'rollout.put', rollout, plan });
-    const proposed = await new Promise<ProposalOutcome>((resolve) =>
-      unlessPaused(replica, this.#storage.model).propose(data, resolve),
-    );
-    if (!proposed.ok) throw proposed.error;
-    if (proposed.entry.outcome.type !== 'rollout') throw refusalOf(proposed.entry.outcome);
+    const entry = await propose(unlessPaused(replica, this.#storage.model), { type: 'rollout.put', rollout, plan });
+    if (entry.outcome.type !== 'rollout') throw refusalOf(entry.outcome);
     const stored = this.#named(rollout.id);
     const event = rolloutEventOf(before, stored);
     if (event !== null)
       this.#events.cluster(event.type, {
-        index: proposed.entry.index,
+        index: entry.index,
         rollout: { id: stored.id, stage: stored.stage, stages: stored.stages.length },
         message: event.message,
       });
