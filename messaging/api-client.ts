@@ -4,10 +4,10 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { z } from 'zod';
-import { type Attempt, Batches } from './api-batches.js';
+import { type Attempt, Batches } from './api/batches.js';
+import { isUncertainAfter, mayBeDone } from './api/may-be-done.js';
 import { isRetryable, QuorateError, toQuorateError, validate } from './errors.js';
 import { newRequestId } from './identifiers.js';
-import { isUncertainAfter, mayBeDone } from './may-be-done.js';
 import { asRequestError, NatsEvents } from './nats/connection.js';
 import type { Msg, NatsConnection } from './nats/legacy-v2-connection.js';
 import { protocolVersion } from './protocol.js';

@@ -15,7 +15,6 @@ export {
   parseJson,
   type RequestOptions,
 } from './api-client.js';
-export { byKindAndId, canonicalJson, EntityHash, entitiesSha256, hashedText } from './entity-hash.js';
 export {
   type ErrorCode,
   errorCodes,
@@ -58,7 +57,17 @@ export {
   type HashGroup,
   type ModelComparison,
   minorityOf,
-} from './model-comparison.js';
+} from './model/comparison.js';
+export { byKindAndId, canonicalJson, EntityHash, entitiesSha256, hashedText } from './model/entity-hash.js';
+export {
+  attributesOf,
+  type PolicySide,
+  policySides,
+  type Selection,
+  type Semantic,
+  selectionOf,
+  selects,
+} from './model/selection.js';
 export {
   asRequestError,
   type ConnectionOptions,
@@ -74,6 +83,14 @@ export {
   type Service,
   type Subscription,
 } from './nats/legacy-v2-connection.js';
+export {
+  isMoreUpToDate,
+  type KeptByRecovery,
+  keptByRecovery,
+  type RecoveryView,
+  type Survivor,
+  viewOfRecovery,
+} from './operations/recovery.js';
 export {
   comparable,
   formatPosition,
@@ -114,15 +131,7 @@ export {
   type WireEntry,
   type WireOutcome,
 } from './raft-codec.js';
-export {
-  isMoreUpToDate,
-  type KeptByRecovery,
-  keptByRecovery,
-  type RecoveryView,
-  type Survivor,
-  viewOfRecovery,
-} from './recovery.js';
-export { type ApplyState, applyStateOf, hasReached, rolloutText } from './rollout.js';
+export { type ApplyState, applyStateOf, hasReached, rolloutText } from './rollout/reports.js';
 export {
   type ApplyHandler,
   type ConfigContext,
@@ -321,15 +330,6 @@ export {
   type SilentMember,
   silentMemberSchema,
 } from './schemas/status.js';
-export {
-  attributesOf,
-  type PolicySide,
-  policySides,
-  type Selection,
-  type Semantic,
-  selectionOf,
-  selects,
-} from './selection.js';
 export {
   anyControllerQueue,
   isOwnInbox,

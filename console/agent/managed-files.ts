@@ -6,8 +6,8 @@
 import { existsSync, statSync } from 'node:fs';
 import { blame } from '../../messaging/router/config/blame.js';
 import type { ApplyCall } from '../../messaging/router/config/config-handler.js';
+import { changedPartKeys, partKeys } from '../../messaging/router/config/data-by-type.js';
 import { noConfig } from '../../messaging/router/config/guard-state.js';
-import { changedPartKeys, partKeys } from '../../messaging/router/config/parts.js';
 import type { RouterLogCodeName } from '../../messaging/router/log-codes.js';
 import { SerialQueue } from '../../messaging/util/serial-queue.js';
 import { systemFailureOf } from '../../messaging/util/system-errors.js';

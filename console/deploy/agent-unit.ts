@@ -1,6 +1,6 @@
 /** The changes to the router's unit that an agent needs, because it writes other programs' files and runs commands. */
 import { dirname } from 'node:path';
-import { fail } from '../../messaging/finding.js';
+import { fail } from '../../messaging/operations/finding.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
 
 export interface AgentInstallation {

@@ -4,7 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
-import { fail, ok, warn } from '../../messaging/finding.js';
+import { fail, ok, warn } from '../../messaging/operations/finding.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
 import type { Bundle } from './bundle.js';
 import * as at from './layout.js';

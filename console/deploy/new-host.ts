@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { fail, ok } from '../../messaging/finding.js';
+import { fail, ok } from '../../messaging/operations/finding.js';
 import { versionRangeSchema } from '../../messaging/protocol.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
 import { parseOrUndefined } from '../../messaging/util/atomic-file.js';

@@ -1,7 +1,7 @@
 /** Chooses the paths by which units name Node and nats-server, and notices when another program is behind them. */
 import { accessSync, closeSync, constants, openSync, readlinkSync, readSync, realpathSync, statSync } from 'node:fs';
 import { delimiter, dirname, join, resolve } from 'node:path';
-import { fail } from '../../messaging/finding.js';
+import { fail } from '../../messaging/operations/finding.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
 import { systemFolders } from './system.js';
 

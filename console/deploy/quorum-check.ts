@@ -1,8 +1,8 @@
 /** Judges whether the cluster keeps its quorum while a host is stopped. All functions are pure. */
 import { toQuorateError } from '../../messaging/errors.js';
-import { fail, ok, warn } from '../../messaging/finding.js';
 import { configurationOf } from '../../messaging/health/members.js';
 import { majoritiesOf, spareVoters, spareVotersWithout } from '../../messaging/health/voters.js';
+import { fail, ok, warn } from '../../messaging/operations/finding.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
 import type { ConfigurationView } from '../../messaging/schemas/status.js';
 import { inOrder } from '../../messaging/util/words.js';

@@ -2,8 +2,8 @@
 
 import { createApiClient } from '../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
-import { ok, warn } from '../../messaging/finding.js';
 import { openConnection } from '../../messaging/nats/connection.js';
+import { ok, warn } from '../../messaging/operations/finding.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { subjectsOf } from '../../messaging/subjects.js';

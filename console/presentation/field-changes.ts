@@ -1,6 +1,7 @@
 /** The differences between two versions of an entity, field by field. Pure. */
-import { canonicalJson } from '../../messaging/entity-hash.js';
+
 import { isJsonMap, shortened } from '../../messaging/kinds/document.js';
+import { canonicalJson } from '../../messaging/model/entity-hash.js';
 import { ownValue } from '../../messaging/model/patch.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 

@@ -4,7 +4,7 @@ import { worstFirst } from '../../messaging/health/judge.js';
 import { type ClusterFacts, isFresh, leaderOf } from '../../messaging/health/members.js';
 import type { Reason } from '../../messaging/health/reasons.js';
 import { formatPosition } from '../../messaging/position.js';
-import { namesText, reasonsText } from '../../messaging/rollout.js';
+import { namesText, reasonsText } from '../../messaging/rollout/reports.js';
 import type { Rejections } from '../../messaging/schemas/rollout.js';
 import type { RolloutSummary } from '../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';

@@ -1,8 +1,8 @@
 /** Describes a staged rollout, for the command line and the console. Pure. */
 
-import { policyText } from '../../messaging/policy/settings.js';
-import { excusedText } from '../../messaging/report-verdict.js';
-import { outcomeText } from '../../messaging/rollout.js';
+import { excusedText } from '../../messaging/rollout/report-verdict.js';
+import { outcomeText } from '../../messaging/rollout/reports.js';
+import { policyText } from '../../messaging/rollout-policy/settings.js';
 import type { StagedRollout, StageProgress } from '../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { formatDuration } from '../../messaging/util/words.js';

@@ -1,7 +1,7 @@
 /** Asks the leader to drive a rollout, and follows it. */
 import type { ApiClient } from '../../messaging/api-client.js';
 import { toQuorateError } from '../../messaging/errors.js';
-import { isRefusedWrite, refuseHalted } from '../../messaging/report-verdict.js';
+import { isRefusedWrite, refuseHalted } from '../../messaging/rollout/report-verdict.js';
 import { earlyRouters, isPaused, isUnfinished, type StagedRollout } from '../../messaging/schemas/stages.js';
 import { driveStage, failRollout } from './client-drive.js';
 import { type DriveEvent, type DriveOptions, endedElsewhereError, requestTimeoutMs } from './drive-options.js';

@@ -1,10 +1,10 @@
 /** Plans the rollout of updates that an operator has made by hand, on the command line or in the console. */
 import { createHash } from 'node:crypto';
 import type { ApiClient } from '../../messaging/api-client.js';
-import { canonicalJson } from '../../messaging/entity-hash.js';
 import { withoutNext } from '../../messaging/kinds/config.js';
+import { canonicalJson } from '../../messaging/model/entity-hash.js';
 import { entityKey } from '../../messaging/model/entity-key.js';
-import { afterWrites, type PendingWrite } from '../../messaging/policy/pending-writes.js';
+import { afterWrites, type PendingWrite } from '../../messaging/rollout-policy/pending-writes.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
 import { entityRules } from '../model-files/cluster/entity-rules.js';

@@ -1,6 +1,6 @@
 import type { ApiClient } from '../../messaging/api-client.js';
 import type { Position } from '../../messaging/position.js';
-import { hasFailed, type Judgement, judgeReports, type Verdict } from '../../messaging/report-verdict.js';
+import { hasFailed, type Judgement, judgeReports, type Verdict } from '../../messaging/rollout/report-verdict.js';
 import type { ReportSummary } from '../../messaging/schemas/rollout.js';
 import { type Baseline, ReportReader } from './older-leader.js';
 import { pollReports, type ReportPolling } from './poll-reports.js';

@@ -1,16 +1,16 @@
 /** Applies the rollout policy before a command's first write, with the rules that the cluster enforces. */
 import type { ApiClient } from '../../messaging/api-client.js';
 import { QuorateError } from '../../messaging/errors.js';
-import { admitRollout, isWellIn, type ProposedRollout } from '../../messaging/policy/admission.js';
+import { handlesType, ignoresSuccessor } from '../../messaging/rollout/reports.js';
+import { routerEffects } from '../../messaging/rollout/router-effects.js';
+import { admitRollout, isWellIn, type ProposedRollout } from '../../messaging/rollout-policy/admission.js';
 import {
   type AffectedRouters,
   affectedRouters,
   allowanceRefusal,
   isInService,
-} from '../../messaging/policy/allowance.js';
-import { repeatedChange, repetitionRefusal } from '../../messaging/policy/failed-changes.js';
-import { handlesType, ignoresSuccessor } from '../../messaging/rollout.js';
-import { routerEffects } from '../../messaging/router-effects.js';
+} from '../../messaging/rollout-policy/allowance.js';
+import { repeatedChange, repetitionRefusal } from '../../messaging/rollout-policy/failed-changes.js';
 import type { CurrentPolicy } from '../../messaging/schemas/rollout-policy.js';
 import type { RouterView } from '../../messaging/schemas/router.js';
 import type { FailedChange } from '../../messaging/schemas/stages.js';

@@ -1,6 +1,7 @@
 /** Words that the refusals of the planner and of the rollout policy share. Pure. */
-import { routersById } from '../../messaging/policy/allowance.js';
-import { namesText } from '../../messaging/rollout.js';
+
+import { namesText } from '../../messaging/rollout/reports.js';
+import { routersById } from '../../messaging/rollout-policy/allowance.js';
 import { formatDuration, plural } from '../../messaging/util/words.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 

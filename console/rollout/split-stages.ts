@@ -1,14 +1,14 @@
 /** Splits the stages that lack a canary, or would break `--spread` or the policy: some of their routers go first. Pure. */
 import { QuorateError } from '../../messaging/errors.js';
-import { type Fleet, type Groups, idsOf, reachedBy, unspreadGroups } from '../../messaging/policy/admission.js';
-import { isInService } from '../../messaging/policy/allowance.js';
-import { type Untried, untriedIn } from '../../messaging/policy/untried.js';
-import { namesText } from '../../messaging/rollout.js';
+import { namesText } from '../../messaging/rollout/reports.js';
+import { parseStages, type StageSize } from '../../messaging/rollout/stage-sizes.js';
+import { type Fleet, type Groups, idsOf, reachedBy, unspreadGroups } from '../../messaging/rollout-policy/admission.js';
+import { isInService } from '../../messaging/rollout-policy/allowance.js';
+import { type Untried, untriedIn } from '../../messaging/rollout-policy/untried.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { CurrentPolicy } from '../../messaging/schemas/rollout-policy.js';
 import type { RouterView } from '../../messaging/schemas/router.js';
 import { stagesMax } from '../../messaging/schemas/stages.js';
-import { parseStages, type StageSize } from '../../messaging/stage-sizes.js';
 
 export interface FleetChange {
   /** The whole model before and after the change. */

@@ -1,5 +1,5 @@
 import * as z from 'zod';
-import { type PolicySide, policySides } from '../selection.js';
+import { type PolicySide, policySides } from '../model/selection.js';
 import { defineKind, type EntityReference, roles } from './kind.js';
 
 export const policyKind = defineKind({

@@ -1,6 +1,6 @@
 /** The keywords of JSON Schema that Quorate adds to Ajv, or replaces in it. */
 import { _, type Ajv, type FuncKeywordDefinition, Name } from 'ajv';
-import { canonicalJson } from '../entity-hash.js';
+import { canonicalJson } from '../model/entity-hash.js';
 import { shortened } from './document.js';
 
 /** Keywords that check nothing themselves: those of later drafts, and the hints that editors read. */

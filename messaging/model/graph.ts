@@ -19,7 +19,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { configIdsOf, typeOfConfig } from '../kinds/config.js';
 import type { Entity } from '../schemas/model.js';
-import { attributesOf, type PolicySide, policySides, selectionOf } from '../selection.js';
+import { attributesOf, type PolicySide, policySides, selectionOf } from './selection.js';
 import { parentsOf, type Step, type Vertex, Vertices } from './vertices.js';
 
 const joinedSides = ['serviceRoles', 'identityRoles'] as const;

@@ -2,8 +2,9 @@
  * Patches of entities: applying one, and computing the one between two states. Users choose the keys of these maps, so
  * a key such as `constructor` is never looked up in a map's prototype.
  */
-import { canonicalJson } from '../entity-hash.js';
+
 import type { Entity, EntityPatch } from '../schemas/model.js';
+import { canonicalJson } from './entity-hash.js';
 
 /** The fields of an entity that an operator sets. The state machine sets versions and times. */
 export type Content = Pick<Entity, 'name' | 'tags' | 'spec'>;

@@ -5,13 +5,14 @@
  * Every member records a refusal in its journal, so the order of the checks and their messages must not differ between
  * versions that can run in one cluster.
  */
-import { canonicalJson } from '../entity-hash.js';
+
 import type { ErrorCode } from '../errors.js';
 import { configIdsOf, typeOfConfig } from '../kinds/config.js';
 import { findKind } from '../kinds/index.js';
 import type { EntityReference, Spec } from '../kinds/kind.js';
 import { tagsMax } from '../kinds/labels.js';
 import type { Entity } from '../schemas/model.js';
+import { canonicalJson } from './entity-hash.js';
 
 export interface ModelLookup {
   get(kind: string, id: string): Entity | undefined;

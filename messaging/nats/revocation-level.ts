@@ -5,7 +5,7 @@
  * counts the revoked keys: the revocation level. A server that accepts the witness with the issue time N therefore has
  * a level below N. The witness is derived from the routers' signing key, which the controllers already hold.
  */
-import { isRevoked } from '../key-register.js';
+import { isRevoked } from '../registers/key-register.js';
 import type { KeyEntry } from '../schemas/keys.js';
 import { formatCreds } from './creds.js';
 import { deriveUserKey, type KeyPair, publicKeyOf, signJwt } from './nkeys.js';

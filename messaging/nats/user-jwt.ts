@@ -1,7 +1,7 @@
 /** Signs the JWTs of users for NATS's operator mode. The signing key's scope in the account decides what a user may do. */
 import { encodeUser } from '@nats-io/jwt';
 import { isIdentifier } from '../identifiers.js';
-import { firstOrder, type KeyOrder } from '../key-register.js';
+import { firstOrder, type KeyOrder } from '../registers/key-register.js';
 import { type KeyEntry, keyEntrySchema } from '../schemas/keys.js';
 import { speakerTag, userClaimsOf } from './creds.js';
 import { isJwtSignedBy, signerOf } from './nkeys.js';

@@ -1,7 +1,7 @@
 /** The router's copy of the model in memory. The client changes it; applications read it through {@link ModelView}. */
 
-import { entitiesSha256 } from '../entity-hash.js';
-import { RunningSum } from '../entity-sum.js';
+import { entitiesSha256 } from '../model/entity-hash.js';
+import { RunningSum } from '../model/entity-sum.js';
 import { isSamePosition, type Position } from '../position.js';
 import type { Entity } from '../schemas/model.js';
 import type { ModelReport, ModelSum } from '../schemas/router.js';

@@ -1,7 +1,7 @@
 /** Directed delivery: the messages with which a router receives only the changes of its own part of the model. */
 import { hash } from 'node:crypto';
 import * as z from 'zod';
-import { historyMarkSchema } from '../history-mark.js';
+import { historyMarkSchema } from '../history/mark.js';
 import { identifierSchema } from '../identifiers.js';
 import { positionSchema } from '../position.js';
 import { messageVersionSchema, type VersionRange } from '../protocol.js';

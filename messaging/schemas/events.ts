@@ -4,7 +4,7 @@
  * `event_id` where an event has no position.
  */
 import * as z from 'zod';
-import { historyLinkSchema } from '../history-mark.js';
+import { historyLinkSchema } from '../history/mark.js';
 import { positionSchema, timelineSchema } from '../position.js';
 import { messageVersionSchema } from '../protocol.js';
 import { entitySchema } from './model.js';

@@ -1,6 +1,6 @@
 /** Entities of the model on the wire. The controllers check what a kind's `spec` must contain. */
 import * as z from 'zod';
-import { historyLinkSchema } from '../history-mark.js';
+import { historyLinkSchema } from '../history/mark.js';
 import { positionSchema } from '../position.js';
 
 export const entityKindSchema = z.string().regex(/^[a-z][a-zA-Z]{0,31}$/, 'is not a kind of entity');

@@ -5,7 +5,7 @@ import { basename, join } from 'node:path';
 import type { ApiClient } from '../api-client.js';
 import { validate } from '../errors.js';
 import { identifierSchema } from '../identifiers.js';
-import { rolloutText } from '../rollout.js';
+import { rolloutText } from '../rollout/reports.js';
 import { uploadChunkBytesMax } from '../schemas/api.js';
 import type { EntityDraft } from '../schemas/model.js';
 import type { Rollout } from '../schemas/rollout.js';

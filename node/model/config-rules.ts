@@ -6,8 +6,8 @@
  * has been replaced in the meantime.
  */
 import { createHash } from 'node:crypto';
-import { canonicalJson } from '../../messaging/entity-hash.js';
 import { typeOfConfig } from '../../messaging/kinds/config.js';
+import { canonicalJson } from '../../messaging/model/entity-hash.js';
 import type { Refusal } from '../../messaging/model/rules.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import { type EntityCommand, subjectOf } from './commands.js';

@@ -1,7 +1,7 @@
 /** Creates, updates and deletes entities. Each function returns the change to record, or the refusal. */
 import { hash } from 'node:crypto';
-import { canonicalJson } from '../../messaging/entity-hash.js';
 import { findKind, type KindDefinition } from '../../messaging/kinds/index.js';
+import { canonicalJson } from '../../messaging/model/entity-hash.js';
 import { merge, ownValue, patched } from '../../messaging/model/patch.js';
 import {
   checkDeletion,

@@ -8,8 +8,8 @@
  * transaction on a second connection.
  */
 import { createHash, type Hash } from 'node:crypto';
-import { canonicalJson, EntityHash } from '../../messaging/entity-hash.js';
 import type { FeatureGate } from '../../messaging/feature-gates.js';
+import { canonicalJson, EntityHash } from '../../messaging/model/entity-hash.js';
 import { everyEntity } from './every-entity.js';
 import { byCodeUnit, type ModelStore, type RecordBucket } from './store.js';
 

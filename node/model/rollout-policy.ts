@@ -4,8 +4,8 @@
  */
 import type { QuorateError } from '../../messaging/errors.js';
 import { configIdsOf } from '../../messaging/kinds/config.js';
-import { allowanceRefusal, limitedRouters } from '../../messaging/policy/allowance.js';
-import { afterWrites, type PendingWrite } from '../../messaging/policy/pending-writes.js';
+import { allowanceRefusal, limitedRouters } from '../../messaging/rollout-policy/allowance.js';
+import { afterWrites, type PendingWrite } from '../../messaging/rollout-policy/pending-writes.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import type { Allowance, PolicyChange, RolloutPolicy } from '../../messaging/schemas/rollout-policy.js';
 import { type EntityCommand, type RolloutPutCommand, subjectOf } from './commands.js';

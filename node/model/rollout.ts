@@ -6,7 +6,7 @@
 import { revertIdPrefix } from '../../messaging/identifiers.js';
 import { configIdsOf } from '../../messaging/kinds/config.js';
 import { entityKey } from '../../messaging/model/entity-key.js';
-import { keyTags, retiredTag, revokedTag } from '../../messaging/revocation.js';
+import { keyTags, retiredTag, revokedTag } from '../../messaging/registers/revocation.js';
 import type { Entity } from '../../messaging/schemas/model.js';
 import { isUnfinished, type PlannedWrite, type StagedRollout } from '../../messaging/schemas/stages.js';
 import { type EntityCommand, type RolloutPutCommand, subjectOf } from './commands.js';

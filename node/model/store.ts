@@ -10,7 +10,7 @@
  * order.
  */
 
-import type { HistoryMark } from '../../messaging/history-mark.js';
+import type { HistoryMark } from '../../messaging/history/mark.js';
 import type { Entity, EntityPatch, IndexType, Member, Operation, Position, Timeline } from '../../messaging/index.js';
 import type { EntityReference } from '../../messaging/kinds/kind.js';
 import type { ModelLookup } from '../../messaging/model/rules.js';
@@ -346,4 +346,4 @@ export function asciiLowerCase(text: string): string {
   return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }
 
-export { byCodeUnit } from '../../messaging/entity-hash.js';
+export { byCodeUnit } from '../../messaging/model/entity-hash.js';

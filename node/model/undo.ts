@@ -2,7 +2,7 @@
  * Computes the commands that undo changes. An undo consists of ordinary entity commands, so the state machine validates
  * it like any other write, and an undo can itself be undone.
  */
-import { canonicalJson } from '../../messaging/entity-hash.js';
+import { canonicalJson } from '../../messaging/model/entity-hash.js';
 import { entityKey, nameKey } from '../../messaging/model/entity-key.js';
 import { type Content, patchBetween, patched } from '../../messaging/model/patch.js';
 import type { Entity } from '../../messaging/schemas/model.js';

@@ -6,8 +6,8 @@
  * copying files) is asynchronous and runs in a worker thread.
  */
 import type { QuorateError } from '../../messaging/errors.js';
-import type { AffectedRouters } from '../../messaging/policy/allowance.js';
 import type { IndexType, Timeline } from '../../messaging/position.js';
+import type { AffectedRouters } from '../../messaging/rollout-policy/allowance.js';
 import type { Operation } from '../../messaging/schemas/operations.js';
 import type { Member } from '../../messaging/schemas/status.js';
 import type { ModelMeta, ModelStore } from '../model/store.js';

@@ -18,7 +18,7 @@ import type {
   VersionRange,
   WorkflowParameters,
 } from '../../messaging/index.js';
-import type { AffectedRouters } from '../../messaging/policy/allowance.js';
+import type { AffectedRouters } from '../../messaging/rollout-policy/allowance.js';
 import type { Place } from '../../messaging/schemas/hosts.js';
 import type { restoreAnswerSchema } from '../member/transport/peer-messages.js';
 import type { RaisedGate } from '../model/index.js';

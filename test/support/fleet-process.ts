@@ -4,8 +4,8 @@
  */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { entitiesSha256 } from '../../messaging/entity-hash.js';
 import type { Entity, Position, RouterChange } from '../../messaging/index.js';
+import { entitiesSha256 } from '../../messaging/model/entity-hash.js';
 import { connectRouter, type RouterClient } from '../../messaging/router/client.js';
 import { type Counted, distinct, type FleetOrder, type FleetReport, type FleetSettings } from './fleet.js';
 import { differenceOf, partsOf } from './parts.js';

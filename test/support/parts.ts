@@ -1,8 +1,9 @@
 /** The simplest definition of a router's part of the model, as a reference for tests, the simulator and benchmarks. */
-import { byKindAndId, canonicalJson } from '../../messaging/entity-hash.js';
+
 import type { Entity, ModelView } from '../../messaging/index.js';
 import { configIdsOf, typeOfConfig } from '../../messaging/kinds/config.js';
-import { selectionOf, selects } from '../../messaging/selection.js';
+import { byKindAndId, canonicalJson } from '../../messaging/model/entity-hash.js';
+import { selectionOf, selects } from '../../messaging/model/selection.js';
 
 /** Returns a function that gives the part of a router, sorted by kind and id. */
 export function partsOf(entities: Iterable<Entity>): (router: string) => readonly Entity[] {

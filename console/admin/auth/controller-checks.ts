@@ -1,8 +1,9 @@
 /** The checks that run before a controller's current key is revoked. Pure. */
-import { fail, ok, warn } from '../../../messaging/finding.js';
+
 import { judgeHealth } from '../../../messaging/health/judge.js';
 import { type ClusterFacts, configurationOf, heard, membershipIn } from '../../../messaging/health/members.js';
 import { spareVoters, spareVotersWithout } from '../../../messaging/health/voters.js';
+import { fail, ok, warn } from '../../../messaging/operations/finding.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { listed, plural } from '../../../messaging/util/words.js';

@@ -8,7 +8,7 @@ import {
   isRevoked,
   isValidKey,
   mergeEntries,
-} from '../../../messaging/key-register.js';
+} from '../../../messaging/registers/key-register.js';
 import type { KeyEntry, KeyHolder } from '../../../messaging/schemas/keys.js';
 import type { Deployment, Identity, Leaf, Revocation } from './deployment.js';
 

@@ -1,8 +1,8 @@
 /** What the folder knows about the certificates on leaf nodes. A renewed one counts only when it is installed. */
 import { join } from 'node:path';
 import { dayMs } from '../../../messaging/health/limits.js';
-import { mergeHosts } from '../../../messaging/host-register.js';
 import { expiriesOf } from '../../../messaging/nats/expiry.js';
+import { mergeHosts } from '../../../messaging/registers/host-register.js';
 import type { HostEntry } from '../../../messaging/schemas/hosts.js';
 import { serverDays } from './certificate.js';
 import type { Deployment, Leaf } from './deployment.js';

@@ -4,7 +4,7 @@
  */
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { toQuorateError } from '../../../messaging/errors.js';
-import { revokedTag, tokenTag } from '../../../messaging/revocation.js';
+import { revokedTag, tokenTag } from '../../../messaging/registers/revocation.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 

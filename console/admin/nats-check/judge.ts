@@ -3,7 +3,6 @@
  * checks. This module is pure.
  */
 
-import { fail, ok, warn } from '../../../messaging/finding.js';
 import { dateOf } from '../../../messaging/health/certificates.js';
 import { certificateWarnDays, dayMs } from '../../../messaging/health/limits.js';
 import {
@@ -15,6 +14,7 @@ import {
   natsServerVersionMin,
 } from '../../../messaging/nats/needs.js';
 import type { ServerProbe } from '../../../messaging/nats/server-probe.js';
+import { fail, ok, warn } from '../../../messaging/operations/finding.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import { formatBytes, listed, plural } from '../../presentation/format.js';
 import type { NatsFacts, ServerFacts } from './facts.js';

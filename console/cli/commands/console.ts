@@ -1,6 +1,6 @@
 /** `quorate console`: the interactive console. */
 
-import type { StageSize } from '../../../messaging/stage-sizes.js';
+import type { StageSize } from '../../../messaging/rollout/stage-sizes.js';
 import { softwareVersion } from '../../../messaging/version.js';
 import type { Clusters, Origin } from '../../tui/state/clusters.js';
 import type { ProcessControl } from '../../tui/state/processes.js';

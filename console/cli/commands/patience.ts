@@ -2,9 +2,10 @@
  * Applies `--timeout` to requests that may take longer than that, such as the checks of a restore or the writes of an import. Such
  * a request waits only while the cluster shows signs of progress.
  */
+
+import { mayBeDone } from '../../../messaging/api/may-be-done.js';
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError } from '../../../messaging/errors.js';
-import { mayBeDone } from '../../../messaging/may-be-done.js';
 import { type ApiVerb, apiVerbs, takesLong } from '../../../messaging/schemas/api.js';
 
 /** How many times per timeout period to poll the status of the controller that is working on a request. */

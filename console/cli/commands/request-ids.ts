@@ -2,10 +2,11 @@
  * Request ids of commands. Every change is sent with an id, so a script that passes `--request-id` can safely repeat
  * the command. A change that was already made is not made again, and gets the same answer as the first time.
  */
+
+import { isUncertain, remedyOfCause } from '../../../messaging/api/may-be-done.js';
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { newRequestId, nthRequestId } from '../../../messaging/identifiers.js';
-import { isUncertain, remedyOfCause } from '../../../messaging/may-be-done.js';
 import { type ApiVerb, apiVerbs } from '../../../messaging/schemas/api.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
 

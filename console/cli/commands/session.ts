@@ -4,7 +4,7 @@ import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { ConnectionOptions, NatsConnection } from '../../../messaging/nats/connection.js';
 import { lackSentence, lacksOf } from '../../../messaging/nats/security.js';
-import { withClusterName } from '../../../messaging/policy/override-remedy.js';
+import { withClusterName } from '../../../messaging/rollout-policy/override-remedy.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
 import { listed } from '../../../messaging/util/words.js';

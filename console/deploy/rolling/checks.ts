@@ -1,7 +1,7 @@
 /** Decides whether an upgrade or a renewal may begin, and in which order it takes the hosts. All functions are pure. */
 import { X509Certificate } from 'node:crypto';
 import { featureGateNames, understandsGate } from '../../../messaging/feature-gates.js';
-import { fail, ok, warn } from '../../../messaging/finding.js';
+import { fail, ok, warn } from '../../../messaging/operations/finding.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';

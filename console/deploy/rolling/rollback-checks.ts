@@ -1,8 +1,9 @@
 /** Decides whether hosts may go back, and whether the cluster can bear their restarts. All functions are pure. */
-import { fail, ok, warn } from '../../../messaging/finding.js';
+
 import { isDrivenByDeploy } from '../../../messaging/health/operator-wait.js';
 import { hostsOfMembers } from '../../../messaging/health/places.js';
 import { spareVoters } from '../../../messaging/health/voters.js';
+import { fail, ok, warn } from '../../../messaging/operations/finding.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import { reservationPrefixes } from '../../../messaging/schemas/reservation.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';

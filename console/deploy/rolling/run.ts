@@ -1,7 +1,7 @@
 /** Checks the locked hosts of an upgrade or a renewal, and changes them one at a time. */
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { fail, warn } from '../../../messaging/finding.js';
 import { withRenewalIn } from '../../../messaging/nats/authority-renewal.js';
+import { fail, warn } from '../../../messaging/operations/finding.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
 import { inOrder, plural } from '../../../messaging/util/words.js';

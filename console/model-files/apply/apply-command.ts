@@ -8,7 +8,7 @@
  */
 import { createHash, randomBytes, randomInt } from 'node:crypto';
 import type { ApiClient } from '../../../messaging/api-client.js';
-import { canonicalJson } from '../../../messaging/entity-hash.js';
+import { canonicalJson } from '../../../messaging/model/entity-hash.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { WriteCommand } from '../cluster/run-writes.js';
 import type { ApplyOptions } from './apply-plan.js';

@@ -5,9 +5,9 @@
  */
 
 import * as z from 'zod';
-import { byKindAndId, entitiesSha256 } from '../../../messaging/entity-hash.js';
-import { historyMarkSchema } from '../../../messaging/history-mark.js';
+import { historyMarkSchema } from '../../../messaging/history/mark.js';
 import { isJsonMap } from '../../../messaging/kinds/document.js';
+import { byKindAndId, entitiesSha256 } from '../../../messaging/model/entity-hash.js';
 import { positionSchema } from '../../../messaging/position.js';
 import { type Entity, entitySchema } from '../../../messaging/schemas/model.js';
 import { compiled } from '../../../messaging/util/compiled-schema.js';
@@ -34,7 +34,7 @@ const headSchema = z.object({
   exportedAt: z.string(),
   softwareVersion: z.string(),
   counts: z.record(z.string(), z.int()),
-  /** Hash of all entities: see messaging/entity-hash.ts. */
+  /** Hash of all entities: see messaging/model/entity-hash.ts. */
   entitiesSha256: z.string(),
   /**
    * Set only in a model that a router has saved: the router's id, and whether the file contains the `whole` model or

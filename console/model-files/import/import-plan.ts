@@ -3,9 +3,10 @@
  * in id order and compared side by side, so neither is held in memory. Only the names in the file are kept, along with
  * the entities that are referred to or that conflict with the file.
  */
-import { canonicalJson } from '../../../messaging/entity-hash.js';
+
 import { toQuorateError } from '../../../messaging/errors.js';
 import { usesConfigs } from '../../../messaging/kinds/config.js';
+import { canonicalJson } from '../../../messaging/model/entity-hash.js';
 import { referencesOf } from '../../../messaging/model/rules.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { EntityRules } from '../cluster/entity-rules.js';

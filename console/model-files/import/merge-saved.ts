@@ -2,7 +2,7 @@
  * Merges the saved models of several routers. The newest file that covers an entity decides: it gives the entity's
  * version or, if it lacks an entity that its router would hold, shows that the older copy is outdated.
  */
-import { entitiesSha256 } from '../../../messaging/entity-hash.js';
+import { entitiesSha256 } from '../../../messaging/model/entity-hash.js';
 import { entityKey, nameKey } from '../../../messaging/model/entity-key.js';
 import { formatPosition } from '../../../messaging/position.js';
 import { contains, type Part, partOf } from '../../../messaging/router/sync/part.js';

@@ -1,7 +1,7 @@
 /** Recognises the format of a file to import, and reads it. */
 
-import { byKindAndId, EntityHash } from '../../../messaging/entity-hash.js';
 import { QuorateError } from '../../../messaging/errors.js';
+import { byKindAndId, EntityHash } from '../../../messaging/model/entity-hash.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { loadSchemaChecker } from '../cluster/entity-rules.js';

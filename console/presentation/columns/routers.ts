@@ -2,7 +2,7 @@
 import { staleAfterMs } from '../../../messaging/health/limits.js';
 import { type ClusterFacts, leaderOf } from '../../../messaging/health/members.js';
 import { comparable, type Position } from '../../../messaging/position.js';
-import { type ApplyState, applyStateOf, healthReasonOf } from '../../../messaging/rollout.js';
+import { type ApplyState, applyStateOf, healthReasonOf } from '../../../messaging/rollout/reports.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import { formatAge, formatDuration } from '../format.js';
 import type { Level } from '../tones.js';

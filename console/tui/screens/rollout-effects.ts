@@ -1,7 +1,7 @@
 /** Performs the effects of staged rollouts, with the planner and the driver that the command line uses. */
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { QuorateError } from '../../../messaging/errors.js';
-import { withClusterName } from '../../../messaging/policy/override-remedy.js';
+import { withClusterName } from '../../../messaging/rollout-policy/override-remedy.js';
 import { settledRouters } from '../../model-files/cluster/read-routers.js';
 import { inputOfEdits, stepsOfEdits, stepsOfUndo } from '../../rollout/edit-plan.js';
 import { planWithinPolicy, readFailures, readPolicy } from '../../rollout/policy.js';

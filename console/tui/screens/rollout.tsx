@@ -4,7 +4,7 @@ import { Box, useIsScreenReaderEnabled } from 'ink';
 import type { WireError } from '../../../messaging/errors.js';
 import { isWithoutHistory } from '../../../messaging/history/read.js';
 import { formatPosition } from '../../../messaging/position.js';
-import { excusedText } from '../../../messaging/report-verdict.js';
+import { excusedText } from '../../../messaging/rollout/report-verdict.js';
 import type { ReportSummary } from '../../../messaging/schemas/rollout.js';
 import {
   type EndedRollout,

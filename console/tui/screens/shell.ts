@@ -6,9 +6,9 @@
 
 import { homedir } from 'node:os';
 import type { ApiClient } from '../../../messaging/api-client.js';
-import { planChanged } from '../../../messaging/confirmed-plan.js';
 import { toQuorateError } from '../../../messaging/errors.js';
 import { type NatsConnection, NatsEvents } from '../../../messaging/nats/connection.js';
+import { planChanged } from '../../../messaging/operations/confirmed-plan.js';
 import type { QuorateEvent } from '../../../messaging/schemas/events.js';
 import { currentMoment } from '../../../messaging/util/steady-time.js';
 import { isReadOnly } from '../../admin/read-only.js';

@@ -10,9 +10,9 @@ import type {
   UndoPlan,
   WireError,
 } from '../../../messaging/index.js';
-import type { PendingWrite } from '../../../messaging/policy/pending-writes.js';
+import type { StageSize } from '../../../messaging/rollout/stage-sizes.js';
+import type { PendingWrite } from '../../../messaging/rollout-policy/pending-writes.js';
 import type { StagedRollout } from '../../../messaging/schemas/stages.js';
-import type { StageSize } from '../../../messaging/stage-sizes.js';
 import type { Moment } from '../../../messaging/util/steady-time.js';
 import type { Step as PlannedStep } from '../../model-files/apply/apply-plan.js';
 import type { EntityWrite, Reach } from '../../rollout/check-write.js';

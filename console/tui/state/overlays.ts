@@ -1,10 +1,10 @@
 /** The state of everything that covers a screen: help, palette, menus, and the dialogs that change something. */
 
-import type { PlanChange, ShownPlan } from '../../../messaging/confirmed-plan.js';
 import type { Entity, ParametersView, WireError, WorkflowParameters } from '../../../messaging/index.js';
+import type { PlanChange, ShownPlan } from '../../../messaging/operations/confirmed-plan.js';
+import type { StageSize } from '../../../messaging/rollout/stage-sizes.js';
 import type { ApiResult } from '../../../messaging/schemas/api.js';
 import type { StagedRollout } from '../../../messaging/schemas/stages.js';
-import type { StageSize } from '../../../messaging/stage-sizes.js';
 import type { Conflict } from '../../model-files/apply/merge-edit.js';
 import type { EntityDocument } from '../../model-files/formats/entity-document.js';
 import type { Reach } from '../../rollout/check-write.js';

@@ -11,11 +11,11 @@ import type {
   SnapshotView,
   WireError,
 } from '../../../messaging/index.js';
-import type { KeyState } from '../../../messaging/key-register.js';
+import type { KeyState } from '../../../messaging/registers/key-register.js';
+import type { StageSize } from '../../../messaging/rollout/stage-sizes.js';
 import type { KeyEntry } from '../../../messaging/schemas/keys.js';
 import type { Rejections, ReportSummary } from '../../../messaging/schemas/rollout.js';
 import type { RolloutView } from '../../../messaging/schemas/stages.js';
-import type { StageSize } from '../../../messaging/stage-sizes.js';
 import type { Moment } from '../../../messaging/util/steady-time.js';
 import type { EventRow } from '../../presentation/event-row.js';
 import type { Level } from '../../presentation/tones.js';

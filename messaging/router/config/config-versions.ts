@@ -13,8 +13,8 @@ import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
 import type { ModelView, RouterChange } from '../model-view.js';
 import { type ConfigRecord, type Content, contentOf } from './config-store.js';
+import { partOf } from './data-by-type.js';
 import { type ConfigTypes, effectiveConfig, effectiveData } from './effective-config.js';
-import { partOf } from './parts.js';
 import { hasSameData } from './variants.js';
 
 /** Null if the data is applied. Each failed attempt has its own object. */

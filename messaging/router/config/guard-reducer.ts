@@ -14,6 +14,7 @@ import { routerLimits as limits } from '../limits.js';
 import { blame, type Evidence } from './blame.js';
 import type { Content, Failure } from './config-store.js';
 import type { Outcome } from './config-versions.js';
+import { changedPartKeys } from './data-by-type.js';
 import { fallBack, fallbacksAfterChange, fallbacksAfterProbation } from './fallbacks.js';
 import {
   baseOf,
@@ -40,7 +41,6 @@ import {
   withRecord,
   withTriedWhileHealthy,
 } from './guard-state.js';
-import { changedPartKeys } from './parts.js';
 import { distinctFrom, hasSameData, isVariant, variantOf } from './variants.js';
 
 /** Work that takes the guard out of the phase `idle`. */

@@ -1,5 +1,5 @@
 /** Fetches the answers to sync requests in sizes that suit the link. A partly received answer survives a reconnect. */
-import { decodePiece, decompress, type Piece } from '../../answer-piece.js';
+import { decodePiece, decompress, type Piece } from '../../api/answer-piece.js';
 import type { SyncRequest } from '../../schemas/router.js';
 import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';

@@ -8,8 +8,8 @@
 import { readdirSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { entitiesSha256 } from '../../entity-hash.js';
-import { type KeptModel, keptReportedMax } from '../../history-mark.js';
+import { type KeptModel, keptReportedMax } from '../../history/mark.js';
+import { entitiesSha256 } from '../../model/entity-hash.js';
 import { routerLimits as limits } from '../limits.js';
 import { type ModelCopy, type Owner, writeModelFile, writeModelFileSync } from './model-file.js';
 

@@ -5,8 +5,8 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { byKindAndId, EntityHash, entitiesSha256 } from '../../entity-hash.js';
-import { type HistoryMark, historyMarkSchema } from '../../history-mark.js';
+import { type HistoryMark, historyMarkSchema } from '../../history/mark.js';
+import { byKindAndId, EntityHash, entitiesSha256 } from '../../model/entity-hash.js';
 import { type Position, positionSchema, relateTimelines } from '../../position.js';
 import { type Entity, entitySchema } from '../../schemas/model.js';
 import type { EndpointList } from '../../schemas/router.js';

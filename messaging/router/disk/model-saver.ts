@@ -6,7 +6,7 @@
 import { rename } from 'node:fs/promises';
 import { join } from 'node:path';
 import { toQuorateError } from '../../errors.js';
-import type { HistoryMark } from '../../history-mark.js';
+import type { HistoryMark } from '../../history/mark.js';
 import type { Position } from '../../position.js';
 import { isNotFound } from '../../util/atomic-file.js';
 import { SerialQueue } from '../../util/serial-queue.js';

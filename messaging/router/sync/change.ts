@@ -1,5 +1,5 @@
 /** The one form in which a router applies changes, whichever message has brought them. */
-import type { HistoryLink } from '../../history-mark.js';
+import type { HistoryLink } from '../../history/mark.js';
 import type { Position } from '../../position.js';
 import type { PartChange, PartDelta } from '../../schemas/directed.js';
 import type { ModelChange } from '../../schemas/model.js';

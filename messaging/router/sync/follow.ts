@@ -10,8 +10,8 @@
  * have been applied.
  */
 
-import { formatSum, sumOf } from '../../entity-sum.js';
-import { continues, type HistoryMark } from '../../history-mark.js';
+import { continues, type HistoryMark } from '../../history/mark.js';
+import { formatSum, sumOf } from '../../model/entity-sum.js';
 import {
   comparable,
   isSamePosition,

@@ -7,8 +7,8 @@
  */
 import { configIdsOf } from '../../kinds/config.js';
 import { hasLinks, haveSameLinks, ModelGraph } from '../../model/graph.js';
+import { attributesOf, type PolicySide, selectionOf } from '../../model/selection.js';
 import type { Entity, ModelChange } from '../../schemas/model.js';
-import { attributesOf, type PolicySide, selectionOf } from '../../selection.js';
 
 export interface Part {
   readonly router: string;

@@ -1,5 +1,5 @@
 /** Decides when a router gives up a model that the controllers dispute. It first keeps that model in a file. */
-import { isSameMark, markRefusalSchema } from '../../history-mark.js';
+import { isSameMark, markRefusalSchema } from '../../history/mark.js';
 import { isSamePosition, type Position, relateTimelines } from '../../position.js';
 import type { RouterDirect } from '../../schemas/router.js';
 import type { Doubt } from '../disk/kept-models.js';

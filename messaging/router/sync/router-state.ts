@@ -4,7 +4,7 @@
  * and `turn.ts` contains their shared types and helpers. There is no clock, randomness or I/O. A timer is an effect
  * with a minimum and a maximum, and the client (`client.ts`) picks a random time between them.
  */
-import type { HistoryMark } from '../../history-mark.js';
+import type { HistoryMark } from '../../history/mark.js';
 import { comparable, type Position, type Timeline } from '../../position.js';
 import { protocolVersion } from '../../protocol.js';
 import { type Heartbeat, predecessorsMax } from '../../schemas/router.js';

@@ -7,7 +7,7 @@ import { parseJson } from '../../../messaging/api-client.js';
 import { QuorateError, validate } from '../../../messaging/errors.js';
 import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
 import { natsFailureOf } from '../../../messaging/nats/failure.js';
-import { withClusterName } from '../../../messaging/policy/override-remedy.js';
+import { withClusterName } from '../../../messaging/rollout-policy/override-remedy.js';
 import {
   type ApiBatchAnswer,
   type ApiBatchResult,

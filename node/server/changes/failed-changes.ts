@@ -10,7 +10,7 @@ import { withoutField } from '../../../messaging/kinds/kind.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
 import { type Content, ownValue } from '../../../messaging/model/patch.js';
 import { formatPosition } from '../../../messaging/position.js';
-import { stopText } from '../../../messaging/rollout-events.js';
+import { stopText } from '../../../messaging/rollout/events.js';
 import type { UndoPlan, UndoStep } from '../../../messaging/schemas/changes.js';
 import { plural } from '../../../messaging/util/words.js';
 import { contentAfter } from '../../model/entity-history.js';

@@ -6,8 +6,9 @@
  * afterwards (`node/model/apply.ts`). Other requests leave no trace in the log, so their most recent results are cached
  * here.
  */
-import { canonicalJson } from '../../../messaging/entity-hash.js';
+
 import { QuorateError } from '../../../messaging/errors.js';
+import { canonicalJson } from '../../../messaging/model/entity-hash.js';
 
 interface Known {
   readonly contents: unknown;

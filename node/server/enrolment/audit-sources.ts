@@ -1,13 +1,13 @@
 /** Reads the registers and contacts the servers for the `ServerAudit`. */
 import { isIPv6 } from 'node:net';
-import { leafServerName } from '../../../messaging/host-register.js';
-import { entryIdOf, isInAccount, isValidKey } from '../../../messaging/key-register.js';
 import { readSigningSeed } from '../../../messaging/nats/credential-files.js';
 import { tryLogin } from '../../../messaging/nats/login-trial.js';
 import { levelOfEntries, witnessCreds } from '../../../messaging/nats/revocation-level.js';
 import { hostOf } from '../../../messaging/nats/security.js';
 import { ServerInspector } from '../../../messaging/nats/server-inspector.js';
 import { readGreeting } from '../../../messaging/nats/server-probe.js';
+import { leafServerName } from '../../../messaging/registers/host-register.js';
+import { entryIdOf, isInAccount, isValidKey } from '../../../messaging/registers/key-register.js';
 import { type KeyEntry, keyPageMax } from '../../../messaging/schemas/keys.js';
 import { keyEntries } from '../../model/index.js';
 import type { Context } from '../context/index.js';

@@ -1,8 +1,8 @@
 /** Decides whether a router gets a JWT for the key that it sent, and how the key is recorded. Pure. */
 
 import { QuorateError } from '../../../messaging/errors.js';
-import { isCurrent, isValidKey, nextOrder } from '../../../messaging/key-register.js';
-import { keyTag, replacedKeysTag, revokedTag, tokenTag } from '../../../messaging/revocation.js';
+import { isCurrent, isValidKey, nextOrder } from '../../../messaging/registers/key-register.js';
+import { keyTag, replacedKeysTag, revokedTag, tokenTag } from '../../../messaging/registers/revocation.js';
 import type { KeyEntry } from '../../../messaging/schemas/keys.js';
 import type { Entity, EntityPatch } from '../../../messaging/schemas/model.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';

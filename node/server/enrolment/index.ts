@@ -7,13 +7,13 @@
 import { parseJson } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
 import { isIdentifier, newRequestId } from '../../../messaging/identifiers.js';
-import { entryIdOf, isUnconfirmed, mergeEntries } from '../../../messaging/key-register.js';
 import type { Msg } from '../../../messaging/nats/connection.js';
 import { readSigningSeed } from '../../../messaging/nats/credential-files.js';
 import { isPublicUserKey, isSignedBy, publicKeyOf } from '../../../messaging/nats/nkeys.js';
 import { ownScopeSigningSeed } from '../../../messaging/nats/own-scope.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
-import { entriesInTags } from '../../../messaging/revocation.js';
+import { entryIdOf, isUnconfirmed, mergeEntries } from '../../../messaging/registers/key-register.js';
+import { entriesInTags } from '../../../messaging/registers/revocation.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import { type EnrolmentReply, enrolmentRequestSchema, provenText } from '../../../messaging/schemas/enrolment.js';
 import { isOwnInbox, subjectPatternsOf, subjectToken } from '../../../messaging/subjects.js';

@@ -1,10 +1,10 @@
 /** A controller's access to the registers of keys and hosts. */
 import { QuorateError } from '../../../messaging/errors.js';
 import type { FeatureGate } from '../../../messaging/feature-gates.js';
-import { changedHosts, noHosts } from '../../../messaging/host-register.js';
-import { isInAccount, isValidKey } from '../../../messaging/key-register.js';
 import { readCreds } from '../../../messaging/nats/credential-files.js';
 import { userClaimsOf } from '../../../messaging/nats/creds.js';
+import { changedHosts, noHosts } from '../../../messaging/registers/host-register.js';
+import { isInAccount, isValidKey } from '../../../messaging/registers/key-register.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
 import type { HostRegister } from '../../../messaging/schemas/hosts.js';
 import type { KeyEntry, KeyHolder } from '../../../messaging/schemas/keys.js';

@@ -1,5 +1,5 @@
 /** Acts on the findings of `lost-history.ts`: tells routers to reload, and raises the alarms. */
-import type { HistoryMark } from '../../../messaging/history-mark.js';
+import type { HistoryMark } from '../../../messaging/history/mark.js';
 import { formatPosition } from '../../../messaging/position.js';
 import { formatCount } from '../../../messaging/util/words.js';
 import type { Divergence } from '../../model/index.js';

@@ -5,7 +5,7 @@
  * reloads, and no other router is affected. A router without a mark is never reloaded. Each finding is recorded in the
  * model, and its alarm stays until it is settled (`node/model/divergences.ts`).
  */
-import type { HistoryMark } from '../../../messaging/history-mark.js';
+import type { HistoryMark } from '../../../messaging/history/mark.js';
 import { comparable } from '../../../messaging/position.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import { boundedCache } from '../../../messaging/util/caches.js';

@@ -6,7 +6,7 @@
  */
 
 import { replaceCommand } from '../../../messaging/health/remedies.js';
-import { type ModelComparison, minorityOf } from '../../../messaging/model-comparison.js';
+import { type ModelComparison, minorityOf } from '../../../messaging/model/comparison.js';
 import type { Position } from '../../../messaging/position.js';
 import type { Alarm, NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';

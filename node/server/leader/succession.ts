@@ -13,7 +13,7 @@ import { fileOfThisCluster } from '../../workflows/checks/restore.js';
 import type { Context } from '../context/index.js';
 import { adoptRouters } from '../operations/adoption-actions.js';
 import type { RouterService } from '../routers/index.js';
-import { clustersOf, type Objection } from '../routers/objections.js';
+import { clustersOf, type Objection } from '../routers/verification/objections.js';
 
 export interface SuccessionParts {
   readonly replica: Replica;

@@ -1,5 +1,5 @@
 /** Writes, settles and describes the records of `node/model/divergences.ts`. */
-import type { KeptModel } from '../../../messaging/history-mark.js';
+import type { KeptModel } from '../../../messaging/history/mark.js';
 import { formatCount, listed } from '../../../messaging/util/words.js';
 import { propose } from '../../member/callers/requests.js';
 import {

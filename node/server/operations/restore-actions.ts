@@ -11,7 +11,7 @@ import type { Command } from '../../model/index.js';
 import { membersOf } from '../../raft/index.js';
 import type { Actions, BackupAnswer, RestoreFile } from '../../workflows/actions.js';
 import type { RestoreAnswer, RestoreFacts } from '../../workflows/facts.js';
-import { clustersOf } from '../routers/objections.js';
+import { clustersOf } from '../routers/verification/objections.js';
 import { succeed } from './adoption-actions.js';
 import type { WorkflowSources } from './sources.js';
 

@@ -6,10 +6,10 @@
 import { nthRequestId } from '../../../messaging/identifiers.js';
 import { configIdsOf, typeOfConfig } from '../../../messaging/kinds/config.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
-import { idsOf } from '../../../messaging/policy/admission.js';
-import { exposedTo } from '../../../messaging/policy/failed-changes.js';
-import { subjectsAmong } from '../../../messaging/policy/untried.js';
-import { handlesType } from '../../../messaging/rollout.js';
+import { handlesType } from '../../../messaging/rollout/reports.js';
+import { idsOf } from '../../../messaging/rollout-policy/admission.js';
+import { exposedTo } from '../../../messaging/rollout-policy/failed-changes.js';
+import { subjectsAmong } from '../../../messaging/rollout-policy/untried.js';
 import {
   earlyRouters,
   hasStagePassed,

@@ -2,11 +2,12 @@
  * The changes of one command, and the outcome that a router's report gives for them. A report belongs to one version of
  * an entity, so this also tracks which of the command's versions have been replaced since.
  */
-import { canonicalJson } from '../../../messaging/entity-hash.js';
+
 import { configIdsOf, typeOfConfig } from '../../../messaging/kinds/config.js';
+import { canonicalJson } from '../../../messaging/model/entity-hash.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
 import { comparable, type Position } from '../../../messaging/position.js';
-import { hasReached, ignoresType, keepsChange } from '../../../messaging/rollout.js';
+import { hasReached, ignoresType, keepsChange } from '../../../messaging/rollout/reports.js';
 import type { Applied, Rejection, ReplacedVersion } from '../../../messaging/schemas/rollout.js';
 import { type ChangeRow, commandIdOf, contentBefore, type ModelStore } from '../../model/index.js';
 import { changesBack, metaOf } from '../changes/past-changes.js';

@@ -1,15 +1,19 @@
 /** The leader's part of the rollout policy: it supplies what the rules need to know about the routers. */
 import { QuorateError } from '../../../messaging/errors.js';
-import { admitRollout, isWellIn } from '../../../messaging/policy/admission.js';
-import { allowanceRefusal, isInService } from '../../../messaging/policy/allowance.js';
-import { type ModelChange, repeatedChange, repetitionRefusal } from '../../../messaging/policy/failed-changes.js';
-import { afterWrites } from '../../../messaging/policy/pending-writes.js';
-import { checkPolicy, policyText, requirePolicyGates } from '../../../messaging/policy/settings.js';
+import { countOf, parseStages } from '../../../messaging/rollout/stage-sizes.js';
+import { admitRollout, isWellIn } from '../../../messaging/rollout-policy/admission.js';
+import { allowanceRefusal, isInService } from '../../../messaging/rollout-policy/allowance.js';
+import {
+  type ModelChange,
+  repeatedChange,
+  repetitionRefusal,
+} from '../../../messaging/rollout-policy/failed-changes.js';
+import { afterWrites } from '../../../messaging/rollout-policy/pending-writes.js';
+import { checkPolicy, policyText, requirePolicyGates } from '../../../messaging/rollout-policy/settings.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import type { CurrentPolicy, PolicyView, RolloutPolicy } from '../../../messaging/schemas/rollout-policy.js';
 import { failedChangeSchema, type RolloutPlan, type StagedRollout } from '../../../messaging/schemas/stages.js';
-import { countOf, parseStages } from '../../../messaging/stage-sizes.js';
 import { unlessPaused } from '../../member/callers/pause.js';
 import { propose, type RequestContext, readBarrier } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';

@@ -5,7 +5,7 @@
 
 import { QuorateError } from '../../../messaging/errors.js';
 import { comparable, formatPosition, type Position } from '../../../messaging/position.js';
-import { hasReached, unhealthyOf } from '../../../messaging/rollout.js';
+import { hasReached, unhealthyOf } from '../../../messaging/rollout/reports.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import {
   type LostRouter,

@@ -3,8 +3,8 @@
 import { nthRequestId } from '../../../messaging/identifiers.js';
 import { configIdsOf, nextOfConfig, typeOfConfig } from '../../../messaging/kinds/config.js';
 import { comparable, type Position } from '../../../messaging/position.js';
-import { retiredTag, revokedTag } from '../../../messaging/revocation.js';
-import { unhealthyOf } from '../../../messaging/rollout.js';
+import { retiredTag, revokedTag } from '../../../messaging/registers/revocation.js';
+import { unhealthyOf } from '../../../messaging/rollout/reports.js';
 import { type ReportSummary, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
 import type { RolloutPlan, StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { ModelStore } from '../../model/index.js';

@@ -5,8 +5,8 @@ import {
   hasFailed,
   timeoutText,
   type Verdict,
-} from '../../../messaging/report-verdict.js';
-import { namesText } from '../../../messaging/rollout.js';
+} from '../../../messaging/rollout/report-verdict.js';
+import { namesText } from '../../../messaging/rollout/reports.js';
 import { hasStagePassed, isPaused, type StagedRollout, type StageProgress } from '../../../messaging/schemas/stages.js';
 
 export interface Canaries {

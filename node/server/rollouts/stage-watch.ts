@@ -4,10 +4,10 @@
  * time.
  */
 
-import { toleratedAmong } from '../../../messaging/policy/settings.js';
 import type { Position } from '../../../messaging/position.js';
-import { excusable, type Judgement, judgeReports } from '../../../messaging/report-verdict.js';
-import { hasReached, unhealthyOf } from '../../../messaging/rollout.js';
+import { excusable, type Judgement, judgeReports } from '../../../messaging/rollout/report-verdict.js';
+import { hasReached, unhealthyOf } from '../../../messaging/rollout/reports.js';
+import { toleratedAmong } from '../../../messaging/rollout-policy/settings.js';
 import { type LostRouter, type ReportSummary, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
 import { type ExcusedRouter, hasStagePassed, type StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { Progress } from '../routers/index.js';

@@ -8,7 +8,7 @@ import { configIdsOf, type NextData, nextOfConfig } from '../../../messaging/kin
 import { isJsonMap } from '../../../messaging/kinds/document.js';
 import { withoutField } from '../../../messaging/kinds/kind.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
-import { keyTags, revokedTag } from '../../../messaging/revocation.js';
+import { keyTags, revokedTag } from '../../../messaging/registers/revocation.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import {
   earlyRouters,

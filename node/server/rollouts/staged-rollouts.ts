@@ -4,16 +4,16 @@
  */
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
-import { failuresAfter, failuresWith } from '../../../messaging/policy/failed-changes.js';
 import type { Position } from '../../../messaging/position.js';
+import { endOfRollout, rolloutEventOf } from '../../../messaging/rollout/events.js';
 import {
   failingRouters,
   isRefusedWrite,
   promotionRefusal,
   refuseHalted,
   skipRefusal,
-} from '../../../messaging/report-verdict.js';
-import { endOfRollout, rolloutEventOf } from '../../../messaging/rollout-events.js';
+} from '../../../messaging/rollout/report-verdict.js';
+import { failuresAfter, failuresWith } from '../../../messaging/rollout-policy/failed-changes.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import { rolloutListedMax } from '../../../messaging/schemas/rollout.js';
 import {

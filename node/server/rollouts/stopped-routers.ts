@@ -1,7 +1,7 @@
 /** Finds the routers that have stopped serving because a rollout replaced a config with one that they do not handle. */
 import { nthRequestId } from '../../../messaging/identifiers.js';
 import { configIdsOf, typeOfConfig } from '../../../messaging/kinds/config.js';
-import { unintendedStop } from '../../../messaging/router-effects.js';
+import { unintendedStop } from '../../../messaging/rollout/router-effects.js';
 import type { ReportSummary } from '../../../messaging/schemas/rollout.js';
 import type { RolloutPlan, StagedRollout } from '../../../messaging/schemas/stages.js';
 import { contentBefore, type ModelStore } from '../../model/index.js';

@@ -6,7 +6,7 @@ import { protocolVersion } from '../../../messaging/protocol.js';
 import { type RouterAlert, routerAlertSchema } from '../../../messaging/schemas/router.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
 import type { OwnCounters, RouterServiceOptions } from './contract.js';
-import { refusalByModel } from './hello.js';
+import { refusalByModel } from './greeting/hello.js';
 import { serviceLimits as limits } from './limits.js';
 import type { RouterMessages } from './messages.js';
 

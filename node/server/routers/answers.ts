@@ -10,16 +10,16 @@ import { anyControllerQueue, subjectToken } from '../../../messaging/subjects.js
 import { compiled } from '../../../messaging/util/compiled-schema.js';
 import type { OwnCounters, RouterServiceOptions } from './contract.js';
 import type { DirectedDelivery } from './directed/index.js';
-import { answerHello, type HelloFacts, refusalByModel } from './hello.js';
+import { answerHello, type HelloFacts, refusalByModel } from './greeting/hello.js';
 import { serviceLimits as limits } from './limits.js';
-import { refuseLostMark } from './mark-check.js';
 import { kindOfHello, overloaded, type RouterMessages } from './messages.js';
-import { isOtherCluster } from './objections.js';
-import { SharedChanges } from './shared-changes.js';
-import { SharedDifference } from './shared-difference.js';
-import { SharedModel, type Wanted } from './shared-model.js';
-import { SplitAnswers } from './split-answers.js';
-import { SyncPacer } from './sync-pacer.js';
+import { SharedChanges } from './sync/shared-changes.js';
+import { SharedDifference } from './sync/shared-difference.js';
+import { SharedModel, type Wanted } from './sync/shared-model.js';
+import { SplitAnswers } from './sync/split-answers.js';
+import { SyncPacer } from './sync/sync-pacer.js';
+import { refuseLostMark } from './verification/mark-check.js';
+import { isOtherCluster } from './verification/objections.js';
 
 export interface RouterAnswersOptions
   extends Pick<

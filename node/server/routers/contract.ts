@@ -1,6 +1,6 @@
 /** The interface between a controller and its service for routers. */
 
-import type { HistoryMark } from '../../../messaging/history-mark.js';
+import type { HistoryMark } from '../../../messaging/history/mark.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import type { Position } from '../../../messaging/position.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
@@ -9,15 +9,15 @@ import type { Entity } from '../../../messaging/schemas/model.js';
 import type { EndpointList, RouterView } from '../../../messaging/schemas/router.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import type { Subjects } from '../../../messaging/subjects.js';
-import type { ContentsReport } from './expected-contents.js';
-import type { KnownRouter, KnownRouters } from './known.js';
-import type { ReadGraph } from './model-copy.js';
 import type { RouterModelReader } from './model-reader.js';
-import type { Objection } from './objections.js';
+import type { KnownRouter, KnownRouters } from './presence/known.js';
+import type { ReportedModel, RouterStates, Standing } from './presence/router-record.js';
+import type { RouterSummary } from './presence/router-views.js';
 import type { RouterReports } from './reports.js';
-import type { ReportedModel, RouterStates, Standing } from './router-record.js';
-import type { RouterSummary } from './router-views.js';
-import type { SharedModelOptions } from './shared-model.js';
+import type { ReadGraph } from './sync/model-copy.js';
+import type { SharedModelOptions } from './sync/shared-model.js';
+import type { ContentsReport } from './verification/expected-contents.js';
+import type { Objection } from './verification/objections.js';
 
 type Unstamped<Event> = Omit<Event, 'v' | 'event_src_id' | 'timestamp' | 'event_id'> & { readonly event_id?: string };
 /** An event without the fields that the publisher adds. It has an `event_id` if readers must detect duplicates. */

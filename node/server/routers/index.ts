@@ -4,17 +4,18 @@
  * once, the answer is built once and sent to each. The service needs only a reader of the model, and a few functions
  * that return the controller's state.
  */
-export { type ArrivalOptions, RouterArrival } from './arrival.js';
+
 export type { RouterService, RouterServiceCounters, RouterServiceEvent } from './contract.js';
-export { endpointsOf, makeEndpointList } from './endpoint-list.js';
-export { knownRouterSchema, knownRouters, knownRoutersFile } from './known.js';
+export { endpointsOf, makeEndpointList } from './greeting/endpoint-list.js';
 export { serviceLimits } from './limits.js';
-export { mayReload } from './mark-check.js';
 export { type RouterModelReader, readerOf } from './model-reader.js';
-export { isBeyond, type Objection } from './objections.js';
+export { knownRouterSchema, knownRouters, knownRoutersFile } from './presence/known.js';
+export type { ReportedModel, RouterStates } from './presence/router-record.js';
+export type { Progress } from './presence/router-views.js';
+export type { Report } from './presence/sessions.js';
 export type { RouterReports } from './reports.js';
-export type { ReportedModel, RouterStates } from './router-record.js';
-export type { Progress } from './router-views.js';
 export { createRouterService } from './service.js';
-export type { Report } from './sessions.js';
-export { filterRouters } from './slices.js';
+export { filterRouters } from './sync/slices.js';
+export { type ArrivalOptions, RouterArrival } from './verification/arrival.js';
+export { mayReload } from './verification/mark-check.js';
+export { isBeyond, type Objection } from './verification/objections.js';

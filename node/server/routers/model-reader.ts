@@ -1,6 +1,6 @@
 /** The read-only view of the model that the router service needs, and its implementation on the controller's store. */
 
-import type { HistoryMark } from '../../../messaging/history-mark.js';
+import type { HistoryMark } from '../../../messaging/history/mark.js';
 import type { Position } from '../../../messaging/position.js';
 import type { Content } from '../../../messaging/schemas/changes.js';
 import type { Entity, ModelChange } from '../../../messaging/schemas/model.js';

@@ -5,7 +5,7 @@
 
 import { entityKey } from '../../../messaging/model/entity-key.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
-import { type ApplyState, isUnhealthyAgent, needsRetry, unhealthyOf } from '../../../messaging/rollout.js';
+import { type ApplyState, isUnhealthyAgent, needsRetry, unhealthyOf } from '../../../messaging/rollout/reports.js';
 import type { RouterEvent } from '../../../messaging/schemas/events.js';
 import type { Rejection } from '../../../messaging/schemas/rollout.js';
 import type { RouterDirect } from '../../../messaging/schemas/router.js';
@@ -15,9 +15,9 @@ import { formatCount } from '../../../messaging/util/words.js';
 import type { ChangeSet } from './directed/part-log.js';
 import { serviceLimits as limits } from './limits.js';
 import type { RouterModelReader } from './model-reader.js';
-import type { Presence } from './presence.js';
-import type { Standing } from './router-record.js';
-import type { Progress } from './router-views.js';
+import type { Presence } from './presence/presence.js';
+import type { Standing } from './presence/router-record.js';
+import type { Progress } from './presence/router-views.js';
 
 export interface RouterReportsOptions {
   readonly presence: Presence;

@@ -7,7 +7,7 @@
 
 import { parseJson } from '../../../messaging/api-client.js';
 import { validate, type WireError } from '../../../messaging/errors.js';
-import type { HistoryMark } from '../../../messaging/history-mark.js';
+import type { HistoryMark } from '../../../messaging/history/mark.js';
 import { identifierSchema } from '../../../messaging/identifiers.js';
 import { type Msg, NatsEvents, type Subscription } from '../../../messaging/nats/connection.js';
 import { isSamePosition, type Position } from '../../../messaging/position.js';
@@ -31,19 +31,26 @@ import { RouterAlerts } from './alerts.js';
 import { RouterAnswers } from './answers.js';
 import type { OwnCounters, RouterService, RouterServiceCounters, RouterServiceOptions } from './contract.js';
 import { DirectedDelivery } from './directed/index.js';
-import { EndpointBroadcast } from './endpoint-broadcast.js';
-import type { ContentsReport } from './expected-contents.js';
-import { type HelloFacts, modelFactsOf, namesOthers, offersDirected, refusalByModel, refusalOf } from './hello.js';
-import { Keepalives } from './keepalives.js';
+import { EndpointBroadcast } from './greeting/endpoint-broadcast.js';
+import {
+  type HelloFacts,
+  modelFactsOf,
+  namesOthers,
+  offersDirected,
+  refusalByModel,
+  refusalOf,
+} from './greeting/hello.js';
 import { serviceLimits as limits } from './limits.js';
-import { checkEndpoints } from './mark-check.js';
 import { kindOfHello, RouterMessages } from './messages.js';
-import { type Objection, objectionOf } from './objections.js';
-import { Presence } from './presence.js';
+import { Keepalives } from './presence/keepalives.js';
+import { Presence } from './presence/presence.js';
+import { Roster } from './presence/roster.js';
+import type { ReportedModel, RouterStates, Standing } from './presence/router-record.js';
+import type { RouterSummary } from './presence/router-views.js';
 import { RouterReports } from './reports.js';
-import { Roster } from './roster.js';
-import type { ReportedModel, RouterStates, Standing } from './router-record.js';
-import type { RouterSummary } from './router-views.js';
+import type { ContentsReport } from './verification/expected-contents.js';
+import { checkEndpoints } from './verification/mark-check.js';
+import { type Objection, objectionOf } from './verification/objections.js';
 
 export function createRouterService(options: RouterServiceOptions): RouterService {
   return new NatsRouterService(options);

@@ -6,7 +6,7 @@
 import { randomUUID } from 'node:crypto';
 import { basename } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
-import { ok } from '../../../messaging/finding.js';
+import { ok } from '../../../messaging/operations/finding.js';
 import type { Operation } from '../../../messaging/schemas/operations.js';
 import type { Member } from '../../../messaging/schemas/status.js';
 import { countsInWords } from '../../../messaging/util/words.js';

@@ -2,9 +2,14 @@
  * Builds the operation record of a recovery: who requested it, from where and when, the results of the survivor's
  * checks, and the steps that it took.
  */
-import { ok, warn } from '../../../messaging/finding.js';
+import { ok, warn } from '../../../messaging/operations/finding.js';
+import {
+  isMoreUpToDate,
+  type KeptByRecovery,
+  keptByRecovery,
+  type RecoveryView,
+} from '../../../messaging/operations/recovery.js';
 import { formatPosition } from '../../../messaging/position.js';
-import { isMoreUpToDate, type KeptByRecovery, keptByRecovery, type RecoveryView } from '../../../messaging/recovery.js';
 import type { Finding, Operation } from '../../../messaging/schemas/operations.js';
 import { listed, plural } from '../../../messaging/util/words.js';
 import type { Begun } from '../../storage/index.js';

@@ -14,8 +14,13 @@
  * meantime.
  */
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import {
+  isMoreUpToDate,
+  type RecoveryView,
+  type Survivor,
+  viewOfRecovery,
+} from '../../../messaging/operations/recovery.js';
 import type { Timeline } from '../../../messaging/position.js';
-import { isMoreUpToDate, type RecoveryView, type Survivor, viewOfRecovery } from '../../../messaging/recovery.js';
 import type { ApiResult } from '../../../messaging/schemas/api.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { createTimelineUnasked } from '../../member/start/timeline.js';

@@ -19,8 +19,8 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { fail, ok, warn } from '../../../messaging/finding.js';
 import { reuseRemedy } from '../../../messaging/health/removed.js';
+import { fail, ok, warn } from '../../../messaging/operations/finding.js';
 import { formatPosition } from '../../../messaging/position.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import { shellOperands, shellOption, shellWord } from '../../../messaging/util/shell-word.js';

@@ -1,8 +1,8 @@
 /** Decides, bucket by bucket, which records a restored model has. All members must arrive at the same ones. */
 import type { FeatureGate } from '../../../messaging/feature-gates.js';
-import { mergeHostRegisters } from '../../../messaging/host-register.js';
-import { asRestored, entryIdOf, mergeEntries } from '../../../messaging/key-register.js';
-import { entriesInTags } from '../../../messaging/revocation.js';
+import { mergeHostRegisters } from '../../../messaging/registers/host-register.js';
+import { asRestored, entryIdOf, mergeEntries } from '../../../messaging/registers/key-register.js';
+import { entriesInTags } from '../../../messaging/registers/revocation.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { staysRefused } from '../../model/deleted-routers.js';
 import type { HistoryRange, RecordBucket, RecordTypes } from '../../model/store.js';

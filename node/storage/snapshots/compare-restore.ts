@@ -4,9 +4,9 @@
  * timelines. Runs in the worker thread.
  */
 import { hash } from 'node:crypto';
-import { canonicalJson } from '../../../messaging/entity-hash.js';
 import { nextOfConfig, withoutNext } from '../../../messaging/kinds/config.js';
-import { affectedRouters } from '../../../messaging/policy/allowance.js';
+import { canonicalJson } from '../../../messaging/model/entity-hash.js';
+import { affectedRouters } from '../../../messaging/rollout-policy/allowance.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { type EntityDifference, entityDifferenceSchema } from '../../../messaging/schemas/router.js';
 import { byCodeUnit } from '../../model/store.js';

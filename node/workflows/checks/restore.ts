@@ -2,7 +2,7 @@
 import { gateRemedy } from '../../../messaging/errors.js';
 import type { FeatureGate } from '../../../messaging/feature-gates.js';
 import { formatPosition, relateTimelines } from '../../../messaging/position.js';
-import { namesText } from '../../../messaging/rollout.js';
+import { namesText } from '../../../messaging/rollout/reports.js';
 import { formatCount, plural } from '../../../messaging/util/words.js';
 import { votersOf } from '../../raft/index.js';
 import type { KindDifference } from '../../storage/types.js';

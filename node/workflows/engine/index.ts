@@ -5,10 +5,10 @@
  * when leadership begins and ends.
  */
 
-import { refuseChanged } from '../../../messaging/confirmed-plan.js';
-import { canonicalJson } from '../../../messaging/entity-hash.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { FeatureGate } from '../../../messaging/feature-gates.js';
+import { canonicalJson } from '../../../messaging/model/entity-hash.js';
+import { refuseChanged } from '../../../messaging/operations/confirmed-plan.js';
 import type { ApiResult } from '../../../messaging/schemas/api.js';
 import {
   type ConfirmedPlan,

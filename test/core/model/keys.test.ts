@@ -1,8 +1,8 @@
 /** The register of keys in the state machine. */
 import test from 'ava';
-import { entryIdOf, keyStateOf } from '../../../messaging/key-register.js';
 import { supportedVersions } from '../../../messaging/protocol.js';
-import { keyTag, replacedKeysTag } from '../../../messaging/revocation.js';
+import { entryIdOf, keyStateOf } from '../../../messaging/registers/key-register.js';
+import { keyTag, replacedKeysTag } from '../../../messaging/registers/revocation.js';
 import type { KeyEntry } from '../../../messaging/schemas/keys.js';
 import { type Command, keyEntries, recoverModel } from '../../../node/model/index.js';
 import { inShort, Model } from './support.js';

@@ -1,6 +1,6 @@
 /** The rollout policy, as the state machine enforces it. */
 import test from 'ava';
-import { retiredTag, revokedTag } from '../../../messaging/revocation.js';
+import { retiredTag, revokedTag } from '../../../messaging/registers/revocation.js';
 import type { StagedRollout } from '../../../messaging/schemas/stages.js';
 import { type Outcome, policyChanges, prepareUpdate } from '../../../node/model/index.js';
 import { FleetModel } from '../../support/fleet-model.js';

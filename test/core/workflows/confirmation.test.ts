@@ -1,14 +1,14 @@
 /** A confirmation covers only the plan that was shown. */
 import test from 'ava';
+import { toQuorateError } from '../../../messaging/errors.js';
+import type { Finding } from '../../../messaging/index.js';
 import {
   confirmedOf,
   planChangeOf,
   refuseChanged,
   type ShownPlan,
   worseFindings,
-} from '../../../messaging/confirmed-plan.js';
-import { toQuorateError } from '../../../messaging/errors.js';
-import type { Finding } from '../../../messaging/index.js';
+} from '../../../messaging/operations/confirmed-plan.js';
 import { inWords, workflows } from '../../../node/workflows/all.js';
 import { judgeCancel } from '../../../node/workflows/engine/control.js';
 import { planFrom } from '../../../node/workflows/engine/plan.js';

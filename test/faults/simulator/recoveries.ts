@@ -4,7 +4,7 @@
  * voters may still return, alone or as a majority that elects a leader, and may at first be cut off from the new log.
  */
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { isMoreUpToDate, viewOfRecovery } from '../../../messaging/recovery.js';
+import { isMoreUpToDate, viewOfRecovery } from '../../../messaging/operations/recovery.js';
 import type { NodeId } from '../../../node/raft/index.js';
 import type { SimulatedController } from './controller.js';
 import { PowerLoss } from './disk.js';

@@ -2,7 +2,7 @@
 import test from 'ava';
 import { mayBeLost } from '../../../console/cli/commands/controller/recover-report.js';
 import type { NodeState, NodeStatus, Timeline } from '../../../messaging/index.js';
-import { viewOfRecovery } from '../../../messaging/recovery.js';
+import { viewOfRecovery } from '../../../messaging/operations/recovery.js';
 import { nodeStatus } from '../../core/workflows/world.js';
 
 interface Holding {

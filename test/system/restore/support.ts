@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import type { ApiClient, OperationView, WorkflowParameters } from '../../../messaging/index.js';
-import { compareModels } from '../../../messaging/model-comparison.js';
+import { compareModels } from '../../../messaging/model/comparison.js';
 import { uploadChunkBytesMax } from '../../../messaging/schemas/api.js';
 import type { TestCluster } from '../../support/cluster.js';
 import { eventually } from '../../support/wait.js';

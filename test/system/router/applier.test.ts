@@ -2,7 +2,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import test from 'ava';
 import type { Position, RouterChange } from '../../../messaging/index.js';
-import { applyStateOf, rolloutText } from '../../../messaging/rollout.js';
+import { applyStateOf, rolloutText } from '../../../messaging/rollout/reports.js';
 import { Applier, type ApplyHandler } from '../../../messaging/router/apply/applier.js';
 import { ReportPacer } from '../../../messaging/router/apply/report-pacer.js';
 import { routerLimits } from '../../../messaging/router/limits.js';

@@ -2,14 +2,14 @@
  * Tests the check that each router matches the model at the position that it reports, while the model keeps changing.
  */
 import test from 'ava';
-import { entitiesSha256 } from '../../../messaging/entity-hash.js';
-import { RunningSum } from '../../../messaging/entity-sum.js';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { RouterView } from '../../../messaging/index.js';
+import { entitiesSha256 } from '../../../messaging/model/entity-hash.js';
+import { RunningSum } from '../../../messaging/model/entity-sum.js';
 import { contains, partOf } from '../../../messaging/router/sync/part.js';
-import type { ContentsReport } from '../../../node/server/routers/expected-contents.js';
 import { RouterArrival } from '../../../node/server/routers/index.js';
-import { copyModel } from '../../../node/server/routers/model-copy.js';
+import { copyModel } from '../../../node/server/routers/sync/model-copy.js';
+import type { ContentsReport } from '../../../node/server/routers/verification/expected-contents.js';
 import { ModelSource, Replica } from './support/source.js';
 
 function view(id: string, source: ModelSource, given: Partial<RouterView> = {}): RouterView {

@@ -1,10 +1,10 @@
 /** A controller finds out about routers that it may have missed, and forgets deleted ones. On injected time. */
 import test from 'ava';
 import type { Heartbeat } from '../../../messaging/index.js';
-import { Keepalives } from '../../../node/server/routers/keepalives.js';
-import type { KnownRouter } from '../../../node/server/routers/known.js';
-import { Presence } from '../../../node/server/routers/presence.js';
-import { Roster } from '../../../node/server/routers/roster.js';
+import { Keepalives } from '../../../node/server/routers/presence/keepalives.js';
+import type { KnownRouter } from '../../../node/server/routers/presence/known.js';
+import { Presence } from '../../../node/server/routers/presence/presence.js';
+import { Roster } from '../../../node/server/routers/presence/roster.js';
 import { written as position } from '../../support/reports.js';
 
 function controllerOf(ids: readonly string[], stored: readonly KnownRouter[] = []) {

@@ -1,7 +1,7 @@
 /** Routers continue across a migration and a restore without fetching the model again. Real processes. */
 import test, { type ExecutionContext } from 'ava';
-import { entitiesSha256 } from '../../../messaging/entity-hash.js';
 import type { Position, RouterChange, RouterClient } from '../../../messaging/index.js';
+import { entitiesSha256 } from '../../../messaging/model/entity-hash.js';
 import { type NatsConnection, openConnection } from '../../../messaging/nats/connection.js';
 import { connectRouterWith } from '../../../messaging/router/client.js';
 import { syncReplySchema } from '../../../messaging/schemas/router.js';

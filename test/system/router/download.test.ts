@@ -1,11 +1,11 @@
 /** Large answers in pieces, between the router's `Download` and the controller's `SplitAnswers`. */
 import { randomBytes } from 'node:crypto';
 import test from 'ava';
-import { compress, decodePiece, decompress } from '../../../messaging/answer-piece.js';
+import { compress, decodePiece, decompress } from '../../../messaging/api/answer-piece.js';
 import { answerBytes, measuredForMs } from '../../../messaging/router/connection/answer-size.js';
 import { Download } from '../../../messaging/router/connection/download.js';
 import type { SyncRequest } from '../../../messaging/schemas/router.js';
-import { SplitAnswers } from '../../../node/server/routers/split-answers.js';
+import { SplitAnswers } from '../../../node/server/routers/sync/split-answers.js';
 
 const request: SyncRequest = { v: 1, router: 'r1', want: { what: 'model', cursor: null } };
 const compressed = { ...request, encoding: 'br' };

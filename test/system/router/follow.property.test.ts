@@ -7,9 +7,10 @@
  * every change.
  */
 import test from 'ava';
-import { RunningSum } from '../../../messaging/entity-sum.js';
 import { toQuorateError } from '../../../messaging/errors.js';
 import type { Entity, ModelChange } from '../../../messaging/index.js';
+import { RunningSum } from '../../../messaging/model/entity-sum.js';
+import { selectionOf, selects } from '../../../messaging/model/selection.js';
 import { comparable, type Position, relateTimelines } from '../../../messaging/position.js';
 import { RouterModel } from '../../../messaging/router/model-view.js';
 import type { Change } from '../../../messaging/router/sync/change.js';
@@ -28,10 +29,9 @@ import {
   type SyncOutcome,
 } from '../../../messaging/router/sync/follow.js';
 import { type SyncRequest, syncReplySchema } from '../../../messaging/schemas/router.js';
-import { selectionOf, selects } from '../../../messaging/selection.js';
-import { SharedChanges } from '../../../node/server/routers/shared-changes.js';
-import { SharedDifference } from '../../../node/server/routers/shared-difference.js';
-import { SharedModel } from '../../../node/server/routers/shared-model.js';
+import { SharedChanges } from '../../../node/server/routers/sync/shared-changes.js';
+import { SharedDifference } from '../../../node/server/routers/sync/shared-difference.js';
+import { SharedModel } from '../../../node/server/routers/sync/shared-model.js';
 import { type Random, seededRandom } from '../../support/random.js';
 import { ModelSource, Replica, sorted } from './support/source.js';
 

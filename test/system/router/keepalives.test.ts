@@ -8,7 +8,7 @@ import { CheckSchedule } from '../../../messaging/router/connection/check-schedu
 import { HeartbeatFilter } from '../../../messaging/router/connection/heartbeat-filter.js';
 import type { Applied } from '../../../messaging/schemas/rollout.js';
 import { keepaliveAddressee, subjectsOf } from '../../../messaging/subjects.js';
-import { Keepalives } from '../../../node/server/routers/keepalives.js';
+import { Keepalives } from '../../../node/server/routers/presence/keepalives.js';
 import { eventually } from '../../support/wait.js';
 import { clusterName, type FakeClusterOptions } from './support/fake-cluster.js';
 import { ManualClock } from './support/manual-clock.js';

@@ -5,7 +5,7 @@ import { supportedVersions } from '../../../messaging/protocol.js';
 import type { Heartbeat } from '../../../messaging/schemas/router.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { serviceLimits } from '../../../node/server/routers/limits.js';
-import { filterRouters } from '../../../node/server/routers/slices.js';
+import { filterRouters } from '../../../node/server/routers/sync/slices.js';
 import { eventually } from '../../support/wait.js';
 import { clusterName, type FakeClusterOptions } from './support/fake-cluster.js';
 import { clusterFor } from './support/watched.js';

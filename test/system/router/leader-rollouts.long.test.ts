@@ -1,7 +1,7 @@
 /** Rollouts that the leader drives: paused, detached, tolerant, under a policy, and with canaries that test nothing. */
 import test from 'ava';
 import { connectRouter, type RouterClient } from '../../../messaging/index.js';
-import { retiredTag, revokedTag } from '../../../messaging/revocation.js';
+import { retiredTag, revokedTag } from '../../../messaging/registers/revocation.js';
 import type { RenderingHandler } from '../../../messaging/router/config/config-handler.js';
 import { callQuorate } from '../../support/cli.js';
 import { startCluster } from '../../support/cluster.js';

@@ -3,7 +3,7 @@ import test from 'ava';
 import type { Entity } from '../../../messaging/index.js';
 import { ModelGraph } from '../../../messaging/model/graph.js';
 import { applyChange } from '../../../node/server/routers/directed/effects.js';
-import { layersOf } from '../../../node/server/routers/layers.js';
+import { layersOf } from '../../../node/server/routers/sync/layers.js';
 
 let visits = 0;
 

@@ -2,8 +2,8 @@
 import test from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { Heartbeat, HelloRequest, Position } from '../../../messaging/index.js';
-import { Presence } from '../../../node/server/routers/presence.js';
-import type { Standing } from '../../../node/server/routers/router-record.js';
+import { Presence } from '../../../node/server/routers/presence/presence.js';
+import type { Standing } from '../../../node/server/routers/presence/router-record.js';
 
 const options = { heartbeatMs: 1000, heartbeatsMissedMax: 3, reconnectGraceMs: 5000, routersMax: 3 };
 const at = (index: number, epoch = 1): Position => ({ timeline: { id: `t${epoch}`, epoch }, indexType: 'raft', index });

@@ -6,7 +6,7 @@ import { execFileSync } from 'node:child_process';
 import path from 'node:path';
 import test from 'ava';
 import { openConnection } from '../../../messaging/nats/connection.js';
-import { rolloutText } from '../../../messaging/rollout.js';
+import { rolloutText } from '../../../messaging/rollout/reports.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { createWhenReady } from '../../../messaging/testing/create-entities.js';
 import { checkoutRoot } from '../../support/checkout.js';

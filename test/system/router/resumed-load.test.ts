@@ -1,11 +1,11 @@
 /** A load that breaks off, between the router's `follow.ts` and the controllers' `SharedModel`. */
 import test from 'ava';
-import { byKindAndId } from '../../../messaging/entity-hash.js';
 import { toQuorateError } from '../../../messaging/errors.js';
+import { byKindAndId } from '../../../messaging/model/entity-hash.js';
 import * as following from '../../../messaging/router/sync/follow.js';
 import { partReplySchema } from '../../../messaging/schemas/directed.js';
-import { inPageOrder } from '../../../node/server/routers/page-order.js';
-import { SharedModel } from '../../../node/server/routers/shared-model.js';
+import { inPageOrder } from '../../../node/server/routers/sync/page-order.js';
+import { SharedModel } from '../../../node/server/routers/sync/shared-model.js';
 import { ModelSource, Replica, sorted } from './support/source.js';
 
 /** A router that has received ten pages from a controller whose graph is in the order of creation. */

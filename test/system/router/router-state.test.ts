@@ -15,7 +15,7 @@ import {
   type RouterState,
   reduce,
 } from '../../../messaging/router/sync/router-state.js';
-import { checkEndpoints } from '../../../node/server/routers/mark-check.js';
+import { checkEndpoints } from '../../../node/server/routers/verification/mark-check.js';
 
 const list: EndpointList = {
   v: 1,

@@ -8,10 +8,10 @@ import {
   syncReplySchema,
 } from '../../../messaging/schemas/router.js';
 import { TokenBucket } from '../../../node/server/limits/token-bucket.js';
-import { answerHello, type HelloFacts } from '../../../node/server/routers/hello.js';
+import { answerHello, type HelloFacts } from '../../../node/server/routers/greeting/hello.js';
 import { makeEndpointList } from '../../../node/server/routers/index.js';
-import { SharedChanges } from '../../../node/server/routers/shared-changes.js';
-import { SharedModel, type Wanted } from '../../../node/server/routers/shared-model.js';
+import { SharedChanges } from '../../../node/server/routers/sync/shared-changes.js';
+import { SharedModel, type Wanted } from '../../../node/server/routers/sync/shared-model.js';
 import { ModelSource, Replica, sorted } from './support/source.js';
 
 const decode = (bytes: Uint8Array): SyncReply => syncReplySchema.parse(JSON.parse(new TextDecoder().decode(bytes)));

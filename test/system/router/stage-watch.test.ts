@@ -1,7 +1,7 @@
 /** The conditions under which the leader lets a stage pass, on injected time. */
 import test from 'ava';
-import { failureText, skipRefusal } from '../../../messaging/report-verdict.js';
-import { unintendedStop } from '../../../messaging/router-effects.js';
+import { failureText, skipRefusal } from '../../../messaging/rollout/report-verdict.js';
+import { unintendedStop } from '../../../messaging/rollout/router-effects.js';
 import type { PlannedWrite } from '../../../messaging/schemas/stages.js';
 import { isLeftEmpty, reportsOfStage } from '../../../node/server/rollouts/stage-reports.js';
 import { nextStep, stageVerdict } from '../../../node/server/rollouts/stage-verdict.js';

@@ -5,7 +5,7 @@ import { withLevel } from '../../../console/admin/auth/operator/revocations.js';
 import { entriesOfPlan, type KnownHosts, withKnownHosts } from '../../../console/admin/auth/plan-file.js';
 import { firstPlan, withHost, withoutHost } from '../../../console/deploy/plan.js';
 import { dayMs } from '../../../messaging/health/limits.js';
-import { changedHosts } from '../../../messaging/host-register.js';
+import { changedHosts } from '../../../messaging/registers/host-register.js';
 import { type AuditResult, type AuditTarget, ServerAudit } from '../../../node/server/enrolment/server-audit.js';
 import { StandingProbes } from '../../../node/server/watch/standing-probes.js';
 

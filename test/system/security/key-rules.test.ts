@@ -24,7 +24,7 @@ import {
   replacedKeysTag,
   revokedTag,
   tokenTag,
-} from '../../../messaging/revocation.js';
+} from '../../../messaging/registers/revocation.js';
 import { decideKey, replacedKeysMax } from '../../../node/server/enrolment/decide.js';
 
 const keyOf = (letter: string): string => `U${letter.repeat(55)}`;

@@ -14,7 +14,7 @@ import { createApiClient } from '../../../messaging/api-client.js';
 import { openConnection } from '../../../messaging/nats/connection.js';
 import { formatCreds, writeSecretFile } from '../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../messaging/nats/nkeys.js';
-import { keyTag } from '../../../messaging/revocation.js';
+import { keyTag } from '../../../messaging/registers/revocation.js';
 import { endpointFileName, writeEndpointFile } from '../../../messaging/router/disk/endpoint-file.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { callQuorate } from '../../support/cli.js';

@@ -7,7 +7,7 @@ import {
   keyStateOf,
   mergeEntries,
   nextOrder,
-} from '../../../messaging/key-register.js';
+} from '../../../messaging/registers/key-register.js';
 import type { KeyEntry } from '../../../messaging/schemas/keys.js';
 import { keyEntryOf } from '../../ui/console/scenes.js';
 

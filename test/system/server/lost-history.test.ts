@@ -1,6 +1,6 @@
 /** The evidence that a leader needs for an alarm about lost changes, and how long that alarm stays. */
 import test from 'ava';
-import type { HistoryMark } from '../../../messaging/history-mark.js';
+import type { HistoryMark } from '../../../messaging/history/mark.js';
 import type { Position } from '../../../messaging/index.js';
 import {
   applyBatch,
@@ -19,8 +19,13 @@ import { settleDivergences } from '../../../node/server/operations/divergence-ac
 import type { WorkflowSources } from '../../../node/server/operations/sources.js';
 import { Alarms } from '../../../node/server/publish/alarms.js';
 import { type ReportedModel, type RouterService, readerOf } from '../../../node/server/routers/index.js';
-import { refuseLostMark } from '../../../node/server/routers/mark-check.js';
-import { epochStepMax, type Holding, isBeyond, objectionOf } from '../../../node/server/routers/objections.js';
+import { refuseLostMark } from '../../../node/server/routers/verification/mark-check.js';
+import {
+  epochStepMax,
+  type Holding,
+  isBeyond,
+  objectionOf,
+} from '../../../node/server/routers/verification/objections.js';
 import { fakeContext, type Given } from '../../support/context.js';
 import { MemoryModelStore } from '../../support/memory-model-store.js';
 

@@ -1,7 +1,7 @@
 /** A fleet in which one change is applied, received, rejected, pending and missed. */
 
 import type { State } from '../../../console/tui/state/state.js';
-import { endOfRollout } from '../../../messaging/rollout-events.js';
+import { endOfRollout } from '../../../messaging/rollout/events.js';
 import type { Rejections, ReportSummary } from '../../../messaging/schemas/rollout.js';
 import type { RouterView } from '../../../messaging/schemas/router.js';
 import type { RolloutView, StagedRollout } from '../../../messaging/schemas/stages.js';

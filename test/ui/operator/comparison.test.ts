@@ -7,7 +7,7 @@ import { getPriority } from 'node:os';
 import test from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
 import type { ApiClient } from '../../../messaging/index.js';
-import { compareModels, minorityOf } from '../../../messaging/model-comparison.js';
+import { compareModels, minorityOf } from '../../../messaging/model/comparison.js';
 import { modelHashes } from '../../../node/model/hash.js';
 import { openStorage, type PreparedHash, type Storage } from '../../../node/storage/index.js';
 import { begin, write } from '../../core/storage/storage-contract.js';

@@ -4,7 +4,7 @@ import { driveRollout } from '../../../console/rollout/drive.js';
 import { followWrite } from '../../../console/rollout/follow-write.js';
 import { promoteRollout } from '../../../console/rollout/older-leader.js';
 import type { ApiClient } from '../../../messaging/api-client.js';
-import { isMerelyUnverified, judgeReports, type Verdict } from '../../../messaging/report-verdict.js';
+import { isMerelyUnverified, judgeReports, type Verdict } from '../../../messaging/rollout/report-verdict.js';
 import type { ReportSummary } from '../../../messaging/schemas/rollout.js';
 import type { StageProgress } from '../../../messaging/schemas/stages.js';
 import { firstStage, rejecting, summaryOf, unhealthy, written } from '../../support/reports.js';

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { hostsOfMembers } from '../../../../messaging/health/places.js';
-import { changedHosts } from '../../../../messaging/host-register.js';
+import { changedHosts } from '../../../../messaging/registers/host-register.js';
 import type { HostEntry, HostRegister } from '../../../../messaging/schemas/hosts.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
 import { type Access, withControllers } from '../access.js';

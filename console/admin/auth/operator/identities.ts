@@ -2,12 +2,12 @@
 
 import { existsSync } from 'node:fs';
 import { QuorateError, validate } from '../../../../messaging/errors.js';
-import { heldBy, isRevoked, isValidKey, nextOrder } from '../../../../messaging/key-register.js';
 import { readCreds } from '../../../../messaging/nats/credential-files.js';
 import { formatCreds } from '../../../../messaging/nats/creds.js';
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
 import { speakerOf } from '../../../../messaging/nats/permissions.js';
 import { signScopedUser } from '../../../../messaging/nats/user-jwt.js';
+import { heldBy, isRevoked, isValidKey, nextOrder } from '../../../../messaging/registers/key-register.js';
 import type { KeyEntry } from '../../../../messaging/schemas/keys.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { readTextFile } from '../../../../messaging/util/text-file.js';

@@ -1,8 +1,8 @@
 /** Which link a leaf node uses. Only the NATS servers know it, because the newest link may never have been installed. */
 import { join } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
-import { leafServerName } from '../../../../messaging/host-register.js';
-import { heldBy, isValidKey } from '../../../../messaging/key-register.js';
+import { leafServerName } from '../../../../messaging/registers/host-register.js';
+import { heldBy, isValidKey } from '../../../../messaging/registers/key-register.js';
 import type { KeyEntry } from '../../../../messaging/schemas/keys.js';
 import { pollLast } from '../../../../messaging/util/poll.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';

@@ -1,7 +1,13 @@
 /** Keys in operator mode. Each key is recorded in the folder and in the register before it is handed out. */
 import { isRetryable, QuorateError } from '../../../../messaging/errors.js';
-import { heldBy, isCurrent, isRevoked, isValidKey, replacedKeysIn } from '../../../../messaging/key-register.js';
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
+import {
+  heldBy,
+  isCurrent,
+  isRevoked,
+  isValidKey,
+  replacedKeysIn,
+} from '../../../../messaging/registers/key-register.js';
 import type { KeyEntry, KeyHolder } from '../../../../messaging/schemas/keys.js';
 import { pollLast } from '../../../../messaging/util/poll.js';
 import { plural } from '../../../../messaging/util/words.js';

@@ -4,10 +4,10 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { QuorateError } from '../../../../messaging/errors.js';
-import { isValidKey } from '../../../../messaging/key-register.js';
 import { formatCreds } from '../../../../messaging/nats/creds.js';
 import { createKeyPair, type KeyPair } from '../../../../messaging/nats/nkeys.js';
 import { signScopedUser } from '../../../../messaging/nats/user-jwt.js';
+import { isValidKey } from '../../../../messaging/registers/key-register.js';
 import type { KeyEntry, KeyHolder } from '../../../../messaging/schemas/keys.js';
 import type { Access } from '../access.js';
 import { type Deployment, inOperatorMode, trustOf } from '../deployment.js';

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
+import { userClaimsOf } from '../../../../messaging/nats/creds.js';
 import {
   asRestored,
   changedEntries,
@@ -9,9 +10,8 @@ import {
   heldBy,
   isRevoked,
   listKeys,
-} from '../../../../messaging/key-register.js';
-import { userClaimsOf } from '../../../../messaging/nats/creds.js';
-import { entriesInTags } from '../../../../messaging/revocation.js';
+} from '../../../../messaging/registers/key-register.js';
+import { entriesInTags } from '../../../../messaging/registers/revocation.js';
 import { type KeyEntry, type KeyHolder, keyPageMax } from '../../../../messaging/schemas/keys.js';
 import { readTextFile } from '../../../../messaging/util/text-file.js';
 import { allOfKind } from '../../../model-files/cluster/read-routers.js';

@@ -1,6 +1,6 @@
 /** The list of revoked keys in the account's JWT, and its limits. Pure. */
 import { QuorateError } from '../../../../messaging/errors.js';
-import { isRevoked } from '../../../../messaging/key-register.js';
+import { isRevoked } from '../../../../messaging/registers/key-register.js';
 import type { KeyEntry } from '../../../../messaging/schemas/keys.js';
 import { formatCount } from '../../../../messaging/util/words.js';
 

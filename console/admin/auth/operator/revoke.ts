@@ -1,8 +1,8 @@
 /** Revokes an identity or a single key, and looks for signs of a key that the revocation has missed. */
 import { rmSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
-import { heldBy, isValidKey } from '../../../../messaging/key-register.js';
 import { isPublicUserKey } from '../../../../messaging/nats/nkeys.js';
+import { heldBy, isValidKey } from '../../../../messaging/registers/key-register.js';
 import type { KeyEntry, KeyHolder } from '../../../../messaging/schemas/keys.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { type Access, flagsOf, withControllers } from '../access.js';

@@ -2,10 +2,16 @@
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { isIdentifier } from '../../../../messaging/identifiers.js';
-import { heldBy, isRevoked, isValidKey, nextOrder } from '../../../../messaging/key-register.js';
 import { createKeyPair } from '../../../../messaging/nats/nkeys.js';
 import { signScopedUser } from '../../../../messaging/nats/user-jwt.js';
-import { formatTokenTag, keyTag, replacedKeysOf, replacedKeysTag, tokenTag } from '../../../../messaging/revocation.js';
+import { heldBy, isRevoked, isValidKey, nextOrder } from '../../../../messaging/registers/key-register.js';
+import {
+  formatTokenTag,
+  keyTag,
+  replacedKeysOf,
+  replacedKeysTag,
+  tokenTag,
+} from '../../../../messaging/registers/revocation.js';
 import type { KeyEntry } from '../../../../messaging/schemas/keys.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import { allOfKind } from '../../../model-files/cluster/read-routers.js';

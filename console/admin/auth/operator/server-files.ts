@@ -2,8 +2,8 @@
  * The files of one NATS server in operator mode. They list no users, and list the other hosts only as initial routes.
  */
 import { join } from 'node:path';
-import { isValidKey } from '../../../../messaging/key-register.js';
 import { isLoopback } from '../../../../messaging/nats/security.js';
+import { isValidKey } from '../../../../messaging/registers/key-register.js';
 import { makeServerCertificate } from '../certificate.js';
 import { inOperatorMode, type OperatorDeployment, type Trust } from '../deployment.js';
 import { hostAndPort, plainHost } from '../host.js';

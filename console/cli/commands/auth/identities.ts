@@ -1,8 +1,8 @@
 /** `quorate auth add` and `quorate auth list`: the identities that may connect. */
 
-import { heldBy, isValidKey } from '../../../../messaging/key-register.js';
 import { isPublicUserKey } from '../../../../messaging/nats/nkeys.js';
 import { type OperatorAccess, operatorAccesses } from '../../../../messaging/nats/permissions.js';
+import { heldBy, isValidKey } from '../../../../messaging/registers/key-register.js';
 import type { KeyEntry } from '../../../../messaging/schemas/keys.js';
 import { keyPathOf, withControllers } from '../../../admin/auth/access.js';
 import { type Identity, known } from '../../../admin/auth/deployment.js';

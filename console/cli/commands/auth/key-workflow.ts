@@ -4,8 +4,8 @@
  * possible to revoke a stolen key without a quorum.
  */
 
-import { effectDifferences, worseFindings } from '../../../../messaging/confirmed-plan.js';
 import { QuorateError } from '../../../../messaging/errors.js';
+import { effectDifferences, worseFindings } from '../../../../messaging/operations/confirmed-plan.js';
 import type { Finding, KeyParameters, OperationPlan } from '../../../../messaging/schemas/operations.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { type Access, flagsOf } from '../../../admin/auth/access.js';

@@ -5,9 +5,9 @@
 
 import { existsSync } from 'node:fs';
 import { QuorateError } from '../../../../messaging/errors.js';
-import { ok } from '../../../../messaging/finding.js';
 import { fileIdOf } from '../../../../messaging/nats/credential-files.js';
 import { userClaimsOf } from '../../../../messaging/nats/creds.js';
+import { ok } from '../../../../messaging/operations/finding.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { readTextFile } from '../../../../messaging/util/text-file.js';

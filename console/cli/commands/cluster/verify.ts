@@ -3,7 +3,7 @@
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import type { MemberRow } from '../../../../messaging/health/members.js';
-import { compareModels, type ModelComparison, minorityOf } from '../../../../messaging/model-comparison.js';
+import { compareModels, type ModelComparison, minorityOf } from '../../../../messaging/model/comparison.js';
 import { formatPosition } from '../../../../messaging/position.js';
 import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';
 import { readCluster } from '../../../admin/cluster-view.js';

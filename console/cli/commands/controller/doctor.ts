@@ -1,8 +1,8 @@
 /** `quorate doctor`: examines a stopped controller's data directory. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { fail, ok } from '../../../../messaging/finding.js';
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifiers.js';
+import { fail, ok } from '../../../../messaging/operations/finding.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { plural } from '../../../presentation/format.js';
 import { connectionSettings, controllerIdFlag, dataDirectorySetting, setting } from '../../config/common.js';

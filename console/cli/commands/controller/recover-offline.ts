@@ -1,7 +1,7 @@
 /** `quorate recover --data-dir`: continues a cluster from the data directory of a stopped controller. */
 import { randomUUID } from 'node:crypto';
+import type { RecoveryView, Survivor } from '../../../../messaging/operations/recovery.js';
 import { formatPosition } from '../../../../messaging/position.js';
-import type { RecoveryView, Survivor } from '../../../../messaging/recovery.js';
 import { isOutdated } from '../../output/confirm.js';
 import type { CommandContext } from '../command.js';
 import { originOf } from '../session.js';

@@ -1,5 +1,10 @@
 /** The report of `quorate recover`: the logs of the survivors, possible losses, and the steps left afterwards. */
-import { isMoreUpToDate, keptByRecovery, type RecoveryView, type Survivor } from '../../../../messaging/recovery.js';
+import {
+  isMoreUpToDate,
+  keptByRecovery,
+  type RecoveryView,
+  type Survivor,
+} from '../../../../messaging/operations/recovery.js';
 import { formatDuration, formatTime, listed, plural } from '../../../presentation/format.js';
 import type { Output } from '../../output/output.js';
 import { tableLines } from '../../output/table.js';

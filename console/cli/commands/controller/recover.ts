@@ -5,8 +5,13 @@ import { resolve } from 'node:path';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifiers.js';
+import {
+  isMoreUpToDate,
+  type RecoveryView,
+  type Survivor,
+  viewOfRecovery,
+} from '../../../../messaging/operations/recovery.js';
 import { formatPosition } from '../../../../messaging/position.js';
-import { isMoreUpToDate, type RecoveryView, type Survivor, viewOfRecovery } from '../../../../messaging/recovery.js';
 import { isKnown } from '../../../../messaging/schemas/operations.js';
 import { pollUntil } from '../../../../messaging/util/poll.js';
 import { shellOperands, shellOption } from '../../../../messaging/util/shell-word.js';

@@ -1,7 +1,7 @@
 /** The checks that `quorate deploy add` runs before it issues a key or touches the new host. */
 import { lookup } from 'node:dns/promises';
 import { toQuorateError } from '../../../../messaging/errors.js';
-import { fail, warn } from '../../../../messaging/finding.js';
+import { fail, warn } from '../../../../messaging/operations/finding.js';
 import type { Finding, WorkflowParameters } from '../../../../messaging/schemas/operations.js';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { type PlannedHost, readHostsPlan } from '../../../admin/auth/plan-file.js';

@@ -1,8 +1,8 @@
 /** Makes an upgrade final, at the end of `quorate deploy upgrade` or in `quorate deploy finalize`. */
 
-import { worseFindings } from '../../../../messaging/confirmed-plan.js';
 import { toQuorateError } from '../../../../messaging/errors.js';
-import { fail, ok } from '../../../../messaging/finding.js';
+import { worseFindings } from '../../../../messaging/operations/confirmed-plan.js';
+import { fail, ok } from '../../../../messaging/operations/finding.js';
 import { isConfirmed, testedSentence } from '../../../admin/auth/effect.js';
 import { folderFlags } from '../../../admin/auth/folder-flags.js';
 import { openKeys } from '../../../admin/auth/keys.js';

@@ -1,8 +1,8 @@
 /** `quorate doctor` without options on a host of `quorate deploy`. */
 import { existsSync } from 'node:fs';
 import { toQuorateError } from '../../../../messaging/errors.js';
-import { fail, ok, warn } from '../../../../messaging/finding.js';
 import type { Level } from '../../../../messaging/health/level.js';
+import { fail, ok, warn } from '../../../../messaging/operations/finding.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { readCluster } from '../../../admin/cluster-view.js';
 import * as at from '../../../deploy/layout.js';

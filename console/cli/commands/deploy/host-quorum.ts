@@ -1,6 +1,6 @@
 import { toQuorateError } from '../../../../messaging/errors.js';
-import { fail } from '../../../../messaging/finding.js';
 import { requestPeer } from '../../../../messaging/nats/peer-request.js';
+import { fail } from '../../../../messaging/operations/finding.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { subjectsOf } from '../../../../messaging/subjects.js';
 import { pollLast } from '../../../../messaging/util/poll.js';

@@ -1,8 +1,8 @@
 /** What `quorate deploy rollback` checks, asks and prints. */
 
-import { worseFindings } from '../../../../messaging/confirmed-plan.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { fail, warn } from '../../../../messaging/finding.js';
+import { worseFindings } from '../../../../messaging/operations/confirmed-plan.js';
+import { fail, warn } from '../../../../messaging/operations/finding.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { inOrder, plural } from '../../../../messaging/util/words.js';
 import { inOperatorMode } from '../../../admin/auth/deployment.js';

@@ -1,5 +1,5 @@
-import { worseFindings } from '../../../../messaging/confirmed-plan.js';
 import { toQuorateError } from '../../../../messaging/errors.js';
+import { worseFindings } from '../../../../messaging/operations/confirmed-plan.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { refuseUnwritable } from '../../../../messaging/util/new-folder.js';
 import { inOrder, plural } from '../../../../messaging/util/words.js';

@@ -1,6 +1,6 @@
 /** `quorate deploy router`: makes this machine a router of the cluster, or updates its service. */
 import { existsSync } from 'node:fs';
-import { fail } from '../../../../messaging/finding.js';
+import { fail } from '../../../../messaging/operations/finding.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { configuredRouter } from '../../../admin/auth/router-config.js';
 import { agentFindings } from '../../../deploy/agent-unit.js';

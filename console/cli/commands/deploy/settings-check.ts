@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { toQuorateError } from '../../../../messaging/errors.js';
-import { fail } from '../../../../messaging/finding.js';
+import { fail } from '../../../../messaging/operations/finding.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import type { Bundle } from '../../../deploy/bundle.js';
 import { hostConfigPaths } from '../../../deploy/layout.js';

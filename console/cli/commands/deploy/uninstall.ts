@@ -1,8 +1,8 @@
 /** `quorate deploy uninstall`: removes the controller and the NATS server from this host. */
 
-import { worseFindings } from '../../../../messaging/confirmed-plan.js';
 import { QuorateError } from '../../../../messaging/errors.js';
-import { ok, warn } from '../../../../messaging/finding.js';
+import { worseFindings } from '../../../../messaging/operations/confirmed-plan.js';
+import { ok, warn } from '../../../../messaging/operations/finding.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import * as at from '../../../deploy/layout.js';
 import { dryRunSetting, switchSetting, understoodSetting, yesSetting } from '../../config/common.js';

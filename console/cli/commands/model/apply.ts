@@ -1,10 +1,10 @@
 /** `quorate apply` and `quorate diff`: make the model match a set of files, or show where it differs from them. */
 
+import { isUncertain, remedyOfCause } from '../../../../messaging/api/may-be-done.js';
 import type { ApiClient, RequestOptions } from '../../../../messaging/api-client.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { usesConfigs } from '../../../../messaging/kinds/config.js';
-import { isUncertain, remedyOfCause } from '../../../../messaging/may-be-done.js';
 import { entityKey, nameKey } from '../../../../messaging/model/entity-key.js';
 import { patchBetween } from '../../../../messaging/model/patch.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';

@@ -4,9 +4,9 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { confirmedOf, planChangeOf, type ShownPlan } from '../../../../messaging/confirmed-plan.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
+import { confirmedOf, planChangeOf, type ShownPlan } from '../../../../messaging/operations/confirmed-plan.js';
 import type {
   ConfirmedPlan,
   Finding,

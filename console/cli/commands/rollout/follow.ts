@@ -2,8 +2,8 @@
 
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { judgeReports } from '../../../../messaging/report-verdict.js';
-import { namesText, outcomeText } from '../../../../messaging/rollout.js';
+import { judgeReports } from '../../../../messaging/rollout/report-verdict.js';
+import { namesText, outcomeText } from '../../../../messaging/rollout/reports.js';
 import type { ReportSummary } from '../../../../messaging/schemas/rollout.js';
 import { earlyRouters, isPaused, type StagedRollout } from '../../../../messaging/schemas/stages.js';
 import { plural } from '../../../presentation/format.js';

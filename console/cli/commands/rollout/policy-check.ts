@@ -3,10 +3,14 @@ import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { configIdsOf } from '../../../../messaging/kinds/config.js';
 import { nameKey } from '../../../../messaging/model/entity-key.js';
-import { limitedRouters } from '../../../../messaging/policy/allowance.js';
-import { type ModelChange, repeatedChange, repetitionRefusal } from '../../../../messaging/policy/failed-changes.js';
-import { afterWrites, type PendingWrite } from '../../../../messaging/policy/pending-writes.js';
-import { namesText } from '../../../../messaging/rollout.js';
+import { namesText } from '../../../../messaging/rollout/reports.js';
+import { limitedRouters } from '../../../../messaging/rollout-policy/allowance.js';
+import {
+  type ModelChange,
+  repeatedChange,
+  repetitionRefusal,
+} from '../../../../messaging/rollout-policy/failed-changes.js';
+import { afterWrites, type PendingWrite } from '../../../../messaging/rollout-policy/pending-writes.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import type { CurrentPolicy } from '../../../../messaging/schemas/rollout-policy.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';

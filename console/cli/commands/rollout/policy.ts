@@ -1,9 +1,9 @@
 /** `quorate rollout policy`: shows, sets or clears the policy that the cluster enforces for every writer. */
 import type { ApiClient } from '../../../../messaging/api-client.js';
-import { checkPolicy, policyText, requirePolicyGates } from '../../../../messaging/policy/settings.js';
-import { namesText } from '../../../../messaging/rollout.js';
+import { namesText } from '../../../../messaging/rollout/reports.js';
+import { defaultBakeMs, withoutFinalAll } from '../../../../messaging/rollout/stage-sizes.js';
+import { checkPolicy, policyText, requirePolicyGates } from '../../../../messaging/rollout-policy/settings.js';
 import { type PolicyView, type RolloutPolicy, retryModes } from '../../../../messaging/schemas/rollout-policy.js';
-import { defaultBakeMs, withoutFinalAll } from '../../../../messaging/stage-sizes.js';
 import { formatDuration, plural } from '../../../../messaging/util/words.js';
 import { allOfKind } from '../../../model-files/cluster/read-routers.js';
 import { formatTime } from '../../../presentation/format.js';

@@ -1,8 +1,13 @@
 /** `quorate rollout`: shows a staged rollout, and continues, completes or undoes it from any machine. */
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
-import { excusedText, failureText, promotionRefusal, refuseHalted } from '../../../../messaging/report-verdict.js';
-import { namesText } from '../../../../messaging/rollout.js';
+import {
+  excusedText,
+  failureText,
+  promotionRefusal,
+  refuseHalted,
+} from '../../../../messaging/rollout/report-verdict.js';
+import { namesText } from '../../../../messaging/rollout/reports.js';
 import { isPaused, isUnfinished, type RolloutView, type StagedRollout } from '../../../../messaging/schemas/stages.js';
 import { shellOption } from '../../../../messaging/util/shell-word.js';
 import { refuseReadOnly } from '../../../admin/read-only.js';

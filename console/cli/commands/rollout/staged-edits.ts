@@ -2,7 +2,7 @@
 
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { toQuorateError } from '../../../../messaging/errors.js';
-import { routerEffects } from '../../../../messaging/router-effects.js';
+import { routerEffects } from '../../../../messaging/rollout/router-effects.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import type { CurrentPolicy } from '../../../../messaging/schemas/rollout-policy.js';
 import { clean } from '../../../presentation/text.js';

@@ -1,7 +1,7 @@
 /** Decides whether `quorate model undo` writes at once or in stages. */
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
-import type { PendingWrite } from '../../../../messaging/policy/pending-writes.js';
+import type { PendingWrite } from '../../../../messaging/rollout-policy/pending-writes.js';
 import { stepsOfUndo } from '../../../rollout/edit-plan.js';
 import { unfinishedRollout } from '../../../rollout/start.js';
 import type { CommandContext } from '../command.js';

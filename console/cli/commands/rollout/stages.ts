@@ -3,6 +3,7 @@ import * as z from 'zod';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { entityKey } from '../../../../messaging/model/entity-key.js';
+import { defaultBakeMs, parseStages, type StageSize } from '../../../../messaging/rollout/stage-sizes.js';
 import {
   bakeMsMax,
   type CurrentPolicy,
@@ -10,7 +11,6 @@ import {
   toleranceSchema,
 } from '../../../../messaging/schemas/rollout-policy.js';
 import type { NodeStatus } from '../../../../messaging/schemas/status.js';
-import { defaultBakeMs, parseStages, type StageSize } from '../../../../messaging/stage-sizes.js';
 import type { Step } from '../../../model-files/apply/apply-plan.js';
 import { settledRouters } from '../../../model-files/cluster/read-routers.js';
 import { stageText } from '../../../presentation/stages.js';

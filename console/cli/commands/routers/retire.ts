@@ -4,13 +4,13 @@
  */
 
 import type { ApiClient } from '../../../../messaging/api-client.js';
-import { worseFindings } from '../../../../messaging/confirmed-plan.js';
 import { QuorateError } from '../../../../messaging/errors.js';
-import { fail, ok, warn } from '../../../../messaging/finding.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
-import { isValidKey, listKeys } from '../../../../messaging/key-register.js';
 import { referencesOf } from '../../../../messaging/model/rules.js';
-import { keysOfRouter, retiredTag } from '../../../../messaging/revocation.js';
+import { worseFindings } from '../../../../messaging/operations/confirmed-plan.js';
+import { fail, ok, warn } from '../../../../messaging/operations/finding.js';
+import { isValidKey, listKeys } from '../../../../messaging/registers/key-register.js';
+import { keysOfRouter, retiredTag } from '../../../../messaging/registers/revocation.js';
 import type { Finding } from '../../../../messaging/schemas/operations.js';
 import { shellOperands } from '../../../../messaging/util/shell-word.js';
 import { listed } from '../../../../messaging/util/words.js';

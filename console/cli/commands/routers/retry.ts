@@ -2,8 +2,14 @@
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
-import { judgeReports } from '../../../../messaging/report-verdict.js';
-import { healthReasonOf, isUnhealthyAgent, namesText, needsRetry, reasonsText } from '../../../../messaging/rollout.js';
+import { judgeReports } from '../../../../messaging/rollout/report-verdict.js';
+import {
+  healthReasonOf,
+  isUnhealthyAgent,
+  namesText,
+  needsRetry,
+  reasonsText,
+} from '../../../../messaging/rollout/reports.js';
 import { retriedAtOnceMax } from '../../../../messaging/schemas/rollout.js';
 import type { RouterView } from '../../../../messaging/schemas/router.js';
 import { allRouters } from '../../../model-files/cluster/read-routers.js';

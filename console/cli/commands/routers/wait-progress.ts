@@ -2,7 +2,7 @@
  * Shows the progress of `--wait` on stderr. On a terminal, one line is updated in place; elsewhere, a new line is
  * printed occasionally.
  */
-import { outcomeText } from '../../../../messaging/rollout.js';
+import { outcomeText } from '../../../../messaging/rollout/reports.js';
 import type { ReportSummary } from '../../../../messaging/schemas/rollout.js';
 import { clean, cut } from '../../../presentation/text.js';
 import type { Output } from '../../output/output.js';

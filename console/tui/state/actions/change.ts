@@ -4,8 +4,8 @@
  * return to the edited text, so it is never lost.
  */
 
+import { isUncertainAfter } from '../../../../messaging/api/may-be-done.js';
 import { toQuorateError, type WireError } from '../../../../messaging/errors.js';
-import { isUncertainAfter } from '../../../../messaging/may-be-done.js';
 import { patched } from '../../../../messaging/model/patch.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import { mergeEdit } from '../../../model-files/apply/merge-edit.js';

@@ -1,4 +1,4 @@
-import { isUncertainAfter } from '../../../../messaging/may-be-done.js';
+import { isUncertainAfter } from '../../../../messaging/api/may-be-done.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import type { ApiResult } from '../../../../messaging/schemas/api.js';
 import {

@@ -4,9 +4,9 @@
  * if no check failed. The leader decides whether an operation may run.
  */
 
-import { confirmedOf, planChangeOf, type ShownPlan } from '../../../../messaging/confirmed-plan.js';
+import { isUncertainAfter } from '../../../../messaging/api/may-be-done.js';
 import type { OperationView, ParametersView, WorkflowParameters } from '../../../../messaging/index.js';
-import { isUncertainAfter } from '../../../../messaging/may-be-done.js';
+import { confirmedOf, planChangeOf, type ShownPlan } from '../../../../messaging/operations/confirmed-plan.js';
 import {
   type Confirmation,
   confirmationFor,

@@ -4,7 +4,7 @@
  */
 
 import { formatPosition, type Position } from '../../../../messaging/position.js';
-import { endOfRollout } from '../../../../messaging/rollout-events.js';
+import { endOfRollout } from '../../../../messaging/rollout/events.js';
 import { type EndedRollout, isUnfinished } from '../../../../messaging/schemas/stages.js';
 import { rejectingRouters, servingStatus } from '../../../presentation/rejections.js';
 import { rejectionsPollMs, rolloutPollMs, rolloutSettledPollMs } from '../limits.js';

@@ -3,7 +3,7 @@
  * routers.
  */
 import { formatPosition } from '../../../../messaging/position.js';
-import { hasReached } from '../../../../messaging/rollout.js';
+import { hasReached } from '../../../../messaging/rollout/reports.js';
 import type { ReportSummary, RouterHealth } from '../../../../messaging/schemas/rollout.js';
 import type { RouterView } from '../../../../messaging/schemas/router.js';
 import { type Column, stateCell } from '../../../presentation/columns/column.js';

@@ -5,7 +5,7 @@
  */
 import { comparable } from '../../../../messaging/position.js';
 import { serviceLimits as limits } from '../limits.js';
-import type { Recipient } from '../router-views.js';
+import type { Recipient } from '../presence/router-views.js';
 import type { Addressed, Tracked } from './tracker.js';
 
 export interface BroadcastPlan {

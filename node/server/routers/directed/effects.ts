@@ -7,7 +7,7 @@ import type { PartDelta } from '../../../../messaging/schemas/directed.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import type { EntityDifference } from '../../../../messaging/schemas/router.js';
 import { serviceLimits as limits } from '../limits.js';
-import type { Work } from '../slices.js';
+import type { Work } from '../sync/slices.js';
 
 /** The effect of a change on some routers. No router is in two effects of one change. */
 export interface Effect {

@@ -3,7 +3,7 @@
  * model, its positions are lifted over the later changes that did not concern it.
  */
 import type { Position } from '../../../../messaging/position.js';
-import type { Report } from '../sessions.js';
+import type { Report } from '../presence/sessions.js';
 
 /** @param reach returns the furthest position at which the router's part is the same as at the given one */
 export function lifted({ position, applied }: Report, reach: (held: Position) => Position): Report {

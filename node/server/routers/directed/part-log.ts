@@ -1,6 +1,6 @@
 /** The recent changes of each router's part, on one timeline. Routers with the same effect share one step. Pure. */
 
-import type { HistoryLink } from '../../../../messaging/history-mark.js';
+import type { HistoryLink } from '../../../../messaging/history/mark.js';
 import { comparable, type Position } from '../../../../messaging/position.js';
 import type { PartDelta } from '../../../../messaging/schemas/directed.js';
 import { serviceLimits as limits } from '../limits.js';

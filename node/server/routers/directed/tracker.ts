@@ -3,18 +3,18 @@
  * the time that it first hears of a directed router, so any member can answer a sync, and a new leader continues at once.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { HistoryLink } from '../../../../messaging/history-mark.js';
+import type { HistoryLink } from '../../../../messaging/history/mark.js';
 import type { ModelGraph } from '../../../../messaging/model/graph.js';
 import { comparable, isSamePosition, type Position } from '../../../../messaging/position.js';
-import { isDisabledRouter } from '../../../../messaging/router-effects.js';
+import { isDisabledRouter } from '../../../../messaging/rollout/router-effects.js';
 import type { PartDelta } from '../../../../messaging/schemas/directed.js';
 import type { Entity, ModelChange } from '../../../../messaging/schemas/model.js';
 import { SerialQueue } from '../../../../messaging/util/serial-queue.js';
 import type { TransitionRecord } from '../../../model/store.js';
 import { serviceLimits as limits } from '../limits.js';
-import { copyModel, type ReadGraph } from '../model-copy.js';
 import type { RouterModelReader } from '../model-reader.js';
-import { runInSlices, type Work, weightOf } from '../slices.js';
+import { copyModel, type ReadGraph } from '../sync/model-copy.js';
+import { runInSlices, type Work, weightOf } from '../sync/slices.js';
 import { applyChange, type Delta, mergeDeltas } from './effects.js';
 import { PartLog, type Step } from './part-log.js';
 

@@ -8,7 +8,7 @@ import { quickFixesOf } from '../../../../console/tui/state/actions/quick-fixes.
 import { takeStatus } from '../../../../console/tui/state/data/store.js';
 import type { State } from '../../../../console/tui/state/state.js';
 import { toQuorateError } from '../../../../messaging/errors.js';
-import { keptByRecovery, viewOfRecovery } from '../../../../messaging/recovery.js';
+import { keptByRecovery, viewOfRecovery } from '../../../../messaging/operations/recovery.js';
 import { freshState } from '../../../ui/console/fixtures.js';
 import type { Machine } from '../fleet/machine.js';
 import type { Estate } from './estate.js';

@@ -1,6 +1,7 @@
 /** Three controllers, their routers and their clients, with the checks that hold throughout a schedule. */
-import { entitiesSha256 } from '../../../../messaging/entity-hash.js';
+
 import { toQuorateError } from '../../../../messaging/errors.js';
+import { entitiesSha256 } from '../../../../messaging/model/entity-hash.js';
 import type { ApiParams } from '../../../../messaging/schemas/api.js';
 import type { Entity } from '../../../../messaging/schemas/model.js';
 import { openDivergences } from '../../../../node/model/index.js';

@@ -172,14 +172,14 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'recovery counts a member that may not vote',
-    file: 'messaging/recovery.js',
+    file: 'messaging/operations/recovery.js',
     find: 'willAllVote(present) ? present :',
     replace: 'true ? present :',
     why: 'There is no leader, and `quorate recover` refuses because it sees a quorum.',
   },
   {
     name: 'recovery promises the writes of a copied directory',
-    file: 'messaging/recovery.js',
+    file: 'messaging/operations/recovery.js',
     find: 'view.missing.length + damaged.length < majority',
     replace: 'view.missing.length < majority',
     why: 'A recovery says that nothing is lost, and loses acknowledged writes.',

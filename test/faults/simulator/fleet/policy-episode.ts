@@ -7,7 +7,7 @@ import { planStages } from '../../../../console/rollout/stage-plan.js';
 import { startRollout } from '../../../../console/rollout/start.js';
 import { type ApiClient, createApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
-import { parseStages } from '../../../../messaging/stage-sizes.js';
+import { parseStages } from '../../../../messaging/rollout/stage-sizes.js';
 import { subjectsOf } from '../../../../messaging/subjects.js';
 import { configType, EdgeRouter } from './edge-router.js';
 import type { Episode, Fleet } from './fleet.js';

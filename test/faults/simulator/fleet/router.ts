@@ -1,6 +1,6 @@
 /** A real router client, with a program that checks the guarantees for routers at every change. */
 import { join } from 'node:path';
-import { entitiesSha256 } from '../../../../messaging/entity-hash.js';
+import { entitiesSha256 } from '../../../../messaging/model/entity-hash.js';
 import { comparable, formatPosition, type Position } from '../../../../messaging/position.js';
 import { connectRouterWith, type RouterClient, type RouterOptions } from '../../../../messaging/router/client.js';
 import type { ModelView, RouterChange } from '../../../../messaging/router/model-view.js';

@@ -77,7 +77,7 @@ export const scripts: readonly Script[] = [
     check: 'alarm without a loss',
     bug: {
       name: 'a report outlives its incarnation',
-      file: 'node/server/routers/presence.js',
+      file: 'node/server/routers/presence/presence.js',
       find: 'if (isRestarted || isSetAside)',
       replace: 'if (isSetAside)',
       why: 'The hash of a whole model is compared with the part of a later process.',
@@ -101,7 +101,7 @@ export const scripts: readonly Script[] = [
     check: 'last copy discarded',
     bug: {
       name: 'a sync request is answered whatever its mark',
-      file: 'node/server/routers/mark-check.js',
+      file: 'node/server/routers/verification/mark-check.js',
       find: '|| model.judge(history)',
       replace: '|| true || model.judge(history)',
       why: 'A router follows the new timeline as if nothing was lost.',

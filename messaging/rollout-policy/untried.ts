@@ -1,0 +1,69 @@
+/** Says what needs a canary of its own. The planner, the policy and the leader's evidence all use this rule. Pure. */
+import type { NewData } from '../rollout/router-effects.js';
+
+type Config = Pick<NewData, 'id' | 'type'>;
+
+/**
+ * Returns a function that names what a router tries with new data of a config: that config, and all of its sort. One
+ * template or one mistake often changes the configs of all sites, and a shared config says nothing about them.
+ * @param routers all routers that the rollout changes
+ */
+export function subjectsAmong(routers: readonly { readonly configs: readonly Config[] }[]) {
+  const users = Map.groupBy(
+    routers.flatMap(({ configs }) => configs),
+    ({ id }) => id,
+  );
+  return ({ id, type }: Config) => {
+    const isSite = users.get(id)?.length === 1;
+    return {
+      isSite,
+      config: `the config ${id}`,
+      sort: `the change of the ${isSite ? 'site' : 'shared'} configs of the type ${type}`,
+    };
+  };
+}
+
+export interface Recipient {
+  readonly id: string;
+  readonly isOnline: boolean;
+  readonly configs: readonly (NewData & { readonly isHandled: boolean })[];
+}
+
+export interface Untried {
+  /** The index of the stage. */
+  readonly at: number;
+  readonly subject: string;
+  readonly isSite: boolean;
+  readonly routers: readonly { readonly id: string; readonly isOnline: boolean; readonly isHandled: boolean }[];
+}
+
+/**
+ * Finds what goes to more than `limit` routers although no earlier stage has tried it. An offline router tries nothing,
+ * and one without a handler tries nothing for those that have one.
+ */
+export function untriedIn(stages: readonly (readonly Recipient[])[], limit: number): readonly Untried[] {
+  const subjectsOf = subjectsAmong(stages.flat());
+  const uses = stages.flatMap((stage, at) =>
+    stage.flatMap(({ id, isOnline, configs }) =>
+      configs.flatMap((each) => {
+        const { config, sort, isSite } = subjectsOf(each);
+        const use = { at, id, isOnline, isSite, isHandled: each.isHandled };
+        return [
+          { ...use, subject: config, data: each.data },
+          { ...use, subject: sort, data: '' },
+        ];
+      }),
+    ),
+  );
+  const groups = [...Map.groupBy(uses, ({ subject }) => subject).values()].flatMap((all) => [
+    ...Map.groupBy(all, ({ data }) => data).values(),
+  ]);
+  return groups.flatMap((all) => {
+    const early = [all, all.filter(({ isHandled }) => isHandled)].map((users) => {
+      const triedAt = users.find(({ isOnline }) => isOnline)?.at ?? Infinity;
+      return users.filter(({ at }) => at <= triedAt);
+    });
+    const routers = early.find((users) => users.length > limit) ?? [];
+    return routers.slice(-1).map(({ at, subject, isSite }) => ({ at, subject, isSite, routers }));
+  });
+}

@@ -1,0 +1,607 @@
+/**
+ * Tracks which routers are online. Every member receives every heartbeat and keeps its own record, so a new leader is
+ * up to date immediately. For each router, the record holds both the *seen* state and the *published* state. The leader
+ * publishes the differences, and followers learn the published state from the leader's events. A new leader therefore
+ * publishes only real changes.
+ *
+ * `liveness.ts` judges silence, `record-updates.ts` takes in what a message says, and `router-views.ts` shapes a record
+ * for its readers. This module is pure: the caller passes in the time.
+ */
+
+import type { WireError } from '../../../../messaging/errors.js';
+import type { Position } from '../../../../messaging/position.js';
+import { type ApplyState, applyStateOf, needsRetry } from '../../../../messaging/rollout/reports.js';
+import { isInService } from '../../../../messaging/rollout-policy/allowance.js';
+import type { Applied } from '../../../../messaging/schemas/rollout.js';
+import type { Heartbeat, HelloRequest, RouterView } from '../../../../messaging/schemas/router.js';
+import { lifted } from '../directed/lifted.js';
+import type { ContentsReport } from '../verification/expected-contents.js';
+import type { Holding } from '../verification/objections.js';
+import type { Census } from './census.js';
+import type { KnownRouter } from './known.js';
+import { Liveness, type LivenessOptions, overdueHeartbeats } from './liveness.js';
+import { reasonForHello, recordHeartbeat, recordHello } from './record-updates.js';
+import {
+  awaySentence,
+  isBehind,
+  isStuck,
+  lacksNothing,
+  modelSyncOf,
+  newRecord,
+  type ReportedModel,
+  type RouterStates,
+  repeatsRecord,
+  reportedModelOf,
+  type Seen,
+  type Standing,
+  stateOf,
+} from './router-record.js';
+import { type Progress, progressOf, type Recipient, type RouterSummary, viewOf } from './router-views.js';
+import type { Report } from './sessions.js';
+import type { Sign } from './stall-watch.js';
+
+export interface PresenceOptions extends LivenessOptions {
+  /** Maximum number of tracked routers. The offline router that has been silent longest is evicted first. */
+  readonly routersMax: number;
+  /** The furthest position at which the part of a directed router is the same as at `held`. */
+  readonly reach?: (router: string, held: Position) => Position;
+}
+
+export interface Transition {
+  readonly router: string;
+  readonly online: boolean;
+  readonly message: string;
+}
+
+/**
+ * How long the model that a router reported is still taken into account if the router is not online. A router without a
+ * session sends only hellos, and older versions send them up to 15 s apart.
+ */
+const holdingKnownMs = 20_000;
+
+/** A disabled router that still runs sends a hello at least every 15 minutes. */
+const refusedKnownMs = 1_200_000;
+const longAbsenceMs = 3_600_000;
+
+/** Number of heartbeats that prove that a process is alive. A single one may have been in flight when it exited. */
+const heardToLive = 2;
+
+export class Presence {
+  readonly #options: PresenceOptions;
+  readonly #routers = new Map<string, Seen>();
+  /** Sorted ids; null if they must be sorted again. */
+  #ids: readonly string[] | null = null;
+  /** Routers whose seen state differs from the published one. */
+  readonly #differing = new Set<Seen>();
+  /** Routers that report a problem or are pending, so that a status need not read every record. */
+  readonly #troubled = new Set<Seen>();
+  readonly #liveness: Liveness;
+  /** The position of the controller's model that the caller passed in last. */
+  #model: Position | null = null;
+  #generations = 0;
+  #storedChanges = 0;
+
+  constructor(options: PresenceOptions) {
+    this.#options = options;
+    this.#liveness = new Liveness(options);
+  }
+
+  get known(): number {
+    return this.#routers.size;
+  }
+
+  /** Rises when a router with a long interval comes or goes, or any returns after a long absence. */
+  get storedChanges(): number {
+    return this.#storedChanges;
+  }
+
+  get online(): number {
+    let count = 0;
+    for (const seen of this.#routers.values()) if (seen.online) count += 1;
+    return count;
+  }
+
+  /** Counts the routers in each state. */
+  states(standing: Standing): RouterStates {
+    const states = { 'in-sync': 0, behind: 0, refused: 0, away: 0 };
+    for (const seen of this.#routers.values()) states[stateOf(seen, this.#syncOf(seen, standing))] += 1;
+    return states;
+  }
+
+  /**
+   * Records a hello that was sent to any controller. `refused` is the refusal that this controller would answer with,
+   * and `model` is the position of its model.
+   */
+  hello(hello: HelloRequest, refused: WireError | null, nowMs: number, model: Position | null = null): void {
+    const seen = this.#hear(hello.router, nowMs, false);
+    if (seen === null) return;
+    this.#noteModel(seen, hello);
+    recordHello(seen, hello, refused, model, nowMs);
+    this.#model = model;
+    this.#watchProgress(seen, hello, this.#lifted(seen).position, nowMs);
+    this.#changed(seen);
+  }
+
+  /**
+   * Whether the message comes from a second process with the id of an online router. If such a process were not
+   * refused, the two would keep replacing each other.
+   */
+  isTwin({ router, incarnation }: Pick<HelloRequest, 'router' | 'incarnation'>): boolean {
+    const seen = this.#routers.get(router);
+    return seen?.online === true && seen.twin === incarnation;
+  }
+
+  /**
+   * Records a hello that this controller refuses but another controller may accept. The router counts as online only
+   * after it has sent a heartbeat.
+   */
+  elsewhere(hello: HelloRequest, refusal: WireError, nowMs: number): void {
+    const seen = this.#hear(hello.router, nowMs, false);
+    if (seen !== null && !seen.online) Object.assign(seen, { version: hello.version, refused: refusal });
+  }
+
+  /** Gives a router that was refused until now the time to come back. */
+  enabled(router: string): void {
+    const seen = this.#routers.get(router);
+    if (seen !== undefined && !seen.left) seen.enabledAtMs = this.#liveness.listenedMs;
+  }
+
+  /** Marks the router as refused, whatever it sends, until it is accepted again. `position` is that of the cause. */
+  refuse(router: string, refusal: WireError, position: Position | null = null): void {
+    const seen = this.#routers.get(router);
+    if (seen === undefined) return;
+    if (position !== null)
+      seen.disabling = this.mayBeOnline(router)
+        ? { position, atMs: this.#liveness.listenedMs, isTold: false }
+        : undefined;
+    Object.assign(seen, { online: false, refused: refusal, enabledAtMs: undefined });
+    this.#changed(seen);
+  }
+
+  /** Drops the record of a deleted router. */
+  forget(router: string): void {
+    const seen = this.#routers.get(router);
+    if (seen === undefined) return;
+    this.#routers.delete(router);
+    this.#differing.delete(seen);
+    this.#troubled.delete(seen);
+    this.#ids = null;
+  }
+
+  /**
+   * Returns the refusal of a router whose heartbeats are ignored, null for an accepted router, or undefined for an
+   * unknown one.
+   */
+  refusalOf(router: string): WireError | null | undefined {
+    return this.#routers.get(router)?.refused;
+  }
+
+  /**
+   * Records a heartbeat. If the router should send a new hello, because it seems to have missed something without
+   * noticing, returns the reason. Otherwise returns null.
+   */
+  heartbeat(heartbeat: Heartbeat, standing: Standing, nowMs: number): string | null {
+    if (this.isTwin(heartbeat)) return twinSentence;
+    const seen = this.#hear(heartbeat.router, nowMs, true);
+    if (seen === null || repeatsRecord(seen, heartbeat, standing)) return null;
+    const { before } = seen;
+    if (before?.incarnation === heartbeat.incarnation && seen.incarnation !== heartbeat.incarnation) {
+      before.heard += 1;
+      if (heartbeat.leaving === true || before.heard < heardToLive) return null;
+      this.#noteModel(seen, heartbeat);
+      // The first process keeps the id. The second process is refused at its next hello.
+      Object.assign(seen, { twin: seen.incarnation, incarnation: heartbeat.incarnation, before: null });
+      return twinSentence;
+    }
+    if (heartbeat.incarnation < seen.incarnation) return null;
+    this.#noteModel(seen, heartbeat);
+    const { expected } = seen;
+    seen.directed = heartbeat.directed === true;
+    const { position } = this.#lifted(seen, { position: heartbeat.position });
+    recordHeartbeat(seen, heartbeat, position, standing, this.#options.heartbeatMs);
+    this.#model = standing.model;
+    this.#watchProgress(seen, heartbeat, position, nowMs);
+    this.#changed(seen);
+    if (lacksNothing(seen, position, standing)) seen.settledBy = heartbeat;
+    return reasonForHello(seen, position, expected, nowMs, this.#options.heartbeatMs);
+  }
+
+  #watchProgress(seen: Seen, sign: Sign, reached: Position | null, nowMs: number): void {
+    const lacksChanges = seen.online && this.#model !== null && (reached === null || isBehind(reached, this.#model));
+    // The position of a directed router stands still while it skips the changes of others.
+    seen.stall.observe(
+      lacksChanges ? { ...sign, position: reached } : sign,
+      lacksChanges,
+      this.#liveness.listeningAt(nowMs),
+    );
+  }
+
+  /** The routers that make no progress, with the likely cause. */
+  stalled(): { readonly router: string; readonly reason: string }[] {
+    return [...this.#troubled].flatMap((seen) => {
+      const reason = this.#liveness.stallOf(seen);
+      return reason === undefined ? [] : { router: seen.id, reason };
+    });
+  }
+
+  /** Records that a leader, possibly this member, has published the router's online state. */
+  published(router: string, online: boolean): void {
+    const seen = this.#routers.get(router);
+    // Ignore events about a recalled router. Until its next heartbeat shows whether it is online, this member must not
+    // publish anything that contradicts the event.
+    if (seen === undefined || seen.recalled) return;
+    seen.published = online;
+    this.#compare(seen);
+  }
+
+  /**
+   * Starts the grace period for routers to reconnect. Call this when this member was disconnected, because the routers
+   * may have been disconnected too.
+   */
+  listenAgain(): void {
+    this.#liveness.listenAgain();
+  }
+
+  /**
+   * Records that all messages sent to this member before `untilMs` have been processed, and marks silent routers as
+   * offline. Call this several times per heartbeat interval. A longer gap between calls counts only partly as listening
+   * time, and a very long gap starts the grace period for reconnects.
+   */
+  listened(untilMs: number, model = this.#model): void {
+    this.#model = model;
+    this.#liveness.advance(untilMs);
+    for (const seen of this.#routers.values()) {
+      seen.isOverdue ||= !this.#liveness.isInTime(seen);
+      if (!seen.online) continue;
+      if (seen.keepaliveMs !== undefined && model !== null)
+        this.#liveness.expectReport(seen, this.#lifted(seen, { position: seen.position }).position, model);
+      if (!this.#liveness.isGone(seen)) continue;
+      seen.online = false;
+      this.#changed(seen);
+    }
+  }
+
+  /** Holds a router with a long interval to the usual one until it answers. `sent`: the caller has sent the request. */
+  ask(router: string, request: 'sent' | 'due'): void {
+    const seen = this.#routers.get(router);
+    if (seen?.keepaliveMs === undefined) return;
+    if (request === 'sent') seen.probe.expect(this.#liveness.listenedMs);
+    else seen.probe.ask(this.#liveness.listenedMs);
+  }
+
+  /**
+   * Has these routers asked for a heartbeat, unless they are online.
+   * @param hasGap whether this member may have missed messages. Routers with the usual interval then speak first.
+   */
+  findOut(routers: Iterable<string>, hasGap: boolean): void {
+    const { census, listenedMs } = this.#liveness;
+    for (const id of routers) {
+      const seen = this.#routers.get(id);
+      const isQuiet = seen === undefined || seen.keepaliveMs !== undefined;
+      const waitMs =
+        seen?.keepaliveMs === undefined && (hasGap || this.mayBeOnline(id))
+          ? this.#options.heartbeatMs * overdueHeartbeats
+          : 0;
+      if (seen?.online ? hasGap && isQuiet : !seen?.refused) census.add(id, listenedMs + waitMs, hasGap && isQuiet);
+    }
+  }
+
+  get census(): Pick<Census, 'isUnknown'> {
+    return this.#liveness.census;
+  }
+
+  /** False while a router that this member may have missed has not had the time to speak. */
+  get isSettled(): boolean {
+    const isAwaited = (seen: Seen): boolean => seen.recalled && this.#liveness.presenceOf(seen) === 'unheard';
+    return this.#liveness.census.isComplete && !this.#routers.values().some(isAwaited);
+  }
+
+  register(router: string): void {
+    Object.assign(this.#routers.get(router) ?? {}, { registered: true });
+    this.#storedChanges += 1;
+  }
+
+  /** Forgets the routers that have lost their entity and are silent, and returns them. */
+  *forgetDeleted(inModel: ReadonlySet<string>, nowMs: number): Generator<string> {
+    for (const seen of this.#routers.values()) {
+      if (!seen.registered && inModel.has(seen.id)) this.register(seen.id);
+      if (inModel.has(seen.id) || seen.online || seen.published === true) continue;
+      const keptMs = seen.registered
+        ? this.#liveness.answerMs
+        : seen.refused?.details?.['disabled']
+          ? refusedKnownMs
+          : Infinity;
+      if (nowMs - seen.heardAt <= keptMs) continue;
+      this.forget(seen.id);
+      yield seen.id;
+    }
+  }
+
+  /** The routers that the caller must now ask for a heartbeat. */
+  *takeDueProbes(): Generator<string> {
+    yield* this.#liveness.census.takeDue(this.#liveness.listenedMs);
+    for (const seen of this.#routers.values())
+      if (seen.probe.takeDue(this.#liveness.listenedMs, this.#options.heartbeatMs) && this.mayBeOnline(seen.id))
+        yield seen.id;
+  }
+
+  /** Records a keepalive that stands for an unknown heartbeat. It shows that the router lives, but not in which state. */
+  awaitHeartbeat(router: string, nowMs: number): void {
+    const seen = this.#routers.get(router);
+    if (seen === undefined) this.recall([{ id: router, version: '', heardAt: 0 }], nowMs, 0);
+    else {
+      seen.silentSince = this.#liveness.listeningAt(nowMs);
+      if (seen.recalled) seen.storedOffline = undefined;
+    }
+  }
+
+  /** Returns the transitions that the leader has to publish. Call `published` for each of them afterwards. */
+  unpublished(nowMs: number): readonly Transition[] {
+    return [...this.#differing].map((seen) => ({
+      router: seen.id,
+      online: seen.online,
+      message: seen.online ? `router ${seen.id} is online` : awaySentence(seen, nowMs),
+    }));
+  }
+
+  recipient(router: string): Recipient | undefined {
+    return this.#routers.get(router);
+  }
+
+  /** The directed routers, in no particular order. */
+  directed(): Iterable<Recipient> {
+    return this.#routers.values().filter(({ directed }) => directed);
+  }
+
+  /** Records the model that a message describes. Call this before the router's incarnation is updated. */
+  #noteModel(seen: Seen, { incarnation, position, history, kept }: HelloRequest | Heartbeat): void {
+    const isRestarted = seen.first === undefined || seen.incarnation !== incarnation;
+    const isSetAside = kept?.some(({ file }) => !seen.kept?.some((known) => known.file === file)) === true;
+    this.#liveness.census.heard(seen.id);
+    if (isRestarted) seen.first = position;
+    if (isRestarted || isSetAside) {
+      this.#generations += 1;
+      Object.assign(seen, { generation: this.#generations, report: null, follows: false });
+    }
+    Object.assign(seen, { position, history, kept });
+  }
+
+  generationOf(router: string): number | undefined {
+    return this.#routers.get(router)?.generation;
+  }
+
+  /** Forgets a kept model, until the router reports it again. */
+  settled(router: string, file: string): void {
+    const seen = this.#routers.get(router);
+    if (seen !== undefined) seen.kept = seen.kept?.filter((each) => each.file !== file);
+  }
+
+  reportOf(router: string): ContentsReport | null {
+    return this.#routers.get(router)?.report ?? null;
+  }
+
+  /** Returns what the router's program has applied, if the router is online. */
+  appliedOf(router: string): Applied | undefined {
+    const seen = this.#routers.get(router);
+    return seen?.online === true ? seen.applied : undefined;
+  }
+
+  protocolOf(router: string): number {
+    return this.#routers.get(router)?.protocolVersion ?? 0;
+  }
+
+  /**
+   * The online routers whose programs report, in no particular order.
+   * @param among `troubled` leaves out the routers that are healthy, reject nothing and have applied everything
+   */
+  *reporting(
+    among: 'all' | 'troubled',
+  ): Generator<{ readonly id: string; readonly applied: Applied; readonly stuck: boolean }> {
+    for (const seen of among === 'all' ? this.#routers.values() : this.#troubled) {
+      const { id, online, applied } = seen;
+      if (online && applied !== undefined) yield { id, applied, stuck: isStuck(seen, this.#liveness.listenedMs) };
+    }
+  }
+
+  /** Yields the progress of all known routers, ordered by id. */
+  *progress(standing: Standing, isWanted: (id: string) => boolean = () => true): Generator<Progress> {
+    for (const seen of this.#sortedIds()
+      .filter(isWanted)
+      .flatMap((id) => this.#routers.get(id) ?? [])) {
+      yield progressOf(seen, standing, this.#liveness, (report) => this.#lifted(seen, report));
+    }
+  }
+
+  /** False only if this member has listened long enough to know that the router is not online. */
+  mayBeOnline(router: string): boolean {
+    const seen = this.#routers.get(router);
+    return seen === undefined
+      ? this.#liveness.isInTime(seen) || this.census.isUnknown(router)
+      : this.#liveness.presenceOf(seen) !== 'offline';
+  }
+
+  isInService(router: string, nowMs: number): boolean {
+    const heardAt = this.#routers.get(router)?.heardAt ?? -Infinity;
+    return isInService({ online: this.mayBeOnline(router), lastContactMs: nowMs - heardAt });
+  }
+
+  /** Number of online routers in each state of applying the model. */
+  applyStates(standing: Standing): Readonly<Record<ApplyState, number>> {
+    const states = { applied: 0, pending: 0, rejected: 0, received: 0 };
+    for (const seen of this.#routers.values()) {
+      const { applied, position } = this.#lifted(seen);
+      if (seen.online) states[applyStateOf({ applied, position, inSync: this.#syncOf(seen, standing).inSync })] += 1;
+    }
+    return states;
+  }
+
+  /** Whether the router announced its shutdown in its last message. */
+  hasLeft(router: string): boolean {
+    return this.#routers.get(router)?.left ?? false;
+  }
+
+  /** Adds the routers that an earlier run or another member has heard. They count as away until they send a message. */
+  recall(known: readonly KnownRouter[], nowMs: number, now: number): void {
+    for (const { id, version, heardAt, directed = false, keepaliveMs, offline, registered } of known) {
+      const [held, heardAtMs] = [this.#routers.get(id), nowMs - Math.max(0, now - heardAt)];
+      if (held?.online === false) held.heardAt = Math.max(held.heardAt, heardAtMs);
+      if (held !== undefined) continue;
+      const seen = this.#hear(id, nowMs, false);
+      if (seen !== null)
+        Object.assign(seen, {
+          recalled: true,
+          version,
+          directed,
+          keepaliveMs,
+          storedOffline: offline,
+          registered,
+          heardAt: heardAtMs,
+        });
+      if (keepaliveMs !== undefined) this.#liveness.census.add(id, 0);
+    }
+  }
+
+  /** Returns the `limit` routers with the most recent contact. */
+  lastHeard(nowMs: number, now: number, limit: number): readonly KnownRouter[] {
+    return [...this.#routers.values()]
+      .sort((one, other) => other.heardAt - one.heardAt)
+      .slice(0, limit)
+      .map(({ id, version, heardAt, directed, keepaliveMs, registered }) => ({
+        id,
+        version,
+        ...(directed && { directed }),
+        ...(registered && { registered }),
+        ...(keepaliveMs !== undefined && { keepaliveMs, offline: !this.mayBeOnline(id) }),
+        heardAt: Math.round(now - (nowMs - heardAt)),
+      }));
+  }
+
+  *summaries(nowMs: number): Generator<RouterSummary> {
+    for (const seen of this.#routers.values()) {
+      const { id, online, position, refused, heardAt, scope, directed, protocolVersion } = seen;
+      const [lastContactMs, { arrivedBytes }] = [nowMs - heardAt, seen.stall];
+      yield { id, online, position, refused, lastContactMs, scope, directed, protocolVersion, arrivedBytes };
+    }
+  }
+
+  /** Yields the positions of the online routers, as of their last heartbeat. */
+  *positions(): Generator<ReportedModel> {
+    for (const seen of this.#routers.values()) {
+      const claim = reportedModelOf(seen);
+      if (claim !== null) yield claim;
+    }
+  }
+
+  /**
+   * Yields what each router reported about its model, if it was recently in contact and is neither refused nor stopped.
+   */
+  *holdings(nowMs: number): Generator<Holding> {
+    for (const seen of this.#routers.values())
+      if (seen.online || (seen.refused === null && !seen.left && nowMs - seen.heardAt < holdingKnownMs)) yield seen;
+  }
+
+  /**
+   * Routers with ids after `after`, in the order of their ids, at most `limit`, so that a list of ten thousand can be read
+   * in pages.
+   */
+  view(standing: Standing, nowMs: number, after = '', limit = Number.POSITIVE_INFINITY): readonly RouterView[] {
+    const ids = this.#sortedIds();
+    const from = firstAfter(ids, after);
+    return ids
+      .slice(from, from + limit)
+      .flatMap((id) => this.#routers.get(id) ?? [])
+      .map((seen) =>
+        viewOf(seen, this.#lifted(seen), this.#syncOf(seen, standing), this.#liveness.stallOf(seen), nowMs),
+      );
+  }
+
+  /**
+   * Finds or adds the record of a router, and updates its time of last contact.
+   *
+   * If the first message from a router is a heartbeat, the router was online before this member started listening, so
+   * its presence has already been published. If the first message is a hello, the router may be new. Its presence is
+   * then published, because a duplicate event is harmless and a missing event is not.
+   */
+  #hear(id: string, nowMs: number, byHeartbeat: boolean): Seen | null {
+    const known = this.#routers.get(id);
+    if (known !== undefined) {
+      this.#liveness.census.heard(id);
+      if (known.recalled) Object.assign(known, { recalled: false, published: byHeartbeat ? true : null });
+      if (nowMs - known.heardAt > longAbsenceMs) this.#storedChanges += 1;
+      known.heardAt = nowMs;
+      known.probe.answered();
+      known.silentSince = this.#liveness.listeningAt(nowMs);
+      return known;
+    }
+    if (this.#routers.size >= this.#options.routersMax && !this.#forgetOne()) return null;
+    const seen = newRecord(id, nowMs, this.#liveness.listeningAt(nowMs));
+    if (byHeartbeat) seen.published = true;
+    this.#routers.set(id, seen);
+    this.#ids = null;
+    return seen;
+  }
+
+  #sortedIds(): readonly string[] {
+    this.#ids ??= [...this.#routers.keys()].sort((one, other) => (one < other ? -1 : 1));
+    return this.#ids;
+  }
+
+  #lifted(seen: Seen, report: Report = seen): Report {
+    const { reach } = this.#options;
+    if (seen.directed && reach !== undefined) return lifted(report, (held) => reach(seen.id, held));
+    return { position: report.position, applied: report.applied };
+  }
+
+  #syncOf(seen: Seen, standing: Standing): Pick<RouterView, 'inSync' | 'contents' | 'stuck'> {
+    const sync = modelSyncOf(seen, this.#lifted(seen, { position: seen.position }).position, standing);
+    return isStuck(seen, this.#liveness.listenedMs) ? { ...sync, inSync: false, stuck: true } : sync;
+  }
+
+  #changed(seen: Seen): void {
+    seen.settledBy = undefined;
+    const { online, incarnation, refused, applied, sessions } = seen;
+    sessions.observe({ online, incarnation, refused, ...this.#lifted(seen) }, this.#model, this.#liveness.listenedMs);
+    const isTroubled =
+      sessions.isPending ||
+      needsRetry(applied) ||
+      Boolean(applied?.notServing?.length) ||
+      applied?.health?.healthy === false;
+    if ((online && isTroubled) || seen.stall.cause !== undefined) this.#troubled.add(seen);
+    else this.#troubled.delete(seen);
+    const storedOffline = seen.keepaliveMs === undefined ? undefined : !online;
+    if (storedOffline !== seen.storedOffline) this.#storedChanges += 1;
+    seen.storedOffline = storedOffline;
+    this.#compare(seen);
+  }
+
+  /**
+   * Records whether the router's state needs to be published. An offline router that was never published as online
+   * needs no event.
+   */
+  #compare(seen: Seen): void {
+    if (seen.online === (seen.published === true)) this.#differing.delete(seen);
+    else this.#differing.add(seen);
+  }
+
+  #forgetOne(): boolean {
+    let oldest: Seen | null = null;
+    for (const seen of this.#routers.values()) {
+      if (!seen.online && seen.published !== true && (oldest === null || seen.heardAt < oldest.heardAt)) oldest = seen;
+    }
+    if (oldest !== null) this.forget(oldest.id);
+    return oldest !== null;
+  }
+}
+
+const twinSentence = 'another process is connected under the same id';
+
+/** Binary search for the first id after `after`. */
+function firstAfter(ids: readonly string[], after: string): number {
+  let [low, high] = [0, ids.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((ids[middle] ?? '') > after) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}
