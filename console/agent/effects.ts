@@ -1,6 +1,6 @@
 /** Finds the configs of a rule whose newest data has no effect on its files, so that this router is no test of them. */
 import { isDeepStrictEqual } from 'node:util';
-import { partOf, withPart } from '../../messaging/router/config/data-by-type.js';
+import { dataOfType, withDataOfType } from '../../messaging/router/config/data-by-type.js';
 import { sha256Of } from './file-version.js';
 import type { SavedSet } from './record.js';
 
@@ -30,16 +30,18 @@ export function effectsOfOneType(type: string, set: SavedSet, hasNewFiles: boole
 export async function effectsOf(change: Change, before: Effects = {}): Promise<Effects> {
   const { types, data, previous, hasNewFiles } = change;
   const differs = (other: unknown) => other === null || change.differs(other);
-  const changed = types.filter((type) => !isDeepStrictEqual(partOf(types, data, type), partOf(types, previous, type)));
+  const changed = types.filter(
+    (type) => !isDeepStrictEqual(dataOfType(types, data, type), dataOfType(types, previous, type)),
+  );
   const earlier = { ...before.earlier };
-  for (const type of changed) earlier[type] = partOf(types, previous, type);
+  for (const type of changed) earlier[type] = dataOfType(types, previous, type);
   const known = types.filter((type) => Object.hasOwn(earlier, type));
   if (!hasNewFiles || (changed.length > 0 && !(await differs(previous))))
     return { earlier, unchanged: known.filter((type) => changed.includes(type) || before.unchanged?.includes(type)) };
   // The configs of one rollout may arrive one by one, and a later one may override an earlier one, so all are judged again.
   const unchanged: string[] = [];
   for (const type of known) {
-    const other = withPart(types, data, type, earlier[type]);
+    const other = withDataOfType(types, data, type, earlier[type]);
     if (!isDeepStrictEqual(other, previous) && !(await differs(other))) unchanged.push(type);
   }
   return { earlier, unchanged };

@@ -6,7 +6,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { blame } from '../../messaging/router/config/blame.js';
 import type { ApplyCall } from '../../messaging/router/config/config-handler.js';
-import { changedPartKeys, partKeys } from '../../messaging/router/config/data-by-type.js';
+import { changedKeysByType, keysByType } from '../../messaging/router/config/data-by-type.js';
 import { noConfig } from '../../messaging/router/config/guard-state.js';
 import type { RouterLogCodeName } from '../../messaging/router/log-codes.js';
 import { SerialQueue } from '../../messaging/util/serial-queue.js';
@@ -213,9 +213,9 @@ export class ManagedFiles {
 
   /** The keys of the configs that the data changes, those of earlier suspects, and both together. */
   #suspectsOf(data: unknown, { key, passed, previousData = null }: Call) {
-    const parts = changedPartKeys(this.types, data, previousData);
+    const parts = changedKeysByType(this.types, data, previousData);
     const own = parts.length > 0 ? parts : [key];
-    const cleared = [...passed, ...partKeys(this.types, previousData)];
+    const cleared = [...passed, ...keysByType(this.types, previousData)];
     const known = this.#record.suspects?.filter((each) => !cleared.includes(each)) ?? [];
     return { own, known, suspects: [...new Set([...known, ...own])].slice(-suspectsMax) };
   }

@@ -11,7 +11,7 @@ import { newDataByRouter, routerEffects } from '../rollout/router-effects.js';
 import { countOf, parseStages, type StageSize } from '../rollout/stage-sizes.js';
 import type { Entity } from '../schemas/model.js';
 import type { Applied } from '../schemas/rollout.js';
-import type { CurrentPolicy, Reservation } from '../schemas/rollout-policy.js';
+import type { Admission, CurrentPolicy } from '../schemas/rollout-policy.js';
 import type { RolloutPlan } from '../schemas/stages.js';
 import { shellOption } from '../util/shell-word.js';
 import { exactDuration, plural } from '../util/words.js';
@@ -50,7 +50,7 @@ export interface Reached extends Recipient {
  * Returns the part of the allowance that the rollout needs. `allowanceRefusal` decides whether that part is free.
  * @throws QuorateError `policy-violation`
  */
-export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fleet: Fleet): Reservation {
+export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fleet: Fleet): Admission {
   const { limit } = policy.allowance;
   const models = [fleet.model, ...rollout.plan.stages.map((_, at) => modelInStage(fleet.model, rollout.plan, at + 1))];
   const steps = models.slice(1).map((after, at) => [models[at] ?? [], after] as const);

@@ -49,11 +49,11 @@ export type PolicyView = z.infer<typeof policyViewSchema>;
 export type CurrentPolicy = NonNullable<PolicyView['current']>;
 
 /** The part of the allowance that a rollout uses. */
-export const reservationSchema = z.object({
+export const admissionSchema = z.object({
   limit: z.int(),
   /** The routers that get new data first. They count until the first stage has passed. */
   canaries: z.array(z.string()),
   /** The routers that the rollout stops. They count until it ends. */
   stopped: z.array(z.string()),
 });
-export type Reservation = z.infer<typeof reservationSchema>;
+export type Admission = z.infer<typeof admissionSchema>;

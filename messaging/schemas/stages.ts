@@ -6,7 +6,7 @@ import { positionSchema } from '../position.js';
 import { formatCount } from '../util/words.js';
 import { entityIdSchema, entityKindSchema, entityPatchSchema } from './model.js';
 import { rolloutSchema } from './rollout.js';
-import { bakeMsMax, policyViewSchema, reservationSchema, toleranceSchema } from './rollout-policy.js';
+import { admissionSchema, bakeMsMax, policyViewSchema, toleranceSchema } from './rollout-policy.js';
 
 export const stagesMax = 20;
 /** Maximum size of a plan as JSON. It leaves room for the record in the same log entry. */
@@ -107,7 +107,7 @@ export const stagedRolloutSchema = z.object({
   bakeMs: z.number(),
   tolerate: z.string().optional(),
   /** Present if the rollout was started under a policy, which then keeps it from skipping a stage. */
-  reservation: reservationSchema.optional(),
+  reservation: admissionSchema.optional(),
   /** Set if an operator started or promoted the rollout in spite of the policy. */
   overridesPolicy: z.boolean().optional(),
   /** The newest stage that has passed, and when it did. */

@@ -16,7 +16,7 @@ import {
 } from '../raft/index.js';
 import type { Identity, StagedSnapshot, Storage } from '../storage/index.js';
 import type { Clock, Scheduler } from './clock.js';
-import { Compaction, type CompactionPolicy } from './disk/compaction.js';
+import { Compaction, type CompactionLimits } from './disk/compaction.js';
 import { type FullDisk, isStorageFull } from './disk/full-disk.js';
 import { type AppliedEntry, IndexWatchers } from './replica.js';
 import { RestoreSwitch, type SwitchOutcome } from './restore-switch.js';
@@ -29,7 +29,7 @@ export interface ApplierOptions {
   readonly snapshots: SnapshotFetcher;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
-  readonly compaction?: CompactionPolicy;
+  readonly compaction?: CompactionLimits;
   readonly protocol: VersionRange;
   readonly fullDisk: FullDisk;
   readonly core: () => Raft;

@@ -30,7 +30,7 @@ import { Callers } from './callers/index.js';
 import { asError } from './callers/refusals.js';
 import type { Clock, Scheduler } from './clock.js';
 import { BackgroundWrites } from './disk/background-writes.js';
-import type { CompactionPolicy } from './disk/compaction.js';
+import type { CompactionLimits } from './disk/compaction.js';
 import { FullDisk, isStorageFull, writeWhenRoom } from './disk/full-disk.js';
 import { SyncWatch } from './disk/sync-watch.js';
 import { LatencyWindow } from './latency.js';
@@ -70,7 +70,7 @@ export interface MemberOptions {
   readonly random: () => number;
   readonly listener: MemberListener;
   readonly timing?: MemberTiming;
-  readonly compaction?: CompactionPolicy;
+  readonly compaction?: CompactionLimits;
   readonly limits?: Partial<RaftLimits>;
   /**
    * Forces background syncs. For the simulator, where writes take no time on the member's clock and so never appear

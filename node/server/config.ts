@@ -5,7 +5,7 @@ import type { VersionRange } from '../../messaging/protocol.js';
 import type { Place } from '../../messaging/schemas/hosts.js';
 import type { LogFormat } from '../../messaging/util/log-line.js';
 import type { LogOutput } from '../../messaging/util/log-output.js';
-import type { CompactionPolicy } from '../member/disk/compaction.js';
+import type { CompactionLimits } from '../member/disk/compaction.js';
 import type { MemberTiming } from '../member/timing.js';
 import type { ModeChangeStep } from '../storage/index.js';
 import type { LogLevel } from './log/index.js';
@@ -81,7 +81,7 @@ export interface ControllerConfig {
   readonly timing?: MemberTiming;
   /** Leader priority: the healthy member with the highest value leads. Default: 0. */
   readonly priority?: number;
-  readonly compaction?: CompactionPolicy;
+  readonly compaction?: CompactionLimits;
   /** How often the leader compares the models of the members. */
   readonly compareEveryMs?: number;
   /** Retention limits for past events. */

@@ -87,7 +87,7 @@ export const rollback: Workflow<ParametersOf<'rollback'>> = {
   checks: [
     mode.isCluster,
     ...cluster.settledCluster,
-    mode.rollbackUnderstood,
+    mode.migrationRollbackUnderstood,
     member.targetIsVoter,
     member.targetHealthy,
     member.targetCaughtUp,

@@ -22,7 +22,7 @@ import { idsOf, isFailed, type Progress, refuseFailed } from './run.js';
 
 type Host = Pick<RemoteHost, 'id' | 'planned' | 'facts' | 'perform' | 'observe'>;
 
-export interface Rollback {
+export interface HostRollback {
   readonly cluster: string;
   readonly plan: HostsPlan;
   /** All hosts that this command has locked. */
@@ -40,19 +40,19 @@ export const clusterPatienceMs = 30_000;
 /** An election must not be mistaken for the loss of the quorum. */
 const electionMaxMs = 5_000;
 
-function viewThroughNats({ withCluster, cluster }: Rollback): Promise<ClusterView | 'unknown'> {
+function viewThroughNats({ withCluster, cluster }: HostRollback): Promise<ClusterView | 'unknown'> {
   return withCluster(({ client }) => readCluster(client, cluster)).catch(() => 'unknown' as const);
 }
 
 /** The plan with the members that any controller reports, which needs no quorum. */
-export async function withPresentMembers(run: Rollback): Promise<HostsPlan> {
+export async function withPresentMembers(run: HostRollback): Promise<HostsPlan> {
   const view = await viewThroughNats(run);
   const known = view === 'unknown' ? null : configurationOf(view.facts);
   return known === null ? run.plan : planOfMembers(run.plan, known.by.status);
 }
 
 /** Asks the hosts too, unless NATS shows a working cluster. This machine may reach only ssh, or only an isolated server. */
-async function observe(run: Rollback): Promise<Observed> {
+async function observe(run: HostRollback): Promise<Observed> {
   const { cluster, plan, hosts } = run;
   const planned = idsOf(plan.hosts);
   const view = await viewThroughNats(run);
@@ -68,7 +68,7 @@ async function observe(run: Rollback): Promise<Observed> {
 
 /** Resolves to the last state that was seen. A look can be slow, so there are at least two. */
 async function awaitMembers(
-  run: Rollback,
+  run: HostRollback,
   isReached: (seen: Observed) => boolean,
   timeoutMs = clusterPatienceMs,
 ): Promise<Observed> {
@@ -76,12 +76,12 @@ async function awaitMembers(
   return isReached(first) ? first : pollLast(() => observe(run), isReached, { ...run, timeoutMs, everyMs: 300 });
 }
 
-export function settledMembers(run: Rollback): Promise<Observed> {
+export function settledMembers(run: HostRollback): Promise<Observed> {
   return awaitMembers(run, ({ takesWrites }) => takesWrites, electionMaxMs);
 }
 
 /** Resolves to the state of the cluster afterwards. */
-export async function rollBack(run: Rollback, due: readonly Host[]): Promise<Observed> {
+export async function rollBack(run: HostRollback, due: readonly Host[]): Promise<Observed> {
   const { progress } = run;
   // An interrupted final step may have released some hosts.
   for (const host of due) if (!host.facts.isPending) await host.perform('hold_gates');
@@ -123,7 +123,7 @@ export function restartAdvice(hosts: readonly Host[]): string {
   return `Check \`quorate status\`, read \`journalctl --unit quorate-controller\` on ${addresses}, and restart that unit when you have corrected the cause.`;
 }
 
-async function awaitReturn(run: Rollback, { id }: Host, expectsQuorum: boolean): Promise<Observed> {
+async function awaitReturn(run: HostRollback, { id }: Host, expectsQuorum: boolean): Promise<Observed> {
   const { progress } = run;
   const isSettled = (now: Observed): boolean => areServing([id], now) || !(expectsQuorum || now.takesWrites);
   const seen = await progress.during('Waiting for the cluster', awaitMembers(run, isSettled));
@@ -133,7 +133,7 @@ async function awaitReturn(run: Rollback, { id }: Host, expectsQuorum: boolean):
   return seen;
 }
 
-async function cancelAbandoned({ hosts }: Rollback, session: ClusterSession): Promise<void> {
+async function cancelAbandoned({ hosts }: HostRollback, session: ClusterSession): Promise<void> {
   const abandoned = await abandonedOperation(session, idsOf(hosts));
   if (abandoned !== undefined) await cancelOperation(session, abandoned);
 }
@@ -142,7 +142,7 @@ async function cancelAbandoned({ hosts }: Rollback, session: ClusterSession): Pr
  * Resolves to the reason if the cluster grants no reservation, which may come from the fault that is to be repaired. The
  * host is then unchanged. @throws QuorateError if another operation is running
  */
-async function reserveAndRollBack(run: Rollback, host: Host): Promise<'done' | QuorateError> {
+async function reserveAndRollBack(run: HostRollback, host: Host): Promise<'done' | QuorateError> {
   let restart: Promise<void> | undefined;
   let isOccupied = false;
   try {

@@ -13,7 +13,7 @@ import type { RouterClock } from '../clock.js';
 import { routerLimits as limits } from '../limits.js';
 import type { ModelView, RouterChange } from '../model-view.js';
 import { type ConfigRecord, type Content, contentOf } from './config-store.js';
-import { partOf } from './data-by-type.js';
+import { dataOfType } from './data-by-type.js';
 import { type ConfigTypes, effectiveConfig, effectiveData } from './effective-config.js';
 import { hasSameData } from './variants.js';
 
@@ -94,7 +94,7 @@ export class ConfigVersions {
     const ran = hasSameData(saved.latest, content) ? saved.good : (saved.latest ?? saved.good);
     const earlier =
       newest?.parts.map(({ data }) => data) ??
-      [types].flat().map((type) => (ran === null ? undefined : partOf(types, ran.data, type)));
+      [types].flat().map((type) => (ran === null ? undefined : dataOfType(types, ran.data, type)));
     const changed = parts.map(
       ({ data }, at) => !isDeepStrictEqual(data, earlier[at]) || (!isAfterApplied && newest?.changed[at] === true),
     );

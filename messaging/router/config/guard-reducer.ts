@@ -14,7 +14,7 @@ import { routerLimits as limits } from '../limits.js';
 import { blame, type Evidence } from './blame.js';
 import type { Content, Failure } from './config-store.js';
 import type { Outcome } from './config-versions.js';
-import { changedPartKeys } from './data-by-type.js';
+import { changedKeysByType } from './data-by-type.js';
 import { fallBack, fallbacksAfterChange, fallbacksAfterProbation } from './fallbacks.js';
 import {
   baseOf,
@@ -221,7 +221,7 @@ function beginTrial(
   const wasHealthy =
     health?.healthy !== false || (isResumed && good.data !== null && content.key !== state.record.unverified);
   const mayHaveHarmed = wasTriedWhileHealthy(state, content.key);
-  const parts = changedPartKeys(renderedTypes, content.data, (state.probation.at(-1)?.content ?? good).data);
+  const parts = changedKeysByType(renderedTypes, content.data, (state.probation.at(-1)?.content ?? good).data);
   const trial = { content, wasHealthy, hadContact: hasContact, isRetry: cause === 'unhealthy', mayHaveHarmed, parts };
   const noted = renders && wasHealthy ? withTriedWhileHealthy(state, trial, true) : state;
   return apply(withRecord(noted, { good }), content, {

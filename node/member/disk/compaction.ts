@@ -9,13 +9,13 @@ import type { Storage } from '../../storage/index.js';
 import { isStorageFull } from './full-disk.js';
 
 /** When to compact the log, and how many entries to keep for followers that lag a little. */
-export interface CompactionPolicy {
+export interface CompactionLimits {
   /** Number of applied entries between two compactions. */
   readonly everyEntries: number;
   readonly keepEntries: number;
 }
 
-export const defaultCompaction: CompactionPolicy = { everyEntries: 20_000, keepEntries: 10_000 };
+export const defaultCompaction: CompactionLimits = { everyEntries: 20_000, keepEntries: 10_000 };
 
 /**
  * The entries retained for followers are limited to twice the size of the model, or to this value if it is larger. A
@@ -33,7 +33,7 @@ const silentTicksMax = 6_000;
 
 export interface CompactionOptions {
   readonly storage: Storage;
-  readonly policy?: CompactionPolicy;
+  readonly policy?: CompactionLimits;
   readonly applied: () => Index;
   /** The leader's progress for each member; empty on a follower. */
   readonly followers: () => readonly Pick<ProgressView, 'isCatchingUp' | 'match' | 'full' | 'silentTicks'>[];

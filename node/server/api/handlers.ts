@@ -60,7 +60,7 @@ import type { ApiHandlers } from './dispatch.js';
 import { ModelHashes } from './model-hashes.js';
 
 /** The parts of a controller that answer requests. */
-export interface HandlerParts {
+export interface HandlerDeps {
   readonly replica: Pick<LocalReplica, 'current' | 'handOver'>;
   readonly services: {
     readonly routers: RouterService | undefined;
@@ -89,25 +89,25 @@ const resultsRememberedMax = 64;
 
 export function createHandlers(
   context: Context,
-  parts: HandlerParts,
+  deps: HandlerDeps,
 ): { readonly handlers: ApiHandlers; readonly rolloutTimer: RolloutTimer } {
   const { storage, clock, state, nodeId, backupDirectory, logLevels, events } = context;
 
   function replica(): Replica {
-    parts.watches.rivals.refuseIfSuperseded();
-    const running = state.now === 'removed' ? undefined : parts.replica.current;
+    deps.watches.rivals.refuseIfSuperseded();
+    const running = state.now === 'removed' ? undefined : deps.replica.current;
     if (running === undefined) throw new QuorateError(state.absence);
     return running;
   }
 
   function operations(): OperationService {
-    const running = parts.services.operations;
+    const running = deps.services.operations;
     if (running === undefined) throw new QuorateError(state.absence);
     return running;
   }
 
   function routerService(): RouterService {
-    const running = parts.services.routers;
+    const running = deps.services.routers;
     if (running === undefined) throw new QuorateError(state.absence);
     return running;
   }
@@ -131,7 +131,7 @@ export function createHandlers(
     return `${new Date(lastNamedAt).toISOString().replace(/[:.]/g, '-')}.snapshot`;
   }
 
-  const controllerKey = new ControllerKey(context, parts.replica);
+  const controllerKey = new ControllerKey(context, deps.replica);
   const serverTrials = new ServerTrials(context);
   const repeats = new Idempotency(resultsRememberedMax);
   const counter = new ReportCounter(storage.model, () => clock.monotonicMs());
@@ -200,10 +200,10 @@ export function createHandlers(
     overridesPolicy: policy.isOverridden(request),
   });
 
-  const rolloutTimer = new RolloutTimer(context, () => parts.stagedRollouts.attend((from) => leading({ from })));
+  const rolloutTimer = new RolloutTimer(context, () => deps.stagedRollouts.attend((from) => leading({ from })));
 
   const handlers: ApiHandlers = {
-    'status.get': () => parts.report.status(),
+    'status.get': () => deps.report.status(),
 
     'members.list': async () => {
       await readBarrier(replica());
@@ -240,11 +240,11 @@ export function createHandlers(
     'routers.rejections': () => counter.rejections(routerService().reports),
     'routers.retry': ({ routers }) => ({ asked: routerService().reports.retry(routers) }),
 
-    'rollout.start': (params, context) => parts.stagedRollouts.start(leading(context), params),
-    'rollout.advance': (params, context) => parts.stagedRollouts.advance(leading(context), params),
-    'rollout.end': (params, context) => parts.stagedRollouts.end(leading(context), params),
+    'rollout.start': (params, context) => deps.stagedRollouts.start(leading(context), params),
+    'rollout.advance': (params, context) => deps.stagedRollouts.advance(leading(context), params),
+    'rollout.end': (params, context) => deps.stagedRollouts.end(leading(context), params),
     'rollout.get': async (params, context) => {
-      const view = await parts.stagedRollouts.view(leading(context), params);
+      const view = await deps.stagedRollouts.view(leading(context), params);
       return params.policy && gates.isRaised('rollout-policy') ? { ...view, policy: policy.view() } : view;
     },
     'rollout.set-policy': (params, context) => policy.set(replica(), params.policy, context),
@@ -298,7 +298,7 @@ export function createHandlers(
     'model.plan-undo': async (params, context) => {
       await readBarrier(replica());
       const { plan, steps, commands } = await planUndo(storage.model, params, stamp(context), writes.schemas);
-      const [reports, past] = [routerService().reports.progress(), await pastRejections(parts.history)];
+      const [reports, past] = [routerService().reports.progress(), await pastRejections(deps.history)];
       const listed = params.writes ? commands.map(pendingWriteOf) : undefined;
       const fits = listed !== undefined && jsonBytes(listed) <= planBytesMax;
       return {
@@ -322,33 +322,33 @@ export function createHandlers(
     'model.hash': (params, { requestId }) => repeats.once('model.hash', requestId, params, () => hashes.answer(params)),
 
     'model.compare': () => {
-      parts.services.compareModelsNow();
+      deps.services.compareModelsNow();
       return {};
     },
 
-    'loss.acknowledge': (_params, { from }) => ({ acknowledged: parts.watches.dataLoss.acknowledge(from) }),
+    'loss.acknowledge': (_params, { from }) => ({ acknowledged: deps.watches.dataLoss.acknowledge(from) }),
 
     'key.get': () => controllerKey.describe(),
     'key.create': () => controllerKey.create(),
     'key.switch': (params) => controllerKey.switchTo(params),
     'key.try': (keys) => serverTrials.run(keys),
-    'key.list': (params) => parts.keyRegister.list(params),
+    'key.list': (params) => deps.keyRegister.list(params),
     'key.record': ({ entries }, { from }) => {
       requireRegistrar(from, 'keys');
-      return parts.keyRegister.record(entries);
+      return deps.keyRegister.record(entries);
     },
-    'host.list': () => parts.keyRegister.listHosts(),
+    'host.list': () => deps.keyRegister.listHosts(),
     'host.record': async (added, { from }) => {
       requireRegistrar(from, 'hosts');
-      await parts.keyRegister.recordHosts(added);
-      parts.serverAudit.repeat();
+      await deps.keyRegister.recordHosts(added);
+      deps.serverAudit.repeat();
       return {};
     },
     'key.start': async (parameters, context) => inWords(await operations().start(parameters, context)),
     'key.report': async ({ id, report }, context) => inWords(await operations().reportKey(id, report, context)),
 
     'cluster.bootstrap': () => {
-      parts.bootstrapper.overruleSigns();
+      deps.bootstrapper.overruleSigns();
       return {};
     },
 
@@ -371,31 +371,31 @@ export function createHandlers(
         };
       }),
 
-    'snapshot.list': async () => ({ snapshots: (await parts.catalogue.list()).map(viewOf) }),
+    'snapshot.list': async () => ({ snapshots: (await deps.catalogue.list()).map(viewOf) }),
 
     'snapshot.verify': ({ name }, { requestId }) =>
       repeats.once('snapshot.verify', requestId, name, async () => {
-        const file = await parts.catalogue.verify(name);
+        const file = await deps.catalogue.verify(name);
         return { ...viewOf({ ...file, name, problem: null }), sha256: file.sha256 };
       }),
 
     'snapshot.open': ({ stale, name }, { requestId, from }) =>
       repeats.once('snapshot.open', requestId, [stale, name ?? null], async () => {
-        if (name !== undefined) return parts.downloads.open(requestId, from, name);
+        if (name !== undefined) return deps.downloads.open(requestId, from, name);
         if (state.absence !== 'data-dir-lost') position();
         if (!stale) await readBarrier(replica());
-        return parts.downloads.open(requestId, from);
+        return deps.downloads.open(requestId, from);
       }),
-    'snapshot.read': (params) => parts.downloads.read(params).then((chunk) => () => chunk),
-    'metrics.recent': () => () => parts.recentMetrics.answer(),
+    'snapshot.read': (params) => deps.downloads.read(params).then((chunk) => () => chunk),
+    'metrics.recent': () => () => deps.recentMetrics.answer(),
 
     'recovery.begin': (params, { requestId, from, origin }) =>
       repeats.once('recovery.begin', requestId, params, () =>
-        parts.recovery.begin(params, { id: requestId, requestedBy: from, origin }),
+        deps.recovery.begin(params, { id: requestId, requestedBy: from, origin }),
       ),
     'restore.stage': async (params) => {
       if (replica().leadership().role !== 'leader') throw new QuorateError('not-leader');
-      const { restoreFiles } = parts;
+      const { restoreFiles } = deps;
       const others = membersOf(configuration()).filter((id) => id !== nodeId);
       if (params.chunk === undefined && (await restoreFiles.fetchFromOthers(params, others)))
         return { node: nodeId, state: 'verifying', receivedBytes: 0 };
@@ -403,10 +403,10 @@ export function createHandlers(
     },
     'restore.take': (params, { requestId }) => {
       replica();
-      return repeats.once('restore.take', requestId, params, () => parts.restoreFiles.take(params));
+      return repeats.once('restore.take', requestId, params, () => deps.restoreFiles.take(params));
     },
 
-    'history.list': (params) => parts.history.page(params),
+    'history.list': (params) => deps.history.page(params),
 
     'log.tail': (params) => ({ ...context.log.tail.read(params), level: context.log.level }),
     'log.level': ({ level, forMs }, { requestId, from }) => {

@@ -7,23 +7,23 @@ import type { Context } from '../context/index.js';
 
 type Answer = ApiResult<'model.hash'>;
 
-export interface ModelHashesParts {
+export interface ModelHashesDeps {
   /** @throws QuorateError if this controller has no model. */
   readonly replica: () => Replica;
 }
 
 export class ModelHashes {
   readonly #context: Context;
-  readonly #parts: ModelHashesParts;
+  readonly #deps: ModelHashesDeps;
 
-  constructor(context: Context, parts: ModelHashesParts) {
+  constructor(context: Context, deps: ModelHashesDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   async answer({ index, waitMs }: ApiParsedParams<'model.hash'>): Promise<Answer> {
     const { storage } = this.#context;
-    const { replica } = this.#parts;
+    const { replica } = this.#deps;
     if (index !== undefined && index < replica().appliedIndex) return this.#missed();
     const prepared = await storage.prepareHash();
     const hasBegun = await this.#begin(prepared, index, waitMs);
@@ -35,7 +35,7 @@ export class ModelHashes {
   /** Starts hashing when the model reaches `index`, or immediately if no index is given. */
   #begin(prepared: PreparedHash, index: number | undefined, waitMs: number): Promise<boolean | 'missed'> {
     const { clock } = this.#context;
-    const replica = this.#parts.replica();
+    const replica = this.#deps.replica();
     const applied = replica.appliedIndex;
     if (index === undefined || index === applied) return Promise.resolve(prepared.begin());
     return new Promise((resolve) => {

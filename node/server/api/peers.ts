@@ -24,7 +24,7 @@ import type { Watches } from '../watch/index.js';
 import { missedRoutersSchema } from '../watch/missed-routers.js';
 
 /** The parts of a controller that answer other controllers. */
-export interface PeerParts {
+export interface PeerDeps {
   readonly candidate: Pick<Candidate, 'probe' | 'membership' | 'prepare' | 'comeBack' | 'release'>;
   readonly bootstrapper: Bootstrapper;
   readonly recovery: Recovery;
@@ -43,7 +43,7 @@ interface PeerRequest {
 }
 
 /** If a handler returns nothing, the request is answered with this controller's membership. */
-type PeerHandler = (parts: PeerParts, request: PeerRequest) => unknown;
+type PeerHandler = (deps: PeerDeps, request: PeerRequest) => unknown;
 
 const peerHandlers: Readonly<Record<PeerVerb, PeerHandler>> = {
   'snapshot.describe': ({ snapshotServer }, { body }) => snapshotServer.describe(body),
@@ -69,20 +69,20 @@ const peerHandlers: Readonly<Record<PeerVerb, PeerHandler>> = {
     services.routers?.roster.lastHeard(read(missedRoutersSchema).routers) ?? [],
   'history.read': ({ history }, { body }) => history.answerPeer(body),
   'host.uninstalled': ({ watches }, { from }) => watches.uninstalled.add(from),
-  'stop.reserve': (parts, { from, read }) => operationsOf(parts).reserveStop(read(reservationRequestSchema).id, from),
-  'stop.release': (parts, { from, read }) => operationsOf(parts).releaseStop(read(reservationRequestSchema).id, from),
+  'stop.reserve': (deps, { from, read }) => operationsOf(deps).reserveStop(read(reservationRequestSchema).id, from),
+  'stop.release': (deps, { from, read }) => operationsOf(deps).releaseStop(read(reservationRequestSchema).id, from),
 };
 
-function operationsOf({ services }: PeerParts): OperationService {
+function operationsOf({ services }: PeerDeps): OperationService {
   if (services.operations === undefined) throw new QuorateError('not-leader');
   return services.operations;
 }
 
 /** Answers one request of another controller. An unknown verb comes from a newer version. */
-export async function answerPeer(parts: PeerParts, from: string, verb: string, body: Uint8Array): Promise<Uint8Array> {
+export async function answerPeer(deps: PeerDeps, from: string, verb: string, body: Uint8Array): Promise<Uint8Array> {
   if (!Object.hasOwn(peerHandlers, verb))
     throw new QuorateError('unknown-verb', `this controller does not answer ${verb}`);
   const read: PeerRequest['read'] = (schema) => validate(schema, decode(body), 'invalid-request', verb);
-  const result = await peerHandlers[verb as PeerVerb](parts, { from, body, read });
-  return result instanceof Uint8Array ? result : encode(result ?? parts.candidate.membership());
+  const result = await peerHandlers[verb as PeerVerb](deps, { from, body, read });
+  return result instanceof Uint8Array ? result : encode(result ?? deps.candidate.membership());
 }

@@ -29,7 +29,7 @@ import {
 import type { StartMode } from '../start/start-mode.js';
 import type { Watches } from '../watch/index.js';
 import type { Services } from './services.js';
-import { createParts, type Parts } from './wiring.js';
+import { createDeps, type Deps } from './wiring.js';
 
 /**
  * Rate limits for requests from other controllers, because a request may write to disk or create a file. Snapshot
@@ -38,7 +38,7 @@ import { createParts, type Parts } from './wiring.js';
 const peerLimits = { perSecondMax: 100, sendersMax: 128 } as const;
 
 export class Controller {
-  readonly #parts: Parts;
+  readonly #deps: Deps;
   readonly #context: Context;
   readonly #state: ControllerState;
   readonly #status: StatusPublisher;
@@ -49,12 +49,12 @@ export class Controller {
 
   constructor(options: ControllerOptions) {
     const context = createContext(options);
-    this.#parts = createParts(context, {
+    this.#deps = createDeps(context, {
       begin: (plan) => this.#beginWithOthers(plan),
       pause: () => this.#pause(),
       resume: (outcome) => this.#resume(outcome),
     });
-    const { watches, replica, services, report } = this.#parts;
+    const { watches, replica, services, report } = this.#deps;
     this.#context = context;
     this.#state = context.state;
     this.#status = report.publisher;
@@ -76,11 +76,11 @@ export class Controller {
     this.#context.transport.answer(async (from, verb, body) => {
       const retryAfterMs = verb === 'snapshot.chunk' ? 0 : limits.take(from);
       if (retryAfterMs > 0) throw new QuorateError('overloaded', undefined, { details: { retryAfterMs } });
-      return answerPeer(this.#parts, from, verb, body);
+      return answerPeer(this.#deps, from, verb, body);
     });
     this.#watches.start();
-    this.#parts.history.start();
-    this.#parts.rolloutTimer.start();
+    this.#deps.history.start();
+    this.#deps.rolloutTimer.start();
     switch (how) {
       case 'removed':
         this.#state.now = 'removed';
@@ -92,7 +92,7 @@ export class Controller {
         this.#sayWhatItWaitsFor();
         break;
       case 'bootstrap':
-        if (await bootstrap(this.#context, this.#parts.bootstrapper)) {
+        if (await bootstrap(this.#context, this.#deps.bootstrapper)) {
           this.#startMember();
           // A single voter need not wait for an election timeout.
           this.#replica.member?.campaign();
@@ -102,12 +102,12 @@ export class Controller {
         }
         break;
       case 'restore':
-        await beginOnSnapshot(this.#context, this.#parts.bootstrapper);
+        await beginOnSnapshot(this.#context, this.#deps.bootstrapper);
         this.#startMember();
         this.#replica.member?.campaign();
         break;
       case 'begin-standalone':
-        await beginStandalone(this.#context, this.#parts.bootstrapper);
+        await beginStandalone(this.#context, this.#deps.bootstrapper);
         this.#startStandalone();
         break;
       case 'start-standalone':
@@ -119,10 +119,10 @@ export class Controller {
         this.#startMember();
         break;
     }
-    if (this.#state.now === 'blank' || this.#state.now === 'member') this.#parts.bootstrapper.start();
-    this.#parts.api.start(this.#parts.handlers);
-    void this.#parts.backups?.start();
-    this.#context.events.started(this.#parts.history.lastRun);
+    if (this.#state.now === 'blank' || this.#state.now === 'member') this.#deps.bootstrapper.start();
+    this.#deps.api.start(this.#deps.handlers);
+    void this.#deps.backups?.start();
+    this.#context.events.started(this.#deps.history.lastRun);
     this.#status.now();
   }
 
@@ -131,18 +131,18 @@ export class Controller {
     this.#state.now = 'stopping';
     const { nodeId } = this.#context.config;
     this.#context.events.cluster('controller.stopped', { peers: [{ id: nodeId }], message: `${nodeId} was stopped` });
-    this.#parts.backups?.stop();
-    this.#parts.bootstrapper.stop();
+    this.#deps.backups?.stop();
+    this.#deps.bootstrapper.stop();
     await this.handOver();
     this.#services.setLeading(false);
     this.#status.now();
     this.#status.stop();
-    this.#parts.api.stop();
-    this.#parts.downloads.stop();
+    this.#deps.api.stop();
+    this.#deps.downloads.stop();
     this.#watches.stop();
     this.#stopMember();
-    this.#parts.history.stop();
-    this.#parts.rolloutTimer.stop();
+    this.#deps.history.stop();
+    this.#deps.rolloutTimer.stop();
     this.#context.transport.close();
   }
 
@@ -218,7 +218,7 @@ export class Controller {
 
   /** Facts for metrics and health. */
   facts(): ControllerFacts {
-    return this.#parts.report.facts();
+    return this.#deps.report.facts();
   }
 
   /** Called when NATS denies permission for a subject. */
@@ -233,13 +233,13 @@ export class Controller {
 
   connectionLost(name: ConnectionName): void {
     this.#watches.subscriptions.disconnected(name);
-    if (name === 'service') this.#parts.api.connectionLost();
+    if (name === 'service') this.#deps.api.connectionLost();
   }
 
   /** Called when a connection to NATS is back after an interruption. */
   connectionRestored(name: ConnectionName): void {
     if (name === 'service') this.#services.connectionRestored();
-    this.#parts.history.connectionRestored();
+    this.#deps.history.connectionRestored();
     this.#watches.payload.look();
     this.#replica.member?.connectionRestored();
     this.#status.changed();
@@ -279,7 +279,7 @@ export class Controller {
 
   #startMember(): void {
     // Start the API first. If NATS limits subscriptions, those that answer `quorate status` are the most important.
-    this.#parts.api.start(this.#parts.handlers);
+    this.#deps.api.start(this.#deps.handlers);
     this.#state.now = 'member';
     let member: Member;
     try {
@@ -295,7 +295,7 @@ export class Controller {
   }
 
   #startStandalone(): void {
-    this.#parts.api.start(this.#parts.handlers);
+    this.#deps.api.start(this.#deps.handlers);
     this.#state.now = 'standalone';
     const replica = this.#replica.createStandalone();
     this.#services.start();

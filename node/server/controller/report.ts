@@ -14,7 +14,7 @@ import type { StagedRollouts } from '../rollouts/staged-rollouts.js';
 import type { Watches } from '../watch/index.js';
 import type { Services } from './services.js';
 
-export interface ReportParts {
+export interface ReportDeps {
   readonly replica: LocalReplica;
   readonly watches: Watches;
   readonly services: Services;
@@ -28,12 +28,12 @@ export interface ReportParts {
 export class Report {
   readonly publisher: StatusPublisher;
   readonly #context: Context;
-  readonly #parts: ReportParts;
+  readonly #deps: ReportDeps;
   readonly #startedAt: number;
 
-  constructor(context: Context, parts: ReportParts) {
+  constructor(context: Context, deps: ReportDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
     const { clock, connection, subjects, nodeId, signals } = context;
     this.#startedAt = clock.now();
     this.publisher = new StatusPublisher(
@@ -43,7 +43,7 @@ export class Report {
       nodeId,
       (sequence) => this.status(sequence),
       (published) => {
-        parts.watches.board.note(published);
+        deps.watches.board.note(published);
         if (published.state !== 'stopping') void context.hostWatch?.look(published.members);
       },
     );
@@ -54,7 +54,7 @@ export class Report {
   status(sequence = this.publisher.sequence): NodeStatus {
     const { config, clock, connections, storage, version, ignoredSettings, httpAddress, state } = this.#context;
     const { events, transport, alarms, tickMs } = this.#context;
-    const { replica, watches, services, api, backups, serverAudit } = this.#parts;
+    const { replica, watches, services, api, backups, serverAudit } = this.#deps;
     const counters = {
       ...replica.current?.counters,
       requests: api.counters.requests,
@@ -93,7 +93,7 @@ export class Report {
       },
       sequence,
     );
-    const rollouts = state.isLeading && state.hasModel ? this.#parts.stagedRollouts.summary() : undefined;
+    const rollouts = state.isLeading && state.hasModel ? this.#deps.stagedRollouts.summary() : undefined;
     return {
       ...status,
       ...this.#context.hostWatch?.status(),
@@ -106,8 +106,8 @@ export class Report {
 
   facts(): ControllerFacts {
     const { storage, config, connections, state, transport } = this.#context;
-    const { watches, services, api, snapshotServer } = this.#parts;
-    const replica = state.hasModel ? this.#parts.replica.current : undefined;
+    const { watches, services, api, snapshotServer } = this.#deps;
+    const replica = state.hasModel ? this.#deps.replica.current : undefined;
     const { routers } = services;
     return {
       status: this.status(),

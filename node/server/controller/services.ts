@@ -20,7 +20,7 @@ import { LostHistory } from '../leader/lost-history.js';
 import { Succession } from '../leader/succession.js';
 import { OperationService } from '../operations/index.js';
 import type { RestoreFiles } from '../operations/restore-files.js';
-import type { OperationParts } from '../operations/sources.js';
+import type { OperationDeps } from '../operations/sources.js';
 import { CatchUp } from '../replica/catch-up.js';
 import type { LocalReplica } from '../replica/local-replica.js';
 import { changeMode } from '../replica/mode-change.js';
@@ -40,7 +40,7 @@ const republishedMax = 1_000;
 /** Time limit for comparing the models of all members. */
 const compareMaxMs = 300_000;
 
-export interface ServiceParts {
+export interface ServiceDeps {
   readonly replica: LocalReplica;
   readonly watches: Watches;
   readonly api: ApiServer;
@@ -56,7 +56,7 @@ interface LeaderTask {
 
 export class Services {
   readonly #context: Context;
-  readonly #parts: ServiceParts;
+  readonly #deps: ServiceDeps;
   readonly #catchUp: CatchUp;
   readonly #news: LeadershipNews;
   #routers: RouterService | undefined;
@@ -67,9 +67,9 @@ export class Services {
   #routersSinceMs = 0;
   #isElected = false;
 
-  constructor(context: Context, parts: ServiceParts) {
+  constructor(context: Context, deps: ServiceDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
     const { signals } = context;
     this.#news = new LeadershipNews(context);
     signals
@@ -77,7 +77,7 @@ export class Services {
       .on('leadership', (leadership) => this.#leadership(leadership))
       .on('rivalsChanged', () => this.#rivalsChanged())
       .on('caughtUp', () => this.#caughtUp());
-    this.#catchUp = new CatchUp(context, parts);
+    this.#catchUp = new CatchUp(context, deps);
   }
 
   get routers(): RouterService | undefined {
@@ -101,9 +101,9 @@ export class Services {
 
   start(): void {
     const { clock, storage, events, client } = this.#context;
-    const { watches, api } = this.#parts;
+    const { watches, api } = this.#deps;
     const { board, rivals } = watches;
-    const replica = this.#parts.replica.current;
+    const replica = this.#deps.replica.current;
     if (replica === undefined) return;
     rivals.recall();
     const meta = storage.model.meta();
@@ -125,9 +125,9 @@ export class Services {
     api.setServing(!rivals.standsAside);
   }
 
-  #createOperations(replica: Replica, compare: OperationParts['compare']): OperationService {
+  #createOperations(replica: Replica, compare: OperationDeps['compare']): OperationService {
     const { nodeId, clock } = this.#context;
-    const { watches, snapshotServer, restoreFiles, replica: local } = this.#parts;
+    const { watches, snapshotServer, restoreFiles, replica: local } = this.#deps;
     return new OperationService(this.#context, {
       replica,
       board: watches.board,
@@ -146,7 +146,7 @@ export class Services {
 
   #createRouterService(replica: Replica, lostHistory: LostHistory): RouterService {
     const { cluster, nodeId, dataDirectory, clock, log, storage, events, state, routerHeartbeatMs } = this.#context;
-    const { board, senders } = this.#parts.watches;
+    const { board, senders } = this.#deps.watches;
     return createRouterService({
       ...this.#context,
       heartbeatMs: routerHeartbeatMs,
@@ -169,7 +169,7 @@ export class Services {
   }
 
   #createLeaderTasks(replica: Replica, operations: OperationService): readonly [LateJoins, LostHistory] {
-    const { board, rivals } = this.#parts.watches;
+    const { board, rivals } = this.#deps.watches;
     return [
       new LateJoins(this.#context, { board, operations }),
       new LostHistory(this.#context, {
@@ -184,7 +184,7 @@ export class Services {
   }
 
   stop(): void {
-    this.#parts.api.setServing(false);
+    this.#deps.api.setServing(false);
     this.#news.stop();
     this.#duties?.close();
     for (const task of this.#leaderTasks) task.stop();
@@ -208,7 +208,7 @@ export class Services {
   #caughtUp(): void {
     this.#askForMissedRouters();
     this.#routers?.refresh();
-    if (this.#catchUp.leads) this.#news.writable(this.#parts.replica.member?.heardLeader);
+    if (this.#catchUp.leads) this.#news.writable(this.#deps.replica.member?.heardLeader);
   }
 
   #applied(entries: readonly AppliedEntry[]): void {
@@ -276,10 +276,10 @@ export class Services {
   setLeading(isElected: boolean): void {
     this.#isElected = isElected;
     // A superseded cluster must not publish events, or invite the blank controllers that are meant for its successor.
-    const leading = isElected && !this.#parts.watches.rivals.isSuperseded;
+    const leading = isElected && !this.#deps.watches.rivals.isSuperseded;
     if (this.#leading === leading) return;
     this.#context.state.isLeading = leading;
-    this.#parts.api.setLeading(this.#answersAsLeader());
+    this.#deps.api.setLeading(this.#answersAsLeader());
     if (leading) this.#duties?.start();
     else this.#duties?.stop();
     this.#operations?.setLeading(leading);
@@ -288,14 +288,14 @@ export class Services {
   }
 
   #answersAsLeader(): boolean {
-    return this.#leading && !this.#parts.watches.rivals.standsAside;
+    return this.#leading && !this.#deps.watches.rivals.standsAside;
   }
 
   /**
    * Stops answering requests when another cluster with the same name has priority, and resumes when it no longer has.
    */
   #rivalsChanged(): void {
-    const { api, watches } = this.#parts;
+    const { api, watches } = this.#deps;
     const { standsAside } = watches.rivals;
     const { log } = this.#context;
     if (standsAside)
@@ -315,7 +315,7 @@ export class Services {
    */
   servesRouters(): boolean {
     const { state, storage, config } = this.#context;
-    const { watches, replica } = this.#parts;
+    const { watches, replica } = this.#deps;
     if (watches.rivals.standsAside) return false;
     if (state.now === 'standalone') return true;
     const { member } = replica;

@@ -35,9 +35,9 @@ export interface Lifecycle {
   readonly resume: (outcome: 'recovered' | 'as-before') => void;
 }
 
-export type Parts = ReturnType<typeof createParts>;
+export type Deps = ReturnType<typeof createDeps>;
 
-export function createParts(context: Context, { begin, pause, resume }: Lifecycle) {
+export function createDeps(context: Context, { begin, pause, resume }: Lifecycle) {
   const { config, storage, log } = context;
   const watches = new Watches(context);
   const { board } = watches;
@@ -63,7 +63,7 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
   const earlier = new EarlierCluster(context, { board });
   const bootstrapper = new Bootstrapper(context, { bootstrapLock, earlier, board, report, replica, adopt: begin });
   const recovery = new Recovery(context, { report, pause, resume });
-  const parts = {
+  const deps = {
     ...reported,
     restoreFiles,
     history,
@@ -77,10 +77,10 @@ export function createParts(context: Context, { begin, pause, resume }: Lifecycl
     keyRegister,
   };
   log.describe(() => ({ term: replica.member?.core.term }));
-  informMember(context, parts);
-  const { handlers, rolloutTimer } = createHandlers(context, parts);
+  informMember(context, deps);
+  const { handlers, rolloutTimer } = createHandlers(context, deps);
   answerEnrolments(context, handlers, keyRegister);
-  return { ...parts, handlers, rolloutTimer };
+  return { ...deps, handlers, rolloutTimer };
 }
 
 /**

@@ -25,7 +25,7 @@ import { HistorySync } from './sync.js';
 
 export const historyLimitsDefault: HistoryLimits = { keepMs: 30 * 24 * 3_600_000, eventsMax: 100_000 };
 
-export interface HistoryParts {
+export interface HistoryDeps {
   readonly board: Pick<StatusBoard, 'othersOf'>;
 }
 
@@ -66,7 +66,7 @@ export class History {
   #lastRun: LastRun | null = null;
   #stopped = false;
 
-  constructor(context: Context, { board }: HistoryParts) {
+  constructor(context: Context, { board }: HistoryDeps) {
     this.#context = context;
     this.#limits = context.config.history ?? historyLimitsDefault;
     this.#sync = new HistorySync(context, {

@@ -9,7 +9,7 @@ import type { HistoryStore } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
 
-export interface HistorySyncParts {
+export interface HistorySyncDeps {
   readonly board: Pick<StatusBoard, 'othersOf'>;
   readonly store: () => HistoryStore | undefined;
   readonly keep: (text: string) => void;
@@ -44,7 +44,7 @@ const pageEveryMs = 50;
 
 export class HistorySync {
   readonly #context: Context;
-  readonly #parts: HistorySyncParts;
+  readonly #deps: HistorySyncDeps;
   /**
    * When each peer was last asked. A silent peer is removed from the map, so that it is asked as soon as it returns.
    */
@@ -52,9 +52,9 @@ export class HistorySync {
   #asking = false;
   #stopTimer: (() => void) | undefined;
 
-  constructor(context: Context, parts: HistorySyncParts) {
+  constructor(context: Context, deps: HistorySyncDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   start(): void {
@@ -72,7 +72,7 @@ export class HistorySync {
 
   answer(body: Uint8Array): Uint8Array {
     const { store: asked, after } = validate(askSchema, decode(body), 'invalid-request', 'history.read');
-    const store = this.#parts.store();
+    const store = this.#deps.store();
     const from = store?.id === asked ? after : 0;
     const rows = store?.after(from, pageEventsMax) ?? [];
     let [bytes, seq] = [0, from];
@@ -89,7 +89,7 @@ export class HistorySync {
 
   #look(): void {
     const { clock, state } = this.#context;
-    const { board, store } = this.#parts;
+    const { board, store } = this.#deps;
     const heard = board.othersOf(state.clusterId());
     for (const id of this.#askedAtMs.keys()) if (!heard.includes(id)) this.#askedAtMs.delete(id);
     if (this.#asking || store() === undefined) return;
@@ -108,7 +108,7 @@ export class HistorySync {
 
   async #read(from: string): Promise<void> {
     const { transport, clock } = this.#context;
-    const { store, keep, write } = this.#parts;
+    const { store, keep, write } = this.#deps;
     for (let more = true; more && this.#stopTimer !== undefined; ) {
       const mark = store()?.mark(from);
       const ask = encode({ store: mark?.store ?? '', after: mark?.seq ?? 0 });

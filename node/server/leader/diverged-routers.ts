@@ -7,7 +7,7 @@ import type { Context } from '../context/index.js';
 import { divergencesInWords } from '../operations/divergence-actions.js';
 import type { Objection, ReportedModel, RouterService } from '../routers/index.js';
 
-export interface DivergedRoutersParts {
+export interface DivergedRoutersDeps {
   readonly routers: () => Pick<RouterService, 'reload'> | undefined;
 }
 
@@ -19,12 +19,12 @@ const reloadTakesMs = 15_000;
 
 export class DivergedRouters {
   readonly #context: Context;
-  readonly #parts: DivergedRoutersParts;
+  readonly #deps: DivergedRoutersDeps;
   readonly #told = new Map<string, { readonly generation: number; readonly atMs: number; readonly isStuck: boolean }>();
 
-  constructor(context: Context, parts: DivergedRoutersParts) {
+  constructor(context: Context, deps: DivergedRoutersDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   /** @param reloads all routers that need a reload */
@@ -41,7 +41,7 @@ export class DivergedRouters {
           router: id,
         });
       this.#told.set(id, { generation, atMs, isStuck: before !== undefined });
-      this.#parts.routers()?.reload(id, lost);
+      this.#deps.routers()?.reload(id, lost);
     }
   }
 

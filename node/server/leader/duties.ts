@@ -23,12 +23,12 @@ import { hasDiverged } from './diverged-log.js';
 import { foreignAlarm } from './foreign-alarm.js';
 import { GateKeeper } from './gate-keeper.js';
 import { JournalTrimmer } from './journal-trimmer.js';
-import { ModelWatch, type ModelWatchParts } from './model-comparison.js';
+import { ModelWatch, type ModelWatchDeps } from './model-comparison.js';
 
-export interface LeaderDutiesParts {
+export interface LeaderDutiesDeps {
   readonly replica: Replica;
   readonly board: StatusBoard;
-  readonly compare: ModelWatchParts['compare'];
+  readonly compare: ModelWatchDeps['compare'];
 }
 
 /** Number of changes to publish at a time, so that a long backlog blocks other work for only about a millisecond. */
@@ -42,7 +42,7 @@ const callBackTimeoutMs = 2_000;
 
 export class LeaderDuties {
   readonly #context: Context;
-  readonly #parts: LeaderDutiesParts;
+  readonly #deps: LeaderDutiesDeps;
   readonly #connected = new Map<string, boolean>();
   readonly #stopListening: () => void;
   readonly #modelWatch: ModelWatch;
@@ -56,15 +56,15 @@ export class LeaderDuties {
   #publishing = false;
   #describing = false;
 
-  constructor(context: Context, parts: LeaderDutiesParts) {
+  constructor(context: Context, deps: LeaderDutiesDeps) {
     this.#context = context;
-    this.#parts = parts;
-    this.#gateKeeper = new GateKeeper(context, parts);
-    this.#trimmer = new JournalTrimmer(context, parts);
-    this.#modelWatch = new ModelWatch(context, parts);
+    this.#deps = deps;
+    this.#gateKeeper = new GateKeeper(context, deps);
+    this.#trimmer = new JournalTrimmer(context, deps);
+    this.#modelWatch = new ModelWatch(context, deps);
     // As a follower, learn from the leader's status how far it has published.
     const { events, storage, nodeId } = context;
-    const { board } = parts;
+    const { board } = deps;
     const stopHearing = events.listen((position) => sameHistory(position, storage));
     const stopStatuses = board.onStatus((status) => {
       if (status.raft?.role === 'leader' && status.node !== nodeId && sameHistory(status.position, storage))
@@ -98,7 +98,7 @@ export class LeaderDuties {
     this.#stopWatching?.();
     this.#stopWatching = undefined;
     // Clear the alarms about other controllers, which nothing else would clear. The next leader raises its own.
-    for (const { status } of this.#parts.board.all()) this.#clearAlarmsOf(status.node);
+    for (const { status } of this.#deps.board.all()) this.#clearAlarmsOf(status.node);
   }
 
   close(): void {
@@ -181,7 +181,7 @@ export class LeaderDuties {
 
   #watchPeers(): void {
     const { events, nodeId, tickMs, signals } = this.#context;
-    const { replica } = this.#parts;
+    const { replica } = this.#deps;
     const raft = replica.status();
     if (raft === null) return;
     const members = raft.progress;
@@ -206,11 +206,11 @@ export class LeaderDuties {
 
   #watchStatuses(): void {
     const { storage, alarms, clock } = this.#context;
-    const { board } = this.#parts;
+    const { board } = this.#deps;
     const meta = storage.model.meta();
     if (meta === undefined) return;
     const { voters, learners } = meta.configuration;
-    const own = this.#parts.replica.status();
+    const own = this.#deps.replica.status();
     for (const { status, heardAtMs } of board.all()) {
       const isOfThisLog = status.clusterId === meta.clusterId && status.logTimeline?.id === meta.logTimeline.id;
       if (own?.role === 'leader' && isOfThisLog && hasDiverged(status.raft, own, storage.raft))
@@ -276,7 +276,7 @@ export class LeaderDuties {
    */
   #describe(status: NodeStatus): void {
     const { storage, clock } = this.#context;
-    const { replica } = this.#parts;
+    const { replica } = this.#deps;
     if (this.#describing || (status.state !== 'member' && status.state !== 'standalone')) return;
     const held = storage.model.record('member', status.node);
     const record: MemberRecord = {

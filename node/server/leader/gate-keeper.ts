@@ -11,7 +11,7 @@ import { membersOf } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
 
-export interface GateKeeperParts {
+export interface GateKeeperDeps {
   readonly replica: Replica;
   readonly board: StatusBoard;
 }
@@ -49,19 +49,19 @@ export function gateToRaise({ raised, members, operationRunning }: GateFacts): F
 
 export class GateKeeper {
   readonly #context: Context;
-  readonly #parts: GateKeeperParts;
+  readonly #deps: GateKeeperDeps;
   #proposing = false;
   #notBeforeMs = 0;
 
-  constructor(context: Context, parts: GateKeeperParts) {
+  constructor(context: Context, deps: GateKeeperDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   /** Proposes the next gate that can be raised, if there is one. The leader calls this periodically. */
   look(): void {
     const { clock, storage, log, events } = this.#context;
-    const { replica } = this.#parts;
+    const { replica } = this.#deps;
     if (this.#proposing || clock.monotonicMs() < this.#notBeforeMs) return;
     // Return early if all gates are raised. Gathering the facts reads the records of all operations, which delays
     // writes.
@@ -89,7 +89,7 @@ export class GateKeeper {
 
   #facts(): GateFacts {
     const { storage, clock, nodeId, protocol, config } = this.#context;
-    const { board } = this.#parts;
+    const { board } = this.#deps;
     const configuration = storage.model.meta()?.configuration;
     const now = clock.monotonicMs();
     const heard = new Map(

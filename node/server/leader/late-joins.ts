@@ -10,7 +10,7 @@ import type { Context } from '../context/index.js';
 import type { OperationService } from '../operations/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
 
-export interface LateJoinsParts {
+export interface LateJoinsDeps {
   readonly board: StatusBoard;
   readonly operations: Pick<OperationService, 'running' | 'start'>;
 }
@@ -22,14 +22,14 @@ const againAfterMs = 30_000;
 
 export class LateJoins {
   readonly #context: Context;
-  readonly #parts: LateJoinsParts;
+  readonly #deps: LateJoinsDeps;
   readonly #triedAtMs = new Map<string, number>();
   #stopLooking: (() => void) | undefined;
   #starting = false;
 
-  constructor(context: Context, parts: LateJoinsParts) {
+  constructor(context: Context, deps: LateJoinsDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   /** Starts looking for controllers to join. Call this when this controller becomes the leader. */
@@ -45,7 +45,7 @@ export class LateJoins {
 
   async #look(): Promise<void> {
     const { clock, state, storage, nodeId, log } = this.#context;
-    const { board, operations } = this.#parts;
+    const { board, operations } = this.#deps;
     const members = state.now === 'member' ? storage.model.meta()?.configuration : undefined;
     if (this.#starting || members === undefined || operations.running() !== null) return;
     const now = clock.monotonicMs();

@@ -35,7 +35,7 @@ import {
 import { DivergedRouters } from './diverged-routers.js';
 import { RouterContents } from './router-contents.js';
 
-export interface LostHistoryParts {
+export interface LostHistoryDeps {
   readonly replica: Replica;
   /** A getter, because the router service depends on this class for verdicts, and is constructed later. */
   readonly routers: () => RouterService | undefined;
@@ -54,7 +54,7 @@ const firstLookMs = 5_000;
 
 export class LostHistory {
   readonly #context: Context;
-  readonly #parts: LostHistoryParts;
+  readonly #deps: LostHistoryDeps;
   readonly #reader: RouterModelReader;
   readonly #contents: RouterContents;
   readonly #diverged: DivergedRouters;
@@ -67,13 +67,13 @@ export class LostHistory {
   #looking = false;
   #restsUntilMs = 0;
 
-  constructor(context: Context, parts: LostHistoryParts) {
+  constructor(context: Context, deps: LostHistoryDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#reader = readerOf(context.storage.model);
     const now = (): number => context.clock.monotonicMs();
-    this.#contents = new RouterContents({ routers: parts.routers, reader: this.#reader, now });
-    this.#diverged = new DivergedRouters(context, parts);
+    this.#contents = new RouterContents({ routers: deps.routers, reader: this.#reader, now });
+    this.#diverged = new DivergedRouters(context, deps);
   }
 
   /** Starts the periodic checks. Call this when this controller becomes the leader. */
@@ -103,7 +103,7 @@ export class LostHistory {
   }
 
   async look(): Promise<void> {
-    const routers = this.#parts.routers();
+    const routers = this.#deps.routers();
     if (this.#looking || routers === undefined) return;
     this.#looking = true;
     try {
@@ -117,7 +117,7 @@ export class LostHistory {
 
   async #look(routers: RouterService): Promise<void> {
     const { clock, storage } = this.#context;
-    const { replica, mustWait, isAdopting } = this.#parts;
+    const { replica, mustWait, isAdopting } = this.#deps;
     const leadership = this.#stopLooking;
     const hasListened = clock.monotonicMs() - this.#startedAtMs >= firstLookMs;
     const comparables = Iterator.from(routers.positions()).filter(({ id }) => !this.#beyond.has(id));
@@ -150,7 +150,7 @@ export class LostHistory {
 
   #judge(mark: HistoryMark | undefined): MarkVerdict | undefined {
     const { storage, state } = this.#context;
-    return mark && judgeMark(storage.model, mark, state.leadershipId(this.#parts.replica.leadership().term));
+    return mark && judgeMark(storage.model, mark, state.leadershipId(this.#deps.replica.leadership().term));
   }
 
   #isBeyond({ position, history }: Pick<ReportedModel, 'position' | 'history'>): boolean {

@@ -13,7 +13,7 @@ import { shellOperands, shellOption } from '../../../messaging/util/shell-word.j
 import type { Context } from '../context/index.js';
 import { UnverifiedMembers } from './unverified-members.js';
 
-export interface ModelWatchParts {
+export interface ModelWatchDeps {
   readonly compare: (members: readonly string[]) => Promise<ModelComparison>;
 }
 
@@ -24,7 +24,7 @@ const alarmKey = 'model-differs';
 
 export class ModelWatch {
   readonly #context: Context;
-  readonly #parts: ModelWatchParts;
+  readonly #deps: ModelWatchDeps;
   #cancel: (() => void) | undefined;
   #isClosed = false;
   /** The alarm in the last status of the leader, while this controller follows. */
@@ -36,9 +36,9 @@ export class ModelWatch {
   readonly #suspects = new Set<string>();
   readonly #unverified: UnverifiedMembers;
 
-  constructor(context: Context, parts: ModelWatchParts) {
+  constructor(context: Context, deps: ModelWatchDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#unverified = new UnverifiedMembers(context.clock, this.#soonMs);
     const { modelsDiffer } = context.storage.raft.notes();
     if (modelsDiffer !== undefined) this.#raise(modelsDiffer);
@@ -156,7 +156,7 @@ export class ModelWatch {
   /** Runs one comparison, and returns the members that could not be compared. */
   async #compare(members: readonly string[], cancel: () => void): Promise<readonly string[]> {
     const { log } = this.#context;
-    const { compare } = this.#parts;
+    const { compare } = this.#deps;
     try {
       if (members.length < 2) {
         this.#clear();

@@ -15,7 +15,7 @@ import { adoptRouters } from '../operations/adoption-actions.js';
 import type { RouterService } from '../routers/index.js';
 import { clustersOf, type Objection } from '../routers/verification/objections.js';
 
-export interface SuccessionParts {
+export interface SuccessionDeps {
   readonly replica: Replica;
   readonly routers: () => Pick<RouterService, 'objections'> | undefined;
   /** Whether another cluster with this name is present, or an operation is running that may begin a timeline itself. */
@@ -31,14 +31,14 @@ const adoptionsMax = 3;
 
 export class Succession {
   readonly #context: Context;
-  readonly #parts: SuccessionParts;
+  readonly #deps: SuccessionDeps;
   #adoptions = 0;
   #isAdopting = false;
   #stopLooking: (() => void) | undefined;
 
-  constructor(context: Context, parts: SuccessionParts) {
+  constructor(context: Context, deps: SuccessionDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   start(): void {
@@ -52,7 +52,7 @@ export class Succession {
 
   async #look(): Promise<void> {
     const { storage, log } = this.#context;
-    const { replica, mustWait } = this.#parts;
+    const { replica, mustWait } = this.#deps;
     if (this.#isAdopting || this.#adoptions >= adoptionsMax) return;
     this.#isAdopting = true;
     try {
@@ -73,7 +73,7 @@ export class Succession {
   #inherited(): readonly Objection[] {
     const { storage, clock } = this.#context;
     const own = readLineage(storage);
-    const objections = own.succeeds === undefined ? [] : (this.#parts.routers()?.objections() ?? []);
+    const objections = own.succeeds === undefined ? [] : (this.#deps.routers()?.objections() ?? []);
     if (objections.length === 0) return [];
     const isJustRestored = storage.model
       .records('operation')

@@ -18,14 +18,14 @@ import { checkFailed } from '../../workflows/engine/plan.js';
 import { OperationEngine, type ResumePlan, workflowOf } from '../../workflows/index.js';
 import type { Context } from '../context/index.js';
 import { createActions } from './actions.js';
-import type { OperationParts } from './sources.js';
+import type { OperationDeps } from './sources.js';
 
 /** A refusal is published again only if it has not occurred for this long. */
 const sameRefusalMs = 60_000;
 
 export class OperationService {
   readonly #context: Context;
-  readonly #parts: OperationParts;
+  readonly #deps: OperationDeps;
   readonly #engine: OperationEngine;
   /** The most recent refusal, and when it last occurred. */
   #refusal = { message: '', atMs: 0 };
@@ -36,10 +36,10 @@ export class OperationService {
    */
   #keyReport: { readonly id: string; readonly report: KeyReport; readonly atMs: number } | undefined;
 
-  constructor(context: Context, parts: OperationParts) {
+  constructor(context: Context, deps: OperationDeps) {
     this.#context = context;
-    this.#parts = parts;
-    const actions = createActions({ ...context, ...parts }, (id) => {
+    this.#deps = deps;
+    const actions = createActions({ ...context, ...deps }, (id) => {
       const held = this.#keyReport;
       return held?.id === id ? { report: held.report, ageMs: context.clock.monotonicMs() - held.atMs } : undefined;
     });
@@ -57,7 +57,7 @@ export class OperationService {
    */
   async plan(parameters: WorkflowParameters, { from }: RequestContext): Promise<OperationPlan> {
     this.#checkMode(parameters);
-    await readBarrier(this.#parts.replica);
+    await readBarrier(this.#deps.replica);
     const plan = await this.#engine.plan(parameters);
     if (!plan.mayRun) this.#tellRefusal(parameters, from, checkFailed(plan));
     return plan;
@@ -69,7 +69,7 @@ export class OperationService {
     { requestId, from, origin }: RequestContext,
   ): Promise<Operation> {
     this.#checkMode(parameters);
-    await readBarrier(this.#parts.replica);
+    await readBarrier(this.#deps.replica);
     try {
       return await this.#engine.start(parameters, { id: requestId, requestedBy: from, origin }, confirmed);
     } catch (error) {
@@ -92,17 +92,17 @@ export class OperationService {
   }
 
   async cancel(id: string, { from, origin }: RequestContext): Promise<Operation> {
-    await readBarrier(this.#parts.replica);
+    await readBarrier(this.#deps.replica);
     return this.#engine.cancel(id, { requestedBy: from, origin });
   }
 
   async planResume(id: string): Promise<ResumePlan> {
-    await readBarrier(this.#parts.replica);
+    await readBarrier(this.#deps.replica);
     return this.#engine.planResume(id);
   }
 
   async resume(id: string, { requestId, from, origin }: RequestContext, confirmed?: ConfirmedPlan): Promise<Operation> {
-    await readBarrier(this.#parts.replica);
+    await readBarrier(this.#deps.replica);
     return this.#engine.resumeOperation(id, { requestId, requestedBy: from, origin }, confirmed);
   }
 
@@ -112,8 +112,8 @@ export class OperationService {
    */
   async reportKey(id: string, report: KeyReport, { from }: RequestContext): Promise<Operation> {
     const { storage, clock } = this.#context;
-    await readBarrier(this.#parts.replica);
-    if (this.#parts.replica.leadership().role !== 'leader') throw new QuorateError('not-leader');
+    await readBarrier(this.#deps.replica);
+    if (this.#deps.replica.leadership().role !== 'leader') throw new QuorateError('not-leader');
     const operation = storage.model.record('operation', id)?.operation;
     if (operation?.requestedBy !== from) throw new QuorateError('not-found', `${from} has started no operation ${id}`);
     if (isUnderWay(operation)) this.#keyReport = { id, report, atMs: clock.monotonicMs() };
@@ -123,7 +123,7 @@ export class OperationService {
   /** Takes or renews the reservation with which the host of `from` may stop its own controller, and no other. */
   async reserveStop(id: string, from: string): Promise<ReservationState> {
     const { model } = this.#context.storage;
-    await readBarrier(this.#parts.replica);
+    await readBarrier(this.#deps.replica);
     if (!isGateRaised(model, 'member-restart')) throw new QuorateError('gate-closed');
     const running = model.record('operation', this.running() ?? '')?.operation;
     const isShared = running !== undefined && mayShareRestart(running, from);
@@ -167,7 +167,7 @@ export class OperationService {
   /** @throws QuorateError `standalone` */
   #checkMode(parameters: WorkflowParameters): void {
     const { worksAlone = false } = workflowOf(parameters);
-    if (this.#parts.replica.status() === null && !worksAlone) throw new QuorateError('standalone');
+    if (this.#deps.replica.status() === null && !worksAlone) throw new QuorateError('standalone');
   }
 
   stop(): void {

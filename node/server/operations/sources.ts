@@ -8,7 +8,7 @@ import type { StatusBoard } from '../watch/status-board.js';
 import type { RestoreFiles } from './restore-files.js';
 
 /** The parts of a controller that operations use. */
-export interface OperationParts {
+export interface OperationDeps {
   readonly replica: Replica;
   readonly board: StatusBoard;
   readonly snapshotServer: SnapshotServer;
@@ -21,7 +21,7 @@ export interface OperationParts {
 }
 
 /** Everything that the actions of a workflow can use. */
-export type WorkflowSources = Context & OperationParts;
+export type WorkflowSources = Context & OperationDeps;
 
 /** Functions that the server provides for a migration, because only the controller itself can change its mode. */
 export interface ModeActions {

@@ -8,22 +8,22 @@ import type { Context } from '../context/index.js';
  */
 export const aloneAfterMs = 5_000;
 
-export interface CatchUpParts {
+export interface CatchUpDeps {
   readonly replica: { readonly current: Pick<Replica, 'leadership' | 'read'> | undefined };
 }
 
 export class CatchUp {
   readonly #context: Context;
-  readonly #parts: CatchUpParts;
+  readonly #deps: CatchUpDeps;
   #aloneSinceMs: number | null;
   #asking = false;
   #once = false;
   /** The last term in which this controller completed a linearizable read as the leader. */
   #ledInTerm: number | null = null;
 
-  constructor(context: Context, parts: CatchUpParts) {
+  constructor(context: Context, deps: CatchUpDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#aloneSinceMs = context.clock.monotonicMs();
   }
 
@@ -34,7 +34,7 @@ export class CatchUp {
 
   /** Whether this controller leads, and has applied all entries committed by earlier leaders. */
   get leads(): boolean {
-    const leadership = this.#parts.replica.current?.leadership();
+    const leadership = this.#deps.replica.current?.leadership();
     return leadership?.role === 'leader' && leadership.term === this.#ledInTerm;
   }
 
@@ -50,7 +50,7 @@ export class CatchUp {
    */
   look(): void {
     const { clock, signals } = this.#context;
-    const { replica } = this.#parts;
+    const { replica } = this.#deps;
     const { current } = replica;
     const leadership = current?.leadership();
     const isLed = leadership?.leader !== undefined;

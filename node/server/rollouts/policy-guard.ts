@@ -35,7 +35,7 @@ import {
 import type { EventPublisher } from '../publish/events.js';
 import type { RouterReports } from '../routers/index.js';
 
-interface Parts {
+interface Deps {
   readonly cluster: string;
   readonly model: ModelStore;
   readonly clock: Pick<Clock, 'now' | 'monotonicMs'>;
@@ -49,24 +49,24 @@ const offlineListedMax = 2_000;
 const selectedKeptMs = 1_000;
 
 export class PolicyGuard {
-  readonly #parts: Parts;
+  readonly #deps: Deps;
   #selected: { readonly text: string; readonly atMs: number; readonly count: number } | undefined;
-  readonly #isOnline = (router: string): boolean => this.#parts.reports().presence.mayBeOnline(router);
+  readonly #isOnline = (router: string): boolean => this.#deps.reports().presence.mayBeOnline(router);
   readonly #isInService = (router: string): boolean =>
-    this.#parts.reports().isInService(router) || this.#isInherited(router);
+    this.#deps.reports().isInService(router) || this.#isInherited(router);
   #restored: { readonly clusterId: string | undefined; readonly at: number } | undefined;
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
+  constructor(deps: Deps) {
+    this.#deps = deps;
   }
 
   view(): PolicyView {
-    return { current: this.#current(), changes: [...policyChanges(this.#parts.model)] };
+    return { current: this.#current(), changes: [...policyChanges(this.#deps.model)] };
   }
 
   /** @throws QuorateError `gate-closed` | `usage` | `paused` */
   async set(replica: Replica, policy: RolloutPolicy | null, { requestId, from }: RequestContext): Promise<PolicyView> {
-    const { model, clock, events } = this.#parts;
+    const { model, clock, events } = this.#deps;
     if (policy !== null) checkPolicy(policy);
     await readBarrier(replica);
     requirePolicyGates(policy, (gate) => isGateRaised(model, gate));
@@ -85,7 +85,7 @@ export class PolicyGuard {
 
   /** @throws QuorateError `not-confirmed` if the request names another cluster */
   isOverridden({ overridePolicy }: Pick<RequestContext, 'overridePolicy'>): boolean {
-    const { cluster, model } = this.#parts;
+    const { cluster, model } = this.#deps;
     if (overridePolicy === undefined) return false;
     if (overridePolicy === cluster) return isGateRaised(model, 'rollout-policy');
     throw new QuorateError(
@@ -99,7 +99,7 @@ export class PolicyGuard {
 
   /** Adds what the state machine needs to judge a write outside a rollout. */
   withFleet(command: EntityCommand): EntityCommand {
-    const { model } = this.#parts;
+    const { model } = this.#deps;
     const policy = isJudged(command) ? policyOf(model) : null;
     if (policy === null || !isGateRaised(model, 'rollout-policy')) return command;
     const offline = routersOf(model, subjectOf(command)).filter((id) => !this.#isInService(id));
@@ -109,7 +109,7 @@ export class PolicyGuard {
   /** Judges several writes together, so that they are not cut off halfway. */
   refusalOfAll(commands: readonly EntityCommand[]): QuorateError | null {
     const policy = commands.some(isJudged) ? this.#current() : null;
-    return policy && allowanceRefusal(policy.allowance, limitedBy(this.#parts.model, commands, this.#isInService));
+    return policy && allowanceRefusal(policy.allowance, limitedBy(this.#deps.model, commands, this.#isInService));
   }
 
   /**
@@ -126,7 +126,7 @@ export class PolicyGuard {
     const remembered = { failures, repeats: repeated && failedChangeSchema.parse(repeated) };
     if (policy === null) return remembered;
     if (isOverridden) return { ...remembered, overridesPolicy: true };
-    const reports = new Map([...this.#parts.reports().progress()].map(({ id, applied }) => [id, applied]));
+    const reports = new Map([...this.#deps.reports().progress()].map(({ id, applied }) => [id, applied]));
     const fleet = {
       model: change.before,
       isOnline: this.#isOnline,
@@ -145,20 +145,20 @@ export class PolicyGuard {
 
   /** What a plan would do to the routers and their configs. None of its writes may be in the model. */
   changeOf({ writes }: RolloutPlan): ModelChange {
-    const before = [...this.#routers(), ...configsOf(this.#parts.model, writes)];
+    const before = [...this.#routers(), ...configsOf(this.#deps.model, writes)];
     return { before, after: afterWrites(before, writes) };
   }
 
   /** Whether one of these routers was changed or stopped within the policy's bake time. */
   hasJustChanged(routers: readonly string[]): boolean {
-    const { model, clock } = this.#parts;
+    const { model, clock } = this.#deps;
     const policy = policyOf(model);
     return policy !== null && recentlyChanged(model, policy, clock.now()).some(([router]) => routers.includes(router));
   }
 
   /** A cluster that was started from a snapshot cannot know when its routers were last heard, and assumes the worst. */
   #isInherited(router: string): boolean {
-    const { model, clock } = this.#parts;
+    const { model, clock } = this.#deps;
     const clusterId = model.meta()?.clusterId;
     if (this.#restored === undefined || this.#restored.clusterId !== clusterId) {
       const start = model
@@ -174,7 +174,7 @@ export class PolicyGuard {
   }
 
   #current(): CurrentPolicy | null {
-    const { model, clock } = this.#parts;
+    const { model, clock } = this.#deps;
     const policy = policyOf(model);
     return policy && { ...policy, allowance: allowanceAt(model, policy, this.#limitOf(policy), clock.now()) };
   }
@@ -182,8 +182,8 @@ export class PolicyGuard {
   /** The size of the first stage. One router can always be changed. */
   #limitOf({ stages }: RolloutPolicy): number {
     const [size] = parseStages(stages) ?? [];
-    if (size?.type !== 'selector') return Math.max(1, countOf(size, [], this.#parts.reports().presence.online));
-    const atMs = this.#parts.clock.monotonicMs();
+    if (size?.type !== 'selector') return Math.max(1, countOf(size, [], this.#deps.reports().presence.online));
+    const atMs = this.#deps.clock.monotonicMs();
     if (this.#selected?.text !== size.text || atMs - this.#selected.atMs > selectedKeptMs) {
       const online = this.#routers().filter(({ id }) => this.#isOnline(id));
       this.#selected = { text: size.text, atMs, count: countOf(size, online) };
@@ -192,7 +192,7 @@ export class PolicyGuard {
   }
 
   #routers(): readonly Entity[] {
-    return this.#parts.model.list('router', { limit: Number.MAX_SAFE_INTEGER });
+    return this.#deps.model.list('router', { limit: Number.MAX_SAFE_INTEGER });
   }
 }
 

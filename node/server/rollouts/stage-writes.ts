@@ -31,7 +31,7 @@ import { changesBack, firstOf } from '../changes/past-changes.js';
 import { needsSchemaCheck, type SchemaChecks } from '../changes/schema-checks.js';
 import { planUndo } from '../changes/undo.js';
 
-export interface StageWriteParts {
+export interface StageWriteDeps {
   readonly model: ModelStore;
   readonly schemas: SchemaChecks;
   /** Proposes a command that has passed `schemas`, and throws if the state machine refuses it. */
@@ -52,13 +52,13 @@ export function commandOf({ type, kind, id, patch }: PlannedWrite, stamp: Stamp)
 }
 
 export class StageWrites {
-  readonly #parts: StageWriteParts;
+  readonly #deps: StageWriteDeps;
   readonly #rollout: StagedRollout;
   readonly #plan: RolloutPlan;
   readonly #author: Pick<Stamp, 'at' | 'by'>;
 
-  constructor(parts: StageWriteParts, rollout: StagedRollout, plan: RolloutPlan, author: Pick<Stamp, 'at' | 'by'>) {
-    this.#parts = parts;
+  constructor(deps: StageWriteDeps, rollout: StagedRollout, plan: RolloutPlan, author: Pick<Stamp, 'at' | 'by'>) {
+    this.#deps = deps;
     this.#rollout = rollout;
     this.#plan = plan;
     this.#author = author;
@@ -87,7 +87,7 @@ export class StageWrites {
 
   /** Reverts the writes so far. Returns the changes that had to stay, each with the cause. */
   async undo(): Promise<readonly string[]> {
-    const { model, write } = this.#parts;
+    const { model, write } = this.#deps;
     const kept: string[] = [];
     const keep = (error: unknown): void => {
       if (isRetryable(error)) throw error;
@@ -119,7 +119,7 @@ export class StageWrites {
 
   /** @param keep is called with the cause of each write that has no inverse */
   async #inverses(keep: (error: unknown) => void): Promise<readonly EntityCommand[]> {
-    const { model, schemas } = this.#parts;
+    const { model, schemas } = this.#deps;
     const { id, written } = this.#rollout;
     const row = await firstOf(changesBack(model, { requestText: id }));
     for (const [at, planned] of this.#plan.writes.entries())
@@ -143,7 +143,7 @@ export class StageWrites {
 
   /** Whether this is a router that somebody else has deleted. The lock allows that only to `quorate routers retire`. */
   #isRetired({ kind, id }: { readonly kind: string; readonly id: string }): boolean {
-    const { model } = this.#parts;
+    const { model } = this.#deps;
     if (kind !== 'router' || model.get(kind, id) !== undefined) return false;
     const at = this.#plan.writes.findIndex((each) => each.kind === kind && each.id === id && each.type === 'deleted');
     return (
@@ -154,7 +154,7 @@ export class StageWrites {
   }
 
   async #writeUnlessRetired(command: EntityCommand): Promise<void> {
-    await this.#parts.write(command).catch((error: unknown) => {
+    await this.#deps.write(command).catch((error: unknown) => {
       if (subjectOf(command).kind !== 'router' || toQuorateError(error).code !== 'not-found') throw error;
     });
   }
@@ -168,7 +168,7 @@ export class StageWrites {
   /** A router that was revoked during the rollout must stay disabled. */
   #keepingRevocation(command: EntityCommand): EntityCommand {
     if (command.type !== 'update' || command.kind !== 'router' || command.patch.spec === undefined) return command;
-    if (this.#parts.model.get('router', command.id)?.tags[revokedTag] === undefined) return command;
+    if (this.#deps.model.get('router', command.id)?.tags[revokedTag] === undefined) return command;
     return { ...command, patch: { ...command.patch, spec: withoutField(command.patch.spec, 'disabled') } };
   }
 
@@ -181,7 +181,7 @@ export class StageWrites {
   }
 
   #joinedConfigs(from: number): ReadonlySet<string> {
-    const held = (router: string) => configIdsOf(this.#parts.model.get('router', router) ?? { spec: {} });
+    const held = (router: string) => configIdsOf(this.#deps.model.get('router', router) ?? { spec: {} });
     return new Set(
       [...this.#assignments(from)].flatMap(([router, next]) =>
         configIdsOf(next).filter((id) => !held(router).includes(id)),
@@ -192,7 +192,7 @@ export class StageWrites {
   /** Gives the new data of each shared config to its routers in the stages so far. */
   async #widen(only?: ReadonlySet<string>): Promise<void> {
     if (only?.size === 0) return;
-    const { model, schemas, write } = this.#parts;
+    const { model, schemas, write } = this.#deps;
     const assigned = this.#assignments();
     const references = this.#plan.stages
       .slice(0, this.#rollout.stage)
@@ -221,7 +221,7 @@ export class StageWrites {
   }
 
   async #writeAll(commands: readonly EntityCommand[]): Promise<void> {
-    const { model, schemas } = this.#parts;
+    const { model, schemas } = this.#deps;
     const open = commands.filter(({ requestId }) => (model.outcomeOf(requestId)?.type ?? 'refused') === 'refused');
     const checked = await Promise.all(
       open.map((each) => (needsSchemaCheck(each) ? schemas.checked(model, each) : each)),

@@ -39,10 +39,10 @@ import { RollCall } from './roll-call.js';
 import { type JudgeContext, StageJudge } from './stage-judge.js';
 import { newcomersIn } from './stage-reports.js';
 import { type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './stage-verdict.js';
-import { commandOf, type StageWriteParts, StageWrites } from './stage-writes.js';
+import { commandOf, type StageWriteDeps, StageWrites } from './stage-writes.js';
 
 /** What a request needs of the running controller. */
-export interface LeaderContext extends Omit<StageWriteParts, 'model'>, JudgeContext {
+export interface LeaderContext extends Omit<StageWriteDeps, 'model'>, JudgeContext {
   /** The operator who made the request. */
   readonly by: string;
   readonly policy: PolicyGuard;
@@ -50,7 +50,7 @@ export interface LeaderContext extends Omit<StageWriteParts, 'model'>, JudgeCont
   readonly overridesPolicy: boolean;
 }
 
-interface Parts {
+interface Deps {
   readonly storage: { readonly model: ModelStore };
   readonly clock: Clock;
   readonly events: Pick<EventPublisher, 'cluster'>;
@@ -60,7 +60,7 @@ const driversMax = 16;
 const reasonCharactersMax = 2_000;
 
 export class StagedRollouts {
-  readonly #events: Parts['events'];
+  readonly #events: Deps['events'];
   readonly #storage: { readonly model: ModelStore };
   readonly #clock: Clock;
   readonly #judge: StageJudge;
@@ -69,7 +69,7 @@ export class StagedRollouts {
   /** Requests that change the rollout run one at a time, so that a retry does not compete with its first attempt. */
   readonly #queue = new SerialQueue();
 
-  constructor({ storage, clock, events }: Parts) {
+  constructor({ storage, clock, events }: Deps) {
     this.#events = events;
     this.#storage = storage;
     this.#clock = clock;
@@ -384,8 +384,8 @@ export class StagedRollouts {
   }
 
   #writesOf({ schemas, write, by }: LeaderContext, rollout: StagedRollout): StageWrites {
-    const parts = { model: this.#storage.model, schemas, write };
-    return new StageWrites(parts, rollout, this.#planOf(rollout), { at: this.#clock.now(), by });
+    const deps = { model: this.#storage.model, schemas, write };
+    return new StageWrites(deps, rollout, this.#planOf(rollout), { at: this.#clock.now(), by });
   }
 
   #inTurn<Result>({ replica }: LeaderContext, work: () => Promise<Result>): Promise<Result> {

@@ -36,7 +36,7 @@ import type { EarlierCluster } from './earlier-cluster.js';
 
 export const promiseAskSchema = z.object({ clusterId: z.string().min(1).max(64) });
 
-export interface BootstrapperParts {
+export interface BootstrapperDeps {
   readonly bootstrapLock: Pick<BootstrapLock, 'take' | 'hold' | 'release'>;
   readonly earlier: EarlierCluster;
   readonly board: Pick<StatusBoard, 'all'>;
@@ -57,7 +57,7 @@ const promiseMs = 10_000;
 
 export class Bootstrapper {
   readonly #context: Context;
-  readonly #parts: BootstrapperParts;
+  readonly #deps: BootstrapperDeps;
   #stopLooking: (() => void) | undefined;
   #working = false;
   #promised: { readonly by: string; readonly clusterId: string; readonly atMs: number } | undefined;
@@ -65,14 +65,14 @@ export class Bootstrapper {
   /** Whether this controller is starting a cluster with itself as the only voter, or trying to. */
   #beginsAlone = false;
 
-  constructor(context: Context, parts: BootstrapperParts) {
+  constructor(context: Context, deps: BootstrapperDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   start(): void {
     const { clock } = this.#context;
-    const { report, earlier } = this.#parts;
+    const { report, earlier } = this.#deps;
     if (report.status().state === 'blank') earlier.start();
     this.#stopLooking ??= clock.every(lookEveryMs, () => void this.#look());
   }
@@ -80,7 +80,7 @@ export class Bootstrapper {
   stop(): void {
     this.#stopLooking?.();
     this.#stopLooking = undefined;
-    this.#parts.earlier.stop();
+    this.#deps.earlier.stop();
   }
 
   // ---------------------------------------------------------------- requests from other controllers and from operators
@@ -91,7 +91,7 @@ export class Bootstrapper {
    */
   promise(by: string, { clusterId }: z.infer<typeof promiseAskSchema>): void {
     const { nodeId, clock, storage } = this.#context;
-    const { report, earlier } = this.#parts;
+    const { report, earlier } = this.#deps;
     const refuse = (because: string): never => {
       throw new QuorateError('cluster-exists', because);
     };
@@ -113,7 +113,7 @@ export class Bootstrapper {
    * @throws QuorateError `cluster-exists`
    */
   overruleSigns(): void {
-    const { report, earlier } = this.#parts;
+    const { report, earlier } = this.#deps;
     const there = [report.status(), ...this.#fresh()].find(({ clusterId }) => clusterId !== null);
     if (there !== undefined)
       throw new QuorateError('cluster-exists', `${there.node} belongs to the cluster ${there.clusterId} of this name`, {
@@ -125,7 +125,7 @@ export class Bootstrapper {
   /** Adopts the plan that the founder `by` sends once it has all promises. @throws QuorateError `cluster-exists` */
   async begin(by: string, plan: ClusterPlan): Promise<void> {
     const { nodeId, storage } = this.#context;
-    const { report, adopt } = this.#parts;
+    const { report, adopt } = this.#deps;
     if (report.status().clusterId === plan.clusterId) return;
     const isPromised = storage.raft.notes().promisedPlan === plan.clusterId && !this.#working;
     if (!isPromised || !plan.members.some(({ id }) => id === nodeId))
@@ -143,7 +143,7 @@ export class Bootstrapper {
   /** Resolves if this controller may start a cluster as its only voter. @throws QuorateError `cluster-exists` */
   async agreeToBeginAlone(listen: () => Promise<void>): Promise<void> {
     const { nodeId } = this.#context;
-    const { bootstrapLock } = this.#parts;
+    const { bootstrapLock } = this.#deps;
     this.#beginsAlone = true;
     bootstrapLock.take();
     try {
@@ -174,7 +174,7 @@ export class Bootstrapper {
     if (this.#working) return;
     this.#working = true;
     try {
-      const own = this.#parts.report.status();
+      const own = this.#deps.report.status();
       if (own.state === 'member') await this.#complete();
       else if (own.state === 'blank' && own.clusterId === null) await this.#gather(own);
     } catch (error) {
@@ -188,7 +188,7 @@ export class Bootstrapper {
 
   async #gather(own: NodeStatus): Promise<void> {
     const { config, clock, client, nodeId, log } = this.#context;
-    const { bootstrapLock, earlier, adopt } = this.#parts;
+    const { bootstrapLock, earlier, adopt } = this.#deps;
     const expected = config.bootstrapExpect;
     if (expected === undefined) return;
     earlier.report();
@@ -221,12 +221,12 @@ export class Bootstrapper {
     }
     log.info('began a new cluster', { clusterId: plan.clusterId, voters: plan.members.map(({ id }) => id) });
     await Promise.all(others.map(({ node }) => this.#tell(node, plan)));
-    this.#parts.replica.member?.campaign();
+    this.#deps.replica.member?.campaign();
   }
 
   /** Resends the plan to founders that missed it. This stops once there is a leader, which calls them back instead. */
   async #complete(): Promise<void> {
-    this.#parts.earlier.stop();
+    this.#deps.earlier.stop();
     const plan = unusedPlan(this.#context.storage);
     if (plan === undefined) return this.stop();
     const missing = this.#fresh().filter(
@@ -256,7 +256,7 @@ export class Bootstrapper {
   #fresh(): readonly NodeStatus[] {
     const { clock, nodeId } = this.#context;
     const now = clock.monotonicMs();
-    return this.#parts.board
+    return this.#deps.board
       .all()
       .filter(({ status, heardAtMs }) => status.node !== nodeId && now - heardAtMs < freshMs)
       .map(({ status }) => status);

@@ -16,7 +16,7 @@ import { isOwnInbox, subjectPatternsOf, subjectToken } from '../../../messaging/
 import type { Context } from '../context/index.js';
 import { encodeAnswer } from '../limits/answers.js';
 
-export interface BootstrapLockParts {
+export interface BootstrapLockDeps {
   readonly report: { status(): NodeStatus };
 }
 
@@ -28,14 +28,14 @@ const answerBytesMax = 1024 * 1024;
 
 export class BootstrapLock {
   readonly #context: Context;
-  readonly #parts: BootstrapLockParts;
+  readonly #deps: BootstrapLockDeps;
   /** This connection does not receive its own messages. */
   readonly #connection: NatsConnection;
   #subscription: Subscription | undefined;
 
-  constructor(context: Context, parts: BootstrapLockParts) {
+  constructor(context: Context, deps: BootstrapLockDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#connection = context.connections.control;
     context.signals.on('leadership', ({ leader }) => {
       if (leader !== undefined) void this.passTo(context.connections.service);
@@ -51,7 +51,7 @@ export class BootstrapLock {
         const { subject, reply } = message;
         if (!isOwnInbox(subjects, reply, ['controller', 'operator'], subjectToken(subject, 2))) return;
         const answer = { node: nodeId, bytesMax: connection.info?.max_payload ?? answerBytesMax };
-        connection.publish(reply, encodeAnswer('status.get', this.#parts.report.status(), answer));
+        connection.publish(reply, encodeAnswer('status.get', this.#deps.report.status(), answer));
       },
     });
   }

@@ -14,7 +14,7 @@ import type { CredentialTrial } from '../watch/credentials.js';
 /** A disk measurement is reused for this long, because each one writes to the disk and waits for it. */
 const diskMeasuredMs = 1_000;
 
-export interface CandidateParts {
+export interface CandidateDeps {
   readonly credentials: CredentialTrial;
   readonly replica: LocalReplica;
   readonly services: { stop(): void };
@@ -22,12 +22,12 @@ export interface CandidateParts {
 
 export class Candidate {
   readonly #context: Context;
-  readonly #parts: CandidateParts;
+  readonly #deps: CandidateDeps;
   #disk: { readonly atMs: number; readonly found: ReturnType<typeof measureDisk> } | undefined;
 
-  constructor(context: Context, parts: CandidateParts) {
+  constructor(context: Context, deps: CandidateDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   async probe(from: string): Promise<Probe> {
@@ -43,7 +43,7 @@ export class Candidate {
       addresses: [...config.advertise],
       ...this.#measureDisk(),
       maxPayloadBytes: connections.service.info?.max_payload ?? 0,
-      deniedSubjects: await this.#parts.credentials.run(from),
+      deniedSubjects: await this.#deps.credentials.run(from),
     };
   }
 
@@ -77,7 +77,7 @@ export class Candidate {
     state.preparedFor = clusterId;
     state.preparedGeneration = generation;
     log.info('joining', { clusterId, generation, invitedBy: from });
-    this.#parts.replica.createMember().start();
+    this.#deps.replica.createMember().start();
     signals.emit('statusChanged');
   }
 
@@ -104,7 +104,7 @@ export class Candidate {
    */
   #isJoining({ clusterId, generation = 0 }: Invitation): boolean {
     const { preparedFor, preparedGeneration = 0 } = this.#context.state;
-    return preparedFor === clusterId && preparedGeneration >= generation && this.#parts.replica.member !== undefined;
+    return preparedFor === clusterId && preparedGeneration >= generation && this.#deps.replica.member !== undefined;
   }
 
   #refuseUnlessBlank(): void {
@@ -121,8 +121,8 @@ export class Candidate {
     if (state.now !== 'blank') return;
     state.preparedFor = null;
     state.preparedGeneration = undefined;
-    this.#parts.services.stop();
-    this.#parts.replica.stop();
+    this.#deps.services.stop();
+    this.#deps.replica.stop();
     signals.emit('statusChanged');
   }
 }

@@ -14,7 +14,7 @@ import { keepaliveAddressee, subjectToken } from '../../../messaging/subjects.js
 import type { Context } from '../context/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
 
-export interface EarlierClusterParts {
+export interface EarlierClusterDeps {
   readonly board: Pick<StatusBoard, 'onStatus'>;
 }
 
@@ -34,7 +34,7 @@ type Folder = ReturnType<Context['openBackupFolder']>;
 
 export class EarlierCluster {
   readonly #context: Context;
-  readonly #parts: EarlierClusterParts;
+  readonly #deps: EarlierClusterDeps;
   #stopListening: (() => void)[] = [];
   #listeningSinceMs = Number.POSITIVE_INFINITY;
   #memberHeardAtMs = Number.NEGATIVE_INFINITY;
@@ -44,9 +44,9 @@ export class EarlierCluster {
   #cancelRetry: (() => void) | undefined;
   #isOverruled = false;
 
-  constructor(context: Context, parts: EarlierClusterParts) {
+  constructor(context: Context, deps: EarlierClusterDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   /** The first sign, as a sentence; undefined if there is none. */
@@ -86,7 +86,7 @@ export class EarlierCluster {
       },
     });
     this.#stopListening = [
-      this.#parts.board.onStatus((status) => this.#heard(status)),
+      this.#deps.board.onStatus((status) => this.#heard(status)),
       ...[...subscriptions, keepalives].map((each) => () => each.unsubscribe()),
     ];
     if (config.backup === undefined) this.#hasReadBackups = true;

@@ -29,7 +29,7 @@ import type { Requester } from '../../workflows/engine/control.js';
 import type { Context } from '../context/index.js';
 import { recoveryRecord } from './recovery-record.js';
 
-export interface RecoveryParts {
+export interface RecoveryDeps {
   readonly report: { status(): NodeStatus };
   /** Stops all components that serve requests or write. */
   readonly pause: () => void;
@@ -47,18 +47,18 @@ const listenMs = 1_000;
 
 export class Recovery {
   readonly #context: Context;
-  readonly #parts: RecoveryParts;
+  readonly #deps: RecoveryDeps;
   /** The survivor that this controller has promised to support (possibly itself), and when the promise expires. */
   #claim: { readonly by: string; readonly untilMs: number } | undefined;
 
-  constructor(context: Context, parts: RecoveryParts) {
+  constructor(context: Context, deps: RecoveryDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   /** Gives the promise to the survivor `by`. @throws QuorateError `quorum-present`, `recovery-running` */
   promise(by: string): void {
-    const leader = this.#parts.report.status().raft?.leader ?? null;
+    const leader = this.#deps.report.status().raft?.leader ?? null;
     if (leader !== null) throw new QuorateError('quorum-present', `${leader} leads the cluster`);
     this.#take(by);
   }
@@ -82,8 +82,8 @@ export class Recovery {
       const others = survivors.map(({ node }) => node).filter((node) => node !== nodeId);
       await this.#askForPromises(others);
       // A leader may have been elected meanwhile.
-      if (this.#parts.report.status().raft?.leader != null) throw new QuorateError('quorum-present');
-      const timeline = createTimelineUnasked(timelines, this.#parts.newId);
+      if (this.#deps.report.status().raft?.leader != null) throw new QuorateError('quorum-present');
+      const timeline = createTimelineUnasked(timelines, this.#deps.newId);
       const record =
         by === undefined
           ? undefined
@@ -134,7 +134,7 @@ export class Recovery {
     readonly timelines: readonly Timeline[];
   }> {
     const { nodeId, client } = this.#context;
-    const { report } = this.#parts;
+    const { report } = this.#deps;
     const own = report.status();
     const heard = [...(await client.collectStatus(listenMs)).filter((each) => each.node !== nodeId), report.status()];
     const view = viewOfRecovery(heard, own.clusterId ?? '');
@@ -180,7 +180,7 @@ export class Recovery {
   ): ReturnType<DirectoryStorage['recover']> {
     const { timeline, leftBehind } = request;
     const { nodeId, cluster, storage, log, clock, onFatal } = this.#context;
-    const { pause, resume } = this.#parts;
+    const { pause, resume } = this.#deps;
     log.warn('recovery-begun', 'the quorum is permanently lost: continuing as the only voter', {
       epoch: timeline.epoch,
       leftBehind,

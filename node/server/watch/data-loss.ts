@@ -63,20 +63,20 @@ export function idTakenOver({ nodeId, dataDirectory }: { nodeId: string; dataDir
   );
 }
 
-export interface DataLossParts {
+export interface DataLossDeps {
   readonly board: Pick<StatusBoard, 'all'>;
 }
 
 export class DataLossWatch {
   readonly #context: Context;
-  readonly #parts: DataLossParts | undefined;
+  readonly #deps: DataLossDeps | undefined;
   #stopWatching: (() => void) | undefined;
   #owes: Owed | undefined;
   /** The value of the current member's `core.lateRecoveries` that has already been reported. */
   #lateRecoveries = 0;
 
-  constructor(context: Context, parts?: DataLossParts) {
-    this.#parts = parts;
+  constructor(context: Context, deps?: DataLossDeps) {
+    this.#deps = deps;
     this.#context = context;
   }
 
@@ -127,7 +127,7 @@ export class DataLossWatch {
 
   #running(): readonly NodeStatus[] {
     const nowMs = this.#context.clock.monotonicMs();
-    const heard = this.#parts?.board.all() ?? [];
+    const heard = this.#deps?.board.all() ?? [];
     return heard.flatMap(({ status, heardAtMs }) => (nowMs - heardAtMs <= silentAfterMs ? [status] : []));
   }
 

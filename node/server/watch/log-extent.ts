@@ -7,7 +7,7 @@ import type { RaftStatus } from '../../raft/index.js';
 import type { Context } from '../context/index.js';
 import type { StatusBoard } from './status-board.js';
 
-export interface LogExtentsParts {
+export interface LogExtentsDeps {
   readonly board: Pick<StatusBoard, 'all'>;
 }
 
@@ -18,13 +18,13 @@ const silentMax = 16;
 
 export class LogExtents {
   readonly #context: Context;
-  readonly #parts: LogExtentsParts;
+  readonly #deps: LogExtentsDeps;
   /** Index and time of the last change. They are cached because reading the change may load a large entity. */
   #lastChange: { readonly index: number; readonly at: number | null } = { index: 0, at: null };
 
-  constructor(context: Context, parts: LogExtentsParts) {
+  constructor(context: Context, deps: LogExtentsDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   /** Returns the extent of this controller's log. `raft` is the status of the Raft core that uses the log. */
@@ -47,7 +47,7 @@ export class LogExtents {
 
   silent(own: Pick<NodeStatus, 'node' | 'clusterId' | 'logTimeline'>): SilentMember[] {
     const { clock } = this.#context;
-    const { board } = this.#parts;
+    const { board } = this.#deps;
     const nowMs = clock.monotonicMs();
     return board
       .all()

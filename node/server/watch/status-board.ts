@@ -24,7 +24,7 @@ export interface HeardStatus {
   readonly strayAtMs: number;
 }
 
-export interface StatusBoardParts {
+export interface StatusBoardDeps {
   readonly senders: Pick<SenderWatch, 'mismatch'>;
 }
 
@@ -44,15 +44,15 @@ const controllersMax = 128;
 export class StatusBoard {
   readonly #heard = boundedCache<string, HeardStatus>(controllersMax);
   readonly #context: Context;
-  readonly #parts: StatusBoardParts;
+  readonly #deps: StatusBoardDeps;
   readonly #listeners = new Set<(status: NodeStatus) => void>();
   readonly #limits: SenderLimits;
   #subscription: Subscription | undefined;
   undecodable = 0;
 
-  constructor(context: Context, parts: StatusBoardParts) {
+  constructor(context: Context, deps: StatusBoardDeps) {
     this.#context = context;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#limits = new SenderLimits({
       perSecondMax: statusesPerSecondMax,
       sendersMax: 10 * controllersMax,
@@ -74,7 +74,7 @@ export class StatusBoard {
         const parsed = nodeStatusSchema.safeParse(parseJson(message));
         if (!parsed.success) this.undecodable += 1;
         else if (parsed.data.node !== subjectToken(message.subject, 1))
-          this.#parts.senders.mismatch('a status', parsed.data.node, subjectToken(message.subject, 1));
+          this.#deps.senders.mismatch('a status', parsed.data.node, subjectToken(message.subject, 1));
         else if (parsed.data.node !== nodeId) this.note(parsed.data);
         else if (!this.#isOwn(parsed.data)) signals.emit('twinHeard', parsed.data);
       },

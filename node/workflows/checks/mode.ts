@@ -16,7 +16,7 @@ const payloadBytesMin = 512 * 1024;
 const clockBehindMaxMs = 1_000;
 const clockOffsetWarnMs = 2_000;
 const namedMax = 10;
-const rollbackGate: FeatureGate = 'rollback';
+const migrationRollbackGate: FeatureGate = 'rollback';
 
 function withMode(answer: (mode: ModeFacts, facts: Facts) => ReturnType<Check['answer']>): Check['answer'] {
   return (facts) => (facts.mode == null ? fail('the state of this controller is unknown') : answer(facts.mode, facts));
@@ -154,13 +154,13 @@ export const routersUnderstandLegacy: Check = {
   answer: routersUnderstand('legacy'),
 };
 
-export const rollbackUnderstood: Check = {
+export const migrationRollbackUnderstood: Check = {
   name: 'rollback-understood',
   remedy: gateRemedy,
   answer: ({ gates }) =>
-    gates.some(({ gate }) => gate === rollbackGate)
+    gates.some(({ gate }) => gate === migrationRollbackGate)
       ? ok('all members support it')
-      : fail(`the feature ${rollbackGate} is not enabled yet: not all members are known to support it`),
+      : fail(`the feature ${migrationRollbackGate} is not enabled yet: not all members are known to support it`),
 };
 
 /**

@@ -12,7 +12,7 @@ import type {
 import { shellOperands } from '../../../messaging/util/shell-word.js';
 import type { Workflow } from '../definition.js';
 
-export type Part = 'steps' | 'verifications';
+export type Phase = 'steps' | 'verifications';
 
 export function newOperation(given: {
   readonly id: string;
@@ -50,12 +50,15 @@ function pending(step: string, title: string): StepRecord {
   return { step, title, state: 'pending', detail: '', startedAt: null, finishedAt: null };
 }
 
-export function stepOf(operation: Operation, part: Part, name: string): StepRecord | undefined {
-  return operation[part].find(({ step }) => step === name);
+export function stepOf(operation: Operation, phase: Phase, name: string): StepRecord | undefined {
+  return operation[phase].find(({ step }) => step === name);
 }
 
-export function withStep(operation: Operation, part: Part, name: string, change: Partial<StepRecord>): Operation {
-  return { ...operation, [part]: operation[part].map((each) => (each.step === name ? { ...each, ...change } : each)) };
+export function withStep(operation: Operation, phase: Phase, name: string, change: Partial<StepRecord>): Operation {
+  return {
+    ...operation,
+    [phase]: operation[phase].map((each) => (each.step === name ? { ...each, ...change } : each)),
+  };
 }
 
 export function finished(

@@ -21,7 +21,7 @@ import { type Facts, withAnswersOnly } from '../facts.js';
 import { failed, isPassing, memberProgress, waitUntil } from '../steps/waits.js';
 import { attemptOf } from './control.js';
 import { evaluate } from './plan.js';
-import { finished, type Part, stepOf, stepsOf, withOperationId, withStep } from './record.js';
+import { finished, type Phase, stepOf, stepsOf, withOperationId, withStep } from './record.js';
 
 /**
  * Ends a run because this controller may no longer run the operation: it lost leadership, was told to stop, or another run
@@ -106,8 +106,8 @@ export class Run {
     }
   }
 
-  private async perform(part: Part, one: Step | Verification, cancellable: boolean): Promise<void> {
-    const before = stepOf(this.operation, part, one.name);
+  private async perform(phase: Phase, one: Step | Verification, cancellable: boolean): Promise<void> {
+    const before = stepOf(this.operation, phase, one.name);
     if (before === undefined || before.state === 'done') return;
     // A cancellation that is accepted before this step begins takes effect. The log decides the order: the step and the
     // cancellation both write a successor of the same record, and only the first of them is accepted.
@@ -115,17 +115,17 @@ export class Run {
     this.checkpoint();
     this.cancellable = cancellable;
     const startedAt = before.startedAt ?? this.actions.now();
-    await this.write(withStep(this.operation, part, one.name, { state: 'running', startedAt, detail: '' }));
+    await this.write(withStep(this.operation, phase, one.name, { state: 'running', startedAt, detail: '' }));
     try {
       const detail = await this.guard(one.run(this.work));
       await this.write(
-        withStep(this.operation, part, one.name, { state: 'done', detail, finishedAt: this.actions.now() }),
+        withStep(this.operation, phase, one.name, { state: 'done', detail, finishedAt: this.actions.now() }),
       );
     } catch (error) {
       if (error instanceof OwnershipLost) throw error;
       const detail = error instanceof Cancelled ? 'cancelled' : toQuorateError(error).message;
       // Update only the local copy. The caller writes it together with the change to `rolling-back`.
-      this.operation = withStep(this.operation, part, one.name, {
+      this.operation = withStep(this.operation, phase, one.name, {
         state: 'failed',
         detail,
         finishedAt: this.actions.now(),
@@ -225,12 +225,12 @@ export class Run {
   // ------------------------------------------------------------------------------------------------------ the record
 
   private async say(detail: string): Promise<void> {
-    const part = this.operation.verifications.some(({ state }) => state === 'running') ? 'verifications' : 'steps';
-    const running = this.operation[part].find(({ state }) => state === 'running');
+    const phase = this.operation.verifications.some(({ state }) => state === 'running') ? 'verifications' : 'steps';
+    const running = this.operation[phase].find(({ state }) => state === 'running');
     if (running === undefined || running.detail === detail) return;
     const now = this.actions.now();
     if (now - this.writtenAt < progressIntervalMs(now - (running.startedAt ?? now))) return;
-    await this.attempt(withStep(this.operation, part, running.step, { detail }));
+    await this.attempt(withStep(this.operation, phase, running.step, { detail }));
   }
 
   /** Writes the record, and retries until the write succeeds or this controller may no longer write it. */

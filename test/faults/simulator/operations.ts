@@ -11,7 +11,7 @@ import type { SnapshotServer } from '../../../node/member/snapshot-transfer.js';
 import { isUnderWay, type ModelStore } from '../../../node/model/index.js';
 import { membersOf, type Term } from '../../../node/raft/index.js';
 import { OperationService } from '../../../node/server/operations/index.js';
-import type { OperationParts } from '../../../node/server/operations/sources.js';
+import type { OperationDeps } from '../../../node/server/operations/sources.js';
 import type { Given } from '../../support/context.js';
 import type { Office } from './office.js';
 import type { Action } from './plan.js';
@@ -22,8 +22,8 @@ type OperationAction = Extract<Action, { readonly type: 'operation' }>;
 /** Creates the operation service of one member. */
 export function operationServiceOf(replica: Member, snapshotServer: SnapshotServer, office: Office): OperationService {
   // Restores and migrations need more parts than these, and are not started here.
-  const parts: Given<OperationParts> = { replica, snapshotServer, board: office.board, routers: () => undefined };
-  return new OperationService(office.context, parts as OperationParts);
+  const deps: Given<OperationDeps> = { replica, snapshotServer, board: office.board, routers: () => undefined };
+  return new OperationService(office.context, deps as OperationDeps);
 }
 
 const retryMs = 120;

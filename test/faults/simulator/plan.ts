@@ -6,7 +6,7 @@
  * Each schedule uses only a random subset of the kinds of faults ("swarm testing", Groce and others 2012). Many bugs
  * need one kind of fault repeatedly, and stay hidden when all kinds are mixed.
  */
-import type { CompactionPolicy } from '../../../node/member/disk/compaction.js';
+import type { CompactionLimits } from '../../../node/member/disk/compaction.js';
 import type { MemberTiming } from '../../../node/member/timing.js';
 import type { Message, RaftLimits } from '../../../node/raft/types.js';
 import { type Random, seededRandom } from '../../support/random.js';
@@ -196,7 +196,7 @@ export interface Plan {
   readonly learners: number;
   readonly timing: MemberTiming;
   /** Assigned to the controllers round-robin, so that a leader may keep fewer or more entries than its followers. */
-  readonly compactions: readonly CompactionPolicy[];
+  readonly compactions: readonly CompactionLimits[];
   /** Small limits, so that windows fill up, entries are read from disk, and excess requests are refused. */
   readonly limits: Partial<RaftLimits>;
   readonly network: {
@@ -690,7 +690,7 @@ function drawHungLanes(random: Random): Action[] {
 
 const hungLaneMs = 6_000;
 
-const compactionPolicies: readonly CompactionPolicy[] = [
+const compactionPolicies: readonly CompactionLimits[] = [
   { everyEntries: 1_000, keepEntries: 1_000 },
   { everyEntries: 8, keepEntries: 4 },
   { everyEntries: 3, keepEntries: 0 },

@@ -2,7 +2,7 @@
 import test from 'ava';
 import { firstPlan } from '../../../console/deploy/plan.js';
 import type { HostFacts } from '../../../console/deploy/remote-host.js';
-import { type Rollback, rollBack } from '../../../console/deploy/rolling/rollback.js';
+import { type HostRollback, rollBack } from '../../../console/deploy/rolling/rollback.js';
 import {
   type Observed,
   planOfMembers,
@@ -128,7 +128,7 @@ async function rolledBack({
     nowMs += 10 * delayMs;
     call();
   };
-  const run: Rollback = {
+  const run: HostRollback = {
     cluster: 'demo',
     plan,
     hosts,

@@ -1,6 +1,6 @@
 /** How alarms are logged, published and listed, and that they end when their condition does. */
 import test from 'ava';
-import { type ServiceParts, Services } from '../../../node/server/controller/services.js';
+import { type ServiceDeps, Services } from '../../../node/server/controller/services.js';
 import { createLog } from '../../../node/server/log/index.js';
 import { LocalReplica } from '../../../node/server/replica/local-replica.js';
 import { DiskNews } from '../../../node/server/watch/disk.js';
@@ -60,7 +60,7 @@ function withFullDisk() {
 test('storage-full ends although the services stop just after the disk has room again', (t) => {
   const { time, context, watches, codes } = withFullDisk();
   watches.disk.changed(false);
-  new Services(context, { watches, api: { setServing: () => undefined } } as unknown as ServiceParts).stop();
+  new Services(context, { watches, api: { setServing: () => undefined } } as unknown as ServiceDeps).stop();
   t.deepEqual(codes(), ['storage-full']);
   time.advance(3_000);
   t.deepEqual(codes(), []);

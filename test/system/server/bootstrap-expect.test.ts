@@ -8,7 +8,7 @@ import type { NodeStatus } from '../../../messaging/index.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import type { Clock } from '../../../node/member/clock.js';
 import type { ModelMeta } from '../../../node/model/index.js';
-import { answerPeer, type PeerParts } from '../../../node/server/api/peers.js';
+import { answerPeer, type PeerDeps } from '../../../node/server/api/peers.js';
 import { isLate } from '../../../node/server/leader/late-joins.js';
 import { Bootstrapper, foundersAmong } from '../../../node/server/start/bootstrap-expect.js';
 import type { ClusterPlan } from '../../../node/server/start/cluster-plan.js';
@@ -159,7 +159,7 @@ class World {
             if (isLost) return void this.at(2_000, () => reject(new Error('timeout')));
             this.at(this.random.between(1, 300), () => {
               if (target?.bootstrapper !== life) return void this.at(2_000, () => reject(new Error('timeout')));
-              const sources = { bootstrapper: life, candidate: { membership: () => ({}) } } as PeerParts;
+              const sources = { bootstrapper: life, candidate: { membership: () => ({}) } } as PeerDeps;
               const isAnswerLost = !this.reaches(to, machine.id);
               answerPeer(sources, machine.id, verb, body).then(
                 (answer) =>

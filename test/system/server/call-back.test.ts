@@ -5,7 +5,7 @@ import { type ErrorCode, QuorateError } from '../../../messaging/errors.js';
 import { systemClock } from '../../../node/member/clock.js';
 import { LargeChanges } from '../../../node/model/large-changes.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
-import { LeaderDuties, type LeaderDutiesParts } from '../../../node/server/leader/duties.js';
+import { LeaderDuties, type LeaderDutiesDeps } from '../../../node/server/leader/duties.js';
 import { metaAt } from '../../core/storage/model-store-contract.js';
 import { nodeStatus } from '../../core/workflows/world.js';
 import { fakeContext, type Given } from '../../support/context.js';
@@ -30,11 +30,11 @@ async function alarmsAfter(failure: ErrorCode, isDeposed = false): Promise<reado
     events: { listen: never, publishedIndex: 0 },
     transport: { request: () => Promise.reject(new QuorateError(failure)) },
   });
-  const parts: Given<LeaderDutiesParts> = {
+  const parts: Given<LeaderDutiesDeps> = {
     replica: { status: () => null, propose: () => undefined },
     board: { all: () => [{ status: blank, heardAtMs: 0, strays: 0, strayAtMs: 0 }], onStatus: never },
   };
-  const duties = new LeaderDuties(context, parts as LeaderDutiesParts);
+  const duties = new LeaderDuties(context, parts as LeaderDutiesDeps);
   duties.start();
   looks[0]?.();
   if (isDeposed) duties.stop();

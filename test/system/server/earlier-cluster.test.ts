@@ -2,7 +2,7 @@
 import test from 'ava';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
 import type { Context } from '../../../node/server/context/index.js';
-import { Bootstrapper, type BootstrapperParts } from '../../../node/server/start/bootstrap-expect.js';
+import { Bootstrapper, type BootstrapperDeps } from '../../../node/server/start/bootstrap-expect.js';
 import { EarlierCluster } from '../../../node/server/start/earlier-cluster.js';
 import type { Notes } from '../../../node/storage/index.js';
 import { nodeStatus } from '../../core/workflows/world.js';
@@ -32,7 +32,7 @@ function blankController(list: () => Promise<readonly unknown[]>) {
   });
   const earlier = new EarlierCluster(context, { board: { onStatus: () => () => undefined } });
   const report = { status: () => nodeStatus('n1', 'blank', null) };
-  const bootstrapper = new Bootstrapper(context, { earlier, report } as BootstrapperParts);
+  const bootstrapper = new Bootstrapper(context, { earlier, report } as BootstrapperDeps);
   earlier.start();
   /** Lets the directory be read again, and returns the messages of the alarms. */
   const later = async (): Promise<string> => {

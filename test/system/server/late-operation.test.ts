@@ -4,7 +4,7 @@ import test from 'ava';
 import { systemClock } from '../../../node/member/clock.js';
 import { decodeCommand } from '../../../node/model/index.js';
 import { OperationService } from '../../../node/server/operations/index.js';
-import type { OperationParts } from '../../../node/server/operations/sources.js';
+import type { OperationDeps } from '../../../node/server/operations/sources.js';
 import { World } from '../../core/workflows/world.js';
 import { fakeContext, type Given } from '../../support/context.js';
 import { eventually } from '../../support/wait.js';
@@ -13,7 +13,7 @@ test('an operation that a former leader forwards after the election is run by th
   const world = new World();
   const context = fakeContext({ nodeId: 'b', clock: systemClock, storage: { model: world.store } });
   const runners: string[] = [];
-  const parts: Given<OperationParts> = {
+  const parts: Given<OperationDeps> = {
     replica: {
       appliedIndex: 1,
       status: () => null,
@@ -24,7 +24,7 @@ test('an operation that a former leader forwards after the election is run by th
       },
     },
   };
-  new OperationService(context, parts as OperationParts).setLeading(true);
+  new OperationService(context, parts as OperationDeps).setLeading(true);
   // By now, the new leader has found that no operation is under way.
   await nextTurn();
 

@@ -14,7 +14,7 @@ import {
   rangesSlice,
 } from '../../../node/model/index.js';
 import { initialConfiguration } from '../../../node/raft/index.js';
-import { LostHistory, type LostHistoryParts } from '../../../node/server/leader/lost-history.js';
+import { LostHistory, type LostHistoryDeps } from '../../../node/server/leader/lost-history.js';
 import { settleDivergences } from '../../../node/server/operations/divergence-actions.js';
 import type { WorkflowSources } from '../../../node/server/operations/sources.js';
 import { Alarms } from '../../../node/server/publish/alarms.js';
@@ -65,7 +65,7 @@ class Cluster {
     reload: (id) => void this.told.push(`reload ${id}`),
     settle: (id) => void this.told.push(`settle ${id}`),
   } satisfies Partial<RouterService>;
-  readonly #parts: Given<LostHistoryParts> = {
+  readonly #parts: Given<LostHistoryDeps> = {
     routers: () => this.#routers as unknown as RouterService,
     mustWait: () => false,
     isAdopting: () => false,
@@ -119,7 +119,7 @@ class Cluster {
     const alarms = new Alarms(this.#clock, () => undefined);
     const state = { leadershipId: () => this.leadership };
     const context = fakeContext({ clock: this.#clock, alarms, state, storage: { model: this.model } });
-    const history = new LostHistory(context, this.#parts as LostHistoryParts);
+    const history = new LostHistory(context, this.#parts as LostHistoryDeps);
     history.start();
     this.#now += 10_000;
     await history.look();

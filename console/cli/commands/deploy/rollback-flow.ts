@@ -12,7 +12,7 @@ import type { RemoteHost } from '../../../deploy/remote-host.js';
 import { staleFolderRemedy } from '../../../deploy/rolling/checks.js';
 import {
   clusterPatienceMs,
-  type Rollback,
+  type HostRollback,
   restartAdvice,
   rollBack,
   settledMembers,
@@ -52,7 +52,7 @@ export async function rollBackHosts(
   const { account } = inOperatorMode(store.read(), 'a rollback').trust;
   const reached: Reached = { hosts: [], facts: [], findings: [] };
   const { signal } = context;
-  const rollbackOf = (plan: HostsPlan): Rollback => ({
+  const rollbackOf = (plan: HostsPlan): HostRollback => ({
     cluster: given.cluster,
     plan,
     hosts: reached.hosts,
@@ -101,7 +101,7 @@ async function reach(
 async function checkAndRollBack(
   context: CommandContext,
   given: Given,
-  run: Rollback,
+  run: HostRollback,
   reached: Reached,
   leftOut: readonly string[],
 ): Promise<void> {

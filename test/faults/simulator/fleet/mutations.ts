@@ -145,7 +145,7 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   {
     name: 'a router that differs is not reloaded',
     file: 'node/server/leader/diverged-routers.js',
-    find: 'this.#parts.routers()?.reload(id, lost);',
+    find: 'this.#deps.routers()?.reload(id, lost);',
     replace: '',
     why: 'A router keeps wrong entities until the next timeline.',
   },
