@@ -14,7 +14,7 @@ interface ErrorEntry {
 }
 
 export const gateRemedy =
-  'Upgrade the members that run an older version (`quorate members`). After `quorate deploy upgrade`, make the upgrade final: `quorate deploy finalize --ssh USER`.';
+  'Upgrade the members that run an older version (`quorate members`). If the hosts are upgraded already, make the upgrade final: `quorate deploy finalize --ssh USER`.';
 
 const entry = (meaning: string, remedy: string, retry = false): ErrorEntry => ({ meaning, remedy, retry });
 
