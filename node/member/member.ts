@@ -48,7 +48,7 @@ import { Ticker } from './ticker.js';
 import { defaultTiming, electionBackoffMsMax, type MemberTiming, proofEveryMs, syncTicksOf } from './timing.js';
 import type { Transport } from './transport/index.js';
 
-export type { AppliedEntry, ProposalCallback, ProposalOutcome, ReadCallback } from './replica.js';
+export type { AppliedEntry, ProposalOutcome } from './replica.js';
 
 export interface MemberListener extends ReplicaListener {
   /** Called when the cluster has removed this member. */

@@ -27,7 +27,7 @@ export * from './journal-trim.js';
 export { keyEntries } from './keys.js';
 export { isUnderWay, operationsKeptMax } from './operations.js';
 export * from './prepare.js';
-export { type ModelRecovery, recoverModel } from './recovery.js';
+export { recoverModel } from './recovery.js';
 export * from './restore.js';
 export * from './rollout.js';
 export * from './rollout-policy.js';

@@ -89,15 +89,10 @@ import type {
 
 export * from './directory/inspect.js';
 export { type DirectoryLock, lockDirectory } from './directory/lock.js';
-export {
-  backupsFolderName,
-  historyFileName,
-  raftFileName,
-  transferFolderName,
-} from './directory/names.js';
+export { backupsFolderName, historyFileName, raftFileName, transferFolderName } from './directory/names.js';
 export * from './directory/reset.js';
 export { type HistoryRow, HistoryStore } from './history-store.js';
-export type { ModelHash, PreparedHash } from './model/hash-model.js';
+export type { PreparedHash } from './model/hash-model.js';
 export {
   applyRest,
   type Begun,

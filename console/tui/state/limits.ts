@@ -1,5 +1,5 @@
 /** Limits and intervals of the console. */
-export { lagEntriesMax, listenMs, silentAfterMs, staleAfterMs } from '../../../messaging/health/limits.js';
+export { silentAfterMs, staleAfterMs } from '../../../messaging/health/limits.js';
 
 export { readingSecondsMax as seriesMax } from '../../../messaging/health/readings.js';
 

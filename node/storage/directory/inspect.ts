@@ -32,7 +32,7 @@ import { modelFileName, raftFileName } from './names.js';
 import { isCopied } from './origin.js';
 import { pendingReset } from './reset.js';
 
-export type { DirectoryFacts, ModelFacts, RaftFacts, SchemaAge };
+export type { DirectoryFacts };
 
 export interface InspectOptions {
   /** Also reads every entry and checks both databases page by page, for the doctor. A start only makes a quick check. */
