@@ -17,6 +17,17 @@ const built = (file) => builtFrom(path.join('test', file));
 const isSynchronous = (file) =>
   !/\b(async|await)\b|\btest\.(before|after)/.test(readFileSync(path.join(root, built(file)), 'utf8'));
 
+/** Whether a built file imports one of the helpers that start processes, itself or through other files of the tests. */
+function startsProcesses(file, seen = new Set()) {
+  if (/^dist\/test\/support\/(cluster|nats|process|tmux)\.js$/.test(file)) return true;
+  if (!file.startsWith('dist/test/') || seen.has(file)) return false;
+  seen.add(file);
+  const imports = readFileSync(path.join(root, file), 'utf8').matchAll(/^import .* from '(\.[^']+)';$/gm);
+  return [...imports].some(([, name]) => startsProcesses(path.join(path.dirname(file), name), seen));
+}
+
+const traitsOf = (file) => ({ isSynchronous: isSynchronous(file), startsProcesses: startsProcesses(built(file)) });
+
 function importAll(folder, files) {
   const write = (name, lines) => writeFileSync(path.join(root, units, name), `${lines.join('\n')}\n`);
   mkdirSync(path.join(root, units), { recursive: true });
@@ -36,7 +47,7 @@ function importAll(folder, files) {
 /** The source files of a tier, relative to `test/`. */
 export function sourcesOf(tier) {
   return readdirSync(path.join(root, 'test'), { recursive: true })
-    .filter((file) => /\.test\.tsx?$/.test(file) && tierOf(file, isSynchronous(file)) === tier)
+    .filter((file) => /\.test\.tsx?$/.test(file) && tierOf(file, traitsOf(file)) === tier)
     .sort();
 }
 

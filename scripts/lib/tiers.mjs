@@ -1,7 +1,8 @@
 // Assigns each test file to a tier. `npm test` runs the quick tier, and `npm run test:long` runs the long tier.
 //
-// A file is long if it is named `*.long.test.ts`, or if `long` lists it. In a folder that `long` lists, the files in
-// `mainPaths` and the synchronous unit tests stay quick. `QUORATE_TEST_COSTS=FILE` measures what each file costs.
+// The quick tier has the unit tests, `core/`, and the files in `mainPaths`. A file is long if it starts processes, if it is named
+// `*.long.test.ts`, or if `long` lists it. In a folder that `long` lists, the synchronous unit tests stay quick.
+// `QUORATE_TEST_COSTS=FILE` measures what each file costs.
 
 /** Files and folders below `test/`. They start in this order, so the slowest files come first. */
 export const long = [
@@ -22,46 +23,42 @@ export const long = [
   'system/restore/',
   'project/package/',
   'core/workflows/leader-dies.test.ts',
-  'system/observe/observe.test.ts',
-  'system/observe/rules.test.ts',
-  'system/router/continuation.test.ts',
-  'system/router/promises-counted.test.ts',
-  'system/router/fleet.test.ts',
-  'system/router/python.test.ts',
-  'system/router/testing.test.ts',
-  'system/server/backups.test.ts',
-  'ui/cli/check-nats.test.ts',
-  'ui/cli/completion.test.ts',
-  'ui/cli/nats-ecosystem.test.ts',
-  'ui/cli/streams.test.ts',
-  'ui/cli/timeout.test.ts',
-  'ui/console/interrupted-journeys.test.ts',
-  'ui/import-export/round-trip.test.ts',
+  'ui/console/property.test.ts',
+  'ui/console/hours.test.ts',
+  'ui/console/screen-reader.test.ts',
+  'system/agent/managed-file.test.ts',
+  'system/router/follow.property.test.ts',
+  'system/router/fatal-change.test.ts',
 ];
 
-/** Files of the folders above that are quick nevertheless, because they cover a main path or cost little. */
+/** One real path through each of the four workflows and the five failures, and unit tests in the folders above. */
 export const mainPaths = [
+  'ui/console/journeys.test.ts',
+  'system/restore/running-cluster.test.ts',
+  'system/e2e/start.test.ts',
+  'system/router/promises.test.ts',
+  'system/e2e/foreign-cluster.test.ts',
+  'system/e2e/migration.test.ts',
   'faults/simulator/disk.test.ts',
-  'project/deploy/plan.test.ts',
   'project/deploy/rollback.test.ts',
   'project/deploy/rolling.test.ts',
-  'system/e2e/standalone.test.ts',
-  'system/e2e/survival.test.ts',
-  'system/restore/running-cluster.test.ts',
-  'system/security/folder-lock.test.ts',
-  'system/security/permissions.test.ts',
+  'system/security/host-rules.test.ts',
   'ui/operator/comparison.test.ts',
-  'ui/operator/snapshots.test.ts',
 ];
 
 /** Long files that run one at a time after the others, because they saturate the machine and expect no election. */
 export const alone = ['faults/fuzz/fuzz.test.ts', 'project/released/own-tests.long.test.ts'];
 
-/** The position in `long` of the first entry that covers the file, or -1. */
-export const rankOf = (file) => long.findIndex((entry) => file.startsWith(entry));
+/** The position in `long` of the first entry that covers the file. Other files come last. */
+export function rankOf(file) {
+  const rank = long.findIndex((entry) => file.startsWith(entry));
+  return rank === -1 ? long.length : rank;
+}
 
 /** @param file the path of a source file below `test/` */
-export function tierOf(file, isSynchronous) {
+export function tierOf(file, { isSynchronous = false, startsProcesses = false } = {}) {
+  if (mainPaths.includes(file)) return 'quick';
   if (/\.long\.test\.tsx?$/.test(file) || long.includes(file)) return 'long';
-  return rankOf(file) === -1 || isSynchronous || mainPaths.includes(file) ? 'quick' : 'long';
+  if (isSynchronous || file.startsWith('core/')) return 'quick';
+  return rankOf(file) === long.length && !startsProcesses ? 'quick' : 'long';
 }

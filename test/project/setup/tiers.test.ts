@@ -7,8 +7,7 @@ import { checkoutRoot } from '../../support/checkout.js';
 
 type Tier = 'quick' | 'long';
 interface Tiers extends Record<'long' | 'mainPaths' | 'alone', readonly string[]> {
-  tierOf(file: string, isSynchronous: boolean): Tier;
-  rankOf(file: string): number;
+  tierOf(file: string, traits?: { isSynchronous?: boolean; startsProcesses?: boolean }): Tier;
 }
 
 const load = <Module>(name: string): Promise<Module> =>
@@ -16,10 +15,10 @@ const load = <Module>(name: string): Promise<Module> =>
 const tests = path.join(checkoutRoot, 'test');
 
 test('the table of tiers names only files and folders that exist, each in the right list', async (t) => {
-  const { long, mainPaths, alone, tierOf, rankOf } = await load<Tiers>('tiers.mjs');
+  const { long, mainPaths, alone, tierOf } = await load<Tiers>('tiers.mjs');
   for (const entry of [...long, ...mainPaths, ...alone]) t.true(existsSync(path.join(tests, entry)), entry);
-  for (const file of mainPaths) t.true(rankOf(file) !== -1 && tierOf(file, false) === 'quick', file);
-  for (const file of alone) t.is(tierOf(file, false), 'long', file);
+  for (const file of mainPaths) t.is(tierOf(file, { startsProcesses: true }), 'quick', file);
+  for (const file of alone) t.is(tierOf(file), 'long', file);
 });
 
 test('every test file is in exactly one tier, and the suffix .long makes a file long', async (t) => {
@@ -31,8 +30,9 @@ test('every test file is in exactly one tier, and the suffix .long makes a file 
       .sort(),
   );
   const { tierOf } = await load<Tiers>('tiers.mjs');
-  t.is(tierOf('core/raft/new.long.test.ts', true), 'long');
-  t.is(tierOf('core/raft/new.test.ts', false), 'quick');
+  t.is(tierOf('core/raft/new.long.test.ts', { isSynchronous: true }), 'long');
+  t.is(tierOf('core/raft/new.test.ts'), 'quick');
+  t.true(sourcesOf('long').includes('system/router/policy.test.ts'), 'a helper of that file starts processes');
 });
 
 test('the result of a run names failed tests, crashed files and tests that were pending at a timeout', async (t) => {
