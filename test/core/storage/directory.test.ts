@@ -243,3 +243,27 @@ test('inspection finds damage that SQLite cannot: a gap, a truncated log, a bad 
   change(directory, 'raft.db', 'DELETE FROM entries WHERE idx > 15');
   t.regex(inspectDirectory(directory).raft.damage.join(' '), /ends at 15/);
 });
+
+test("a directory that holds another program's database, or the other one of ours, is refused and left unchanged", async (t) => {
+  const [foreign, swapped] = [temporaryDirectory('foreign'), await memberDirectory()];
+  change(foreign, 'raft.db', 'CREATE TABLE recipes (name TEXT)');
+  copyFileSync(join(swapped, 'model.db'), join(swapped, 'raft.db'));
+  for (const directory of [foreign, swapped]) {
+    const before = fingerprint(directory)['raft.db'];
+    t.throws(() => open(directory), { code: 'damaged', message: /is not a raft database of a controller/ });
+    t.is(fingerprint(directory)['raft.db'], before);
+  }
+});
+
+test("a member's storage refuses a second beginning, another identity, and a snapshot that is gone or too large", async (t) => {
+  const directory = await memberDirectory();
+  const storage = open(directory);
+  t.teardown(() => storage.close());
+  await t.throwsAsync(begin(storage), { code: 'ambiguous-state' });
+  t.throws(() => storage.raft.setIdentity({ ...identity, clusterId: 'other' }), { code: 'wrong-cluster' });
+  t.throws(() => storage.raft.setIdentity({ ...identity, nodeId: 'other' }), { code: 'wrong-node' });
+  const file = { path: join(directory, 'gone'), sizeBytes: 2 ** 52, sha256: '0'.repeat(64) };
+  t.throws(() => storage.readSnapshotChunk(file, 0, 10), { code: 'snapshot-invalid' });
+  t.throws(() => storage.beginStaging(file), { code: 'storage-full' });
+  t.deepEqual(storage.raft.identity(), identity);
+});

@@ -263,3 +263,14 @@ test('each attempt of a restore has its own backup name, because writes may occu
   const failed = { resumptions: [{ how: 'anew' }, { how: 'forward' }, { how: 'anew' }] };
   t.is(attemptOf(failed as unknown as Operation), 3, 'only those from the beginning are attempts');
 });
+
+test('a request id starts one operation, and is refused for another', async (t) => {
+  const world = new World(five);
+  const first = await world.run({ workflow: 'remove', node: 'e' });
+  t.deepEqual(await world.run({ workflow: 'remove', node: 'e' }), first);
+  await t.throwsAsync(world.run({ workflow: 'remove', node: 'd' }), {
+    code: 'invalid-request',
+    message: /used before/,
+  });
+  t.deepEqual(world.configuration.voters, ['a', 'b', 'c', 'd']);
+});
