@@ -46,7 +46,7 @@ export function rollbackFinding(hosts: readonly RollbackFacts[], leftOut: readon
     return leftOut.length > 0
       ? fail(
           check,
-          `only ${inOrder(leftOut)} may have an upgrade that can be rolled back`,
+          `no host can be rolled back while ${inOrder(leftOut)} ${leftOut.length === 1 ? 'is' : 'are'} left out`,
           'Follow the advice above for the hosts that are left out, and run the same command again.',
         )
       : fail(

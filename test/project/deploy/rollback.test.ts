@@ -35,7 +35,7 @@ test('a rollback needs a host that holds the gates, and a version that can read 
   t.is(judged({ needs: 'unknown' }).outcome, 'warn');
   t.regex(judged({}, { needs: 10, isKept: false }).sentence, /cannot read the data/);
   t.regex(judged({ isPending: false }).sentence, /it is final/);
-  t.regex(rollbackFinding([{ ...usual, isPending: false }], ['b']).sentence, /^only b may have an upgrade/);
+  t.regex(rollbackFinding([{ ...usual, isPending: false }], ['b']).sentence, /while b is left out/);
   t.is(judged().outcome, 'fail');
   t.regex(judged({}, { id: 'b', problem: 'a typo' }).sentence, /b would not start with version 1: a typo/);
   t.is(judged({}, { problem: 'a typo', isKept: false, isPending: false }).outcome, 'ok', 'that host is not restarted');
