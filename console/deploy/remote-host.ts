@@ -56,7 +56,11 @@ const previousSchema = stagedSchema.extend({
 });
 export type Previous = z.infer<typeof previousSchema>;
 
-const observationSchema = z.object({ statuses: z.array(nodeStatusSchema).catch([]), isRunning: z.boolean() });
+const observationSchema = z.object({
+  /** Unknown if the host could not ask NATS. */
+  statuses: z.array(nodeStatusSchema).or(z.literal('unknown')).catch('unknown'),
+  isRunning: z.boolean(),
+});
 
 const stepFailures = {
   discard_staged: 'the package could not be deleted',

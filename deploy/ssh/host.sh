@@ -371,9 +371,9 @@ observe() {
   state=$(systemctl show --property ActiveState --value quorate-controller)
   [ "$before" = "$(systemctl show --property InvocationID quorate-controller)" ] || state=restarted
   printf %s "$said" | "$node" -e '
-    let statuses = [];
+    let statuses = "unknown";
     try {
-      statuses = JSON.parse(require("node:fs").readFileSync(0, "utf8")).controllers ?? [];
+      statuses = JSON.parse(require("node:fs").readFileSync(0, "utf8")).controllers;
     } catch {}
     console.log("\nquorate-host", JSON.stringify({ statuses, isRunning: process.argv[1] === "active" }));
   ' "$state"

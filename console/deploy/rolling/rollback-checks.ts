@@ -2,7 +2,7 @@
 
 import { isDrivenByDeploy } from '../../../messaging/health/operator-wait.js';
 import { hostsOfMembers } from '../../../messaging/health/places.js';
-import { spareVoters } from '../../../messaging/health/voters.js';
+import { majority, spareVoters } from '../../../messaging/health/voters.js';
 import { fail, ok, warn } from '../../../messaging/operations/finding.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import { reservationPrefixes } from '../../../messaging/schemas/reservation.js';
@@ -25,6 +25,8 @@ export interface Observed extends Members {
   readonly planned: readonly string[];
   /** The controllers whose host reports that they do not run. */
   readonly stopped: readonly string[];
+  /** The controllers whose host has reached NATS, and has asked for all statuses. */
+  readonly asked: readonly string[];
 }
 
 export const goesBack = ({ isPending, isKept }: RollbackFacts): boolean => isPending || isKept;
@@ -73,10 +75,13 @@ export function rollbackFinding(hosts: readonly RollbackFacts[], leftOut: readon
 /** Whether writes may depend on the controller. It is `idle` only with evidence, because a silent one may still vote. */
 export function voteOf(id: string, seen: Observed): 'voting' | 'idle' | 'unknown' {
   if (seen.takesWrites) return seen.healthy.includes(id) ? 'voting' : 'idle';
+  const followed = [...seen.statuses.values()].flatMap(({ raft }) => (raft?.hasQuorum === true && raft.leader) || []);
   const mayCommit = (voter: string): boolean => {
     const status = seen.statuses.get(voter);
-    if (status === undefined) return !seen.stopped.includes(voter);
-    return status.raft?.hasQuorum === true && !seen.statuses.has(status.raft.leader ?? '');
+    if (status !== undefined) return status.raft?.hasQuorum === true && !seen.statuses.has(status.raft.leader ?? '');
+    // A controller hangs if it answers neither on its own host nor on a majority of the hosts, and nobody follows it.
+    const hangs = seen.asked.includes(voter) && seen.asked.length >= majority(seen.planned.length);
+    return !seen.stopped.includes(voter) && (!hangs || followed.includes(voter));
   };
   const configuration = seen.configuration ?? { voters: seen.planned, votersOutgoing: [] };
   return mayCommit(id) && spareVoters(configuration, mayCommit) >= 0 ? 'unknown' : 'idle';

@@ -57,13 +57,14 @@ async function observe(run: HostRollback): Promise<Observed> {
   const planned = idsOf(plan.hosts);
   const view = await viewThroughNats(run);
   if (view !== 'unknown' && view.health.takesWrites === true)
-    return { ...membersIn(view, plan.hosts), planned, stopped: [] };
-  const asked = await Promise.all(hosts.map(async (host) => ({ id: host.id, answer: await host.observe() })));
-  const answers = asked.flatMap(({ id, answer }) => (answer === 'unknown' ? [] : { id, ...answer }));
-  const heard = [...(view === 'unknown' ? [] : statusesOf(view.facts)), ...answers.flatMap(({ statuses }) => statuses)];
+    return { ...membersIn(view, plan.hosts), planned, stopped: [], asked: [] };
+  const results = await Promise.all(hosts.map(async (host) => ({ id: host.id, answer: await host.observe() })));
+  const answers = results.flatMap(({ id, answer }) => (answer === 'unknown' ? [] : { id, ...answer }));
+  const asked = answers.flatMap(({ id, statuses }) => (statuses === 'unknown' ? [] : { id, statuses }));
+  const heard = [...(view === 'unknown' ? [] : statusesOf(view.facts)), ...asked.flatMap(({ statuses }) => statuses)];
   const latestLast = heard.toSorted((one, other) => one.at - other.at);
   const stopped = idsOf(answers.filter(({ isRunning }) => !isRunning));
-  return { ...membersIn(viewOf(factsOf(latestLast, cluster)), plan.hosts), planned, stopped };
+  return { ...membersIn(viewOf(factsOf(latestLast, cluster)), plan.hosts), planned, stopped, asked: idsOf(asked) };
 }
 
 /** Resolves to the last state that was seen. A look can be slow, so there are at least two. */

@@ -44,6 +44,7 @@ test('a rollback needs a host that holds the gates, and a version that can read 
 const nothingSeen: Observed = {
   planned: ids,
   stopped: [],
+  asked: [],
   healthy: [],
   withoutNats: [],
   untrusted: [],
@@ -80,6 +81,10 @@ for (const [situation, seen, due, outcome] of [
   ['it follows a leader that is not heard', heard(statusOf('n2')), [], 'fail'],
   ['only an isolated voter answers', heard(leaderless('n3')), [], 'fail'],
   ['both other voters report that they have no leader', heard(leaderless('n1'), leaderless('n3')), [], 'ok'],
+  ['no controller answers on any host', { asked: ids }, [], 'ok'],
+  ['it does not answer on its host, which may be isolated', { asked: ['n2'] }, [], 'fail'],
+  ['it hangs, and another voter has no leader', { ...heard(leaderless('n1')), asked: ids }, [], 'ok'],
+  ['it follows a leader that answers on no host', { ...heard(statusOf('n2')), asked: ids }, [], 'fail'],
   ['its leader commits nothing', heard(statusOf('n1'), statusOf('n2')), [], 'ok'],
 ] as const)
   test(`the check of the restart of n2 says ${outcome} if ${situation}`, (t) => {
@@ -117,7 +122,10 @@ async function rolledBack({
     id: planned.id,
     planned,
     facts: { isPending: true, isUnfinished: false } as HostFacts,
-    observe: async () => ({ statuses: isBlind ? [] : statuses(), isRunning: running.has(planned.id) }),
+    observe: async () => ({
+      statuses: isBlind ? ('unknown' as const) : statuses(),
+      isRunning: running.has(planned.id),
+    }),
     async perform(): Promise<void> {
       said.push(planned.id);
       running[broken.includes(planned.id) ? 'delete' : 'add'](planned.id);

@@ -117,7 +117,15 @@ async function checkAndRollBack(
   const preview = reached.facts
     .map(({ id, version }) => `  ${id} ${ids.includes(id) ? 'returns to' : 'stays at'} version ${version}`)
     .join('\n');
-  if (!given.dryRun) {
+  const refuseMissed = (missed: readonly string[], outcome: string, finished: readonly string[]): void => {
+    if (missed.length === 0) return;
+    throw new QuorateError('operation-failed', `${outcome}, but ${inOrder(missed)} could not be taken back`, {
+      remedy: [...reached.findings.map(({ sentence, remedy }) => `${sentence}. ${remedy}`), bothWork].join('\n'),
+      details: { done: finished, unchanged: missed },
+    });
+  };
+  if (given.dryRun) refuseMissed(leftOut, `the previous package would run on ${inOrder(ids)}`, []);
+  else {
     out.note(preview);
     const purpose = `take ${plural(due.length, 'host')} back${inTarget(context)}`;
     await confirm(out, { action: 'roll back', word: given.cluster, purpose, yes: given.yes, signal });
@@ -134,11 +142,7 @@ async function checkAndRollBack(
     );
     const missed = [...new Set([...leftOut, ...unknown])];
     const outcome = `the previous package runs on ${inOrder(ids)}`;
-    if (missed.length > 0)
-      throw new QuorateError('operation-failed', `${outcome}, but ${inOrder(missed)} could not be taken back`, {
-        remedy: [...reached.findings.map(({ remedy }) => remedy), bothWork].join('\n'),
-        details: { done: ids, unchanged: missed },
-      });
+    refuseMissed(missed, outcome, ids);
     if (!areServing(ids, after))
       throw new QuorateError('timeout', `${outcome}, but the cluster was not seen to recover`, {
         remedy: restartAdvice(run.hosts.filter(({ id }) => !areServing([id], after))),
