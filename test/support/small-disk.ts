@@ -34,6 +34,12 @@ export async function startInOwnMounts(
   });
 }
 
+/** Names the source, because `mount` otherwise repeats the old options, whose user ID is invalid in a user namespace. */
+export function remount(directory: string, options: string): void {
+  const { status, stderr } = spawnSync('mount', ['-o', `remount,${options}`, 'none', directory], { encoding: 'utf8' });
+  if (status !== 0) throw new Error(`cannot remount ${directory} with ${options}: ${stderr}`);
+}
+
 const chunkBytes = 64 << 10;
 
 /**
@@ -60,10 +66,7 @@ export class SmallDisk {
 
   /** Changes the size, because a start may need more space than a test wants to fill afterwards. */
   resize(bytes: number): void {
-    const { status, stderr } = spawnSync('mount', ['-o', `remount,size=${bytes}`, this.directory], {
-      encoding: 'utf8',
-    });
-    if (status !== 0) throw new Error(`cannot change the size: ${stderr}`);
+    remount(this.directory, `size=${bytes}`);
   }
 
   /** Fills all free space with a file. */

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { toQuorateError } from '../../../messaging/errors.js';
 import { examineDirectory } from '../../../node/storage/directory/doctor.js';
 import { inspectDirectory, lockDirectory, openStorage } from '../../../node/storage/index.js';
-import { SmallDisk } from '../../support/small-disk.js';
+import { remount, SmallDisk } from '../../support/small-disk.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { begin } from './storage-contract.js';
 
@@ -27,7 +27,7 @@ function codeOf(work: () => unknown): string {
 
 const used = execFileSync('df', ['--output=iused', disk], { encoding: 'utf8' }).trim().split(/\s+/).at(-1);
 const codes = [`nr_inodes=${used}`, 'ro,nr_inodes=1000'].map((options) => {
-  execFileSync('mount', ['-o', `remount,${options}`, disk]);
+  remount(disk, options);
   return [
     codeOf(() => inspectDirectory(directory)),
     codeOf(() => examineDirectory(directory)),

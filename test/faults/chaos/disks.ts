@@ -39,9 +39,9 @@ async function onDisks(ids: readonly string[], command: (directory: string) => s
   await Promise.all(ids.map((id) => promisify(exec)(command(disks.get(id)?.directory ?? ''))));
 }
 const fill = (directory: string): string =>
-  `mount -o remount,size=$(($(df --output=used -B1 ${directory} | tail -n 1) + ${ballastBytes})) ${directory} && ! cat /dev/zero 2>&1 > ${directory}/ballast`;
+  `mount -o remount,size=$(($(df --output=used -B1 ${directory} | tail -n 1) + ${ballastBytes})) none ${directory} && ! cat /dev/zero 2>&1 > ${directory}/ballast`;
 const free = (directory: string): string =>
-  `rm ${directory}/ballast && mount -o remount,size=${diskBytes} ${directory}`;
+  `rm ${directory}/ballast && mount -o remount,size=${diskBytes} none ${directory}`;
 
 const fullDisks = (): readonly string[] =>
   [...cluster.statuses().values()].flatMap(({ node, alarms }) =>

@@ -26,7 +26,7 @@ function shrinkIfMarked(dataDirectory: string): void {
   if (!fs.existsSync(path.join(disk, 'shrink'))) return;
   fs.rmSync(path.join(disk, 'shrink'));
   const { blocks, bavail, bsize } = fs.statfsSync(disk);
-  execFileSync('mount', ['-o', `remount,size=${(blocks - bavail) * bsize + forTheLogBytes}`, disk]);
+  execFileSync('mount', ['-o', `remount,size=${(blocks - bavail) * bsize + forTheLogBytes}`, 'none', disk]);
 }
 
 switch (process.env['QUORATE_TEST_MACHINE']) {
