@@ -62,5 +62,5 @@ export function testFiles(tier) {
   const shared = [...byFolder].map(([folder, files]) => importAll(folder, files));
   // In reverse order, the slow files of `ui` and `system` start before the short ones of `core`.
   const separate = all.filter((file) => !isSynchronous(file)).reverse();
-  return { together: [...separate.map(built), ...shared], alone: [] };
+  return { together: [...shared.reverse(), ...separate.map(built)], alone: [] };
 }

@@ -29,6 +29,9 @@ export const long = [
   'system/agent/managed-file.test.ts',
   'system/router/follow.property.test.ts',
   'system/router/fatal-change.test.ts',
+  'system/router/testing.test.ts',
+  'system/server/backups.test.ts',
+  'core/storage/kill.test.ts',
 ];
 
 /** One real path through each of the four workflows and the five failures, and unit tests in the folders above. */
