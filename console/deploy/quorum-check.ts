@@ -1,10 +1,11 @@
 /** Judges whether the cluster keeps its quorum while a host is stopped. All functions are pure. */
 import { toQuorateError } from '../../messaging/errors.js';
 import { configurationOf } from '../../messaging/health/members.js';
-import { majoritiesOf, spareVoters, spareVotersWithout } from '../../messaging/health/voters.js';
+import { statusesOf } from '../../messaging/health/places.js';
+import { lacksSpace, majoritiesOf, spareVoters, spareVotersWithout } from '../../messaging/health/voters.js';
 import { fail, ok, warn } from '../../messaging/operations/finding.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
-import type { ConfigurationView } from '../../messaging/schemas/status.js';
+import type { ConfigurationView, NodeStatus } from '../../messaging/schemas/status.js';
 import { inOrder } from '../../messaging/util/words.js';
 import type { ClusterView } from '../admin/cluster-view.js';
 
@@ -27,7 +28,8 @@ export function answeredFinding(
   const isHeard = view.rows.some((row) => row.leads || (row.id === id && row.record !== null));
   if (isRunning && !isHeard)
     return unknownFinding(view.rows.length === 0 ? 'no controller answers' : `neither ${id} nor a leader answers`);
-  return quorumFinding(id, configurationOf(view.facts)?.configuration, ableIn(view), stopsLastServer);
+  const configuration = configurationOf(view.facts)?.configuration;
+  return quorumFinding(id, configuration, ableIn(view), statusesOf(view.facts), stopsLastServer);
 }
 
 /** During an election, every member that answers may be needed. */
@@ -54,6 +56,7 @@ export function quorumFinding(
   id: string,
   configuration: ConfigurationView | undefined,
   able: readonly string[],
+  statuses: readonly NodeStatus[],
   stopsLastServer: boolean,
 ): Finding {
   if (configuration === undefined) return ok(check, 'no controller that answers is a member of a cluster');
@@ -64,10 +67,13 @@ export function quorumFinding(
     return warn(check, 'the cluster has already lost its quorum', '`quorate status` says what to do.');
   if (stopsLastServer)
     return fail(check, 'this host has the only NATS server that answers', `Start the others first. ${downtimeAdvice}`);
-  if (spareVotersWithout(configuration, id, (voter) => able.includes(voter)) >= 0)
+  if (spareVotersWithout(configuration, id, (voter) => able.includes(voter), statuses) >= 0)
     return ok(check, `the cluster keeps its quorum without ${id}`);
   const down = voters.filter((voter) => !able.includes(voter));
   const sentence = `stopping ${id} would cost the cluster its quorum`;
+  const full = voters.filter((voter) => voter !== id && lacksSpace(statuses.find(({ node }) => node === voter)));
+  if (full.length > 0)
+    return fail(check, `${sentence}, because of a full disk`, `Free space on ${inOrder(full)}. ${downtimeAdvice}`);
   if (down.length === 0)
     return fail(check, `${sentence}, which needs every voter`, `Add a host first. ${downtimeAdvice}`);
   return fail(

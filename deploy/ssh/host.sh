@@ -17,6 +17,8 @@ units='etc/systemd/system/quorate-controller.service etc/systemd/system/quorate-
 drop_in=/etc/systemd/system/quorate-controller.service.d/10-program.conf
 main=dist/packed/quorate.js
 checksums=.sha256sums
+# Marks a package that an open upgrade has installed. npm removes the mark when it replaces the package.
+switched=.switched
 
 # Exit code 3 tells the command that the services and their files are unchanged.
 refuse() {
@@ -173,10 +175,17 @@ verify_way_back() {
   unpack "$previous.tar"
   kept=$previous
   [ -d "$kept" ] || kept=$package
+  reinstall='To go back, install the earlier version there: `npm install --global ./quorate-VERSION.tgz`.'
+  if [ -f $pending ] && [ ! -d "$previous" ] && [ -f "$package/$switched" ]; then
+    refuse "the package in $previous is missing" "The host still has the new version. $reinstall"
+  fi
   # Release 0.5.0 kept its packages without checksums.
   versions=$(cd "$kept" && { [ ! -f "$previous/$checksums" ] || sha256sum -c --status $checksums; } && versions_here) ||
-    refuse "the package in $kept is damaged" \
-      "Delete that folder on the host. To go back, install the earlier version there: \`npm install --global ./quorate-VERSION.tgz\`."
+    refuse "the package in $kept is damaged" "Delete that folder on the host. $reinstall"
+  user=$(systemctl show --property User --value quorate-controller)
+  if runuser -u "$user" -- test ! -r "$kept/$main" 2>/dev/null; then
+    refuse "the user $user cannot read the package in $kept" "Run \`chmod -R a+rX $kept\` on the host."
+  fi
 }
 
 # The settings go back only if the operator has not edited them since.
@@ -322,6 +331,7 @@ switch() {
   trap 'replace $settings $saved/after.yaml; flush' EXIT
   if [ -n "$2" ]; then
     : >$saved/upgrade
+    : >"$next/$switched"
     hold_gates
     # The previous package is that of the last final version, however many upgrades follow it.
     if [ -d "$previous" ]; then rm -rf "$package"; else keep_package; fi
@@ -357,7 +367,7 @@ release_gates() {
 
 discard_previous() {
   await_other_steps
-  rm -f "$previous.tar"
+  rm -f "$previous.tar" "$package/$switched"
   discard "$previous"
 }
 

@@ -44,6 +44,7 @@ import {
   inabilityOf,
   isFullBy,
   isRecovering,
+  lacksSpace,
   majoritiesOf,
   majority,
   spareVoters,
@@ -362,9 +363,10 @@ function withLeader(facts: ClusterFacts, leader: Leader, reasons: readonly Reaso
       takesWrites: false,
     });
   }
-  // A voter without free space may fail at the next write.
-  const lacksSpace = (voter: string) => reasons.some(({ code, node }) => code === 'no-free-space' && node === voter);
-  const dependable = spareVoters(configuration, (voter) => isAble(voter) && !lacksSpace(voter));
+  const dependable = spareVoters(
+    configuration,
+    (voter) => isAble(voter) && !lacksSpace(facts.nodes.get(voter)?.status),
+  );
   const { survived, survives } = toleranceOf(facts, Math.max(0, dependable));
   const refused = refusedWrites(record.status, reasons, survived, ableVoters);
   if (refused !== null) return refused;

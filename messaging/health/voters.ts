@@ -29,6 +29,10 @@ export interface Evidence {
 export const isFullBy = (status: NodeStatus | null | undefined): boolean =>
   status?.alarms.some(({ code }) => code === 'storage-full') === true;
 
+/** Whether the member's disk is full although no write has failed yet. It still votes, but no quorum may depend on it. */
+export const lacksSpace = (status: NodeStatus | null | undefined): boolean =>
+  status?.alarms.some(({ code }) => code === 'no-free-space') === true;
+
 /** Whether the member lacks entries that it had acknowledged. It does not count as a voter until it has them again. */
 export const isRecovering = (status: NodeStatus | null | undefined): boolean =>
   status?.alarms.some(({ code }) => code === 'past-lost' || code === 'log-damaged') === true;
@@ -88,8 +92,14 @@ export function spareVoters(configuration: VoterSets, isAble: (id: string) => bo
  * How many further voters may fail while the controller `id` is stopped or cut off. Negative if writes would stop. It
  * stays in the configuration, so the quorum is unchanged.
  */
-export function spareVotersWithout(configuration: VoterSets, id: string, isAble: (id: string) => boolean): number {
-  return spareVoters(configuration, (voter) => voter !== id && isAble(voter));
+export function spareVotersWithout(
+  configuration: VoterSets,
+  id: string,
+  isAble: (id: string) => boolean,
+  statuses: readonly NodeStatus[],
+): number {
+  const full = statuses.filter(lacksSpace).map(({ node }) => node);
+  return spareVoters(configuration, (voter) => voter !== id && isAble(voter) && !full.includes(voter));
 }
 
 const inabilityWords: Readonly<Record<Inability, (names: string, areMany: boolean) => string>> = {

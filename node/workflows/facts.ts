@@ -6,7 +6,7 @@
 import type * as z from 'zod';
 import { placeAmong } from '../../messaging/health/places.js';
 import { remedyAmong } from '../../messaging/health/two-clusters.js';
-import { type Inability, inabilitiesInWords, inabilityOf } from '../../messaging/health/voters.js';
+import { type Inability, inabilitiesInWords, inabilityOf, lacksSpace } from '../../messaging/health/voters.js';
 import type {
   IndexType,
   Member,
@@ -217,7 +217,7 @@ export function inabilityIn(facts: Facts, id: string): Inability | null {
   const status = heard !== undefined && heard.ageMs <= statusFreshMs ? heard.status : null;
   const progress = leads ? status?.raft?.progress.find((each) => each.id === id) : progressOf(facts, id);
   if (!leads && (progress?.lastContactMs ?? Number.POSITIVE_INFINITY) > contactHealthyMs) return 'away';
-  return inabilityOf({ progress, status, leads });
+  return inabilityOf({ progress, status, leads }) ?? (lacksSpace(status) ? 'full' : null);
 }
 
 /** The same facts, in which the members that have not answered are unreachable. */

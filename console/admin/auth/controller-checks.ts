@@ -52,7 +52,7 @@ export function keyLossFindings({ id, statuses, unreachable, revoked, remedy }: 
     .filter(({ node, state }) => state === 'member' && !revoked.includes(node))
     .map(({ node }) => node)
     .filter((node) => ableVoters.length === 0 || ableVoters.includes(node));
-  const spare = spareVotersWithout(configuration, id, (voter) => able.includes(voter));
+  const spare = spareVotersWithout(configuration, id, (voter) => able.includes(voter), statuses);
   if (spare >= 0)
     return [stays, ok('quorum-remains', `The others keep the quorum, and survive ${plural(spare, 'more failure')}.`)];
   const unable = configuration.voters.filter((voter) => voter !== id && !able.includes(voter));

@@ -56,7 +56,7 @@ export async function observeMembers({ client, cluster, hosts }: ClusterSession)
   return membersIn(await readCluster(client, cluster), hosts);
 }
 
-export function membersIn({ rows, health, facts }: ClusterView, hosts: readonly PlannedHost[]): Members {
+export function membersIn({ rows, health, facts }: ClusterView, hosts: readonly PlannedHost[]) {
   const healthy = rows.filter(
     ({ record, progress, leads }) =>
       record?.status.state === 'member' && inabilityOf({ progress, leads, status: record.status }) === null,
@@ -75,7 +75,7 @@ export function membersIn({ rows, health, facts }: ClusterView, hosts: readonly 
     statuses: new Map([...facts.nodes].map(([id, { status }]) => [id, status])),
     takesWrites: health.takesWrites === true,
     sentence: health.sentence,
-  };
+  } satisfies Members;
 }
 
 /** Reads the state of the members, and gives the `expected` ones a moment to be healthy. */

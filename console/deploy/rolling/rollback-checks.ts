@@ -21,6 +21,7 @@ export interface RollbackFacts extends Previous {
 
 /** What NATS and the hosts have shown of the cluster. */
 export interface Observed extends Members {
+  readonly statuses: ReadonlyMap<string, NodeStatus>;
   /** All hosts of the plan, which count as the voters if no controller reports its configuration. */
   readonly planned: readonly string[];
   /** The controllers whose host reports that they do not run. */
@@ -89,12 +90,18 @@ export function voteOf(id: string, seen: Observed): 'voting' | 'idle' | 'unknown
 
 /** Judges the restart of `id`. Hosts in `due` that are down go back before it, so they count as healthy. */
 export function restartFinding(id: string, due: readonly string[], seen: Observed, acceptsDowntime: boolean): Finding {
+  const servers = seen.planned.filter(
+    (host) => !seen.withoutNats.includes(host) || (host !== id && due.includes(host)),
+  );
+  const stopsLastServer = seen.takesWrites && servers.length === 1 && servers[0] === id;
   const findings = {
     idle: () => ok('quorum-without-it', `no write depends on ${id}`),
     unknown: () => unknownFinding(`neither NATS nor the hosts show whether ${id} votes`),
-    voting: () => busyFinding(seen) ?? quorumFinding(id, seen.configuration, [...seen.healthy, ...due], false),
+    voting: () =>
+      busyFinding(seen) ??
+      quorumFinding(id, seen.configuration, [...seen.healthy, ...due], [...seen.statuses.values()], stopsLastServer),
   };
-  return withAcceptedDowntime(findings[voteOf(id, seen)](), acceptsDowntime);
+  return withAcceptedDowntime(findings[stopsLastServer ? 'voting' : voteOf(id, seen)](), acceptsDowntime);
 }
 
 /** The reservation of an interrupted upgrade is no obstacle, because the rollback ends it. */

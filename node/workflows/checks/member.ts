@@ -99,7 +99,8 @@ export const quorumWithoutIt: Check = {
   remedy: 'First start the unreachable voters, or free space on their disks. Without a quorum, writes stop.',
   answer: (facts, { target }) => {
     const { healthyVoters: others, quorum } = impactWithout(facts, target);
-    const spare = spareVotersWithout(facts.configuration, target, (id) => isHealthy(facts, id));
+    const statuses = heardNow(facts).map(({ status }) => status);
+    const spare = spareVotersWithout(facts.configuration, target, (id) => isHealthy(facts, id), statuses);
     const said = `${plural(others, 'other voter')} ${others === 1 ? 'is' : 'are'} healthy, ${quorum} ${quorum === 1 ? 'is' : 'are'} needed${unableVoters(facts, target)}`;
     if (spare < 0) return fail(said);
     return spare === 0

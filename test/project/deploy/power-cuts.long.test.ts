@@ -9,6 +9,7 @@ import { stepWords } from '../../../console/deploy/remote-host.js';
 import { remoteWord } from '../../../console/deploy/ssh.js';
 import { checkoutRoot } from '../../support/checkout.js';
 import { once } from '../../support/shared-setup.js';
+import { eventually } from '../../support/wait.js';
 import { type Machine, Machines, machinesRefused } from '../hosts/machines.js';
 
 const hasDisks = existsSync('/dev/loop-control') && existsSync('/usr/sbin/mkfs.ext4');
@@ -53,7 +54,7 @@ echo '{"cluster":"c","account":"A","id":"a","madeAt":0}' >/etc/quorate/installed
 for file in /etc/quorate/ca.pem ${bundleFile}; do echo earlier >$file; done
 printf 'settings of 1.0.0' >/etc/quorate/quorate.yaml
 cd /usr/local/bin
-printf '#!/bin/sh\\necho "$@" >>/tmp/systemctl; case "$*" in *InvocationID*) echo InvocationID=1 ;; esac' >systemctl
+printf '#!/bin/sh\\necho "$@" >>/tmp/systemctl; case "$*" in *InvocationID*) echo InvocationID=1 ;; *User*) echo nobody ;; esac' >systemctl
 printf '#!/bin/sh\\n[ "$1" = 3 ] || exec /usr/bin/sleep "$@"' >sleep
 printf '#!/bin/sh\\n/usr/bin/mv "$@" && { [ -z "$CUTS" ] || disks cut "rename-$$"; }' >mv
 chmod +x systemctl sleep mv
@@ -140,16 +141,18 @@ for (const [address, journal] of [
     },
   );
 
-withDisks('a damaged copy is found before anything is stopped, and the advice leads back', async (t) => {
+withDisks('an unusable copy is found before anything is stopped, and the advice leads back', async (t) => {
   t.timeout(600_000);
   const { host, step, upgrade } = await smallHost('10.0.0.3');
   const previous = `${modules}/.quorate-previous`;
-  const reinstall = `rm -r ${previous}; npm install --global --prefix /opt --offline --no-audit ./1.tgz`;
+  const reinstall = `rm -rf ${previous}; npm install --global --prefix /opt --offline --no-audit ./1.tgz`;
   for (const [damage, named, remedy] of [
     [`: >${saved}/files.tar`, `${saved}/files.tar`, `rm ${saved}/files.tar`],
     [`truncate -s -9 ${previous}.tar`, `${previous}.tar`, `rm ${previous}.tar`],
     [`echo >>${previous}/dist/packed/quorate.js`, previous, reinstall],
     [`rm ${previous}/.sha256sums; : >${previous}/dist/packed/quorate.js`, previous, reinstall],
+    [`chmod -R go= ${previous}`, previous, `chmod -R a+rX ${previous}`],
+    [`rm -r ${previous}`, previous, reinstall],
   ] as const) {
     const before = await host.succeed(
       `(${Object.values(upgrade).join(' && ')}) >/dev/null; ${damage}; : >/tmp/systemctl; disks list`,
@@ -157,17 +160,20 @@ withDisks('a damaged copy is found before anything is stopped, and the advice le
     for (const line of [step('inspect'), step('roll_back'), `sh ${saved}/go-back`]) {
       const { code, stderr } = await host.run(line);
       t.is(code, 3);
-      t.true(stderr.includes(`${named} is damaged\nDelete that`), stderr);
+      t.regex(
+        stderr,
+        new RegExp(`${named}( is damaged\nDelete that| is missing\n.* install the earlier|\nRun .chmod)`),
+      );
     }
     t.is(await host.succeed('! grep stop /tmp/systemctl && disks list'), before);
     await host.succeed(`${remedy} && ${step('roll_back')} && grep 1.0.0 ${modules}/quorate/package.json`);
   }
 });
 
-withDisks('a key folder and an installation are on disk when their commands have ended', async (t) => {
+withDisks('a key folder, an installation and a revocation are on disk when their commands have ended', async (t) => {
   t.timeout(600_000);
   const host = await machineAt('10.0.0.4', 'systemd');
-  await host.succeed('disks attach /safe /etc/quorate /etc/systemd/system');
+  await host.succeed('disks attach /safe /etc/quorate /etc/systemd/system /var/lib/quorate-nats');
   await host.succeed('quorate deploy plan --cluster c --hosts 10.0.0.4 --dir /safe/keys && disks cut plan');
   const planned = await host.succeed('disks list');
   await host.succeed('quorate deploy install /safe/keys/bundles/ctrl1.bundle && disks cut install');
@@ -176,6 +182,14 @@ withDisks('a key folder and an installation are on disk when their commands have
   // npm has replaced the program, so the same bundle restarts the controller.
   const again = 'touch /usr/local/bin/quorate; quorate deploy install /safe/keys/bundles/ctrl1.bundle --dry-run';
   t.regex(await host.succeed(again), /^\s*would restart quorate-controller/);
+  await eventually(async () => (await host.run('quorate model list service')).code === 0, {
+    what: 'a leader',
+    timeoutMs: 120_000,
+  });
+  await host.succeed('quorate auth add operator bob --dir /safe/keys');
+  await host.succeed('quorate auth revoke operator bob --dir /safe/keys && disks cut revoke');
+  const revoked = await host.succeed('disks list | grep resolver');
+  t.is(await host.succeed('disks boot revoke; disks list | grep resolver'), revoked);
   t.is(await host.succeed('disks boot install; disks list'), installed);
   t.is(await host.succeed('disks boot plan; disks list'), planned);
 });

@@ -7,7 +7,7 @@ import { judgeHealth } from '../../../messaging/health/judge.js';
 import { membersOf } from '../../../messaging/health/members.js';
 import { spareVotersWithout } from '../../../messaging/health/voters.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { blankStatus, progressOf, statusOf } from '../../ui/console/fixtures.js';
+import { blankStatus, fullStatus, progressOf, statusOf } from '../../ui/console/fixtures.js';
 
 for (const [voters, outgoing, able, spare] of [
   ['a', '', 'a', -1],
@@ -28,7 +28,7 @@ for (const [voters, outgoing, able, spare] of [
       removed: [],
     };
     t.is(
-      spareVotersWithout(configuration, 'a', (id) => able.includes(id)),
+      spareVotersWithout(configuration, 'a', (id) => able.includes(id), []),
       spare,
     );
   });
@@ -57,6 +57,8 @@ test('the leader says which voters count; without one, all that answer do, and s
   const progress = [progressOf('n1'), progressOf('n2'), progressOf('n3', { active: false })];
   t.is(judged([statusOf('n1'), ...followers]), 'ok');
   t.is(judged([statusOf('n1', { raft: { progress } }), ...followers]), 'fail');
+  t.is(judged([statusOf('n1'), statusOf('n2'), fullStatus('n3')]), 'fail');
+  t.is(judged([statusOf('n1'), fullStatus('n2'), statusOf('n3')]), 'ok');
   t.is(judged(followers), 'fail');
   t.deepEqual([judged([]), judged([], false)], ['fail', 'ok']);
   t.is(judged([blankStatus('spare')]), 'fail', 'a blank controller knows nothing of the members');

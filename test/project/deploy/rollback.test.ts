@@ -12,7 +12,7 @@ import {
 } from '../../../console/deploy/rolling/rollback-checks.js';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
-import { progressOf, statusOf } from '../../ui/console/fixtures.js';
+import { fullStatus, progressOf, statusOf } from '../../ui/console/fixtures.js';
 
 const ids = ['n1', 'n2', 'n3'];
 
@@ -69,6 +69,12 @@ for (const [situation, seen, due, outcome] of [
   ['all voters work', working(ids), [], 'ok'],
   ['another voter is down', working(['n1', 'n2']), [], 'fail'],
   ['another voter is down, and goes back first', working(['n1', 'n2']), ['n3'], 'ok'],
+  ['another voter has no free space', { ...working(ids), ...heard(fullStatus('n3')) }, [], 'fail'],
+  ['it has no free space itself', { ...working(ids), ...heard(fullStatus('n2')) }, [], 'ok'],
+  ['it has no free space, but is needed', { ...working(['n1', 'n2']), ...heard(fullStatus('n2')) }, [], 'fail'],
+  ['it has the last NATS server', { ...working(ids), withoutNats: ['n1', 'n3'] }, [], 'fail'],
+  ['it is down, but has the last NATS server', { ...working(['n1', 'n3']), withoutNats: ['n1', 'n3'] }, [], 'fail'],
+  ['another NATS server goes back first', { ...working(ids), withoutNats: ['n1', 'n3'] }, ['n3'], 'ok'],
   ['it is down itself', working(['n1', 'n3']), [], 'ok'],
   ['an operation is running', working(ids, 'some-join'), [], 'fail'],
   ['a host holds a reservation', working(ids, 'deploy-host-1'), [], 'fail'],

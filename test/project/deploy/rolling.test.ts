@@ -55,7 +55,7 @@ test('a restart is refused only if it would cost a quorum that exists', (t) => {
       learnersNext: [],
       removed: [],
     };
-    return quorumFinding('a', configuration, [...able], stopsLastServer).outcome;
+    return quorumFinding('a', configuration, [...able], [], stopsLastServer).outcome;
   };
   t.deepEqual(
     [judged('abc', 'abc'), judged('abc', 'bc'), judged('abcde', 'abcd'), judged('bcd', 'bc')],

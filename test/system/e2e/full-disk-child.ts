@@ -48,6 +48,17 @@ async function idleMemberIsFull({ cluster, disks }: OnSmallDisks): Promise<void>
   disks.get('n3')?.fill();
   const health = await untilHealth(cluster, 'the alarm', (now) => nodesWith(now, 'no-free-space') === 'n3');
   assert.deepEqual([health.level, health.failuresSurvived, health.takesWrites], ['warn', 0, true]);
+  const plans = [
+    { workflow: 'remove', node: 'n2' },
+    { workflow: 'upgrade', node: 'n2', from: null },
+  ] as const;
+  for (const plan of plans) {
+    const isRefused = async (): Promise<boolean> => {
+      const { findings } = await cluster.api.request('operation.plan', plan);
+      return findings.some(({ outcome, sentence }) => outcome === 'fail' && sentence.includes('disk of n3 is full'));
+    };
+    await eventually(isRefused, { what: `the refusal of ${plan.workflow}` });
+  }
   disks.get('n3')?.free();
   await untilHealth(cluster, 'its end', ({ level }) => level === 'ok');
 }

@@ -624,3 +624,7 @@ export function validAnswer(state: State): Message {
 export function validated(state: State): State {
   return stateAfter(state, validAnswer(state));
 }
+
+/** A member whose disk is full, although no write has failed yet. */
+export const fullStatus = (id: string): NodeStatus =>
+  statusOf(id, { alarms: [{ code: 'no-free-space', severity: 'warning', message: 'full', remedy: '', since: 0 }] });
