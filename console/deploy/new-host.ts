@@ -1,21 +1,26 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import * as z from 'zod';
 import { fail, ok } from '../../messaging/operations/finding.js';
 import { versionRangeSchema } from '../../messaging/protocol.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
 import { parseOrUndefined } from '../../messaging/util/atomic-file.js';
+import { createOperatorDeployment, type NewOperatorDeployment } from '../admin/auth/operator/index.js';
+import { AuthStore } from '../admin/auth/store.js';
 import { recordSchema, uninstallAdvice } from './host-checks.js';
 import { recordFile } from './layout.js';
+import { firstPlan } from './plan.js';
 import { gatesFinding } from './rolling/checks.js';
 import { type Login, quorateWords, runSsh, type SshOptions, type SshResult, sshLine } from './ssh.js';
+import { bundleOf, ensureKey } from './write-bundles.js';
 
 const versionSchema = z.object({ version: z.string(), protocol: versionRangeSchema });
 
+type NewHost = Login & Omit<NewOperatorDeployment, 'hosts' | 'now'> & { readonly id: string };
+
 /** Checks a new host for the faults that would stop its installation or its join. */
-export async function newHostFinding(
-  host: Login & { readonly id: string },
-  raised: readonly string[],
-  options: SshOptions,
-): Promise<Finding> {
+export async function newHostFinding(host: NewHost, raised: readonly string[], options: SshOptions): Promise<Finding> {
   const check = 'host-ready';
   const { failure, stdout, stderr } = await runSsh(host, [...quorateWords, 'version', '--json'], '', options);
   const remedy = `Make \`${sshLine(host, ['true'])}\` work without a password, and install Node and Quorate there below /usr or /usr/local.`;
@@ -26,11 +31,31 @@ export async function newHostFinding(
     return fail(check, `${host.address} is the host of ${record.id} of ${record.cluster} already`, uninstallAdvice);
   const program = versionSchema.safeParse(objectIn({ stdout })).data;
   const features = program && gatesFinding(program.version, program.protocol, raised);
-  if (features?.outcome !== 'fail') return ok(check, `${host.address} is reachable through ssh, and has Quorate`);
-  return {
-    ...features,
-    remedy: `Install the version of the members on ${host.address}, and run the same command again.`,
-  };
+  if (features?.outcome === 'fail')
+    return {
+      ...features,
+      remedy: `Install the version of the members on ${host.address}, and run the same command again.`,
+    };
+  if (record === undefined) {
+    const words = [...quorateWords, 'deploy', 'install', '-', '--dry-run', '--quiet'];
+    const trial = await runSsh(host, words, await trialBundle(host, Date.now()), options);
+    if (trial.failure !== null)
+      return fail(check, `${host.address} would refuse its bundle`, trial.stderr.trim() || trial.failure);
+  }
+  return ok(check, `${host.address} is reachable through ssh, and has Quorate`);
+}
+
+/** A bundle of a temporary deployment, because a host that is only checked must not receive real keys. */
+async function trialBundle(host: NewHost, now: number): Promise<string> {
+  const { id, address } = host;
+  const store = new AuthStore(mkdtempSync(join(tmpdir(), 'quorate-trial-')));
+  try {
+    await createOperatorDeployment(store, { ...host, hosts: [address], now });
+    await ensureKey(store, id, now);
+    return bundleOf(store, firstPlan([address]), { id, address, founder: false }, now);
+  } finally {
+    rmSync(store.directory, { recursive: true, force: true });
+  }
 }
 
 /** A login may print other text around it. */

@@ -188,6 +188,10 @@ chapter('a busy cluster is refused before a key is issued or a host is changed',
 });
 
 chapter('a fourth host is added and removed', async (t) => {
+  const added = await host(5);
+  await added.succeed('mkdir /var/lib/quorate && touch /var/lib/quorate/model.db');
+  await refuses(t, operator, 'quorate deploy add 10.0.0.5 --ssh root --dry-run', /that no bundle has installed/);
+  await added.succeed('rm -r /var/lib/quorate');
   await follow(t, section('Add a host'));
   await sees('quorate status', /4 of 4 voters/);
   t.regex(await follow(t, section('Remove a host')), /The key of ctrl5 is revoked/);

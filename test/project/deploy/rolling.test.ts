@@ -296,12 +296,13 @@ test('a new host is refused for its version or its controller, and may have an o
   const old = '#!/bin/sh\nexit 2';
   const judged = async (programs: Record<string, string>, raised: string[] = []) => {
     const options = hostWith({ 'local/quorate': '#!/usr/bin/env node\n', ...programs });
-    return (await newHostFinding(planned, raised, options)).sentence;
+    return (await newHostFinding({ ...planned, cluster: 'c' }, raised, options)).sentence;
   };
   t.regex(await judged({ 'local/node': node, 'system/node': old }), /is reachable/);
   t.regex(await judged({ 'local/node': old, 'system/node': node }), /is reachable/);
   t.regex(await judged({ 'local/node': old, 'system/node': old }), /cannot be run/);
   t.regex(await judged({ 'local/node': node }, ['model-import']), /does not support model-import/);
+  t.regex(await judged({ 'local/node': `${node}; [ "$2" != deploy ]` }), /would refuse its bundle/);
   const record = (id: string) => ({ 'installed.json': JSON.stringify({ cluster: 'c', account: 'A', id, madeAt: 0 }) });
   t.regex(await judged({ 'local/node': node, ...record('ctrl2') }), /is the host of ctrl2 of c already/);
   t.regex(await judged({ 'local/node': node, ...record('ctrl1') }), /is reachable/);

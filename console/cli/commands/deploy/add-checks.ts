@@ -63,7 +63,9 @@ export async function clusterFindings(
       const { newHostFinding } = await import('../../../deploy/new-host.js');
       const { gates } = await client.request('status.get', {}, { node: 'leader' });
       const options = { ...context, timeoutMs: given.hostTimeoutMs };
-      return [...ofCluster, await newHostFinding({ ...host, user: given.sshUser }, gates, options)];
+      const { cluster, port, trust } = store.read();
+      const ports = { port, clusterPort: trust?.clusterPort, leafPort: trust?.leafPort };
+      return [...ofCluster, await newHostFinding({ ...host, ...ports, cluster, user: given.sshUser }, gates, options)];
     });
   } catch (error) {
     const { code, message } = toQuorateError(error);

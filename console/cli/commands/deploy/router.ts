@@ -54,6 +54,7 @@ export const deployRouterCommand = defineCommand({
     };
     if (token !== null) {
       if (!given.dryRun) await out.during('Enrolling', enrol(token, at.routerFolder, Date.now())).finally(handOver);
+      else out.note('Whether the token is still unused shows only when the router enrols.');
       report.apply([
         { key: 'enrolment', title: `enrol ${token.router} in ${at.routerFolder}`, apply: () => undefined },
       ]);
