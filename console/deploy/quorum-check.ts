@@ -2,7 +2,7 @@
 import { toQuorateError } from '../../messaging/errors.js';
 import { configurationOf } from '../../messaging/health/members.js';
 import { statusesOf } from '../../messaging/health/places.js';
-import { lacksSpace, majoritiesOf, spareVoters, spareVotersWithout } from '../../messaging/health/voters.js';
+import { isFullBy, lacksSpace, majoritiesOf, spareVoters, spareVotersWithout } from '../../messaging/health/voters.js';
 import { fail, ok, warn } from '../../messaging/operations/finding.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
 import type { ConfigurationView, NodeStatus } from '../../messaging/schemas/status.js';
@@ -71,7 +71,8 @@ export function quorumFinding(
     return ok(check, `the cluster keeps its quorum without ${id}`);
   const down = voters.filter((voter) => !able.includes(voter));
   const sentence = `stopping ${id} would cost the cluster its quorum`;
-  const full = voters.filter((voter) => voter !== id && lacksSpace(statuses.find(({ node }) => node === voter)));
+  const others = statuses.filter(({ node }) => node !== id && voters.includes(node));
+  const full = others.filter((status) => lacksSpace(status) || isFullBy(status)).map(({ node }) => node);
   if (full.length > 0)
     return fail(check, `${sentence}, because of a full disk`, `Free space on ${inOrder(full)}. ${downtimeAdvice}`);
   if (down.length === 0)
