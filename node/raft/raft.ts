@@ -48,7 +48,6 @@ import type {
   Message,
   NodeId,
   ProposeResult,
-  RaftCore,
   RaftOptions,
   RaftStatus,
   ReadIndexResult,
@@ -61,7 +60,11 @@ import type {
   Writable,
 } from './types.js';
 
-export class Raft implements RaftCore {
+/**
+ * No method blocks, reads a clock or does I/O. The only error that is thrown is `InvariantViolation`, after which the
+ * driver must stop this member.
+ */
+export class Raft {
   readonly #state: MemberState;
   #readyNumber = 0;
   #handedHard: HardState;
@@ -79,6 +82,7 @@ export class Raft implements RaftCore {
     else askPasts(s);
   }
 
+  /** The following status fields are cheap to read, for use on hot paths. */
   get id(): NodeId {
     return this.#state.id;
   }
@@ -99,6 +103,7 @@ export class Raft implements RaftCore {
     return this.#state.log.commit;
   }
 
+  /** Handles a message from another member. An invalid message is ignored, and never causes an exception. */
   step(message: Message): void {
     const s = this.#state;
     if (message.to !== s.id || message.from === s.id || !isWellFormed(message)) return;
@@ -131,6 +136,7 @@ export class Raft implements RaftCore {
     }
   }
 
+  /** Advances the clock of the core by one tick. */
   tick(): void {
     const s = this.#state;
     s.now++;
@@ -157,6 +163,10 @@ export class Raft implements RaftCore {
     tickReplication(s, lead);
   }
 
+  /**
+   * Returns the number of ticks (at least 1) until a heartbeat, commit notice or election may be due, if no input
+   * arrives. A driver that sleeps for that long may detect other timeouts up to that much later.
+   */
   quietTicks(): number {
     const s = this.#state;
     const { lead, limits } = s;
@@ -167,10 +177,15 @@ export class Raft implements RaftCore {
     return isQuorumLate ? 1 : Math.max(1, leaderQuietTicks(s, lead));
   }
 
+  /**
+   * Proposes one entry for each element of `data`; either all are accepted or none. A leader appends them. A follower
+   * forwards them, and reports the result under `proposalId`.
+   */
   propose(data: readonly Uint8Array[], proposalId: string): ProposeResult {
     return propose(this.#state, data, proposalId);
   }
 
+  /** Proposes a membership change. Leader only. */
   proposeConfChange(change: ConfChange): ConfChangeResult {
     return proposeConfChange(this.#state, change);
   }
@@ -179,14 +194,23 @@ export class Raft implements RaftCore {
     return readIndex(this.#state, requestId);
   }
 
+  /** Transfers leadership to the voter `target`, or by default to the most up-to-date voter. */
   transferLeadership(target?: NodeId): TransferResult {
     return transferLeadership(this.#state, target);
   }
 
+  /**
+   * Starts an election immediately, for tests and as an operator's last resort. Does nothing if this member may not
+   * campaign.
+   */
   campaign(): void {
     campaign(this.#state);
   }
 
+  /**
+   * Leader only: tells the voter `id` to campaign immediately, even if it is not known to have the whole log. If that
+   * voter loses, this member delays its own campaign so that the others go first.
+   */
   yieldTo(id: NodeId): void {
     const s = this.#state;
     if (!s.lead || id === s.id || !s.configuration.voters.includes(id)) return;
@@ -194,6 +218,9 @@ export class Raft implements RaftCore {
     s.send({ type: 'timeoutNow', to: id });
   }
 
+  /**
+   * Reports that the transport could not reach the member `id`. The leader stops pipelining appends to it, and probes.
+   */
   reportUnreachable(id: NodeId): void {
     const { lead } = this.#state;
     const progress = lead?.progress.get(id);
@@ -203,6 +230,7 @@ export class Raft implements RaftCore {
     lead.replicationDue = true;
   }
 
+  /** Reports to the leader whether the member `id` has fetched its snapshot. */
   reportSnapshot(id: NodeId, outcome: 'finished' | 'failed'): void {
     const { lead } = this.#state;
     const progress = lead?.progress.get(id);
@@ -213,6 +241,10 @@ export class Raft implements RaftCore {
     progress.probeSent = true;
   }
 
+  /**
+   * Offers a staged and verified snapshot to the core. Returns false if the core does not install it, for example
+   * because the log already covers it. The snapshot may then be discarded.
+   */
   installSnapshot(meta: SnapshotMeta): boolean {
     return installSnapshot(this.#state, meta);
   }
@@ -221,38 +253,60 @@ export class Raft implements RaftCore {
     this.#state.priorities = priorities;
   }
 
+  /**
+   * Reports how long a sync takes on the slowest member; 0 if all disks are fast. Elections and leadership transfers
+   * wait for syncs, so their timeouts are extended accordingly. The failure of a leader with a fast disk is still
+   * detected after the normal timeout.
+   */
   setSyncTicks(ticks: number): void {
     this.#state.syncTicks = ticks;
   }
 
+  /** The required log end of this member; see `RequiredLogEnd`. */
   get requiredLogEnd(): RequiredLogEnd | undefined {
     return this.#state.requiredLogEnd;
   }
 
+  /**
+   * Whether this member has lost data and does not know its required log end yet. It then neither votes nor
+   * acknowledges.
+   */
   get isRecovering(): boolean {
     return this.#state.isRecovering;
   }
 
+  /** Reports the controllers that are running on an empty directory, and therefore cannot answer Raft messages. */
   reportBlank(ids: readonly NodeId[]): void {
     this.#state.blank = ids;
   }
 
+  /**
+   * If this member is recovering and has no leader, returns the members that have not yet reported the end of their
+   * log.
+   */
   waitsFor(): readonly NodeId[] {
     return awaitedEnds(this.#state);
   }
 
+  /** Whether this member has voted or acknowledged entries in this incarnation. */
   get hasPromised(): boolean {
     return this.#state.promisedIn > 0;
   }
 
+  /**
+   * The number of times that this voter detected data loss only after it had voted or acknowledged entries in this
+   * incarnation. Those promises may have elected a leader that lacks committed entries, which the core cannot repair.
+   */
   get lateRecoveries(): number {
     return this.#state.lateRecoveries;
   }
 
+  /** Reports whether the disk has room; see {@link Writable}. */
   setWritable(writable: Writable): void {
     this.#state.writable = writable;
   }
 
+  /** Whether `ready` would return work. */
   hasReady(): boolean {
     const s = this.#state;
     const { outbox, log } = s;
@@ -275,6 +329,10 @@ export class Raft implements RaftCore {
     );
   }
 
+  /**
+   * Returns the next work for the driver, or undefined if there is none. Readies may overlap: the driver may call this
+   * again before the previous Ready is persisted.
+   */
   ready(): Ready | undefined {
     if (!this.hasReady()) return undefined;
     const s = this.#state;
@@ -323,6 +381,7 @@ export class Raft implements RaftCore {
     };
   }
 
+  /** Reports that the contents of this Ready (and of all before it) are durable. */
   persisted(ready: Ready): void {
     const s = this.#state;
     s.log.persisted(ready.number);
@@ -334,12 +393,14 @@ export class Raft implements RaftCore {
     ownLogPersisted(s);
   }
 
+  /** Reports that the state machine has applied entries up to this index. */
   applied(index: Index): void {
     this.#state.log.appliedTo(index);
     applyChangesUpTo(this.#state, index);
     campaignIfOwed(this.#state);
   }
 
+  /** Calls `persisted`, and then `applied` for the Ready's committed entries. */
   advance(ready: Ready): void {
     this.persisted(ready);
     const last = ready.committedEntries.at(-1);

@@ -170,7 +170,7 @@ export class MemberState {
   hasAnswered = false;
   /** The term of the last promise in this incarnation; 0 before the first. */
   promisedIn: Term = 0;
-  /** See `RaftCore.lateRecoveries`. */
+  /** See `Raft.lateRecoveries`. */
   lateRecoveries = 0;
   /**
    * This member's last promise: the latest one on its disk, or a later one that it adopted from another member's record

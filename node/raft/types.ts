@@ -485,7 +485,7 @@ export interface RaftStatus {
   readonly timing: Pick<RaftLimits, 'heartbeatTicks' | 'electionTimeoutTicks'> & { readonly syncTicks: number };
   /** Leader only: whether the voters with free disk space form a quorum. */
   readonly quorumHasRoom: boolean;
-  /** See `RaftCore.waitsFor`. */
+  /** See `Raft.waitsFor`. */
   readonly waitsFor: readonly NodeId[];
   /** Leader only; sorted by id, including the leader itself. */
   readonly progress: readonly ProgressView[];
@@ -587,101 +587,4 @@ export interface RaftLimits {
   readonly pendingReadsMax: number;
   /** Maximum number of forwarded proposals that wait for the leader's reply. */
   readonly forwardedProposalsMax: number;
-}
-
-/**
- * The interface of the class `Raft`. No method blocks, reads a clock or does I/O. The only error that is thrown is
- * `InvariantViolation`, after which the driver must stop this member.
- */
-export interface RaftCore {
-  /** Handles a message from another member. An invalid message is ignored, and never causes an exception. */
-  step(message: Message): void;
-  /** Advances the clock of the core by one tick. */
-  tick(): void;
-  /**
-   * Returns the number of ticks (at least 1) until a heartbeat, commit notice or election may be due, if no input
-   * arrives. A driver that sleeps for that long may detect other timeouts up to that much later.
-   */
-  quietTicks(): number;
-  /**
-   * Proposes one entry for each element of `data`; either all are accepted or none. A leader appends them. A follower
-   * forwards them, and reports the result under `proposalId`.
-   */
-  propose(data: readonly Uint8Array[], proposalId: string): ProposeResult;
-  /** Proposes a membership change. Leader only. */
-  proposeConfChange(change: ConfChange): ConfChangeResult;
-  readIndex(requestId: string): ReadIndexResult;
-  /** Transfers leadership to the voter `target`, or by default to the most up-to-date voter. */
-  transferLeadership(target?: NodeId): TransferResult;
-  /**
-   * Starts an election immediately, for tests and as an operator's last resort. Does nothing if this member may not
-   * campaign.
-   */
-  campaign(): void;
-  /**
-   * Leader only: tells the voter `id` to campaign immediately, even if it is not known to have the whole log. If that
-   * voter loses, this member delays its own campaign so that the others go first.
-   */
-  yieldTo(id: NodeId): void;
-  /**
-   * Reports that the transport could not reach the member `id`. The leader stops pipelining appends to it, and probes.
-   */
-  reportUnreachable(id: NodeId): void;
-  /** Reports to the leader whether the member `id` has fetched its snapshot. */
-  reportSnapshot(id: NodeId, outcome: 'finished' | 'failed'): void;
-  /**
-   * Offers a staged and verified snapshot to the core. Returns false if the core does not install it, for example
-   * because the log already covers it. The snapshot may then be discarded.
-   */
-  installSnapshot(meta: SnapshotMeta): boolean;
-  setPriorities(priorities: ReadonlyMap<NodeId, number>): void;
-  /**
-   * Reports how long a sync takes on the slowest member; 0 if all disks are fast. Elections and leadership transfers
-   * wait for syncs, so their timeouts are extended accordingly. The failure of a leader with a fast disk is still
-   * detected after the normal timeout.
-   */
-  setSyncTicks(ticks: number): void;
-  /** Reports whether the disk has room; see {@link Writable}. */
-  setWritable(writable: Writable): void;
-  /** The required log end of this member; see `RequiredLogEnd`. */
-  readonly requiredLogEnd: RequiredLogEnd | undefined;
-  /**
-   * Whether this member has lost data and does not know its required log end yet. It then neither votes nor
-   * acknowledges.
-   */
-  readonly isRecovering: boolean;
-  /**
-   * If this member is recovering and has no leader, returns the members that have not yet reported the end of their
-   * log.
-   */
-  waitsFor(): readonly NodeId[];
-  /** Reports the controllers that are running on an empty directory, and therefore cannot answer Raft messages. */
-  reportBlank(ids: readonly NodeId[]): void;
-  /** Whether this member has voted or acknowledged entries in this incarnation. */
-  readonly hasPromised: boolean;
-  /**
-   * The number of times that this voter detected data loss only after it had voted or acknowledged entries in this
-   * incarnation. Those promises may have elected a leader that lacks committed entries, which the core cannot repair.
-   */
-  readonly lateRecoveries: number;
-  /** Whether `ready` would return work. */
-  hasReady(): boolean;
-  /**
-   * Returns the next work for the driver, or undefined if there is none. Readies may overlap: the driver may call this
-   * again before the previous Ready is persisted.
-   */
-  ready(): Ready | undefined;
-  /** Reports that the contents of this Ready (and of all before it) are durable. */
-  persisted(ready: Ready): void;
-  /** Reports that the state machine has applied entries up to this index. */
-  applied(index: Index): void;
-  /** Calls `persisted`, and then `applied` for the Ready's committed entries. */
-  advance(ready: Ready): void;
-  status(): RaftStatus;
-  /** The following status fields are cheap to read, for use on hot paths. */
-  readonly id: NodeId;
-  readonly role: Role;
-  readonly term: Term;
-  readonly leader: NodeId | undefined;
-  readonly commit: Index;
 }

@@ -27,7 +27,7 @@ import { answerAsNatsService } from './api/nats-service.js';
 import type { ControllerConfig } from './config.js';
 import type { Connections } from './context/index.js';
 import { Controller } from './controller/index.js';
-import { createLog, type Log } from './log/index.js';
+import { Log } from './log/index.js';
 import { LogLevels } from './log/levels.js';
 import { type ConnectionName, connectionNames, Observer } from './observe/index.js';
 import { returnHome } from './start/preferred-nats-server.js';
@@ -70,7 +70,7 @@ interface Surroundings {
  */
 export async function runController(config: ControllerConfig): Promise<RunningController> {
   const { logOutput = new LogOutput(process.stderr.fd) } = config;
-  const log = createLog({
+  const log = new Log({
     clock: systemClock,
     level: config.logLevel,
     format: config.logFormat,

@@ -118,27 +118,6 @@ export interface StorageOptions extends ShelfOptions {
 /** Number of rows that one slice of a compaction deletes. A slice takes about a millisecond. */
 const compactRowsMax = 1_000;
 
-/** Storage that is backed by files. */
-export interface DirectoryStorage extends ControllerStorage {
-  /**
-   * Makes this controller the only voter, on a new timeline that keeps everything in its model and its log. Nothing else may
-   * write meanwhile. A crash leaves either the old state or the new one; see `recover.ts`. Rejects with `removed`,
-   * `not-a-member`, `damaged` or `storage-full`, in which case nothing has changed.
-   */
-  recover(request: RecoverRequest): Promise<Recovered>;
-  /** Verifies a snapshot that `createSnapshot` has just written, without computing its checksums a second time. */
-  verifyNewSnapshot(path: string): Promise<unknown>;
-  /**
-   * Aborts hashing and waits for it to end. Call this before the process exits, because Node crashes if it terminates a
-   * thread in the middle of a call to SQLite.
-   */
-  endHashing(): Promise<void>;
-  /** Describes a database that was deleted, replaced or hidden by a mount since it was opened; null if there is none. */
-  lostFile(): string | null;
-  /** Number of snapshots written since the storage was opened. */
-  snapshotsWritten(): number;
-}
-
 /**
  * Opens a directory for a running controller. Creates missing files, finishes a reset or an install that a crash
  * interrupted, and increases the incarnation.
@@ -158,7 +137,7 @@ export function openStorage(options: StorageOptions): DirectoryStorage {
       raft.note({ copiedIn: model.meta()?.position.timeline.id, promisedPlan: undefined });
     }
     raft.noteOrigin();
-    return new FileStorage(options, lock, raft, model);
+    return new DirectoryStorage(options, lock, raft, model);
   } catch (error) {
     raft?.close();
     lock.release();
@@ -183,7 +162,8 @@ function openModel(directory: string, raft: SqliteRaftStore): SqliteModelStore {
   return model;
 }
 
-class FileStorage implements DirectoryStorage {
+/** Storage that is backed by files; see {@link openStorage}. */
+export class DirectoryStorage implements ControllerStorage {
   readonly raft: SqliteRaftStore;
   readonly model: SelfDurableModelStore;
   readonly #model: SqliteModelStore;
@@ -218,6 +198,7 @@ class FileStorage implements DirectoryStorage {
     this.#openFiles.opened(join(options.directory, lockFileName));
   }
 
+  /** Describes a database that was deleted, replaced or hidden by a mount since it was opened; null if there is none. */
   lostFile(): string | null {
     return this.#closed ? null : this.#openFiles.lost();
   }
@@ -240,6 +221,7 @@ class FileStorage implements DirectoryStorage {
     this.#model.onDamage = listener;
   }
 
+  /** Number of snapshots written since the storage was opened. */
   snapshotsWritten(): number {
     return this.#shelf.written;
   }
@@ -283,6 +265,10 @@ class FileStorage implements DirectoryStorage {
     return { ...prepared, begin: () => this.#beginHash(prepared) };
   }
 
+  /**
+   * Aborts hashing and waits for it to end. Call this before the process exits, because Node crashes if it terminates a
+   * thread in the middle of a call to SQLite.
+   */
   endHashing(): Promise<void> {
     return this.#hashes.end();
   }
@@ -324,10 +310,16 @@ class FileStorage implements DirectoryStorage {
     );
   }
 
+  /** Verifies a snapshot that `createSnapshot` has just written, without computing its checksums a second time. */
   verifyNewSnapshot(path: string): Promise<unknown> {
     return this.#worker.run({ job: 'verify-new-snapshot', path }, { isEssential: true });
   }
 
+  /**
+   * Makes this controller the only voter, on a new timeline that keeps everything in its model and its log. Nothing else may
+   * write meanwhile. A crash leaves either the old state or the new one; see `recover.ts`. Rejects with `removed`,
+   * `not-a-member`, `damaged` or `storage-full`, in which case nothing has changed.
+   */
   async recover(request: RecoverRequest): Promise<Recovered> {
     const { raft } = this;
     this.#model.commit();

@@ -7,7 +7,7 @@ import { subjectsOf } from '../../messaging/subjects.js';
 import type { Clock } from '../../node/member/clock.js';
 import type { Context } from '../../node/server/context/index.js';
 import { Signals } from '../../node/server/context/signals.js';
-import { createLog } from '../../node/server/log/index.js';
+import { Log } from '../../node/server/log/index.js';
 import { Alarms } from '../../node/server/publish/alarms.js';
 
 /** A deep `Partial`. Functions keep their full type. */
@@ -24,7 +24,7 @@ export function clockAt(nowMs: () => number): Clock {
 export function fakeContext(given: Given<Context> = {}): Context {
   const { cluster = 'test' } = given;
   const clock = (given.clock ?? clockAt(() => 0)) as Clock;
-  const log = (given.log ?? createLog({ clock: clockAt(() => 0), level: 'error', write: ignore })) as Context['log'];
+  const log = (given.log ?? new Log({ clock: clockAt(() => 0), level: 'error', write: ignore })) as Context['log'];
   const events = { alarm: ignore, cluster: ignore, ...given.events };
   const defaults: Given<Context> = {
     cluster,

@@ -24,14 +24,7 @@ import type { OperationDeps } from '../operations/sources.js';
 import { CatchUp } from '../replica/catch-up.js';
 import type { LocalReplica } from '../replica/local-replica.js';
 import { changeMode } from '../replica/mode-change.js';
-import {
-  createRouterService,
-  endpointsOf,
-  knownRouters,
-  knownRoutersFile,
-  type RouterService,
-  readerOf,
-} from '../routers/index.js';
+import { endpointsOf, knownRouters, knownRoutersFile, RouterService, readerOf } from '../routers/index.js';
 import type { Watches } from '../watch/index.js';
 import { askForMissedRouters } from '../watch/missed-routers.js';
 
@@ -147,7 +140,7 @@ export class Services {
   #createRouterService(replica: Replica, lostHistory: LostHistory): RouterService {
     const { cluster, nodeId, dataDirectory, clock, log, storage, events, state, routerHeartbeatMs } = this.#context;
     const { board, senders } = this.#deps.watches;
-    return createRouterService({
+    return new RouterService({
       ...this.#context,
       heartbeatMs: routerHeartbeatMs,
       fullHeartbeats: this.#context.config.fullHeartbeats,

@@ -10,24 +10,6 @@ import { LogTail } from './tail.js';
 
 export type { LogLevel } from '../../../messaging/util/log-line.js';
 
-export interface Log {
-  debug(message: string, fields?: LogFields): void;
-  info(message: string, fields?: LogFields): void;
-  /** Logs at level info, but writes the same message at most once a second. The next line counts the omitted ones. */
-  infoOften(message: string, fields?: LogFields): void;
-  warn(code: WarningCode, message: string, fields?: LogFields): void;
-  error(code: FailureCode, message: string, fields?: LogFields): void;
-  /** Logs a warning or an error, at the level that the table in `codes.ts` assigns to `code`. */
-  coded(code: WarningCode | FailureCode, message: string, fields?: LogFields): void;
-  /** Whether lines of this level are written. Check this before computing expensive fields. */
-  writes(level: LogLevel): boolean;
-  readonly level: LogLevel;
-  readonly tail: LogTail;
-  setLevel(level: LogLevel): void;
-  /** Sets a function that is called for every later line, and whose fields are added to that line. */
-  describe(moment: () => LogFields): void;
-}
-
 export interface LogOptions {
   readonly clock: Clock;
   readonly level?: LogLevel;
@@ -41,11 +23,7 @@ const limitedEveryMs = 1_000;
 /** Maximum number of distinct messages that the rate limit tracks. */
 const limitedMax = 256;
 
-export function createLog(options: LogOptions): Log {
-  return new LineLog(options);
-}
-
-class LineLog implements Log {
+export class Log {
   readonly tail: LogTail;
   readonly #options: LogOptions;
   readonly #limits = boundedCache<string, { since: number; leftOut: number }>(limitedMax);
@@ -66,10 +44,12 @@ class LineLog implements Log {
     this.#level = level;
   }
 
+  /** Whether lines of this level are written. Check this before computing expensive fields. */
   writes(level: LogLevel): boolean {
     return logLevels.indexOf(level) >= logLevels.indexOf(this.#level);
   }
 
+  /** Sets a function that is called for every later line, and whose fields are added to that line. */
   describe(moment: () => LogFields): void {
     this.#moment = moment;
   }
@@ -82,6 +62,7 @@ class LineLog implements Log {
     this.#write('info', message, fields);
   }
 
+  /** Logs at level info, but writes the same message at most once a second. The next line counts the omitted ones. */
   infoOften(message: string, fields?: LogFields): void {
     this.#limited('info', message, fields);
   }
@@ -94,6 +75,7 @@ class LineLog implements Log {
     this.coded(code, message, fields);
   }
 
+  /** Logs a warning or an error, at the level that the table in `codes.ts` assigns to `code`. */
   coded(code: WarningCode | FailureCode, message: string, fields: LogFields = {}): void {
     const { level, remedy, repeats = false } = logCode(code);
     const all = { code, ...fields, remedy: fields['remedy'] ?? remedy };

@@ -1,23 +1,14 @@
-/** The interface between a controller and its service for routers. */
+/** The options that a controller gives to its service for routers, and the events and counters of that service. */
 
-import type { HistoryMark } from '../../../messaging/history/mark.js';
 import type { NatsConnection } from '../../../messaging/nats/connection.js';
-import type { Position } from '../../../messaging/position.js';
 import type { VersionRange } from '../../../messaging/protocol.js';
 import type { AlertEvent, RouterEvent } from '../../../messaging/schemas/events.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
-import type { EndpointList, RouterView } from '../../../messaging/schemas/router.js';
-import type { NodeStatus } from '../../../messaging/schemas/status.js';
+import type { EndpointList } from '../../../messaging/schemas/router.js';
 import type { Subjects } from '../../../messaging/subjects.js';
 import type { RouterModelReader } from './model-reader.js';
-import type { KnownRouter, KnownRouters } from './presence/known.js';
-import type { ReportedModel, RouterStates, Standing } from './presence/router-record.js';
-import type { RouterSummary } from './presence/router-views.js';
-import type { RouterReports } from './reports.js';
-import type { ReadGraph } from './sync/model-copy.js';
+import type { KnownRouters } from './presence/known.js';
+import type { Standing } from './presence/router-record.js';
 import type { SharedModelOptions } from './sync/shared-model.js';
-import type { ContentsReport } from './verification/expected-contents.js';
-import type { Objection } from './verification/objections.js';
 
 type Unstamped<Event> = Omit<Event, 'v' | 'event_src_id' | 'timestamp' | 'event_id'> & { readonly event_id?: string };
 /** An event without the fields that the publisher adds. It has an `event_id` if readers must detect duplicates. */
@@ -91,52 +82,6 @@ export interface RouterServiceCounters {
   readonly mismatched: number;
   /** Heartbeats, syncs and alerts from routers that are disabled in the model. */
   readonly refused: number;
-}
-
-export interface RouterService {
-  readonly readGraph: ReadGraph;
-  /** Reports on which changes the routers' programs have applied. They are complete only on the leader. */
-  readonly reports: RouterReports;
-  /** Known routers with ids after `after`, ordered by id, at most `limit`. */
-  routers(after?: string, limit?: number): readonly RouterView[];
-  readonly roster: {
-    lastHeard(routers: readonly string[]): readonly KnownRouter[];
-    recall(known: readonly KnownRouter[]): void;
-  };
-  /** A cheap subset of `routers`, in no particular order. */
-  summaries(): Iterable<RouterSummary>;
-  /** Positions of the online routers. */
-  positions(): Iterable<ReportedModel>;
-  /**
-   * Routers that keep a model which this cluster does not have. The result is accurate only on a member that has
-   * applied all committed entries.
-   */
-  objections(): readonly Objection[];
-  /** Tells a router to keep its model in a file and to reload. `lost` is its mark, if the cluster lacks that change. */
-  reload(router: string, lost?: HistoryMark): void;
-  /** Tells a router that an operator has dealt with a kept model. */
-  settle(router: string, file: string): void;
-  /** See {@link ReportedModel.generation}. */
-  generationOf(router: string): number | undefined;
-  /** Router counts for the status of this controller. */
-  presence(): NodeStatus['routers'];
-  counters(): RouterServiceCounters;
-  states(): RouterStates;
-  /** Number of requests that are waiting for the model, and its limit. */
-  syncs(): { readonly depth: number; readonly max: number };
-  /** Asks these routers to report their contents; {@link reportOf} then returns the reports. */
-  askReports(routers: readonly string[]): void;
-  /** The router's latest report of its contents. Null if it was never asked, or does not support the request. */
-  reportOf(router: string): ContentsReport | null;
-  /** The furthest position at which the part of a directed router is known to be the same as at `held`. */
-  reach(router: string, held: Position): Position;
-  /** Whether the router announced its shutdown in its last message. */
-  hasLeft(router: string): boolean;
-  /** Call this with applied changes, so that a router is notified immediately when it is disabled or enabled. */
-  changed(changes: readonly { readonly entity: Entity }[]): void;
-  /** Call this when leadership, membership or the list of controllers has changed. The service also checks regularly. */
-  refresh(): void;
-  stop(): void;
 }
 
 /** The counters that the components of the service share and increment. */

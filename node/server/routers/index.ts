@@ -5,7 +5,7 @@
  * that return the controller's state.
  */
 
-export type { RouterService, RouterServiceCounters, RouterServiceEvent } from './contract.js';
+export type { RouterServiceCounters, RouterServiceEvent } from './contract.js';
 export { endpointsOf, makeEndpointList } from './greeting/endpoint-list.js';
 export { serviceLimits } from './limits.js';
 export { type RouterModelReader, readerOf } from './model-reader.js';
@@ -14,7 +14,7 @@ export type { ReportedModel, RouterStates } from './presence/router-record.js';
 export type { Progress } from './presence/router-views.js';
 export type { Report } from './presence/sessions.js';
 export type { RouterReports } from './reports.js';
-export { createRouterService } from './service.js';
+export { RouterService } from './service.js';
 export { filterRouters } from './sync/slices.js';
 export { type ArrivalOptions, RouterArrival } from './verification/arrival.js';
 export { mayReload } from './verification/mark-check.js';

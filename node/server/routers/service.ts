@@ -24,12 +24,13 @@ import {
   type RouterDirect,
   type RouterView,
 } from '../../../messaging/schemas/router.js';
+import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { keepaliveAddressee, subjectToken } from '../../../messaging/subjects.js';
 import { boundedCache } from '../../../messaging/util/caches.js';
 import { compiled } from '../../../messaging/util/compiled-schema.js';
 import { RouterAlerts } from './alerts.js';
 import { RouterAnswers } from './answers.js';
-import type { OwnCounters, RouterService, RouterServiceCounters, RouterServiceOptions } from './contract.js';
+import type { OwnCounters, RouterServiceCounters, RouterServiceOptions } from './contract.js';
 import { DirectedDelivery } from './directed/index.js';
 import { EndpointBroadcast } from './greeting/endpoint-broadcast.js';
 import {
@@ -48,15 +49,13 @@ import { Roster } from './presence/roster.js';
 import type { ReportedModel, RouterStates, Standing } from './presence/router-record.js';
 import type { RouterSummary } from './presence/router-views.js';
 import { RouterReports } from './reports.js';
+import type { ReadGraph } from './sync/model-copy.js';
 import type { ContentsReport } from './verification/expected-contents.js';
 import { checkEndpoints } from './verification/mark-check.js';
 import { type Objection, objectionOf } from './verification/objections.js';
 
-export function createRouterService(options: RouterServiceOptions): RouterService {
-  return new NatsRouterService(options);
-}
-
-class NatsRouterService implements RouterService {
+export class RouterService {
+  /** Reports on which changes the routers' programs have applied. They are complete only on the leader. */
   readonly reports: RouterReports;
   readonly roster: Roster;
   readonly #options: RouterServiceOptions;
@@ -127,6 +126,7 @@ class NatsRouterService implements RouterService {
     this.#tick();
   }
 
+  /** Known routers with ids after `after`, ordered by id, at most `limit`. */
   routers(after?: string, limit?: number): readonly RouterView[] {
     const controllers = this.#options.endpoints()?.controllers.map(({ id }) => id);
     const isGone = (id: string | null): boolean =>
@@ -137,14 +137,20 @@ class NatsRouterService implements RouterService {
       .map((view) => (isGone(view.connectedTo) ? { ...view, connectedTo: null } : view));
   }
 
+  /** A cheap subset of `routers`, in no particular order. */
   summaries(): Iterable<RouterSummary> {
     return this.#presence.summaries(this.#now());
   }
 
+  /** Positions of the online routers. */
   positions(): Iterable<ReportedModel> {
     return this.#presence.positions();
   }
 
+  /**
+   * Routers that keep a model which this cluster does not have. The result is accurate only on a member that has
+   * applied all committed entries.
+   */
   objections(): readonly Objection[] {
     const [held, own] = [this.#options.model.position(), this.#options.endpoints()];
     if (held === null) return [];
@@ -152,20 +158,24 @@ class NatsRouterService implements RouterService {
     return all.filter((objection) => objection !== null);
   }
 
+  /** Tells a router to keep its model in a file and to reload. `lost` is its mark, if the cluster lacks that change. */
   reload(router: string, lost?: HistoryMark): void {
     this.#tell(router, { v: protocolVersion, what: 'reload', lost });
   }
 
+  /** Tells a router that an operator has dealt with a kept model. */
   settle(router: string, file: string): void {
     this.#presence.settled(router, file);
     this.#tell(router, { v: protocolVersion, what: 'settled', file });
   }
 
+  /** See {@link ReportedModel.generation}. */
   generationOf(router: string): number | undefined {
     return this.#presence.generationOf(router);
   }
 
-  presence(): ReturnType<RouterService['presence']> {
+  /** Router counts for the status of this controller. */
+  presence(): NodeStatus['routers'] {
     const { online, known } = this.#presence;
     return { online, known, ...(this.#options.isLeader() && this.reports.troubles()) };
   }
@@ -174,6 +184,7 @@ class NatsRouterService implements RouterService {
     return this.#presence.states(this.#standing());
   }
 
+  /** Number of requests that are waiting for the model, and its limit. */
   syncs(): { readonly depth: number; readonly max: number } {
     return { depth: this.#answers.waiting, max: limits.syncWaitingMax };
   }
@@ -182,10 +193,12 @@ class NatsRouterService implements RouterService {
     return { ...this.#counters, ...this.#answers.built };
   }
 
+  /** Call this when leadership, membership or the list of controllers has changed. The service also checks regularly. */
   refresh(): void {
     this.#tick();
   }
 
+  /** Call this with applied changes, so that a router is notified immediately when it is disabled or enabled. */
   changed(changes: readonly { readonly entity: Entity }[]): void {
     if (changes.length > 0) this.#directed.changed();
     for (const { entity } of changes) {
@@ -205,20 +218,24 @@ class NatsRouterService implements RouterService {
     }
   }
 
+  /** Asks these routers to report their contents; {@link reportOf} then returns the reports. */
   askReports(routers: readonly string[]): void {
     for (const router of routers) this.#tell(router, { v: protocolVersion, what: 'report', sum: true });
   }
 
+  /** The router's latest report of its contents. Null if it was never asked, or does not support the request. */
   reportOf(router: string): ContentsReport | null {
     return this.#presence.reportOf(router);
   }
 
+  /** The furthest position at which the part of a directed router is known to be the same as at `held`. */
   reach(router: string, held: Position): Position {
     return this.#directed.reach(router, held);
   }
 
-  readonly readGraph: RouterService['readGraph'] = (work) => this.#directed.readGraph(work);
+  readonly readGraph: ReadGraph = (work) => this.#directed.readGraph(work);
 
+  /** Whether the router announced its shutdown in its last message. */
   hasLeft(router: string): boolean {
     return this.#presence.hasLeft(router);
   }

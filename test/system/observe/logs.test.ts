@@ -8,7 +8,7 @@ import { routerLogCodes } from '../../../messaging/router/log-codes.js';
 import type { LogFormat } from '../../../messaging/util/log-line.js';
 import type { Clock } from '../../../node/member/clock.js';
 import { logCodes } from '../../../node/server/log/codes.js';
-import { createLog, type Log } from '../../../node/server/log/index.js';
+import { Log } from '../../../node/server/log/index.js';
 import { LogLevels } from '../../../node/server/log/levels.js';
 import { OperationLog } from '../../../node/server/operations/log.js';
 import { checkoutRoot } from '../../support/checkout.js';
@@ -45,7 +45,7 @@ function handClock(): Clock & { go(ms: number): void } {
 function memoryLog(options: { readonly level?: Log['level']; readonly format?: LogFormat } = {}) {
   const clock = handClock();
   const written: string[] = [];
-  const log = createLog({
+  const log = new Log({
     clock,
     fields: { cluster: 'c', node: 'n1' },
     write: (line) => written.push(line),

@@ -6,7 +6,7 @@ import test from 'ava';
 import { type Clock, systemClock } from '../../../node/member/clock.js';
 import { Histogram } from '../../../node/member/histogram.js';
 import type { ControllerConfig } from '../../../node/server/config.js';
-import { createLog } from '../../../node/server/log/index.js';
+import { Log } from '../../../node/server/log/index.js';
 import { exposition } from '../../../node/server/observe/exposition.js';
 import type { Facts } from '../../../node/server/observe/facts.js';
 import { conditionMeanings, healthText, readiness } from '../../../node/server/observe/health.js';
@@ -232,7 +232,7 @@ test('the HTTP server closes the connection of a client that sends nothing, or o
 test('metrics are cached for 100 ms', async (t) => {
   let at = 1_000;
   const clock: Clock = { ...systemClock, monotonicMs: () => at, every: () => () => undefined };
-  const log = createLog({ clock, write: () => undefined });
+  const log = new Log({ clock, write: () => undefined });
   const config = {
     cluster: 'c',
     nodeId: 'n1',

@@ -6,7 +6,7 @@ import test from 'ava';
 import type { Heartbeat } from '../../../messaging/index.js';
 import type { Msg, NatsConnection } from '../../../messaging/nats/connection.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
-import { createRouterService, type RouterServiceEvent, serviceLimits } from '../../../node/server/routers/index.js';
+import { RouterService, type RouterServiceEvent, serviceLimits } from '../../../node/server/routers/index.js';
 
 const subjects = subjectsOf('test');
 const heartbeatMs = 5_000;
@@ -68,7 +68,7 @@ function busyController(routers: number, readMs = 0) {
   let tick = (): void => undefined;
   let tickedMs = 0;
   const gone = new Set<string>();
-  const service = createRouterService({
+  const service = new RouterService({
     connection: connection as unknown as NatsConnection,
     subjects,
     nodeId: 'n1',

@@ -1,7 +1,7 @@
 /** How alarms are logged, published and listed, and that they end when their condition does. */
 import test from 'ava';
 import { type ServiceDeps, Services } from '../../../node/server/controller/services.js';
-import { createLog } from '../../../node/server/log/index.js';
+import { Log } from '../../../node/server/log/index.js';
 import { LocalReplica } from '../../../node/server/replica/local-replica.js';
 import { DiskNews } from '../../../node/server/watch/disk.js';
 import type { Watches } from '../../../node/server/watch/index.js';
@@ -13,7 +13,7 @@ import { ManualClock } from '../router/support/manual-clock.js';
 function withAlarms(count: number) {
   const logged: string[] = [];
   const { alarms } = fakeContext({
-    log: createLog({ clock: clockAt(() => 0), write: (line) => void logged.push(JSON.parse(line).found) }),
+    log: new Log({ clock: clockAt(() => 0), write: (line) => void logged.push(JSON.parse(line).found) }),
   });
   const raise = (code: 'foreign-cluster' | 'lost-log', message: string): void =>
     alarms.raise(message, { code, severity: 'error', message, remedy: '' });

@@ -11,7 +11,7 @@ import type { ReadCallback } from '../../../node/member/replica.js';
 import { defaultTiming } from '../../../node/member/timing.js';
 import type { Leadership, Message } from '../../../node/raft/index.js';
 import { aloneAfterMs, CatchUp } from '../../../node/server/replica/catch-up.js';
-import { createRouterService, endpointsOf, readerOf } from '../../../node/server/routers/index.js';
+import { endpointsOf, RouterService, readerOf } from '../../../node/server/routers/index.js';
 import { leaderOf, propose, startMember, type TestMember } from '../../core/cluster/members.js';
 import { clockAt, fakeContext } from '../../support/context.js';
 import { startNatsServer } from '../../support/nats.js';
@@ -160,7 +160,7 @@ test('a new leader sends routers no list of controllers until it has applied all
   const context = fakeContext({ clock: clockAt(() => performance.now()) });
   context.signals.on('caughtUp', () => service.refresh());
   const catchUp = new CatchUp(context, { replica: { current: a.member } });
-  const service = createRouterService({
+  const service = new RouterService({
     connection,
     subjects,
     nodeId: 'a',

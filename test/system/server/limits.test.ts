@@ -8,7 +8,7 @@ import type { ApiHandlers } from '../../../node/server/api/dispatch.js';
 import { ApiServer } from '../../../node/server/api/index.js';
 import { SenderLimits } from '../../../node/server/limits/senders.js';
 import { TurnQueue, type TurnQueueOptions } from '../../../node/server/limits/turn-queue.js';
-import { createLog } from '../../../node/server/log/index.js';
+import { Log } from '../../../node/server/log/index.js';
 import { fakeContext } from '../../support/context.js';
 import { startNatsServer } from '../../support/nats.js';
 import { eventually, patiently } from '../../support/wait.js';
@@ -174,7 +174,7 @@ async function serverWith(requestsPerSecondMax: number) {
     openConnection({ servers: [nats.url], name: 'client', inbox: subjects.inbox('operator', 'flood') }),
     openConnection({ servers: [nats.url], name: 'other', inbox: subjects.inbox('operator', 'other') }),
   ]);
-  const log = createLog({ clock: systemClock, write: () => undefined });
+  const log = new Log({ clock: systemClock, write: () => undefined });
   const handlers = {
     'operation.list': () => ({ operations: [] }),
     'model.delete': () => ({}),

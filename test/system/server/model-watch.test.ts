@@ -6,7 +6,7 @@ import { initialConfiguration } from '../../../node/raft/index.js';
 import type { Context } from '../../../node/server/context/index.js';
 import { hasDiverged } from '../../../node/server/leader/diverged-log.js';
 import { ModelWatch } from '../../../node/server/leader/model-comparison.js';
-import { createLog } from '../../../node/server/log/index.js';
+import { Log } from '../../../node/server/log/index.js';
 import type { Notes } from '../../../node/storage/index.js';
 import { metaAt } from '../../core/storage/model-store-contract.js';
 import { VirtualClock } from '../../core/workflows/clock.js';
@@ -46,7 +46,7 @@ function watchOf(hashes: Record<string, string>, notes: Notes = {}) {
   const context = fakeContext({
     clock,
     storage,
-    log: createLog({ clock, write: (line) => void seen.logCodes.push(JSON.parse(line).code) }),
+    log: new Log({ clock, write: (line) => void seen.logCodes.push(JSON.parse(line).code) }),
     events: { alarm: () => undefined, cluster: (type, fields) => void seen.events.push([type, fields?.peers]) },
   });
   const { alarms } = context;

@@ -4,7 +4,7 @@ import { openConnection } from '../../../messaging/nats/connection.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
 import { systemClock } from '../../../node/member/clock.js';
 import type { ChangeRow } from '../../../node/model/store.js';
-import { createLog } from '../../../node/server/log/index.js';
+import { Log } from '../../../node/server/log/index.js';
 import { EventPublisher } from '../../../node/server/publish/events.js';
 import { startLaneProxy } from '../../faults/chaos/lane-proxy.js';
 import { startCluster } from '../../support/cluster.js';
@@ -29,7 +29,7 @@ test('a follower reads one event in each interval, and so knows how far events w
       return () => undefined;
     },
   };
-  const log = createLog({ clock, write: () => undefined });
+  const log = new Log({ clock, write: () => undefined });
   const [leads, follows] = await Promise.all(['n1', 'n2'].map((name) => openConnection({ servers: [nats.url], name })));
   if (leads === undefined || follows === undefined) return t.fail();
   const common = { subjects: subjectsOf('c'), clock, incarnation: 1, timeline: () => position.timeline, log };

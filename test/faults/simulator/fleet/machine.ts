@@ -7,7 +7,7 @@ import { systemClock } from '../../../../node/member/clock.js';
 import type { ControllerConfig } from '../../../../node/server/config.js';
 import type { ControllerOptions } from '../../../../node/server/context/index.js';
 import { Controller } from '../../../../node/server/controller/index.js';
-import { createLog } from '../../../../node/server/log/index.js';
+import { Log } from '../../../../node/server/log/index.js';
 import { LogLevels } from '../../../../node/server/log/levels.js';
 import { connectionNames } from '../../../../node/server/observe/index.js';
 import { decideStartMode } from '../../../../node/server/start/start-mode.js';
@@ -218,7 +218,7 @@ export class Machine {
     const connect = (noEcho: boolean) => bus.connect({ owner: process, inbox, noEcho });
     const [control, bulk, service] = [connect(true), connect(false), connect(false)];
     const write = (line: string): void => trace?.(`${this.id} ${line.trim()}`);
-    const log = createLog({ clock: systemClock, level: trace === undefined ? 'error' : 'info', write });
+    const log = new Log({ clock: systemClock, level: trace === undefined ? 'error' : 'info', write });
     const onFatal = (error: unknown): void => {
       if (this.#incarnation?.process !== process) return;
       const { code, message } = toQuorateError(error);

@@ -11,12 +11,7 @@ import { protocolVersion, supportedVersions, type VersionRange } from '../../../
 import { eventSchema, eventSubjectType, type QuorateEvent } from '../../../../messaging/schemas/events.js';
 import { type Entity, entityTypeOfKind, type ModelChange } from '../../../../messaging/schemas/model.js';
 import { subjectsOf } from '../../../../messaging/subjects.js';
-import {
-  createRouterService,
-  makeEndpointList,
-  type RouterService,
-  type RouterServiceEvent,
-} from '../../../../node/server/routers/index.js';
+import { makeEndpointList, RouterService, type RouterServiceEvent } from '../../../../node/server/routers/index.js';
 import { type NatsServer, startNatsServer } from '../../../support/nats.js';
 import { ModelSource, Replica } from './source.js';
 
@@ -98,7 +93,7 @@ export class FakeCluster {
     const connection = await openConnection({ servers: [this.url], name: id });
     const controller = new FakeController(id, connection, new Replica(this.source));
     controller.replica.catchUp();
-    controller.service = createRouterService({
+    controller.service = new RouterService({
       connection,
       subjects,
       nodeId: id,
