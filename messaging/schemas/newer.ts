@@ -4,16 +4,13 @@
  */
 import * as z from 'zod';
 
-/** @see NewerName */
+/** A name that this version does not know. The brand ensures that such values come only from parsed messages. */
 export const newerNameSchema = z
   .string()
   .min(1)
   .max(64)
   .meta({ title: 'what a newer version calls it' })
   .brand<'newer'>();
-
-/** A name that this version does not know. The brand ensures that such values come only from parsed messages. */
-export type NewerName = z.infer<typeof newerNameSchema>;
 
 /** Accepts the names of this version, and unknown names of newer versions. */
 export function orNewer<Known extends z.ZodEnum>(known: Known) {

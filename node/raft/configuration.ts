@@ -3,7 +3,7 @@
  * state machine both call `applyConfChange` when an entry is applied, so they always agree. An invalid change is
  * rejected with a reason, and has no effect.
  */
-import type { ConfChange, Configuration, Entry, HardState, MembershipChange, NodeId } from './types.js';
+import type { ConfChange, Configuration, MembershipChange, NodeId } from './types.js';
 
 export type ChangeRefusal =
   /** No voter would be left to elect a leader. */
@@ -35,22 +35,6 @@ export const emptyConfiguration: Configuration = {
 /** The first configuration of a cluster: these voters and no other members. */
 export function initialConfiguration(voters: readonly NodeId[]): Configuration {
   return { ...emptyConfiguration, voters: sorted(new Set(voters)) };
-}
-
-/**
- * Returns the log that the founding members store before their first start. Its entries add those members as voters, so
- * that members that join later learn of them by replaying the log. The state machine starts blank, at applied index 0.
- */
-export function bootstrapLog(
-  voters: readonly NodeId[],
-  context?: Uint8Array,
-): { readonly hardState: HardState; readonly entries: readonly Entry[] } {
-  const entries = sorted(new Set(voters)).map((id, offset): Entry => {
-    const changes = [{ type: 'addVoter', id }] as const;
-    const change: ConfChange = { changes, transition: 'auto', ...(offset === 0 && context ? { context } : {}) };
-    return { type: 'configuration', term: 1, index: offset + 1, change };
-  });
-  return { hardState: { term: 1, vote: '', commit: entries.length }, entries };
 }
 
 export function isNodeId(id: string): boolean {

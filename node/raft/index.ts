@@ -31,7 +31,7 @@
  * in `proposalResults`, as accepted, rejected or unknown.
  *
  * ## The first start
- * The founder of a cluster stores the result of `bootstrapLog`, and starts with a blank state machine. Every other
+ * The founder of a cluster starts from a snapshot that has the result of `initialConfiguration`. Every other
  * member starts with an empty log and `emptyConfiguration`, and joins through a membership change.
  *
  * ## After a restart
@@ -40,7 +40,6 @@
 
 export {
   applyConfChange,
-  bootstrapLog,
   emptyConfiguration,
   generationOf,
   generationToJoin,

@@ -140,7 +140,6 @@ export class Progress {
       silentTicks: this.silentTicks,
       everHeard: this.everHeard,
       inflightMessages: this.inflights.count,
-      inflightBytes: this.inflights.bytes,
       paused: this.paused,
       pendingSnapshot: this.pendingSnapshot,
       full: this.full,

@@ -400,13 +400,6 @@ export class Raft {
     campaignIfOwed(this.#state);
   }
 
-  /** Calls `persisted`, and then `applied` for the Ready's committed entries. */
-  advance(ready: Ready): void {
-    this.persisted(ready);
-    const last = ready.committedEntries.at(-1);
-    if (last) this.applied(last.index);
-  }
-
   status(): RaftStatus {
     return statusOf(this.#state);
   }

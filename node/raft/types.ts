@@ -440,7 +440,6 @@ export interface ProgressView {
   /** Whether the leader has heard from this member at all since the election. */
   readonly everHeard: boolean;
   readonly inflightMessages: number;
-  readonly inflightBytes: number;
   /** Whether the leader must wait for a reply before it sends more entries. */
   readonly paused: boolean;
   /** The index of the snapshot offered to this member; 0 if none. */

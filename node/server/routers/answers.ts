@@ -24,7 +24,7 @@ import { isOtherCluster } from './verification/objections.js';
 export interface RouterAnswersOptions
   extends Pick<
     RouterServiceOptions,
-    'connection' | 'subjects' | 'nodeId' | 'model' | 'readBarrier' | 'endpoints' | 'log' | 'sharedModelLimits'
+    'connection' | 'subjects' | 'nodeId' | 'model' | 'readBarrier' | 'endpoints' | 'log'
   > {
   readonly messages: RouterMessages;
   readonly directed: DirectedDelivery;
@@ -51,7 +51,7 @@ export class RouterAnswers {
   constructor(options: RouterAnswersOptions) {
     this.#options = options;
     this.#messages = options.messages;
-    const { model, nodeId, now, sharedModelLimits } = options;
+    const { model, nodeId, now } = options;
     this.#split = new SplitAnswers(nodeId, now);
     this.#pacer = new SyncPacer(options.connection, now);
     this.#model = new SharedModel({
@@ -59,7 +59,6 @@ export class RouterAnswers {
       readGraph: options.directed.readGraph,
       controller: nodeId,
       now,
-      limits: sharedModelLimits,
       yieldTurn: () => nextTurn(),
       paced: this.#pacer.paced,
     });

@@ -8,7 +8,6 @@ import type { Subjects } from '../../../messaging/subjects.js';
 import type { RouterModelReader } from './model-reader.js';
 import type { KnownRouters } from './presence/known.js';
 import type { Standing } from './presence/router-record.js';
-import type { SharedModelOptions } from './sync/shared-model.js';
 
 type Unstamped<Event> = Omit<Event, 'v' | 'event_src_id' | 'timestamp' | 'event_id'> & { readonly event_id?: string };
 /** An event without the fields that the publisher adds. It has an `event_id` if readers must detect duplicates. */
@@ -49,7 +48,6 @@ export interface RouterServiceOptions {
   readonly heartbeatsMissedMax?: number;
   /** Protocol versions offered to routers. Default: all versions of this build. */
   readonly protocol?: VersionRange;
-  readonly sharedModelLimits?: SharedModelOptions['limits'];
   /** Persists the known routers across restarts. If absent, they are not persisted. */
   readonly known?: KnownRouters;
   /** Logs an error that occurred while serving a router. */

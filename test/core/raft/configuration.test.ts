@@ -1,7 +1,6 @@
 import test from 'ava';
 import {
   applyConfChange,
-  bootstrapLog,
   type ConfChange,
   type Configuration,
   emptyConfiguration,
@@ -10,6 +9,7 @@ import {
   membersOf,
   votersOf,
 } from '../../../node/raft/index.js';
+import { bootstrapLog } from './harness/driver.js';
 import { apply, blankMachine } from './harness/machine.js';
 import { Random } from './harness/random.js';
 

@@ -4,6 +4,7 @@
  */
 import test from 'ava';
 import { Cluster } from './harness/cluster.js';
+import { advance } from './harness/driver.js';
 import { Lone } from './harness/lone.js';
 
 const hint = { commit: 0, commitTerm: 0 };
@@ -171,7 +172,7 @@ test('a single voter leads only once its vote is durable, and commits only durab
   t.is(raft.role, 'candidate');
   if (vote) {
     cluster.member('a').disk.store(vote);
-    raft.advance(vote);
+    advance(raft, vote);
   }
   t.is(raft.role, 'leader');
   const before = raft.commit;
@@ -179,7 +180,7 @@ test('a single voter leads only once its vote is durable, and commits only durab
   t.is(raft.commit, before);
   if (entry) {
     cluster.member('a').disk.store(entry);
-    raft.advance(entry);
+    advance(raft, entry);
   }
   t.is(raft.commit, before + 1);
 });

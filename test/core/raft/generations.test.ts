@@ -20,6 +20,7 @@ import {
   type Ready,
 } from '../../../node/raft/index.js';
 import { Disk } from './harness/disk.js';
+import { advance } from './harness/driver.js';
 
 function after(configuration: Configuration, ...changes: readonly MembershipChange[]): Configuration {
   return changes.reduce((before, change) => {
@@ -44,7 +45,7 @@ function start(id: string, configuration: Configuration, generation = 0): Raft {
 
 function work(raft: Raft): Ready | undefined {
   const ready = raft.ready();
-  if (ready !== undefined) raft.advance(ready);
+  if (ready !== undefined) advance(raft, ready);
   return ready;
 }
 

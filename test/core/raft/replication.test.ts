@@ -5,6 +5,7 @@
 import test from 'ava';
 import type { Message, Raft } from '../../../node/raft/index.js';
 import { Cluster } from './harness/cluster.js';
+import { advance } from './harness/driver.js';
 import { Lone } from './harness/lone.js';
 import { bytes } from './harness/machine.js';
 
@@ -507,11 +508,11 @@ test('committed entries are applied in batches of bounded size', (t) => {
   const written = raft.ready();
   if (!written) return t.fail();
   cluster.member('a').disk.store(written);
-  raft.advance(written);
+  advance(raft, written);
   const sizes: number[] = [];
   for (let ready = raft.ready(); ready; ready = raft.ready()) {
     sizes.push(ready.committedEntries.length);
-    raft.advance(ready);
+    advance(raft, ready);
   }
   t.is(
     sizes.reduce((a, b) => a + b, 0),

@@ -3,7 +3,6 @@
  * happens automatically. The test decides when a Ready is taken and when it becomes durable.
  */
 import {
-  bootstrapLog,
   type Entry,
   type Message,
   type NodeId,
@@ -15,6 +14,7 @@ import {
   type SnapshotMeta,
 } from '../../../../node/raft/index.js';
 import { Disk } from './disk.js';
+import { bootstrapLog } from './driver.js';
 import { apply, blankMachine, type Machine } from './machine.js';
 
 /** The observer of a member's actions. */
