@@ -108,12 +108,7 @@ export function syncEntry(path: string): void {
 
 /** Syncs the contents of a file to disk. */
 export function syncFile(path: string): void {
-  const file = openSync(path, 'r');
-  try {
-    fsyncSync(file);
-  } finally {
-    closeSync(file);
-  }
+  withDescriptor(openSync(path, 'r'), (file) => fsyncSync(file));
 }
 
 /** Syncs the entries of a folder. Without this, a crash can lose a new file even if its contents were synced. */
@@ -152,5 +147,14 @@ export function parseOrUndefined(text: string): unknown {
     return JSON.parse(text);
   } catch {
     return undefined;
+  }
+}
+
+/** Runs synchronous `work` on an open file, and closes the file, also after an error. */
+export function withDescriptor<Result>(file: number, work: (file: number) => Result): Result {
+  try {
+    return work(file);
+  } finally {
+    closeSync(file);
   }
 }

@@ -2,9 +2,10 @@
  * Opens SQLite databases: pragmas, schema version, missing tables, migrations, and the translation of SQLite's errors. A
  * database is returned only when all of its tables exist and its schema is the one of this build.
  */
-import { accessSync, closeSync, constants, fdatasyncSync, openSync, statfsSync, writeSync } from 'node:fs';
+import { accessSync, constants, fdatasyncSync, openSync, statfsSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { QuorateError, toQuorateError } from '../../messaging/errors.js';
+import { withDescriptor } from '../../messaging/util/atomic-file.js';
 import { shellWord } from '../../messaging/util/shell-word.js';
 import { sideFiles, sizeOf, trialWrite } from './directory/files.js';
 import { type Connection, Database } from './sqlite.js';
@@ -103,13 +104,10 @@ function layOutLog(database: Connection, path: string): void {
   const begins = sizeOf(log);
   const { bavail, bsize } = statfsSync(dirname(path));
   if (begins >= logBytes || bavail * bsize < freeBytesForLayoutMin) return;
-  const file = openSync(log, 'r+');
-  try {
+  withDescriptor(openSync(log, 'r+'), (file) => {
     writeSync(file, Buffer.alloc(logBytes - begins), 0, logBytes - begins, begins);
     fdatasyncSync(file);
-  } finally {
-    closeSync(file);
-  }
+  });
 }
 
 /**
@@ -150,12 +148,9 @@ export function openReadOnly(path: string): Connection {
 export function rollBackJournal(path: string): void {
   if (sizeOf(`${path}-journal`) === 0) return;
   translate(path, () => {
-    const database = new Database(path, { timeout: busyTimeoutMs, fileMustExist: true });
-    try {
-      schemaVersionOf(database);
-    } finally {
-      database.close();
-    }
+    withDatabase(new Database(path, { timeout: busyTimeoutMs, fileMustExist: true }), (database) =>
+      schemaVersionOf(database),
+    );
   });
 }
 
@@ -297,4 +292,13 @@ export function upTo<Row>(bytesMax: number, rows: Iterable<Row>, bytesOf: (row: 
     if (bytes >= bytesMax) break;
   }
   return taken;
+}
+
+/** Runs synchronous `work` on an open database, and closes the database, also after an error. */
+export function withDatabase<Result>(database: Connection, work: (database: Connection) => Result): Result {
+  try {
+    return work(database);
+  } finally {
+    database.close();
+  }
 }

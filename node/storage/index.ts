@@ -19,12 +19,12 @@
  *     backups/     snapshots requested by operators, and files that a reset has moved away
  *     reset.json   a reset that was committed and is not finished
  */
-import { closeSync, mkdirSync, openSync, readSync } from 'node:fs';
+import { mkdirSync, openSync, readSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { QuorateError } from '../../messaging/errors.js';
 import type { Position } from '../../messaging/position.js';
-import { syncFolder } from '../../messaging/util/atomic-file.js';
+import { syncFolder, withDescriptor } from '../../messaging/util/atomic-file.js';
 import type { HashedModel } from '../model/hash.js';
 import type { ModelMeta } from '../model/store.js';
 import type { Index, Term } from '../raft/index.js';
@@ -239,12 +239,9 @@ export class DirectoryStorage implements ControllerStorage {
   readSnapshotChunk(file: ChunkSource, offset: number, bytesMax: number): Uint8Array {
     const buffer = Buffer.allocUnsafe(Math.min(bytesMax, Math.max(0, file.sizeBytes - offset)));
     try {
-      const descriptor = openSync(file.path, 'r');
-      try {
-        return buffer.subarray(0, readSync(descriptor, buffer, 0, buffer.length, offset));
-      } finally {
-        closeSync(descriptor);
-      }
+      return withDescriptor(openSync(file.path, 'r'), (descriptor) =>
+        buffer.subarray(0, readSync(descriptor, buffer, 0, buffer.length, offset)),
+      );
     } catch (error) {
       throw new QuorateError('snapshot-invalid', `The snapshot ${file.path} can no longer be read.`, { cause: error });
     }

@@ -16,6 +16,7 @@ import {
 } from 'node:fs';
 import { constants } from 'node:os';
 import { join } from 'node:path';
+import { withDescriptor } from '../../../messaging/util/atomic-file.js';
 
 /** Whether the file system is full, or the quota of the user or project is used up. */
 export function isNoRoom(error: unknown): boolean {
@@ -71,16 +72,13 @@ const readBytes = 1 << 20;
 export function sha256OfFile(path: string): string {
   const hash = createHash('sha256');
   const buffer = Buffer.allocUnsafe(readBytes);
-  const file = openSync(path, 'r');
-  try {
+  return withDescriptor(openSync(path, 'r'), (file) => {
     for (;;) {
       const count = readSync(file, buffer, 0, readBytes, null);
       if (count === 0) return hash.digest('hex');
       hash.update(buffer.subarray(0, count));
     }
-  } finally {
-    closeSync(file);
-  }
+  });
 }
 
 /** The files that SQLite keeps beside a database. */

@@ -22,11 +22,10 @@ import { syncFile, syncFolder } from '../../../messaging/util/atomic-file.js';
 import type { ModelMeta } from '../../model/store.js';
 import { beginTimeline } from '../../model/timeline.js';
 import { initialConfiguration } from '../../raft/configuration.js';
-import { openDatabase } from '../database.js';
 import { removeDatabase, sideFiles } from '../directory/files.js';
 import { restoreFolderName } from '../directory/names.js';
-import { modelSchema } from '../schema.js';
 import type { InitialState, StandaloneState } from '../types.js';
+import { editModelFile } from './edit-file.js';
 
 export const stagingFolderName = 'staging';
 export const initialName = 'initial.db';
@@ -122,17 +121,14 @@ function writeFirstModel(
   mkdirSync(folder, { recursive: true });
   const path = join(folder, initialName);
   removeDatabase(path);
-  const database = openDatabase(path, modelSchema, { synchronous: 'FULL', journalMode: 'DELETE' });
-  try {
+  editModelFile(path, (database) => {
     database.prepare('INSERT INTO meta (id, body) VALUES (1, ?)').run(JSON.stringify(meta));
     for (const member of members) {
       database
         .prepare("INSERT INTO records (bucket, key, value) VALUES ('member', ?, ?)")
         .run(member.id, JSON.stringify(member));
     }
-  } finally {
-    database.close();
-  }
+  });
   syncFile(path);
   syncFolder(folder);
   return { path, meta };

@@ -14,10 +14,9 @@ import { continueTimeline, legacyIndexMaxOf } from '../../model/timeline.js';
 import { transitionBetween } from '../../model/transition.js';
 import { invariant } from '../../raft/invariant.js';
 import type { HardState } from '../../raft/types.js';
-import { openDatabase } from '../database.js';
-import { modelSchema } from '../schema.js';
 import { metaOf } from '../snapshots/inspect.js';
 import type { CompactionPoint, Identity, ModeChange } from '../types.js';
+import { editModelFile } from './edit-file.js';
 import { recordTransition } from './record-transition.js';
 
 /**
@@ -64,8 +63,7 @@ export function logAfter({ index, term, timeline }: ModeChange): {
 
 /** Applies the change of mode to a copy of the model, and syncs the copy. */
 export function rewriteCopy(path: string, change: ModeChange, nodeId: string): void {
-  const copy = openDatabase(path, modelSchema, { synchronous: 'FULL', journalMode: 'DELETE' });
-  try {
+  editModelFile(path, (copy) => {
     const before = metaOf(copy);
     if (before === undefined) throw new QuorateError('damaged', `${path} is the copy of a model without a position.`);
     copy.transaction(() => {
@@ -77,8 +75,6 @@ export function rewriteCopy(path: string, change: ModeChange, nodeId: string): v
       copy.prepare("DELETE FROM records WHERE bucket = 'member' AND key <> ?").run(nodeId);
       recordTransition(copy, transitionBetween(before, after, []));
     })();
-  } finally {
-    copy.close();
-  }
+  });
   syncFile(path);
 }

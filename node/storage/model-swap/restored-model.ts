@@ -13,11 +13,11 @@ import type { Entity } from '../../../messaging/schemas/model.js';
 import { syncFile, syncFolder } from '../../../messaging/util/atomic-file.js';
 import type { ModelMeta } from '../../model/store.js';
 import { transitionBetween } from '../../model/transition.js';
-import { type Connection, openDatabase, openReadOnly, translate } from '../database.js';
+import { type Connection, openReadOnly, translate } from '../database.js';
 import { isNoRoom, removeDatabase, sha256OfFile } from '../directory/files.js';
-import { modelSchema } from '../schema.js';
 import { differenceTo, hasReadableBody } from '../snapshots/compare-restore.js';
 import { metaOf } from '../snapshots/inspect.js';
+import { editModelFile } from './edit-file.js';
 import { recordTransition } from './record-transition.js';
 import { type RecordRow, restoredRecords } from './restored-records.js';
 
@@ -69,17 +69,14 @@ function copy(source: string, target: string): void {
 
 /** Removes the data that a rollout had staged when the snapshot was taken, so that all routers use the stable data. */
 function dropStagedData(path: string): void {
-  const database = openDatabase(path, modelSchema, { synchronous: 'FULL', journalMode: 'DELETE' });
-  try {
+  editModelFile(path, (database) => {
     const staged = database
       .prepare<[], string>("SELECT body FROM entities WHERE kind = 'config' AND body -> '$.spec.next' IS NOT NULL")
       .pluck();
     const update = database.prepare("UPDATE entities SET body = ? WHERE kind = 'config' AND id = ?");
     for (const config of staged.all().map((body): Entity => JSON.parse(body)))
       update.run(JSON.stringify(withoutNext(config)), config.id);
-  } finally {
-    database.close();
-  }
+  });
 }
 
 function rewrite(path: string, { meta, records, replaces }: RestoredModel): void {
@@ -90,8 +87,7 @@ function rewrite(path: string, { meta, records, replaces }: RestoredModel): void
   if (mayUse('staged-rollouts')) dropStagedData(path);
   const changes = replaces === undefined ? null : differenceTo(replaces.path, path);
   // Opening the database migrates an older schema.
-  const database = openDatabase(path, modelSchema, { synchronous: 'FULL', journalMode: 'DELETE' });
-  try {
+  editModelFile(path, (database) => {
     // No journal is needed: an unfinished file is discarded after a crash, and the finished file is synced as a whole.
     database.pragma('journal_mode = OFF');
     database.pragma('synchronous = OFF');
@@ -110,9 +106,7 @@ function rewrite(path: string, { meta, records, replaces }: RestoredModel): void
     for (const { bucket, key, value } of restored) insert.run(bucket, key, value);
     if (replaces !== undefined && changes !== null)
       recordTransition(database, transitionBetween(replaces.meta, meta, changes));
-  } finally {
-    database.close();
-  }
+  });
 }
 
 function routersIn(database: Connection): readonly Entity[] {

@@ -4,27 +4,23 @@
  */
 import { entitySchema } from '../../../messaging/schemas/model.js';
 import { countsInWords } from '../../../messaging/util/words.js';
-import { openReadOnly, tableNames } from '../database.js';
+import { openReadOnly, tableNames, withDatabase } from '../database.js';
 
 /** Maximum number of faulty rows that are reported individually. */
 const namedMax = 5;
 
 /** Returns one sentence for each fault. Uses a connection of its own, so a controller may go on writing. */
 export function checkModel(path: string): readonly string[] {
-  const database = openReadOnly(path);
-  try {
+  return withDatabase(openReadOnly(path), (database) => {
     const integrity = database.pragma('integrity_check(10)', { simple: true });
     const structure = integrity === 'ok' ? [] : [`The structure of model.db is damaged: ${String(integrity)}.`];
     return [...structure, ...readModel(path).wrong];
-  } finally {
-    database.close();
-  }
+  });
 }
 
 /** Checks whether each entity matches its columns and its schema. */
 export function readModel(path: string): { readonly sentence: string; readonly wrong: readonly string[] } {
-  const database = openReadOnly(path);
-  try {
+  return withDatabase(openReadOnly(path), (database) => {
     if (!tableNames(database).has('entities')) return { sentence: 'no entities', wrong: [] };
     const counts = new Map<string, number>();
     const bad: string[] = [];
@@ -40,9 +36,7 @@ export function readModel(path: string): { readonly sentence: string; readonly w
       sentence,
       wrong: [`Entities whose stored data is not valid: ${bad.slice(0, namedMax).join(', ')}${more}.`],
     };
-  } finally {
-    database.close();
-  }
+  });
 }
 
 function isEntity(body: string, kind: string, id: string, name: string): boolean {

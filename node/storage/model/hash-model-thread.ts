@@ -3,7 +3,7 @@ import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort, workerData } from 'node:worker_threads';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { type HashedModel, modelHashes } from '../../model/hash.js';
-import { openReadOnly } from '../database.js';
+import { openReadOnly, withDatabase } from '../database.js';
 import { cell, command, type HashJob, type HashMessage, type ModelHash, readyMaxMs } from './hash-model.js';
 import { readerOf } from './model-store.js';
 
@@ -11,8 +11,7 @@ import { readerOf } from './model-store.js';
 const { modelPath, shared } = workerData as HashJob;
 
 function hash(): ModelHash {
-  const database = openReadOnly(modelPath);
-  try {
+  return withDatabase(openReadOnly(modelPath), (database) => {
     const model = readerOf(database);
     // This first read also opens the write-ahead log, so that beginning the transaction later takes almost no time.
     model.meta();
@@ -29,9 +28,7 @@ function hash(): ModelHash {
     if (meta === undefined) throw new QuorateError('not-a-member');
     giveWay();
     return { position: meta.position, ...modelHashes(untilAbandoned(model)) };
-  } finally {
-    database.close();
-  }
+  });
 }
 
 function untilAbandoned(model: HashedModel): HashedModel {

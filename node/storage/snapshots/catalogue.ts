@@ -3,7 +3,7 @@ import { existsSync, lstatSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { toQuorateError } from '../../../messaging/errors.js';
-import { openReadOnly } from '../database.js';
+import { openReadOnly, withDatabase } from '../database.js';
 import { sideFiles } from '../directory/files.js';
 import type { SnapshotManifest } from '../types.js';
 import { readManifest } from './inspect.js';
@@ -60,12 +60,7 @@ export function namesIn(folder: string): readonly string[] {
 /** Manifest of one file; null with a `problem` if it cannot be read. */
 export function manifestOf(path: string): Pick<CataloguedSnapshot, 'manifest' | 'problem'> {
   try {
-    const database = openReadOnly(path);
-    try {
-      return { manifest: readManifest(database, path), problem: null };
-    } finally {
-      database.close();
-    }
+    return withDatabase(openReadOnly(path), (database) => ({ manifest: readManifest(database, path), problem: null }));
   } catch (error) {
     return { manifest: null, problem: toQuorateError(error).message };
   }

@@ -11,7 +11,7 @@ import type { Entity } from '../../../messaging/schemas/model.js';
 import { type EntityDifference, entityDifferenceSchema } from '../../../messaging/schemas/router.js';
 import { byCodeUnit } from '../../model/store.js';
 import { differenceBytesMax, differenceEntitiesMax } from '../../model/transition.js';
-import { openReadOnly, translate } from '../database.js';
+import { openReadOnly, translate, withDatabase } from '../database.js';
 import type { RestoreComparison } from '../types.js';
 
 /** Each query returns the kind, name and body of the affected entities. */
@@ -64,8 +64,7 @@ export function differenceTo(modelPath: string, path: string): readonly EntityDi
 const namesMax = 100;
 
 export function compareRestore(modelPath: string, path: string): RestoreComparison {
-  const database = openReadOnly(modelPath);
-  try {
+  return withDatabase(openReadOnly(modelPath), (database) => {
     return translate(path, () => {
       database.prepare('ATTACH ? AS file').run(path);
       const count = (query: string) =>
@@ -94,9 +93,7 @@ export function compareRestore(modelPath: string, path: string): RestoreComparis
         kinds.includes('config') || kinds.includes('router') ? routersAndConfigs(database, schema) : [];
       return { differences, routers: affectedRouters(read('main'), read('file').map(withoutNext)) };
     });
-  } finally {
-    database.close();
-  }
+  });
 }
 
 export const hasReadableBody = `CASE WHEN json_valid(body) THEN json_type(body, '$.spec') = 'object' AND json_type(body, '$.tags') = 'object' END`;

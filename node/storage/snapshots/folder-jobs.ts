@@ -2,10 +2,10 @@
  * The jobs of the child process that accesses a backup folder (see `backup-folder.ts`). Any call here may block
  * forever.
  */
-import { closeSync, fsyncSync, openSync, readSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { fsyncSync, openSync, readSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { toQuorateError, type WireError } from '../../../messaging/errors.js';
-import { syncFolder } from '../../../messaging/util/atomic-file.js';
+import { syncFolder, withDescriptor } from '../../../messaging/util/atomic-file.js';
 import { makeDirectory } from '../../../messaging/util/make-directory.js';
 import { sizeOf } from '../directory/files.js';
 import { listSnapshots, manifestOf, namesIn } from './catalogue.js';
@@ -66,12 +66,9 @@ export const folderJobs = {
   /** Returns a chunk of a file, in base64. */
   read(folder: string, name: string, offset: number, bytesMax: number): string {
     const buffer = Buffer.allocUnsafe(bytesMax);
-    const file = openSync(join(folder, name), 'r');
-    try {
-      return buffer.toString('base64', 0, readSync(file, buffer, 0, bytesMax, offset));
-    } finally {
-      closeSync(file);
-    }
+    return withDescriptor(openSync(join(folder, name), 'r'), (file) =>
+      buffer.toString('base64', 0, readSync(file, buffer, 0, bytesMax, offset)),
+    );
   },
 
   remove: (folder: string, name: string): void => rmSync(join(folder, name), { force: true }),
@@ -81,22 +78,16 @@ export type FolderJobs = typeof folderJobs;
 
 function copy(source: string, target: string): void {
   const buffer = Buffer.allocUnsafe(copyBytes);
-  const from = openSync(source, 'r');
-  try {
-    const to = openSync(target, 'wx', 0o644);
-    try {
+  withDescriptor(openSync(source, 'r'), (from) => {
+    withDescriptor(openSync(target, 'wx', 0o644), (to) => {
       for (let count = readSync(from, buffer); count > 0; count = readSync(from, buffer)) {
         progress(count);
         writeFileSync(to, buffer.subarray(0, count));
       }
       progress(sizeOf(source));
       fsyncSync(to);
-    } finally {
-      closeSync(to);
-    }
-  } finally {
-    closeSync(from);
-  }
+    });
+  });
 }
 
 async function perform([job, ...given]: readonly [keyof FolderJobs, ...unknown[]]): Promise<void> {

@@ -20,6 +20,7 @@ import {
   schemaVersionOf,
   tableNames,
   toStorageError,
+  withDatabase,
 } from '../database.js';
 import { sha256OfFile, sizeOf } from '../directory/files.js';
 import { hashContents } from '../model/content-hash.js';
@@ -115,14 +116,11 @@ export function inspectSnapshot(path: string, name = path): SnapshotFile {
   try {
     // Hash the file before SQLite opens it.
     const sha256 = sha256OfFile(path);
-    const database = openReadOnly(path);
-    try {
+    return withDatabase(openReadOnly(path), (database) => {
       const manifest = verify(database, name);
       const predecessors = predecessorsOf(database);
       return { path, sizeBytes: sizeOf(path), sha256, manifest, ...(predecessors.length > 0 && { predecessors }) };
-    } finally {
-      database.close();
-    }
+    });
   } catch (error) {
     if (isVerdictOnFile(error)) throw error;
     // These errors are caused by the host, so they must not be reported as damage to the file.
@@ -163,13 +161,10 @@ function verifyStructure(database: Connection, name: string): void {
 
 /** Completes the verification of a new snapshot, whose checksums were just computed by reading the file. */
 export function verifyNewSnapshot(path: string): void {
-  const database = openReadOnly(path);
-  try {
+  withDatabase(openReadOnly(path), (database) => {
     verifyStructure(database, path);
     readManifest(database, path);
-  } finally {
-    database.close();
-  }
+  });
 }
 
 /** Reads only the manifest, which has its own checksum. */

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { QuorateError } from '../../../messaging/errors.js';
 import { renameDurably, syncFile } from '../../../messaging/util/atomic-file.js';
-import { openReadOnly, schemaVersionOf, translate } from '../database.js';
+import { openReadOnly, schemaVersionOf, translate, withDatabase } from '../database.js';
 import { removeDatabase, sha256OfFile, sizeOf } from '../directory/files.js';
 import { hashContents } from '../model/content-hash.js';
 import { Database } from '../sqlite.js';
@@ -43,17 +43,11 @@ export function writeSnapshot(copyTo: (path: string) => void, path: string, auth
 
 /** Copies the model in one read transaction, so that the copy is consistent, however long the copying takes. */
 export function copyModel(modelPath: string, path: string): void {
-  const source = openReadOnly(modelPath);
-  try {
-    translate(path, () => source.prepare('VACUUM INTO ?').run(path));
-  } finally {
-    source.close();
-  }
+  withDatabase(openReadOnly(modelPath), (source) => translate(path, () => source.prepare('VACUUM INTO ?').run(path)));
 }
 
 function sealCopy(path: string, author: SnapshotAuthor): SnapshotManifest {
-  const copy = new Database(path);
-  try {
+  return withDatabase(new Database(path), (copy) => {
     const meta = metaOf(copy);
     if (meta === undefined)
       throw new QuorateError('invalid-request', 'The model is blank, so no snapshot can be created.');
@@ -67,7 +61,5 @@ function sealCopy(path: string, author: SnapshotAuthor): SnapshotManifest {
     };
     writeManifest(copy, manifest);
     return manifest;
-  } finally {
-    copy.close();
-  }
+  });
 }
