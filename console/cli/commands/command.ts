@@ -87,13 +87,18 @@ interface CommandText {
   readonly readsHostConfig?: boolean;
 }
 
-export interface CommandDefinition<Settings extends SettingTable, Arguments extends ArgumentTable> extends CommandText {
+export interface CommandDefinition<
+  Settings extends SettingTable,
+  Arguments extends ArgumentTable,
+  Extra extends unknown[] = [],
+> extends CommandText {
   readonly settings: Settings;
   readonly args?: Arguments;
   /** Returns the exit code if it is not 0. */
   run(
     context: CommandContext,
     given: SettingValues<Settings> & ArgumentValues<Arguments>,
+    ...extra: Extra
   ): Promise<ExitCode> | Promise<void>;
 }
 

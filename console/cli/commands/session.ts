@@ -9,9 +9,15 @@ import { subjectsOf } from '../../../messaging/subjects.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
 import { listed } from '../../../messaging/util/words.js';
 import type { clientSettings, connectionSettings } from '../config/common.js';
-import type { SettingValues } from '../config/setting.js';
+import type { SettingTable, SettingValues } from '../config/setting.js';
 import { refuseWrongName } from '../output/confirm.js';
-import type { CommandContext } from './command.js';
+import {
+  type ArgumentTable,
+  type Command,
+  type CommandContext,
+  type CommandDefinition,
+  defineCommand,
+} from './command.js';
 
 export interface Session {
   readonly client: ApiClient;
@@ -20,6 +26,21 @@ export interface Session {
 
 export type ClientSettings = SettingValues<typeof clientSettings>;
 export type ConnectionSettings = SettingValues<typeof connectionSettings>;
+
+/** Defines a command that does all its work in one session. */
+export function defineSessionCommand<
+  const Settings extends SettingTable & typeof clientSettings,
+  const Arguments extends ArgumentTable = Record<never, never>,
+>(definition: CommandDefinition<Settings, Arguments, [session: Session]>): Command {
+  // The settings include those of a client, but TypeScript cannot infer that for their values.
+  const run: CommandDefinition<Settings, Arguments>['run'] = (context, given) =>
+    withSession(
+      context,
+      given as ClientSettings,
+      async (session) => (await definition.run(context, given, session)) ?? 0,
+    );
+  return defineCommand({ ...definition, run });
+}
 
 /** Connects, runs `work`, and closes the connection, also after an error or an interruption. */
 export async function withSession<T>(

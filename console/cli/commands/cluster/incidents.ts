@@ -11,12 +11,11 @@ import { pastTime } from '../../config/setting.js';
 import { printedColumns } from '../../output/shared-columns.js';
 import { tableLines } from '../../output/table.js';
 import { printList, type Shown } from '../../output/watch.js';
-import { defineCommand } from '../command.js';
-import { withSession } from '../session.js';
+import { defineSessionCommand } from '../session.js';
 
 const sinceDefaultMs = 7 * 24 * 3_600_000;
 
-export const incidentsCommand = defineCommand({
+export const incidentsCommand = defineSessionCommand({
   path: ['incidents'],
   summary: 'Show what went wrong, for how long, and why',
   description:
@@ -42,24 +41,21 @@ export const incidentsCommand = defineCommand({
     { comment: 'Why did writes stop an hour ago?', line: 'quorate incidents --since 2h' },
     { comment: 'Everything that happened then', line: 'quorate events --since 2h --until 1h' },
   ],
-  async run(context, given) {
-    return withSession(context, given, async ({ client }) => {
-      const { out } = context;
-      const since = given.since ?? Date.now() - sinceDefaultMs;
-      const show = async (): Promise<Shown> => {
-        const json = await readIncidents(client, { since, until: given.until });
-        const { incidents, keptSince } = json;
-        const notes =
-          keptSince !== null && keptSince > since ? [`The history begins at ${formatTime(keptSince)}.`] : [];
-        const columns = printedColumns(out, incidentColumns, { now: Date.now() });
-        if (incidents.length > 0) return { json, lines: tableLines(out, incidents, columns), notes };
-        return {
-          json,
-          lines: [],
-          notes: [`No incident since ${formatTime(Math.max(since, keptSince ?? since))}.`, ...notes],
-        };
+  async run(context, given, { client }) {
+    const { out } = context;
+    const since = given.since ?? Date.now() - sinceDefaultMs;
+    const show = async (): Promise<Shown> => {
+      const json = await readIncidents(client, { since, until: given.until });
+      const { incidents, keptSince } = json;
+      const notes = keptSince !== null && keptSince > since ? [`The history begins at ${formatTime(keptSince)}.`] : [];
+      const columns = printedColumns(out, incidentColumns, { now: Date.now() });
+      if (incidents.length > 0) return { json, lines: tableLines(out, incidents, columns), notes };
+      return {
+        json,
+        lines: [],
+        notes: [`No incident since ${formatTime(Math.max(since, keptSince ?? since))}.`, ...notes],
       };
-      await printList(context, given, show, 'Reading the history');
-    });
+    };
+    await printList(context, given, show, 'Reading the history');
   },
 });

@@ -20,7 +20,7 @@ import { printedColumns } from '../../output/shared-columns.js';
 import { tableLines } from '../../output/table.js';
 import { printList, type Shown } from '../../output/watch.js';
 import { always, argument, defineCommand, defineGroup, inTarget } from '../command.js';
-import { withSession } from '../session.js';
+import { defineSessionCommand, withSession } from '../session.js';
 import { listSnapshots, type SnapshotList } from './list-snapshots.js';
 
 /** Timeout for writing or reading a whole snapshot. Either takes half a minute for a million entities. */
@@ -35,7 +35,7 @@ export const snapshotGroup = defineGroup({
   ],
 });
 
-export const snapshotCreateCommand = defineCommand({
+export const snapshotCreateCommand = defineSessionCommand({
   path: ['snapshot', 'create'],
   summary: "Write a snapshot to a file on a controller's machine",
   description:
@@ -61,30 +61,28 @@ export const snapshotCreateCommand = defineCommand({
       line: 'quorate snapshot create --node ctrl2 --name before-upgrade.db',
     },
   ],
-  async run(context, given) {
-    return withSession(context, given, async ({ client }) => {
-      const { out } = context;
-      const node = given.node ?? (await readCluster(client, given.cluster)).rows.find((row) => row.leads)?.id;
-      if (node === undefined)
-        throw new QuorateError('no-leader', 'the cluster has no leader', {
-          remedy: 'Name the controller that should write it: --node ID.',
-        });
-      const made = await out.during(
-        `Writing a snapshot on ${node}`,
-        client.request('snapshot.create', { name: given.name }, { node, timeoutMs: wholeFileMaxMs }),
+  async run(context, given, { client }) {
+    const { out } = context;
+    const node = given.node ?? (await readCluster(client, given.cluster)).rows.find((row) => row.leads)?.id;
+    if (node === undefined)
+      throw new QuorateError('no-leader', 'the cluster has no leader', {
+        remedy: 'Name the controller that should write it: --node ID.',
+      });
+    const made = await out.during(
+      `Writing a snapshot on ${node}`,
+      client.request('snapshot.create', { name: given.name }, { node, timeoutMs: wholeFileMaxMs }),
+    );
+    if (out.json) out.printJson({ node, ...made });
+    else {
+      out.print(
+        `${made.path}  ${out.style('dim', `on ${node}${inTarget(context)}, ${formatBytes(made.sizeBytes)}, position ${formatPosition(made.position)}`)}`,
       );
-      if (out.json) out.printJson({ node, ...made });
-      else {
-        out.print(
-          `${made.path}  ${out.style('dim', `on ${node}${inTarget(context)}, ${formatBytes(made.sizeBytes)}, position ${formatPosition(made.position)}`)}`,
-        );
-        out.print(`sha256 ${made.sha256}`);
-      }
-    });
+      out.print(`sha256 ${made.sha256}`);
+    }
   },
 });
 
-export const snapshotListCommand = defineCommand({
+export const snapshotListCommand = defineSessionCommand({
   path: ['snapshot', 'list'],
   summary: 'List the snapshots on the controllers',
   description:
@@ -101,31 +99,29 @@ export const snapshotListCommand = defineCommand({
       line: 'quorate snapshot list --json | jq -r \'.snapshots[0] | .node + " " + .path\'',
     },
   ],
-  async run(context, given) {
-    return withSession(context, given, async ({ client }) => {
-      const { out } = context;
-      let problems: readonly string[] = [];
-      const show = async (): Promise<Shown> => {
-        const asked =
-          given.node !== undefined
-            ? [given.node]
-            : (await readCluster(client, given.cluster)).rows.filter((row) => row.record !== null).map((row) => row.id);
-        if (asked.length === 0) throw new QuorateError('no-responders');
-        const json = await listSnapshots(client, asked);
-        problems = problemsOf(json);
-        const lines =
-          json.snapshots.length === 0 ? [] : tableLines(out, json.snapshots, printedColumns(out, listColumns, null));
-        return {
-          json,
-          lines,
-          notes: [...(lines.length === 0 ? ['No snapshots were found.'] : []), ...(given.watch ? problems : [])],
-        };
+  async run(context, given, { client }) {
+    const { out } = context;
+    let problems: readonly string[] = [];
+    const show = async (): Promise<Shown> => {
+      const asked =
+        given.node !== undefined
+          ? [given.node]
+          : (await readCluster(client, given.cluster)).rows.filter((row) => row.record !== null).map((row) => row.id);
+      if (asked.length === 0) throw new QuorateError('no-responders');
+      const json = await listSnapshots(client, asked);
+      problems = problemsOf(json);
+      const lines =
+        json.snapshots.length === 0 ? [] : tableLines(out, json.snapshots, printedColumns(out, listColumns, null));
+      return {
+        json,
+        lines,
+        notes: [...(lines.length === 0 ? ['No snapshots were found.'] : []), ...(given.watch ? problems : [])],
       };
-      await printList(context, given, show, 'Asking the controllers');
-      if (given.watch) return 0;
-      for (const problem of problems) out.warn(problem);
-      return problems.length > 0 ? 1 : 0;
-    });
+    };
+    await printList(context, given, show, 'Asking the controllers');
+    if (given.watch) return 0;
+    for (const problem of problems) out.warn(problem);
+    return problems.length > 0 ? 1 : 0;
   },
 });
 

@@ -16,13 +16,13 @@ import { glyphs } from '../../../presentation/tones.js';
 import { clientSettings, watchSetting } from '../../config/common.js';
 import { type Output, styleOf } from '../../output/output.js';
 import { watch } from '../../output/watch.js';
-import { type CommandContext, defineCommand, followUp } from '../command.js';
+import { type CommandContext, followUp } from '../command.js';
 import { verboseSetting } from '../operations/verbose.js';
 import { rolloutCommand } from '../rollout/follow.js';
-import { withSession } from '../session.js';
+import { defineSessionCommand } from '../session.js';
 import { memberLines } from './member-table.js';
 
-export const statusCommand = defineCommand({
+export const statusCommand = defineSessionCommand({
   path: ['status'],
   summary: 'Show the health of the cluster, the reasons for it, and the members',
   description: 'Exit code 0: healthy, possibly with warnings. 1: something needs attention now, such as a lost quorum.',
@@ -39,25 +39,23 @@ export const statusCommand = defineCommand({
     { comment: 'Refresh every second', line: 'quorate status --watch' },
     { comment: 'In a script: is it healthy?', line: 'quorate status --json | jq -e \'.health.level == "ok"\'' },
   ],
-  async run(context, given) {
-    return withSession(context, given, async ({ client, connection }) => {
-      const { out, signal } = context;
-      if (given.watch) {
-        const follower = await followCluster(client, connection, given.cluster);
-        const show = async () => {
-          const view = follower.view();
-          return shown(context, view, await askLeader(client, view), given.verbose);
-        };
-        await watch(out, { signal, show });
-        follower.stop();
-        return 0;
-      }
-      const view = await out.during('Asking the controllers', readCluster(client, given.cluster));
-      const { json, lines } = shown(context, view, await askLeader(client, view), given.verbose);
-      if (out.json) out.printJson(json);
-      else out.print(lines.join('\n'));
-      return view.health.level === 'bad' ? 1 : 0;
-    });
+  async run(context, given, { client, connection }) {
+    const { out, signal } = context;
+    if (given.watch) {
+      const follower = await followCluster(client, connection, given.cluster);
+      const show = async () => {
+        const view = follower.view();
+        return shown(context, view, await askLeader(client, view), given.verbose);
+      };
+      await watch(out, { signal, show });
+      follower.stop();
+      return 0;
+    }
+    const view = await out.during('Asking the controllers', readCluster(client, given.cluster));
+    const { json, lines } = shown(context, view, await askLeader(client, view), given.verbose);
+    if (out.json) out.printJson(json);
+    else out.print(lines.join('\n'));
+    return view.health.level === 'bad' ? 1 : 0;
   },
 });
 

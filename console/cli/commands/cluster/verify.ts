@@ -10,10 +10,10 @@ import { readCluster } from '../../../admin/cluster-view.js';
 import { listed } from '../../../presentation/format.js';
 import { clientSettings, setting, switchSetting, yesSetting } from '../../config/common.js';
 import { durationMs } from '../../config/setting.js';
-import { type CommandContext, defineCommand } from '../command.js';
-import { withSession } from '../session.js';
+import type { CommandContext } from '../command.js';
+import { defineSessionCommand } from '../session.js';
 
-export const verifyCommand = defineCommand({
+export const verifyCommand = defineSessionCommand({
   path: ['verify'],
   summary: 'Compare the models of all members',
   description:
@@ -37,61 +37,59 @@ export const verifyCommand = defineCommand({
     { comment: 'Do they agree?', line: 'quorate verify' },
     { comment: 'In a script: list the members in the minority', line: "quorate verify --json | jq -r '.differing[]'" },
   ],
-  async run(context, given) {
-    return withSession(context, given, async ({ client }) => {
-      const { out, signal } = context;
-      const view = await out.during('Asking the controllers', readCluster(client, given.cluster));
-      const members = view.rows.filter((row) => row.membership !== 'none');
-      if (members.length === 0) throw new QuorateError('no-responders');
-      const compared = await out.during(
-        'Hashing the models of the members',
-        compareModels(
-          client,
-          members.map((row) => row.id),
-          { timeoutMs: given.timeoutMs, signal },
-        ),
-      );
-      const { missing } = compared;
-      const { agreeing, differing } = minorityOf(compared);
-      const agree =
-        compared.groups.length === 1 && (compared.groups[0]?.nodes.length ?? 0) > Math.min(1, members.length - 1);
-      // Ask the leader to compare the models too, so that it raises or clears the alarm for differing models.
-      const isAlarmed = view.rows.some(({ record }) =>
-        record?.status.alarms.some(({ code }) => code === 'model-differs'),
-      );
-      if (compared.groups.length > 1 || (agree && isAlarmed))
-        await client
-          .request('model.compare', {})
-          .catch((error: unknown) => out.warn(`the leader could not be notified: ${toQuorateError(error).message}`));
-      if (given.acknowledge && agree) await acknowledge(context, client, members, compared);
-      if (out.json) {
-        out.printJson({ agree, position: compared.position, groups: compared.groups, agreeing, differing, missing });
-        return agree ? 0 : 1;
-      }
-      const at = formatPosition(compared.position);
-      for (const { node, reason } of missing) out.warn(`${node} was not compared: ${reason}`);
-      if (agree) {
-        const [group] = compared.groups;
-        const nodes = group?.nodes ?? [];
-        const said = nodes.length > 1 ? 'hold the same model' : 'is the only member: there is nothing to compare';
-        out.print(`${out.style('good', '✔')} ${listed(nodes)} ${said} at ${at}`);
-        out.print(`  ${out.style('dim', `sha256 ${group?.sha256}`)}`);
-        return 0;
-      }
-      if (compared.groups.length < 2) {
-        throw new QuorateError('operation-failed', 'fewer than two members were at the same position', {
-          remedy: 'See which members are unreachable or behind with `quorate members`, then try again.',
-        });
-      }
-      out.print(`${out.style('bad', '✖')} the models differ at ${at}`);
-      for (const { nodes, sha256 } of compared.groups)
-        out.print(`  ${nodes.join(', ')}  ${out.style('dim', `sha256 ${sha256}`)}`);
-      throw new QuorateError('models-differ', differenceSentence(agreeing, differing), {
-        remedy:
-          agreeing.length === 0
-            ? undefined
-            : `Save that model, which may hold writes that the others lost: \`quorate snapshot create ${shellOption('node', differing[0] ?? 'ID')}\`. Then start a blank controller under a new id, NEW, and replace the member with it: ${listed(differing.map((id) => `\`quorate members replace ${shellOperands([id, 'NEW'])}\``))}.`,
+  async run(context, given, { client }) {
+    const { out, signal } = context;
+    const view = await out.during('Asking the controllers', readCluster(client, given.cluster));
+    const members = view.rows.filter((row) => row.membership !== 'none');
+    if (members.length === 0) throw new QuorateError('no-responders');
+    const compared = await out.during(
+      'Hashing the models of the members',
+      compareModels(
+        client,
+        members.map((row) => row.id),
+        { timeoutMs: given.timeoutMs, signal },
+      ),
+    );
+    const { missing } = compared;
+    const { agreeing, differing } = minorityOf(compared);
+    const agree =
+      compared.groups.length === 1 && (compared.groups[0]?.nodes.length ?? 0) > Math.min(1, members.length - 1);
+    // Ask the leader to compare the models too, so that it raises or clears the alarm for differing models.
+    const isAlarmed = view.rows.some(({ record }) =>
+      record?.status.alarms.some(({ code }) => code === 'model-differs'),
+    );
+    if (compared.groups.length > 1 || (agree && isAlarmed))
+      await client
+        .request('model.compare', {})
+        .catch((error: unknown) => out.warn(`the leader could not be notified: ${toQuorateError(error).message}`));
+    if (given.acknowledge && agree) await acknowledge(context, client, members, compared);
+    if (out.json) {
+      out.printJson({ agree, position: compared.position, groups: compared.groups, agreeing, differing, missing });
+      return agree ? 0 : 1;
+    }
+    const at = formatPosition(compared.position);
+    for (const { node, reason } of missing) out.warn(`${node} was not compared: ${reason}`);
+    if (agree) {
+      const [group] = compared.groups;
+      const nodes = group?.nodes ?? [];
+      const said = nodes.length > 1 ? 'hold the same model' : 'is the only member: there is nothing to compare';
+      out.print(`${out.style('good', '✔')} ${listed(nodes)} ${said} at ${at}`);
+      out.print(`  ${out.style('dim', `sha256 ${group?.sha256}`)}`);
+      return 0;
+    }
+    if (compared.groups.length < 2) {
+      throw new QuorateError('operation-failed', 'fewer than two members were at the same position', {
+        remedy: 'See which members are unreachable or behind with `quorate members`, then try again.',
       });
+    }
+    out.print(`${out.style('bad', '✖')} the models differ at ${at}`);
+    for (const { nodes, sha256 } of compared.groups)
+      out.print(`  ${nodes.join(', ')}  ${out.style('dim', `sha256 ${sha256}`)}`);
+    throw new QuorateError('models-differ', differenceSentence(agreeing, differing), {
+      remedy:
+        agreeing.length === 0
+          ? undefined
+          : `Save that model, which may hold writes that the others lost: \`quorate snapshot create ${shellOption('node', differing[0] ?? 'ID')}\`. Then start a blank controller under a new id, NEW, and replace the member with it: ${listed(differing.map((id) => `\`quorate members replace ${shellOperands([id, 'NEW'])}\``))}.`,
     });
   },
 });

@@ -28,7 +28,7 @@ import { checkCreations, overrideSetting, PolicyCheck } from '../rollout/policy-
 import { rollOutEdits, stagingOfEdits } from '../rollout/staged-edits.js';
 import { stageSettings } from '../rollout/stages.js';
 import { prepareWait, type WaitSettings, waitForRouters, waitSettings } from '../routers/wait.js';
-import { type Session, withSession } from '../session.js';
+import { defineSessionCommand, type Session, withSession } from '../session.js';
 import { getEntity, kindArgument, kinds, refArgument, type Written } from './model.js';
 import { mergedData, parseSets, parseTags, readFiles, setsWithinData, unquotedInSets } from './model-input.js';
 import { type PrecheckOptions, precheckCreates, precheckUpdates, type Update, warnOfUnquoted } from './precheck.js';
@@ -231,7 +231,7 @@ async function editOf(
   return { kind, id: entity.id, name: entity.name, version, patch };
 }
 
-export const modelEditCommand = defineCommand({
+export const modelEditCommand = defineSessionCommand({
   path: ['model', 'edit'],
   summary: 'Change an entity in your editor',
   description:
@@ -240,37 +240,35 @@ export const modelEditCommand = defineCommand({
   args: { kind: kindArgument, ref: refArgument },
   settings: { requestId: requestIdSetting, ...stageSettings, ...waitSettings, ...clientSettings, yes: yesSetting },
   examples: [{ comment: 'With nano', line: 'EDITOR=nano quorate model edit service web' }],
-  async run(context, given) {
-    return withSession(context, given, async ({ client }) => {
-      const readCheck = () => PolicyCheck.read(context, client, given, [given]);
-      // Refuse wrong flags before the editor opens.
-      stagingOfEdits(given, [given], (await readCheck()).policy);
-      const { entity } = await context.out.during('Asking the leader', getEntity(client, given.kind, given.ref));
-      const report = await reporter(context, client, given, 1);
-      const before = entityYaml(entity);
-      const after = await editText(before, `${given.kind}-${entity.id}.yaml`, context.env);
-      if (after === before) {
-        context.out.note('Nothing was changed.');
-        return;
-      }
-      const [document, second] = parseDocuments(after, 'the edited file');
-      if (document === undefined) return;
-      if (second !== undefined)
-        throw usageError(
-          `the edited file:${second.line}: a second entity begins here`,
-          'Use `quorate apply -f FILE` for several entities.',
-        );
-      await warnOfUnquoted(context.out, client, document.unquoted, document.spec ?? {});
-      const patch = patchOf(entity, document);
-      const { kind, id } = entity;
-      const hasAborted = await abortForEdits(context, client, given, async () => [{ ...entity, patch }]);
-      const version = hasAborted ? undefined : entity.version;
-      const check = await readCheck();
-      const staging = stagingOfEdits(given, [given], check.policy);
-      if (staging !== null && (await rollOutEdits(context, client, [{ kind, id, version, patch }], staging))) return;
-      await check.ofWrites([{ type: 'updated', kind, id, patch }]);
-      await report('updated', await client.request('model.update', { kind, id, version, patch }));
-    });
+  async run(context, given, { client }) {
+    const readCheck = () => PolicyCheck.read(context, client, given, [given]);
+    // Refuse wrong flags before the editor opens.
+    stagingOfEdits(given, [given], (await readCheck()).policy);
+    const { entity } = await context.out.during('Asking the leader', getEntity(client, given.kind, given.ref));
+    const report = await reporter(context, client, given, 1);
+    const before = entityYaml(entity);
+    const after = await editText(before, `${given.kind}-${entity.id}.yaml`, context.env);
+    if (after === before) {
+      context.out.note('Nothing was changed.');
+      return;
+    }
+    const [document, second] = parseDocuments(after, 'the edited file');
+    if (document === undefined) return;
+    if (second !== undefined)
+      throw usageError(
+        `the edited file:${second.line}: a second entity begins here`,
+        'Use `quorate apply -f FILE` for several entities.',
+      );
+    await warnOfUnquoted(context.out, client, document.unquoted, document.spec ?? {});
+    const patch = patchOf(entity, document);
+    const { kind, id } = entity;
+    const hasAborted = await abortForEdits(context, client, given, async () => [{ ...entity, patch }]);
+    const version = hasAborted ? undefined : entity.version;
+    const check = await readCheck();
+    const staging = stagingOfEdits(given, [given], check.policy);
+    if (staging !== null && (await rollOutEdits(context, client, [{ kind, id, version, patch }], staging))) return;
+    await check.ofWrites([{ type: 'updated', kind, id, patch }]);
+    await report('updated', await client.request('model.update', { kind, id, version, patch }));
   },
 });
 

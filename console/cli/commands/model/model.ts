@@ -24,7 +24,7 @@ import { printedColumns } from '../../output/shared-columns.js';
 import { type Column, tableLines } from '../../output/table.js';
 import { printList, type Shown } from '../../output/watch.js';
 import { argument, defineCommand, defineGroup, usageError } from '../command.js';
-import { withSession } from '../session.js';
+import { defineSessionCommand, withSession } from '../session.js';
 import { tagColumnsOf, tagColumnsSetting } from './tag-columns.js';
 
 export type Written = ApiResult<'model.create'>;
@@ -199,7 +199,7 @@ function columns(out: Output, labels: readonly string[]): readonly Column<Entity
   return printedColumns(out, shown, undefined);
 }
 
-export const modelGetCommand = defineCommand({
+export const modelGetCommand = defineSessionCommand({
   path: ['model', 'get'],
   summary: 'Show one entity, as YAML',
   args: { kind: kindArgument, ref: refArgument },
@@ -208,13 +208,11 @@ export const modelGetCommand = defineCommand({
     { comment: 'By name or by id', line: 'quorate model get service web' },
     { comment: 'Into a file, to be edited and used for an update', line: 'quorate model get service web > web.yaml' },
   ],
-  async run(context, given) {
-    return withSession(context, given, async ({ client }) => {
-      const { out } = context;
-      const found = await out.during('Asking the leader', getEntity(client, given.kind, given.ref, given.stale));
-      if (out.json) out.printJson(found);
-      else out.print(entityYaml(found.entity).trimEnd());
-    });
+  async run(context, given, { client }) {
+    const { out } = context;
+    const found = await out.during('Asking the leader', getEntity(client, given.kind, given.ref, given.stale));
+    if (out.json) out.printJson(found);
+    else out.print(entityYaml(found.entity).trimEnd());
   },
 });
 

@@ -12,13 +12,13 @@ import type { Output } from '../../output/output.js';
 import { watch } from '../../output/watch.js';
 import { memberLines } from '../cluster/member-table.js';
 import { always, argument, defineCommand } from '../command.js';
-import { type Session, withSession } from '../session.js';
+import { defineSessionCommand, type Session } from '../session.js';
 import { understoodSettings } from './confirm-flags.js';
 import { operationSettings, runOperation } from './operation-flow.js';
 
 type Committed = ApiResult<'members.list'>;
 
-export const membersCommand = defineCommand({
+export const membersCommand = defineSessionCommand({
   path: ['members'],
   summary: 'List the members of the cluster; join, remove, replace, promote, demote, transfer',
   description:
@@ -33,25 +33,23 @@ export const membersCommand = defineCommand({
       line: 'quorate members --json | jq -r \'.members[] | select(.role == "voter").id\'',
     },
   ],
-  async run(context, given) {
-    return withSession(context, given, async (session) => {
-      const { out, signal } = context;
-      if (given.watch) {
-        const follower = await followCluster(session.client, session.connection, given.cluster);
-        await watch(out, { signal, show: async () => show(out, follower.view(), await committed(session, 500)) });
-        follower.stop();
-        return 0;
-      }
-      const [view, known] = await out.during(
-        'Asking the controllers',
-        Promise.all([readCluster(session.client, given.cluster), committed(session, given.timeoutMs)]),
-      );
-      if (known instanceof Error && view.rows.length === 0) throw known;
-      const { json, lines } = show(out, view, known);
-      if (out.json) out.printJson(json);
-      else out.print(lines.join('\n'));
-      return known instanceof Error ? 1 : 0;
-    });
+  async run(context, given, session) {
+    const { out, signal } = context;
+    if (given.watch) {
+      const follower = await followCluster(session.client, session.connection, given.cluster);
+      await watch(out, { signal, show: async () => show(out, follower.view(), await committed(session, 500)) });
+      follower.stop();
+      return 0;
+    }
+    const [view, known] = await out.during(
+      'Asking the controllers',
+      Promise.all([readCluster(session.client, given.cluster), committed(session, given.timeoutMs)]),
+    );
+    if (known instanceof Error && view.rows.length === 0) throw known;
+    const { json, lines } = show(out, view, known);
+    if (out.json) out.printJson(json);
+    else out.print(lines.join('\n'));
+    return known instanceof Error ? 1 : 0;
   },
 });
 

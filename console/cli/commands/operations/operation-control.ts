@@ -6,13 +6,13 @@ import { isFinished, resumptionSentences, titleOf } from '../../../presentation/
 import { clientSettings } from '../../config/common.js';
 import { confirm } from '../../output/confirm.js';
 import { planLines } from '../../output/operation-lines.js';
-import { always, type CommandContext, defineCommand, inTarget } from '../command.js';
-import { withSession } from '../session.js';
+import { always, type CommandContext, inTarget } from '../command.js';
+import { defineSessionCommand } from '../session.js';
 import { understoodSettings } from './confirm-flags.js';
 import { confirmPlan, detached, followOperation, operationArgument, operationSettings } from './operation-flow.js';
 import { getOperation } from './operations.js';
 
-export const operationCancelCommand = defineCommand({
+export const operationCancelCommand = defineSessionCommand({
   path: ['operations', 'cancel'],
   summary: 'Cancel an operation, and undo what it has done',
   description:
@@ -27,36 +27,34 @@ export const operationCancelCommand = defineCommand({
       line: 'quorate operations cancel $(quorate operations --json | jq -r \'.operations[] | select(.state == "running").id\')',
     },
   ],
-  async run(context, given) {
+  async run(context, given, session) {
     const { out, signal } = context;
-    return withSession(context, given, async (session) => {
-      const wanted = await out.during('Asking the leader', getOperation(session.client, given.id));
-      const { id } = wanted;
-      if (given.dryRun) {
-        if (out.json) out.printJson(wanted);
-        else out.print([...cancelLines(context, wanted), 'Nothing was changed (--dry-run).'].join('\n'));
-        return 0;
-      }
-      await refuseReadOnly(session.connection, given);
-      // Only an operator at a terminal is asked to confirm, so that existing scripts keep working without --yes.
-      if (!given.yes && out.canAsk && !isFinished(wanted)) {
-        out.note(cancelLines(context, wanted).join('\n'));
-        const purpose = `cancel it${inTarget(context)}`;
-        await confirm(out, {
-          action: 'cancel',
-          word: wanted.parameters.workflow,
-          released: 'cancel',
-          purpose,
-          yes: false,
-          signal,
-        });
-      }
-      const cancelled = session.client.request('operation.cancel', { id }, { signal });
-      const operation = await out.during('Asking the leader', cancelled);
-      if (given.detach) return detached(context, operation);
-      out.note(`${out.style('bold', `Cancel: ${titleOf(operation)}`)}${inTarget(context)}`);
-      return followOperation(context, session, operation, 'cancelled');
-    });
+    const wanted = await out.during('Asking the leader', getOperation(session.client, given.id));
+    const { id } = wanted;
+    if (given.dryRun) {
+      if (out.json) out.printJson(wanted);
+      else out.print([...cancelLines(context, wanted), 'Nothing was changed (--dry-run).'].join('\n'));
+      return 0;
+    }
+    await refuseReadOnly(session.connection, given);
+    // Only an operator at a terminal is asked to confirm, so that existing scripts keep working without --yes.
+    if (!given.yes && out.canAsk && !isFinished(wanted)) {
+      out.note(cancelLines(context, wanted).join('\n'));
+      const purpose = `cancel it${inTarget(context)}`;
+      await confirm(out, {
+        action: 'cancel',
+        word: wanted.parameters.workflow,
+        released: 'cancel',
+        purpose,
+        yes: false,
+        signal,
+      });
+    }
+    const cancelled = session.client.request('operation.cancel', { id }, { signal });
+    const operation = await out.during('Asking the leader', cancelled);
+    if (given.detach) return detached(context, operation);
+    out.note(`${out.style('bold', `Cancel: ${titleOf(operation)}`)}${inTarget(context)}`);
+    return followOperation(context, session, operation, 'cancelled');
   },
 });
 
@@ -69,7 +67,7 @@ function cancelLines(context: CommandContext, operation: OperationView): readonl
   ];
 }
 
-export const operationResumeCommand = defineCommand({
+export const operationResumeCommand = defineSessionCommand({
   path: ['operations', 'resume'],
   summary: 'Resume an operation that has failed',
   description:
@@ -81,27 +79,25 @@ export const operationResumeCommand = defineCommand({
     { comment: 'How would it continue?', line: 'quorate operations resume op-1f3a --dry-run' },
     { comment: 'Resume it, after a typed confirmation', line: 'quorate operations resume op-1f3a' },
   ],
-  async run(context, given) {
+  async run(context, given, session) {
     const { out, signal } = context;
-    return withSession(context, given, async (session) => {
-      const { id } = await out.during('Asking the leader', getOperation(session.client, given.id));
-      const plan = await out.during('Running the checks', session.client.request('operation.plan-resume', { id }));
-      const mayRun = plan.mayRun ? resumptionSentences[plan.how] : 'It cannot continue; nothing was changed.';
-      if (given.dryRun) {
-        if (out.json) out.printJson(plan);
-        else out.print([...planLines(out, plan, inTarget(context), given), mayRun].join('\n'));
-        return plan.mayRun ? 0 : 1;
-      }
-      await refuseReadOnly(session.connection, given);
-      const resume = async (confirmed?: ConfirmedPlan) => {
-        await recheckForOlderLeader(session.client, { id, confirmed }, given.timeoutMs);
-        return session.client.request('operation.resume', { id, confirmed }, { signal });
-      };
-      const operation = await (plan.how === 'none'
-        ? out.during('Asking the leader', resume())
-        : confirmPlan(context, given, plan, (_, confirmed) => resume(confirmed)));
-      if (given.detach) return detached(context, operation);
-      return followOperation(context, session, operation);
-    });
+    const { id } = await out.during('Asking the leader', getOperation(session.client, given.id));
+    const plan = await out.during('Running the checks', session.client.request('operation.plan-resume', { id }));
+    const mayRun = plan.mayRun ? resumptionSentences[plan.how] : 'It cannot continue; nothing was changed.';
+    if (given.dryRun) {
+      if (out.json) out.printJson(plan);
+      else out.print([...planLines(out, plan, inTarget(context), given), mayRun].join('\n'));
+      return plan.mayRun ? 0 : 1;
+    }
+    await refuseReadOnly(session.connection, given);
+    const resume = async (confirmed?: ConfirmedPlan) => {
+      await recheckForOlderLeader(session.client, { id, confirmed }, given.timeoutMs);
+      return session.client.request('operation.resume', { id, confirmed }, { signal });
+    };
+    const operation = await (plan.how === 'none'
+      ? out.during('Asking the leader', resume())
+      : confirmPlan(context, given, plan, (_, confirmed) => resume(confirmed)));
+    if (given.detach) return detached(context, operation);
+    return followOperation(context, session, operation);
   },
 });

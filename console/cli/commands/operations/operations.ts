@@ -13,12 +13,12 @@ import type { Output } from '../../output/output.js';
 import { printedColumns } from '../../output/shared-columns.js';
 import { type Column, tableLines } from '../../output/table.js';
 import { printList } from '../../output/watch.js';
-import { type Command, defineCommand } from '../command.js';
-import { withSession } from '../session.js';
+import type { Command } from '../command.js';
+import { defineSessionCommand } from '../session.js';
 import { followOperation, operationArgument } from './operation-flow.js';
 import { verboseSetting } from './verbose.js';
 
-export const operationsCommand = defineCommand({
+export const operationsCommand = defineSessionCommand({
   path: ['operations'],
   summary: 'List operations, newest first; show, watch, cancel or resume one',
   settings: {
@@ -40,11 +40,9 @@ export const operationsCommand = defineCommand({
       line: 'quorate operations --json | jq \'.operations[] | select(.state == "running")\'',
     },
   ],
-  async run(context, given) {
-    return withSession(context, given, async ({ client }) => {
-      const list = () => client.request('operation.list', { limit: given.limit });
-      await printList(context, given, async () => listed(context.out, (await list()).operations));
-    });
+  async run(context, given, { client }) {
+    const list = () => client.request('operation.list', { limit: given.limit });
+    await printList(context, given, async () => listed(context.out, (await list()).operations));
   },
 });
 
@@ -60,35 +58,31 @@ function listed(out: Output, operations: readonly OperationView[]): { json: unkn
   return { json: { operations }, lines };
 }
 
-export const operationShowCommand = defineCommand({
+export const operationShowCommand = defineSessionCommand({
   path: ['operations', 'show'],
   summary: 'Show one operation: its checks, steps and outcome',
   args: { id: operationArgument('operation') },
   settings: { verbose: verboseSetting(), ...clientSettings },
   examples: [{ comment: 'Why did it fail?', line: 'quorate operations show op-1f3a' }],
-  async run(context, given) {
-    return withSession(context, given, async ({ client }) => {
-      const { out } = context;
-      const operation = await out.during('Asking the leader', getOperation(client, given.id));
-      if (out.json) out.printJson(operation);
-      else out.print(operationLines(out, operation, given.verbose).join('\n'));
-    });
+  async run(context, given, { client }) {
+    const { out } = context;
+    const operation = await out.during('Asking the leader', getOperation(client, given.id));
+    if (out.json) out.printJson(operation);
+    else out.print(operationLines(out, operation, given.verbose).join('\n'));
   },
 });
 
-export const operationWatchCommand = defineCommand({
+export const operationWatchCommand = defineSessionCommand({
   path: ['operations', 'watch'],
   summary: 'Follow one operation to its end',
   description: 'Exit code 0 if it succeeded, 1 if it did not. Ctrl-C stops watching, not the operation.',
   args: { id: operationArgument('running-operation') },
   settings: clientSettings,
   examples: [{ comment: 'Wait for one that was started with --detach', line: 'quorate operations watch op-1f3a' }],
-  async run(context, given) {
-    return withSession(context, given, async (session) => {
-      const operation = await context.out.during('Asking the leader', getOperation(session.client, given.id));
-      context.out.note(context.out.style('bold', titleOf(operation)));
-      return followOperation(context, session, operation);
-    });
+  async run(context, given, session) {
+    const operation = await context.out.during('Asking the leader', getOperation(session.client, given.id));
+    context.out.note(context.out.style('bold', titleOf(operation)));
+    return followOperation(context, session, operation);
   },
 });
 

@@ -28,10 +28,10 @@ import type { UnfinishedRollout } from '../../../rollout/start.js';
 import { clientSettings, understoodSetting, watchSetting, yesSetting } from '../../config/common.js';
 import { confirm, refuseWrongName } from '../../output/confirm.js';
 import { watch } from '../../output/watch.js';
-import { always, type CommandContext, defineCommand, defineGroup, inTarget } from '../command.js';
+import { always, type CommandContext, defineGroup, inTarget } from '../command.js';
 import { takeBack } from '../model/take-back.js';
 import { prepareWait, waitForRouters, waitSettings } from '../routers/wait.js';
-import { withSession } from '../session.js';
+import { defineSessionCommand } from '../session.js';
 import { driveSettings } from './drive-settings.js';
 import { type CompletedRollout, followUndo, rolloutCommand } from './follow.js';
 import { continueRollout } from './stages.js';
@@ -43,7 +43,7 @@ const group = defineGroup({
   examples: [{ comment: 'Start a rollout', line: 'quorate apply -f fleet/ --stages 1,25%,100% --bake 1m' }],
 });
 
-const statusCommand = defineCommand({
+const statusCommand = defineSessionCommand({
   path: ['rollout', 'status'],
   summary: 'Show the current or most recent staged rollout',
   settings: {
@@ -51,18 +51,16 @@ const statusCommand = defineCommand({
     ...clientSettings,
   },
   examples: [{ comment: 'Wait for the outcome of a detached rollout', line: 'quorate rollout status --watch' }],
-  async run(context, given) {
-    return withSession(context, given, async ({ client }) => {
-      const { out } = context;
-      if (given.watch) return watchRollout(context, client);
-      const view = await out.during('Asking the leader', client.request('rollout.get', { details: true }));
-      if (out.json) out.printJson(view);
-      else out.print(statusLines(context, view).join('\n'));
-    });
+  async run(context, given, { client }) {
+    const { out } = context;
+    if (given.watch) return watchRollout(context, client);
+    const view = await out.during('Asking the leader', client.request('rollout.get', { details: true }));
+    if (out.json) out.printJson(view);
+    else out.print(statusLines(context, view).join('\n'));
   },
 });
 
-const resumeCommand = defineCommand({
+const resumeCommand = defineSessionCommand({
   path: ['rollout', 'resume'],
   summary: 'Continue a rollout that is paused, or whose command has ended',
   description:
@@ -70,17 +68,15 @@ const resumeCommand = defineCommand({
   changes: always,
   settings: { waitTimeoutMs: waitSettings.waitTimeoutMs, ...driveSettings, ...clientSettings, yes: yesSetting },
   examples: [{ comment: 'Continue, stage by stage', line: 'quorate rollout resume' }],
-  async run(context, given) {
-    return withSession(context, given, async ({ client }) => {
-      printCompleted(
-        context,
-        await continueRollout(context, client, await unfinished(client), { ...given, timeoutMs: given.waitTimeoutMs }),
-      );
-    });
+  async run(context, given, { client }) {
+    printCompleted(
+      context,
+      await continueRollout(context, client, await unfinished(client), { ...given, timeoutMs: given.waitTimeoutMs }),
+    );
   },
 });
 
-const promoteCommand = defineCommand({
+const promoteCommand = defineSessionCommand({
   path: ['rollout', 'promote'],
   summary: 'Complete a rollout at once, without its remaining stages and bake times',
   description: 'It then waits for the routers, as --wait does.',
@@ -95,61 +91,57 @@ const promoteCommand = defineCommand({
     ),
   },
   examples: [{ comment: 'Give the change to all routers now', line: 'quorate rollout promote' }],
-  async run(context, given) {
-    return withSession(context, given, async ({ client, connection }) => {
-      const { out, signal } = context;
-      const { rollout: found, progress } = await unfinished(client);
-      const { id, title, stage, stages } = found;
-      refuseWrongName(given.understood, given.cluster);
-      const unlessFailing = given.understood === undefined;
-      const refuse = (error: unknown): never => {
-        throw withPromoteRemedy(context, given.cluster, error);
-      };
-      const refusal = promotionRefusal({ rollout: found, progress });
-      if (unlessFailing && refusal !== null) refuse(refusal);
-      const rest = stages.slice(stage).reduce((sum, count) => sum + count, 0);
-      if (!given.yes) await refuseReadOnly(connection, given);
-      const purpose = `give ${clean(title)} to ${plural(rest, 'more router')} at once${inTarget(context)}`;
-      await confirm(out, { action: 'promote', word: given.cluster, purpose, yes: given.yes, signal });
-      const waiting = { wait: true, undoOnReject: false, waitTimeoutMs: given.waitTimeoutMs };
-      // A router that restarted while the rollout stood still was not lost to the remaining changes.
-      const lostAfter = await prepareWait(client, waiting);
-      const rollout = await promoteRollout(client, id, unlessFailing, given.understood).catch(refuse);
-      if (rollout.state !== 'completed')
-        throw new QuorateError(
-          'rollout-failed',
-          `the rollout had already been stopped by ${rollout.endedBy}, and is undone`,
-        );
-      const routers = await waitForRouters(context, client, waiting, rollout.position, lostAfter);
-      printCompleted(context, { rollout, routers });
-    });
+  async run(context, given, { client, connection }) {
+    const { out, signal } = context;
+    const { rollout: found, progress } = await unfinished(client);
+    const { id, title, stage, stages } = found;
+    refuseWrongName(given.understood, given.cluster);
+    const unlessFailing = given.understood === undefined;
+    const refuse = (error: unknown): never => {
+      throw withPromoteRemedy(context, given.cluster, error);
+    };
+    const refusal = promotionRefusal({ rollout: found, progress });
+    if (unlessFailing && refusal !== null) refuse(refusal);
+    const rest = stages.slice(stage).reduce((sum, count) => sum + count, 0);
+    if (!given.yes) await refuseReadOnly(connection, given);
+    const purpose = `give ${clean(title)} to ${plural(rest, 'more router')} at once${inTarget(context)}`;
+    await confirm(out, { action: 'promote', word: given.cluster, purpose, yes: given.yes, signal });
+    const waiting = { wait: true, undoOnReject: false, waitTimeoutMs: given.waitTimeoutMs };
+    // A router that restarted while the rollout stood still was not lost to the remaining changes.
+    const lostAfter = await prepareWait(client, waiting);
+    const rollout = await promoteRollout(client, id, unlessFailing, given.understood).catch(refuse);
+    if (rollout.state !== 'completed')
+      throw new QuorateError(
+        'rollout-failed',
+        `the rollout had already been stopped by ${rollout.endedBy}, and is undone`,
+      );
+    const routers = await waitForRouters(context, client, waiting, rollout.position, lostAfter);
+    printCompleted(context, { rollout, routers });
   },
 });
 
-const abortCommand = defineCommand({
+const abortCommand = defineSessionCommand({
   path: ['rollout', 'abort'],
   summary: 'Stop a rollout, and undo all that it has written',
   changes: always,
   settings: { ...clientSettings, yes: yesSetting },
   examples: [{ comment: 'Return the routers of the stages to the previous state', line: 'quorate rollout abort' }],
-  async run(context, given) {
-    return withSession(context, given, async ({ client }) => {
-      const { out } = context;
-      const { rollout: found, details } = await unfinished(client);
-      const rollout = await out.during('Undoing', client.request('rollout.end', { id: found.id, as: 'undone' }));
-      if (rollout.state === 'completed')
-        throw new QuorateError('not-cancellable', `the rollout had already been completed by ${rollout.endedBy}`, {
-          remedy: rollout.position === null ? 'See `quorate model history`.' : takeBack(context, rollout.position),
-        });
-      const restored = await followUndo(context, client, rollout, details.stages);
-      const mark = restored.isConfirmed && rollout.kept === undefined ? out.style('good', '✔') : ' ';
-      if (out.json) out.printJson({ rollout, routers: restored.routers });
-      else
-        out.print(
-          `${mark} The rollout of ${clean(rollout.title)} was ${undoneText(rollout)}${inTarget(context)}; ${sparedText(rollout)}.\n  ${restored.text}`,
-        );
-      return rollout.kept === undefined && !restored.routers?.counts.rejected ? 0 : 1;
-    });
+  async run(context, _given, { client }) {
+    const { out } = context;
+    const { rollout: found, details } = await unfinished(client);
+    const rollout = await out.during('Undoing', client.request('rollout.end', { id: found.id, as: 'undone' }));
+    if (rollout.state === 'completed')
+      throw new QuorateError('not-cancellable', `the rollout had already been completed by ${rollout.endedBy}`, {
+        remedy: rollout.position === null ? 'See `quorate model history`.' : takeBack(context, rollout.position),
+      });
+    const restored = await followUndo(context, client, rollout, details.stages);
+    const mark = restored.isConfirmed && rollout.kept === undefined ? out.style('good', '✔') : ' ';
+    if (out.json) out.printJson({ rollout, routers: restored.routers });
+    else
+      out.print(
+        `${mark} The rollout of ${clean(rollout.title)} was ${undoneText(rollout)}${inTarget(context)}; ${sparedText(rollout)}.\n  ${restored.text}`,
+      );
+    return rollout.kept === undefined && !restored.routers?.counts.rejected ? 0 : 1;
   },
 });
 
