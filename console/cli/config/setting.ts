@@ -109,6 +109,19 @@ export function durationMs(minMs: number, maxMs: number): z.ZodType<number> {
   });
 }
 
+type Range = Readonly<Record<'min' | 'max' | 'byDefault', number>>;
+
+/** The fields of a setting whose value is a whole number with a default. */
+export function countValue({ min, max, byDefault }: Range) {
+  return { placeholder: 'N', defaultText: String(byDefault), schema: integer(min, max).default(byDefault) };
+}
+
+/** The fields of a setting whose value is a duration with a default. The range is in milliseconds. */
+export function timeValue({ min, max, byDefault }: Range) {
+  const schema = durationMs(min, max).default(byDefault);
+  return { placeholder: 'TIME', defaultText: formatDuration(byDefault), schema };
+}
+
 /** A time in the past, in milliseconds since 1970: `2h` means two hours ago, `2026-12-20T09:30` is local time. */
 export function pastTime(now: () => number = Date.now): z.ZodType<number> {
   return z.unknown().transform((raw, context) => {

@@ -29,6 +29,7 @@ type Offline = Awaited<ReturnType<typeof loadOffline>>;
 type SnapshotFile = ReturnType<Offline['readForRestore']>;
 
 const withFrom = 'With --from: ';
+const conflicting = { hidden: true, describe: 'Read only to detect a conflict with --from' };
 
 export const restoreFromSettings = {
   from: fileSetting({
@@ -52,23 +53,12 @@ export const restoreFromSettings = {
   }),
   // These settings name other sources of the initial model. They are read only to detect a conflict with --from,
   // because they may be configured for the next start.
-  bootstrap: switchSetting({
-    env: 'QUORATE_BOOTSTRAP',
-    key: 'node.bootstrap',
-    hidden: true,
-    describe: 'Read only to detect a conflict with --from',
-  }),
-  standalone: switchSetting({
-    env: 'QUORATE_STANDALONE',
-    key: 'node.standalone',
-    hidden: true,
-    describe: 'Read only to detect a conflict with --from',
-  }),
+  bootstrap: switchSetting({ ...conflicting, env: 'QUORATE_BOOTSTRAP', key: 'node.bootstrap' }),
+  standalone: switchSetting({ ...conflicting, env: 'QUORATE_STANDALONE', key: 'node.standalone' }),
   restoreFrom: setting({
+    ...conflicting,
     env: 'QUORATE_RESTORE_FROM',
     key: 'node.restoreFrom',
-    hidden: true,
-    describe: 'Read only to detect a conflict with --from',
     schema: path.optional(),
   }),
 } as const;

@@ -5,7 +5,7 @@ import { shellWord } from '../../../../messaging/util/shell-word.js';
 import { plural } from '../../../../messaging/util/words.js';
 import { packageRoot } from '../../../place.js';
 import { directorySetting, setting, switchSetting, yesSetting } from '../../config/common.js';
-import { integer, type SettingValues } from '../../config/setting.js';
+import { countValue, type SettingValues } from '../../config/setting.js';
 import { type CommandContext, defineCommand, type ExitCode, usageError } from '../command.js';
 import { consoleSettings } from '../console.js';
 import { DemoDirectory } from './record.js';
@@ -14,17 +14,13 @@ import { defaultControllers, runDemo, stopDemo } from './run.js';
 const settings = {
   controllers: setting({
     flag: 'controllers',
-    placeholder: 'N',
     describe: 'How many controllers, 1 to 9',
-    defaultText: '3',
-    schema: integer(1, 9).default(defaultControllers),
+    ...countValue({ min: 1, max: 9, byDefault: defaultControllers }),
   }),
   routers: setting({
     flag: 'routers',
-    placeholder: 'N',
     describe: 'How many routers, 0 to 50',
-    defaultText: '5',
-    schema: integer(0, 50).default(5),
+    ...countValue({ min: 0, max: 50, byDefault: 5 }),
   }),
   standalone: switchSetting({
     flag: 'standalone',

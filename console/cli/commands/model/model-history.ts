@@ -12,7 +12,7 @@ import { pickColumns } from '../../../presentation/columns/column.js';
 import { formatTime } from '../../../presentation/format.js';
 import { fieldsOf, valueText } from '../../../presentation/past-changes.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
-import { integer, text } from '../../config/setting.js';
+import { countValue, text } from '../../config/setting.js';
 import { printedColumns } from '../../output/shared-columns.js';
 import { type Column, tableLines } from '../../output/table.js';
 import { printList } from '../../output/watch.js';
@@ -37,10 +37,8 @@ export const modelHistoryCommand = defineCommand({
   settings: {
     limit: setting({
       flag: 'limit',
-      placeholder: 'N',
       describe: 'Show at most this many',
-      defaultText: String(limitDefault),
-      schema: integer(1, limitMax).default(limitDefault),
+      ...countValue({ min: 1, max: limitMax, byDefault: limitDefault }),
     }),
     watch: watchSetting,
     ...clientSettings,

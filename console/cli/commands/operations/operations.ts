@@ -7,7 +7,7 @@ import { operationColumns } from '../../../presentation/columns/operations.js';
 import { titleOf } from '../../../presentation/operation.js';
 import { shortId } from '../../../presentation/workflow-names.js';
 import { clientSettings, setting, watchSetting } from '../../config/common.js';
-import { integer } from '../../config/setting.js';
+import { countValue } from '../../config/setting.js';
 import { operationLines } from '../../output/operation-lines.js';
 import type { Output } from '../../output/output.js';
 import { printedColumns } from '../../output/shared-columns.js';
@@ -24,10 +24,8 @@ export const operationsCommand = defineSessionCommand({
   settings: {
     limit: setting({
       flag: 'limit',
-      placeholder: 'N',
       describe: 'Show at most this many',
-      defaultText: '20',
-      schema: integer(1, 100).default(20),
+      ...countValue({ min: 1, max: 100, byDefault: 20 }),
     }),
     watch: watchSetting,
     ...clientSettings,
