@@ -209,11 +209,7 @@ export type Command =
   | NoopCommand;
 
 /** The entity that a command changes, and the fields of its spec that the command sets. */
-export function subjectOf(command: EntityCommand): {
-  readonly kind: string;
-  readonly id: string;
-  readonly spec?: Spec;
-} {
+export function subjectOf(command: EntityCommand): Pick<Entity, 'kind' | 'id'> & { readonly spec?: Spec } {
   if (command.type === 'import') return command.entity;
   return command.type === 'update' ? { kind: command.kind, id: command.id, spec: command.patch.spec } : command;
 }
@@ -267,37 +263,18 @@ export function encodeCommandAsJson(command: EntityCommand): Uint8Array {
   return Buffer.from(JSON.stringify(fields));
 }
 
+const stampOf = ({ requestId, at, by }: Stamp) => [requestId, at, by];
+
 function layOut(command: Command): unknown[] {
   switch (command.type) {
     case 'create':
-      return [
-        1,
-        'create',
-        command.requestId,
-        command.at,
-        command.by,
-        command.kind,
-        command.id,
-        command.name,
-        command.tags,
-        command.spec,
-      ];
+      return [1, 'create', ...stampOf(command), command.kind, command.id, command.name, command.tags, command.spec];
     case 'update':
-      return [
-        1,
-        'update',
-        command.requestId,
-        command.at,
-        command.by,
-        command.kind,
-        command.id,
-        command.version,
-        command.patch,
-      ];
+      return [1, 'update', ...stampOf(command), command.kind, command.id, command.version, command.patch];
     case 'delete':
-      return [1, 'delete', command.requestId, command.at, command.by, command.kind, command.id, command.version];
+      return [1, 'delete', ...stampOf(command), command.kind, command.id, command.version];
     case 'import':
-      return [2, 'import', command.requestId, command.at, command.by, command.entity];
+      return [2, 'import', ...stampOf(command), command.entity];
     case 'gate.raise':
       return [2, 'gate.raise', command.gate, command.version, command.at];
     case 'operation.put':

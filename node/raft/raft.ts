@@ -369,15 +369,9 @@ export class Raft {
       requiredLogEnd,
       pasts: takePasts(s, promised || requiredLogEnd !== undefined),
       mustSync: promised || entries.length > 0 || snapshot !== undefined || requiredLogEnd !== undefined,
-      messages: outbox.messages,
-      messagesAfterPersist: outbox.messagesAfterPersist,
       committedEntries,
-      readResults: outbox.readResults,
-      proposalResults: outbox.proposalResults,
-      snapshotOffer: outbox.snapshotOffer,
       leadership: leadershipChanged ? leadership : undefined,
-      removed: outbox.removed,
-      supersededBy: outbox.supersededBy,
+      ...outbox,
     };
   }
 
@@ -437,15 +431,9 @@ export class Raft {
         // A term has only one leader, so the message is invalid if this member is the leader.
         if (s.lead) return;
         followLeader(s, message.from);
-        if (message.type === 'append') {
-          handleAppend(s, message);
-          return;
-        }
-        if (message.type === 'heartbeat') {
-          handleHeartbeat(s, message);
-          return;
-        }
-        handleSnapshotOffer(s, message);
+        if (message.type === 'append') handleAppend(s, message);
+        else if (message.type === 'heartbeat') handleHeartbeat(s, message);
+        else handleSnapshotOffer(s, message);
         return;
       case 'appendReply':
         if (s.lead && countsForQuorum(s, message)) handleAppendReply(s, s.lead, message);

@@ -452,13 +452,8 @@ export interface ProgressView {
   readonly isCatchingUp: boolean;
 }
 
-export interface RaftStatus {
+export interface RaftStatus extends Leadership, HardState {
   readonly id: NodeId;
-  readonly role: Role;
-  readonly term: Term;
-  readonly vote: NodeId;
-  readonly leader: NodeId | undefined;
-  readonly commit: Index;
   readonly applied: Index;
   /** Last index that is durable on this member. */
   readonly stable: Index;

@@ -145,6 +145,8 @@ export function openStorage(options: StorageOptions): DirectoryStorage {
   }
 }
 
+const pointOf = ({ position: { index, timeline }, term }: ModelMeta): CompactionPoint => ({ index, term, timeline });
+
 function openModel(directory: string, raft: SqliteRaftStore): SqliteModelStore {
   const path = join(directory, modelFileName);
   const pending = raft.pendingInstall();
@@ -277,22 +279,16 @@ export class DirectoryStorage implements ControllerStorage {
   }
 
   async install(request: InstallRequest): Promise<void> {
-    const { position, term } = request.staged.manifest.meta;
-    await this.#exchange(
-      'incoming.db',
-      { index: position.index, term, timeline: position.timeline },
-      request,
-      request.identity,
-    );
+    await this.#exchange(incomingName, pointOf(request.staged.manifest.meta), request, request.identity);
+  }
+
+  #refuseUnlessBlank(): void {
+    if (this.#model.meta() === undefined && this.raft.lastIndex() === 0 && this.raft.identity() === null) return;
+    throw new QuorateError('ambiguous-state', `${this.#directory} already contains data, so it cannot be initialised.`);
   }
 
   async initialise(state: InitialState): Promise<void> {
-    if (this.#model.meta() !== undefined || this.raft.lastIndex() > 0 || this.raft.identity() !== null) {
-      throw new QuorateError(
-        'ambiguous-state',
-        `${this.#directory} already contains data, so it cannot be initialised.`,
-      );
-    }
+    this.#refuseUnlessBlank();
     if (state.snapshot.index < 1 || state.snapshot.term < 1)
       throw new RangeError('a history begins at index and term 1 or later');
     const { meta } =
@@ -301,7 +297,7 @@ export class DirectoryStorage implements ControllerStorage {
         : await this.#writeRestoredModel(state, state.restoreFrom);
     await this.#exchange(
       initialName,
-      { index: meta.position.index, term: meta.term, timeline: meta.position.timeline },
+      pointOf(meta),
       { hardState: state.hardState, requiredLogEnd: null },
       state.identity,
     );
@@ -342,11 +338,7 @@ export class DirectoryStorage implements ControllerStorage {
   }
 
   async initialiseStandalone(state: StandaloneState): Promise<void> {
-    if (this.#model.meta() !== undefined || this.raft.lastIndex() > 0 || this.raft.identity() !== null)
-      throw new QuorateError(
-        'ambiguous-state',
-        `${this.#directory} already contains data, so it cannot be initialised.`,
-      );
+    this.#refuseUnlessBlank();
     const { meta } = writeStandaloneModel(this.#stagingFolder, state);
     const pending = { file: initialName, index: meta.position.index, term: meta.term };
     this.raft.commitStandalone({ identity: state.identity, pending });
@@ -382,10 +374,7 @@ export class DirectoryStorage implements ControllerStorage {
     return this.#worker.run({ job: 'check-model', modelPath: join(this.#directory, modelFileName) });
   }
 
-  async #writeRestoredModel(
-    state: InitialState,
-    file: NonNullable<InitialState['restoreFrom']>,
-  ): Promise<{ readonly meta: ModelMeta }> {
+  async #writeRestoredModel(state: InitialState, file: SnapshotFile): Promise<{ readonly meta: ModelMeta }> {
     const meta = initialMeta(state);
     const records = initialRecords(state).map(({ value, ...row }) => ({ ...row, value: JSON.stringify(value) }));
     const target = join(this.#stagingFolder, initialName);

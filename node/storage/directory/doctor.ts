@@ -31,8 +31,8 @@ import { stagingFolderName } from '../model-swap/install.js';
 import { inspectSnapshot, isVerdictOnFile } from '../snapshots/inspect.js';
 import { incomingName } from '../snapshots/staging.js';
 import { sizeOf, trialWrite } from './files.js';
-import { type DirectoryFacts, fitOf, inspectDirectory } from './inspect.js';
-import { type DirectoryLock, lockDirectory, lockFileName } from './lock.js';
+import { type DirectoryFacts, fitOf, inspectDirectory, modelPathOf } from './inspect.js';
+import { lockDirectory, lockFileName } from './lock.js';
 import {
   backupsFolderName,
   modelFileName,
@@ -62,9 +62,7 @@ const freeFailBytes = 16 << 20;
 /** Examines the directory, and holds its lock meanwhile if it has a lock file. Throws `data-dir-locked` if a process uses it. */
 export function examineDirectory(directory: string): Examination {
   // A directory that was never opened has no lock file, and none is created.
-  const lock: DirectoryLock | undefined = existsSync(join(directory, lockFileName))
-    ? lockDirectory(directory)
-    : undefined;
+  const lock = existsSync(join(directory, lockFileName)) ? lockDirectory(directory) : undefined;
   try {
     return leavingAsItWas(directory, () => examine(directory));
   } finally {
@@ -179,9 +177,7 @@ function examineTail({ droppable, requiredLogEnd, hardState, lastIndex }: Direct
 
 function examineModel(facts: DirectoryFacts, contents: DirectoryContents): readonly Finding[] {
   const { directory, raft, model } = facts;
-  const staged =
-    raft.pendingInstall === null ? undefined : join(directory, stagingFolderName, raft.pendingInstall.file);
-  const path = staged !== undefined && existsSync(staged) ? staged : join(directory, modelFileName);
+  const path = modelPathOf(directory, raft);
   if (model.schema === 'none') return [ok('model.db', 'model.db: nothing has been written to it.')];
   if (model.schema === 'newer') return [newerSchema('model.db', model.schemaVersion)];
   const damage = model.damage.map((sentence) => fail('model.db', sentence, replaceRemedy(facts, contents)));

@@ -107,7 +107,7 @@ function inspectRaft(directory: string, thorough: boolean): RaftFacts {
   return inspectDatabase(join(directory, raftFileName), raftSchema, thorough, blankRaft, readRaftFacts);
 }
 
-function readRaftFacts(database: Connection, base: Pick<RaftFacts, 'schema' | 'schemaVersion' | 'damage'>): RaftFacts {
+function readRaftFacts(database: Connection, base: DatabaseFacts): RaftFacts {
   const damage = [...base.damage];
   const present = tableNames(database);
   const rows = present.has('state') ? new StateRows(database) : undefined;
@@ -167,11 +167,14 @@ function readRaftFacts(database: Connection, base: Pick<RaftFacts, 'schema' | 's
   };
 }
 
+/** After a committed install, the valid model is the staged one until it has replaced the old file. */
+export function modelPathOf(directory: string, { pendingInstall }: RaftFacts): string {
+  const staged = pendingInstall && join(directory, stagingFolderName, pendingInstall.file);
+  return staged !== null && existsSync(staged) ? staged : join(directory, modelFileName);
+}
+
 function inspectModel(directory: string, raft: RaftFacts, thorough: boolean): ModelFacts {
-  // After a committed install, the valid model is the staged one until it has replaced the old file.
-  const staged = raft.pendingInstall === null ? null : join(directory, stagingFolderName, raft.pendingInstall.file);
-  const path = staged !== null && existsSync(staged) ? staged : join(directory, modelFileName);
-  const facts = inspectDatabase(path, modelSchema, thorough, blankModel, readModelFacts);
+  const facts = inspectDatabase(modelPathOf(directory, raft), modelSchema, thorough, blankModel, readModelFacts);
   const pending = raft.pendingInstall;
   if (pending !== null && facts.damage.length === 0 && (facts.meta?.position.index ?? -1) < pending.index) {
     const damage = [`A snapshot at index ${pending.index} was being installed, and its file is gone.`];
@@ -180,10 +183,7 @@ function inspectModel(directory: string, raft: RaftFacts, thorough: boolean): Mo
   return facts;
 }
 
-function readModelFacts(
-  database: Connection,
-  base: Pick<ModelFacts, 'schema' | 'schemaVersion' | 'damage'>,
-): ModelFacts {
+function readModelFacts(database: Connection, base: DatabaseFacts): ModelFacts {
   if (!tableNames(database).has('meta')) return { ...base, meta: null };
   try {
     return { ...base, meta: metaOf(database) ?? null };

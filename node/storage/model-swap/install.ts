@@ -65,14 +65,9 @@ export function checkInstalled(
 }
 
 export function initialMeta(state: InitialState): ModelMeta {
-  return beginTimeline(state.restoreFrom?.manifest.meta, {
-    clusterId: state.identity.clusterId,
-    timeline: state.timeline,
-    indexType: 'raft',
-    index: state.snapshot.index,
-    term: state.snapshot.term,
-    configuration: state.snapshot.configuration,
-  });
+  const { identity, timeline, snapshot, restoreFrom } = state;
+  const beginning = { ...snapshot, clusterId: identity.clusterId, timeline, indexType: 'raft' } as const;
+  return beginTimeline(restoreFrom?.manifest.meta, beginning);
 }
 
 /** Returns the initial records of a new history: its predecessors, its members, and the operation that began it. */

@@ -61,12 +61,10 @@ export function stagedIn(folder: string): ChunkSource | null {
 }
 
 function readMeta(folder: string): StagingMeta | undefined {
-  const path = join(folder, metaName);
-  if (!existsSync(path)) return undefined;
   try {
-    return metaSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
+    return metaSchema.parse(JSON.parse(readFileSync(join(folder, metaName), 'utf8')));
   } catch {
-    return undefined; // A crash left the file incomplete, so the transfer starts again.
+    return undefined; // The file is missing, or a crash left it incomplete, so the transfer starts again.
   }
 }
 
