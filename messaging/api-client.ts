@@ -317,16 +317,7 @@ export function createApiClient(
     watchForLoss();
     return new Promise((resolve, reject) => {
       waitingForLeader.add(reject);
-      answer.then(
-        (message) => {
-          waitingForLeader.delete(reject);
-          resolve(message);
-        },
-        (error: unknown) => {
-          waitingForLeader.delete(reject);
-          reject(error);
-        },
-      );
+      void answer.then(resolve, reject).then(() => waitingForLeader.delete(reject));
     });
   }
 

@@ -16,10 +16,7 @@ export async function detectTheme(env: NodeJS.ProcessEnv, terminal: NodeJS.Proce
 /** Resolves to false if the terminal does not tell in time. Keys that are typed meanwhile remain in stdin. */
 async function hasLightBackground({ stdin, stdout }: NodeJS.Process): Promise<boolean> {
   let input = '';
-  let finish = (): void => {};
-  const answered = new Promise<void>((resolve) => {
-    finish = resolve;
-  });
+  const { promise: answered, resolve: finish } = Promise.withResolvers<void>();
   const read = (): void => {
     input += stdin.read() ?? '';
     if (attributesAnswer.test(input)) finish();

@@ -1,4 +1,5 @@
 /** The reference router: follows the model and logs what happens, without routing any traffic. */
+import { once } from 'node:events';
 import { connectRouter } from './client.js';
 import type { RouterClient, RouterLog, RouterOptions } from './client-api.js';
 
@@ -34,9 +35,6 @@ export async function runRouterAgent(config: RouterAgentConfig): Promise<void> {
       });
   });
   onClient?.(client);
-  await new Promise<void>((resolve) => {
-    if (signal.aborted) resolve();
-    else signal.addEventListener('abort', () => resolve(), { once: true });
-  });
+  if (!signal.aborted) await once(signal, 'abort');
   await client.close();
 }

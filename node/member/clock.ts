@@ -51,3 +51,17 @@ export const eventLoopScheduler: Scheduler = {
   // The NATS client writes to its socket in a microtask of its own, which was queued before this one.
   afterSend: (call) => queueMicrotask(call),
 };
+
+/** Resolves after the duration, or as soon as the signal is aborted. */
+export function sleep(clock: Clock, durationMs: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve) => {
+    if (signal?.aborted) return resolve();
+    const finish = (): void => {
+      cancel();
+      signal?.removeEventListener('abort', finish);
+      resolve();
+    };
+    const cancel = clock.after(durationMs, finish);
+    signal?.addEventListener('abort', finish);
+  });
+}

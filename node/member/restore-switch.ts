@@ -10,7 +10,7 @@ import { QuorateError } from '../../messaging/errors.js';
 import { type ModelMeta, metaAfterRestore, type RestoreCommand } from '../model/index.js';
 import type { Entry, Index, NodeId } from '../raft/index.js';
 import type { StagedSnapshot, Storage } from '../storage/index.js';
-import type { Clock } from './clock.js';
+import { type Clock, sleep } from './clock.js';
 import type { SnapshotFetcher } from './snapshot-transfer.js';
 
 /**
@@ -111,7 +111,7 @@ export class RestoreSwitch {
     const { entry, command, meta, abort } = work;
     while (!abort.signal.aborted) {
       if (!this.#isStoredAsCommitted(entry.index)) {
-        await this.#sleep(askAgainMs, abort.signal);
+        await sleep(this.#hooks.clock, askAgainMs, abort.signal);
         continue;
       }
       if (storage.stagedRestore()?.sha256 === command.sha256) {
@@ -120,7 +120,7 @@ export class RestoreSwitch {
       }
       const index = await this.#adoptFromOthers(entry.index, command.sha256, abort.signal);
       if (index !== undefined) return { type: 'adopted', index, entry, command };
-      await this.#sleep(askAgainMs, abort.signal);
+      await sleep(this.#hooks.clock, askAgainMs, abort.signal);
     }
     return undefined;
   }
@@ -145,7 +145,7 @@ export class RestoreSwitch {
       while (!signal.aborted) {
         if (offer(staged)) return undefined;
         if (committed() >= index && this.#isStoredAsCommitted(index)) break;
-        await this.#sleep(pollMs, signal);
+        await sleep(this.#hooks.clock, pollMs, signal);
       }
       if (signal.aborted) {
         snapshots.discard();
@@ -157,19 +157,6 @@ export class RestoreSwitch {
       return index;
     }
     return undefined;
-  }
-
-  #sleep(durationMs: number, signal: AbortSignal): Promise<void> {
-    return new Promise((resolve) => {
-      const finish = (): void => {
-        cancel();
-        signal.removeEventListener('abort', finish);
-        resolve();
-      };
-      const cancel = this.#hooks.clock.after(durationMs, finish);
-      signal.addEventListener('abort', finish);
-      if (signal.aborted) finish();
-    });
   }
 }
 

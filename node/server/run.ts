@@ -163,10 +163,7 @@ async function start(
     });
   let routersOnline = (): number => 0;
   const connections = await connectAll(config, log, observer, () => routersOnline());
-  let settle: { resolve: () => void; reject: (error: unknown) => void } | undefined;
-  const closed = new Promise<void>((resolve, reject) => {
-    settle = { resolve, reject };
-  });
+  const { promise: closed, resolve, reject } = Promise.withResolvers<void>();
   // Callers need not await `closed`, so an unhandled rejection must not end the process.
   closed.catch(() => undefined);
   const controller = new Controller({
@@ -193,7 +190,7 @@ async function start(
       void observer
         .close()
         .then(() => closeAll(connections))
-        .finally(() => settle?.reject(error));
+        .finally(() => reject(error));
     },
   });
   routersOnline = () => controller.routersOnline;
@@ -227,7 +224,7 @@ async function start(
     await storage.endHashing();
     storage.close();
     log.info('stopped');
-    settle?.resolve();
+    resolve();
   }
   let stopping: Promise<void> | undefined;
   return { stop: () => (stopping ??= stop()), closed };

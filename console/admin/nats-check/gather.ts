@@ -189,10 +189,7 @@ async function exchange(
   );
   const heard = new Map<string, number>();
   let isRefused = false;
-  let end = (): void => undefined;
-  const ended = new Promise<void>((resolve) => {
-    end = resolve;
-  });
+  const { promise: ended, resolve: end } = Promise.withResolvers<void>();
   const subscriptions = entered.map(({ url: to, connection }) => {
     watchRefusals(connection, (_operation, refused) => {
       if (refused !== subject) return;

@@ -6,6 +6,7 @@ import type { WorkflowParameters } from '../../../messaging/schemas/operations.j
 import type { Member as MemberRecord, ProgressView } from '../../../messaging/schemas/status.js';
 import { softwareVersion } from '../../../messaging/version.js';
 import { propose, refusalOf } from '../../member/callers/requests.js';
+import { sleep } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';
 import { defaultTiming } from '../../member/timing.js';
 import {
@@ -91,7 +92,7 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
         const ageMs = clock.monotonicMs() - (board.get(node)?.heardAtMs ?? Number.NEGATIVE_INFINITY);
         const isAbsent = error instanceof QuorateError && error.code === 'no-responders';
         if (!isAbsent || ageMs > heardJustNowMs || attempt === probeAttemptsMax) throw error;
-        await new Promise<void>((resolve) => clock.after(probeAgainMs, resolve));
+        await sleep(clock, probeAgainMs);
       }
     }
   }
@@ -141,7 +142,7 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
     // Wait until all members have had time to answer a new leader. Before that, it is unknown whether they are alive.
     let status = replica.status();
     while (status !== null && progressOf(status).some(isUnheard)) {
-      await new Promise<void>((resolve) => clock.after(firstAnswerMs, resolve));
+      await sleep(clock, firstAnswerMs);
       status = replica.status();
     }
     const { clusterId, configuration } = meta();
@@ -189,17 +190,7 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
     ...modes.actions,
     adoptRouters: (given) => settleDivergences(sources).then(() => adoptRouters(sources, given)),
     now: () => clock.now(),
-    sleep: (durationMs, signal) =>
-      new Promise<void>((resolve) => {
-        if (signal.aborted) return resolve();
-        const finish = (): void => {
-          cancel();
-          signal.removeEventListener('abort', finish);
-          resolve();
-        };
-        const cancel = clock.after(durationMs, finish);
-        signal.addEventListener('abort', finish);
-      }),
+    sleep: (durationMs, signal) => sleep(clock, durationMs, signal),
     leadership: () => {
       const { role, leader = null, term } = replica.leadership();
       return { leading: role === 'leader', leader, term };

@@ -3,6 +3,7 @@
 import type { HistoryLink } from '../../../../messaging/history/mark.js';
 import { comparable, type Position } from '../../../../messaging/position.js';
 import type { PartDelta } from '../../../../messaging/schemas/directed.js';
+import { firstMatching } from '../../../../messaging/util/binary-search.js';
 import { serviceLimits as limits } from '../limits.js';
 
 /** One change of the model, as it affects some routers. */
@@ -134,13 +135,5 @@ export interface ChangeSet {
   readonly indexes: ReadonlySet<number>;
 }
 
-/** Binary search for the place of the first step after `index`. */
-function firstAfter(steps: readonly Step[], index: number): number {
-  let [low, high] = [0, steps.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((steps[middle]?.position.index ?? 0) > index) high = middle;
-    else low = middle + 1;
-  }
-  return low;
-}
+const firstAfter = (steps: readonly Step[], index: number): number =>
+  firstMatching(steps, ({ position }) => position.index > index);

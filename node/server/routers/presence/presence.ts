@@ -14,6 +14,7 @@ import { type ApplyState, applyStateOf, needsRetry } from '../../../../messaging
 import { isInService } from '../../../../messaging/rollout-policy/allowance.js';
 import type { Applied } from '../../../../messaging/schemas/rollout.js';
 import type { Heartbeat, HelloRequest, RouterView } from '../../../../messaging/schemas/router.js';
+import { firstMatching } from '../../../../messaging/util/binary-search.js';
 import { lifted } from '../directed/lifted.js';
 import type { ContentsReport } from '../verification/expected-contents.js';
 import type { Holding } from '../verification/objections.js';
@@ -506,7 +507,7 @@ export class Presence {
    */
   view(standing: Standing, nowMs: number, after = '', limit = Number.POSITIVE_INFINITY): readonly RouterView[] {
     const ids = this.#sortedIds();
-    const from = firstAfter(ids, after);
+    const from = firstMatching(ids, (id) => id > after);
     return ids
       .slice(from, from + limit)
       .flatMap((id) => this.#routers.get(id) ?? [])
@@ -594,14 +595,3 @@ export class Presence {
 }
 
 const twinSentence = 'another process is connected under the same id';
-
-/** Binary search for the first id after `after`. */
-function firstAfter(ids: readonly string[], after: string): number {
-  let [low, high] = [0, ids.length];
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((ids[middle] ?? '') > after) high = middle;
-    else low = middle + 1;
-  }
-  return low;
-}
