@@ -25,7 +25,7 @@ import {
 } from '../storage/index.js';
 import { answerAsNatsService } from './api/nats-service.js';
 import type { ControllerConfig } from './config.js';
-import type { Connections } from './context/index.js';
+import type { Connections, ControllerOptions } from './context/index.js';
 import { Controller } from './controller/index.js';
 import { Log } from './log/index.js';
 import { LogLevels } from './log/levels.js';
@@ -58,11 +58,9 @@ const patiencePerRouterMs = 1;
 const drainMaxMs = 2_000;
 
 /** The objects that the steps of a start share. */
-interface Surroundings {
-  readonly config: ControllerConfig;
-  readonly log: Log;
-  readonly logLevels: LogLevels;
+interface Surroundings extends Pick<ControllerOptions, 'config' | 'log' | 'logLevels' | 'ignoredSettings'> {
   readonly observer: Observer;
+  readonly how: StartMode;
 }
 
 /**
@@ -115,7 +113,7 @@ async function lockAndStart(config: ControllerConfig, log: Log, logLevels: LogLe
     // waiting for.
     const observer = await Observer.open({ config, version: softwareVersion, clock: systemClock, log });
     try {
-      return await open({ config, log, logLevels, observer }, lock, how, ignored);
+      return await open({ config, log, logLevels, observer, how, ignoredSettings: ignored }, lock);
     } catch (error) {
       await observer.close();
       throw error;
@@ -126,12 +124,7 @@ async function lockAndStart(config: ControllerConfig, log: Log, logLevels: LogLe
   }
 }
 
-async function open(
-  surroundings: Surroundings,
-  lock: DirectoryLock,
-  how: StartMode,
-  ignoredSettings: readonly string[],
-): Promise<RunningController> {
+async function open(surroundings: Surroundings, lock: DirectoryLock): Promise<RunningController> {
   const { config } = surroundings;
   const storage = openStorage({
     directory: config.dataDirectory,
@@ -142,7 +135,7 @@ async function open(
     now: systemClock.now,
   });
   try {
-    return await start(surroundings, storage, how, ignoredSettings);
+    return await start(surroundings, storage);
   } catch (error) {
     storage.close();
     throw error;
@@ -150,10 +143,8 @@ async function open(
 }
 
 async function start(
-  { config, log, logLevels, observer }: Surroundings,
+  { config, log, logLevels, observer, how, ignoredSettings }: Surroundings,
   storage: DirectoryStorage,
-  how: StartMode,
-  ignoredSettings: readonly string[],
 ): Promise<RunningController> {
   const { min, max } = config.protocol ?? supportedVersions;
   if (max < supportedVersions.max)

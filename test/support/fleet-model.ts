@@ -1,7 +1,7 @@
 /** A model in memory whose routers share the config `web`. */
 import type { Position } from '../../messaging/position.js';
+import { requireMeta } from '../../node/member/callers/requests.js';
 import { type Outcome, type Stamp, schemaSha256Of } from '../../node/model/index.js';
-import { metaOf } from '../../node/server/changes/past-changes.js';
 import { Model } from '../core/model/support.js';
 
 export class FleetModel extends Model {
@@ -14,7 +14,7 @@ export class FleetModel extends Model {
   }
 
   get position(): Position {
-    return metaOf(this.store).position;
+    return requireMeta(this.store).position;
   }
 
   createConfig(id: string, type: string): Outcome {

@@ -1,6 +1,6 @@
 /** Promise-based wrappers for a replica's proposals and reads. */
 import { isErrorCode, QuorateError } from '../../../messaging/errors.js';
-import { type Command, encodeCommand } from '../../model/index.js';
+import { type Command, encodeCommand, type ModelMeta, type ModelStore } from '../../model/index.js';
 import type { AppliedEntry, Replica } from '../replica.js';
 
 /** The id and the sender of a request. */
@@ -34,4 +34,11 @@ export function refusalOf(outcome: AppliedEntry['outcome']): QuorateError {
     return new QuorateError('internal', `the command had the unexpected outcome ${outcome.type}`);
   const code = isErrorCode(outcome.code) ? outcome.code : 'internal';
   return new QuorateError(code, outcome.message);
+}
+
+/** @throws QuorateError `not-a-member` if the model is blank. */
+export function requireMeta(model: Pick<ModelStore, 'meta'>): ModelMeta {
+  const meta = model.meta();
+  if (meta === undefined) throw new QuorateError('not-a-member');
+  return meta;
 }

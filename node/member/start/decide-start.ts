@@ -77,21 +77,15 @@ export type StartOutcome =
       /** Whether the schema is older and must be migrated first. */
       readonly migrate: boolean;
     }
-  | {
-      readonly outcome: 'refuse';
-      readonly rule: string;
-      readonly code: ErrorCode;
-      /** The problem that was found, in one sentence. */
-      readonly found: string;
-      /** The solution, in one sentence with a command. */
-      readonly remedy: string;
-    };
+  | (Refusal & { readonly outcome: 'refuse'; readonly rule: string });
 
 type Pattern = { readonly [Key in keyof Situation]?: readonly Situation[Key][] };
 
 interface Refusal {
   readonly code: ErrorCode;
+  /** The problem that was found, in one sentence. */
   readonly found: string;
+  /** The solution, in one sentence with a command. */
   readonly remedy: string;
 }
 

@@ -9,7 +9,7 @@ import type { Entity } from '../../../messaging/schemas/model.js';
 import { planBytesMax } from '../../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { jsonBytes } from '../../../messaging/util/json-size.js';
-import { type RequestContext, readBarrier, refusalOf } from '../../member/callers/requests.js';
+import { type RequestContext, readBarrier, refusalOf, requireMeta } from '../../member/callers/requests.js';
 import type { ProposalOutcome, Replica } from '../../member/replica.js';
 import {
   type ChangeRow,
@@ -93,24 +93,18 @@ export function createHandlers(
 ): { readonly handlers: ApiHandlers; readonly rolloutTimer: RolloutTimer } {
   const { storage, clock, state, nodeId, backupDirectory, logLevels, events } = context;
 
+  function running<Component>(component: Component | undefined): Component {
+    if (component === undefined) throw new QuorateError(state.absence);
+    return component;
+  }
+
   function replica(): Replica {
     deps.watches.rivals.refuseIfSuperseded();
-    const running = state.now === 'removed' ? undefined : deps.replica.current;
-    if (running === undefined) throw new QuorateError(state.absence);
-    return running;
+    return running(state.now === 'removed' ? undefined : deps.replica.current);
   }
 
-  function operations(): OperationService {
-    const running = deps.services.operations;
-    if (running === undefined) throw new QuorateError(state.absence);
-    return running;
-  }
-
-  function routerService(): RouterService {
-    const running = deps.services.routers;
-    if (running === undefined) throw new QuorateError(state.absence);
-    return running;
-  }
+  const operations = (): OperationService => running(deps.services.operations);
+  const routerService = (): RouterService => running(deps.services.routers);
 
   function meta(): ModelMeta {
     const held = storage.model.meta();
@@ -139,11 +133,8 @@ export function createHandlers(
 
   /** Waits until the model reflects everything that was committed before the call, unless a stale read is allowed. */
   function linearizable(stale: boolean): Promise<void> {
-    if (stale) {
-      replica();
-      return Promise.resolve();
-    }
-    return readBarrier(replica());
+    const current = replica();
+    return stale ? Promise.resolve() : readBarrier(current);
   }
 
   const gates = new GateCache(storage.model);
@@ -363,12 +354,7 @@ export function createHandlers(
           position: taken,
           message: `${nodeId} wrote a snapshot at ${formatPosition(taken)}`,
         });
-        return {
-          path: file.path,
-          sizeBytes: file.sizeBytes,
-          sha256: file.sha256,
-          position: file.manifest.meta.position,
-        };
+        return { path: file.path, sizeBytes: file.sizeBytes, sha256: file.sha256, position: taken };
       }),
 
     'snapshot.list': async () => ({ snapshots: (await deps.catalogue.list()).map(viewOf) }),
@@ -462,8 +448,7 @@ function viewOf({ name, path, sizeBytes, manifest, problem }: CataloguedSnapshot
 }
 
 function changesAfter(storage: Storage, after: Position | null, limit: number): ApiResult<'model.changes'> {
-  const meta = storage.model.meta();
-  if (meta === undefined) throw new QuorateError('not-a-member');
+  const meta = requireMeta(storage.model);
   const { timeline, indexType } = meta.position;
   const sameHistory =
     after === null ||

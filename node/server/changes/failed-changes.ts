@@ -13,11 +13,12 @@ import { formatPosition } from '../../../messaging/position.js';
 import { stopText } from '../../../messaging/rollout/events.js';
 import type { UndoPlan, UndoStep } from '../../../messaging/schemas/changes.js';
 import { plural } from '../../../messaging/util/words.js';
+import { requireMeta } from '../../member/callers/requests.js';
 import { contentAfter } from '../../model/entity-history.js';
 import { commandIdOf, contentBefore, type ModelStore, positionOfRow, rolloutKey } from '../../model/index.js';
 import type { PastRejection } from '../history/past-rejections.js';
 import type { Progress } from '../routers/index.js';
-import { changesBack, changesOf, metaOf } from './past-changes.js';
+import { changesBack, changesOf } from './past-changes.js';
 
 type Change = Pick<UndoStep, 'before' | 'after'>;
 type Failure = Change & Pick<UndoStep, 'kind' | 'id'> & { readonly cause: string };
@@ -85,7 +86,7 @@ async function* reverted(model: ModelStore): AsyncGenerator<Failure> {
     const cause =
       rollout !== undefined && command === `${revertIdPrefix}${rollout.id}`
         ? `whose rollout ${stopText(rollout)}`
-        : `that failed or was aborted, and was reverted at ${formatPosition(positionOfRow(metaOf(model), row.index))}`;
+        : `that failed or was aborted, and was reverted at ${formatPosition(positionOfRow(requireMeta(model), row.index))}`;
     yield { kind: row.entity.kind, id: row.entity.id, before: contentAfter(row), after: failed, cause };
   }
 }

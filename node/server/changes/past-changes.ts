@@ -7,6 +7,7 @@ import { QuorateError } from '../../../messaging/errors.js';
 import { formatPosition, parsePosition } from '../../../messaging/position.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
 import type { ChangeCount, PastChange } from '../../../messaging/schemas/changes.js';
+import { requireMeta } from '../../member/callers/requests.js';
 import {
   type ChangeRow,
   type ChangeSearch,
@@ -34,7 +35,7 @@ export async function* changesBack(
   journal: Journal,
   { before = Number.MAX_SAFE_INTEGER, after = Number.MIN_SAFE_INTEGER, ...texts }: Partial<Omit<ChangeSearch, 'limit'>>,
 ): AsyncGenerator<ChangeRow> {
-  for (const span of spansOf(metaOf(journal))) {
+  for (const span of spansOf(requireMeta(journal))) {
     const end = Math.max(after, span.after) + 1;
     for (let below = Math.min(before, span.through + 1); below > end; ) {
       const from = Math.max(end, below - pieceIndexes);
@@ -113,7 +114,7 @@ export function pastChange(
   const { index, requestId, by, at, type, entity } = row;
   const before = contentBefore(row, earlier);
   return {
-    position: positionOfRow(metaOf(journal), index),
+    position: positionOfRow(requireMeta(journal), index),
     requestId,
     by,
     ...(journal.record('policyOverride', commandIdOf(row)) && { overridesPolicy: true }),
@@ -184,7 +185,7 @@ const rowOfCursor = (cursor: number): number =>
 
 export async function answerHistory(journal: Journal, params: ApiParsedParams<'model.history'>): Promise<Answer> {
   const { kind, ref, through, limit, requestIdPrefix } = params;
-  const meta = metaOf(journal);
+  const meta = requireMeta(journal);
   const last = through === undefined ? null : rowAt(meta, through);
   const given = params.before === undefined ? undefined : rowOfCursor(params.before);
   const before = last === null ? given : last.row + 1;
@@ -256,12 +257,6 @@ async function idOf(journal: Journal, kind: string, ref: string): Promise<string
   const last = await firstOf(matching(changesBack(journal, { entityText: text }), isMeant));
   if (last !== undefined) return last.entity.id;
   throw new QuorateError('not-found', `there is no ${kind} ${ref} in the model or in its history`, {
-    remedy: `Changes up to ${formatPosition(journalBeginning(metaOf(journal)))} are not kept. List the entities: \`quorate model list ${kind}\`.`,
+    remedy: `Changes up to ${formatPosition(journalBeginning(requireMeta(journal)))} are not kept. List the entities: \`quorate model list ${kind}\`.`,
   });
-}
-
-export function metaOf(journal: Journal) {
-  const meta = journal.meta();
-  if (meta === undefined) throw new QuorateError('not-a-member');
-  return meta;
 }

@@ -12,9 +12,10 @@ import {
   rolloutListedMax,
   type SuggestedUndo,
 } from '../../../messaging/schemas/rollout.js';
+import { requireMeta } from '../../member/callers/requests.js';
 import { type ChangeRow, commandIdOf, type ModelStore, positionOfRow, unfinishedRollout } from '../../model/index.js';
 import { type Progress, serviceLimits } from '../routers/index.js';
-import { changesBack, changesOf, firstOf, metaOf } from './past-changes.js';
+import { changesBack, changesOf, firstOf } from './past-changes.js';
 
 /** The last change of an entity, and whether its command made other changes. */
 export interface LastChange {
@@ -83,7 +84,7 @@ function isCause(
   const { entity, type, replaced } = row;
   // A change of a config's tags brings the same data to the routers again, so undoing it would not help.
   if (entity.kind === 'config' && type === 'updated' && replaced?.spec === undefined) return false;
-  const written = positionOfRow(metaOf(model), row.index);
+  const written = positionOfRow(requireMeta(model), row.index);
   // An undo would not help a router that has not applied the previous version either.
   const current = group.filter(
     ({ rejection }) => rejection.version === entity.version && rejection.sinceVersion === undefined,
@@ -112,5 +113,5 @@ function isHarmless(model: ModelStore, row: ChangeRow): boolean {
 }
 
 function undoOf(model: ModelStore, { row, hasOthers }: LastChange): SuggestedUndo {
-  return { change: positionOfRow(metaOf(model), row.index), only: hasOthers, effect: undoneAs[row.type] };
+  return { change: positionOfRow(requireMeta(model), row.index), only: hasOthers, effect: undoneAs[row.type] };
 }

@@ -11,6 +11,7 @@ import { ModelOverlay } from '../../../messaging/model/overlay.js';
 import { formatPosition, type Position } from '../../../messaging/position.js';
 import type { ApiParsedParams, ApiResult } from '../../../messaging/schemas/api.js';
 import type { UndoObstacle, UndoPlan, UndoStep } from '../../../messaging/schemas/changes.js';
+import { requireMeta } from '../../member/callers/requests.js';
 import {
   applyEntityCommand,
   type ChangeRow,
@@ -42,7 +43,6 @@ import {
   firstOf,
   type Journal,
   listRemedy,
-  metaOf,
   pastChange,
   rowAt,
 } from './past-changes.js';
@@ -112,7 +112,7 @@ export async function planUndo(
     // `overwrite` 0 means that nothing may be overwritten. It needs its own test, because rows of earlier timelines may
     // have negative indexes.
     if (since !== undefined && (params.overwrite === 0 || since.index > params.overwrite))
-      hinder(() => changedSince(since, metaOf(store), params.overwrite > 0), since);
+      hinder(() => changedSince(since, requireMeta(store), params.overwrite > 0), since);
     try {
       // Validate the old data again, because the config's type may have been replaced since.
       if (needsSchemaCheck(command)) command = await schemas.checked(overlay, command, true);
@@ -213,13 +213,13 @@ function whole(row: ChangeRow, change: string): ChangeRow {
 
 /** Whether the journal has pruned the first changes of a command, so that an undo would revert only the rest. */
 function isPartlyPruned(store: Store, command: string, oldestKept: ChangeRow): boolean {
-  const { position, journalStart } = metaOf(store);
+  const { position, journalStart } = requireMeta(store);
   const isFull = position.index - journalStart >= journalIndexesMax;
   return isFull && oldestKept.index - journalStart <= commandGapMax && store.outcomeOf(command) === undefined;
 }
 
 function rowNamed(store: Store, change: string): ChangeRow {
-  const named = rowAt(metaOf(store), change);
+  const named = rowAt(requireMeta(store), change);
   if (named === null) {
     const row = store.outcomeOf(change);
     if (row !== undefined && row.type !== 'refused') return row;
@@ -233,7 +233,7 @@ function rowNamed(store: Store, change: string): ChangeRow {
 }
 
 function notKept(store: Store, what: string): QuorateError {
-  const start = journalBeginning(metaOf(store));
+  const start = journalBeginning(requireMeta(store));
   return new QuorateError('not-found', `${what} is not kept any more`, {
     remedy: `Changes up to ${formatPosition(start)} are not kept. To go back further, restore a snapshot, or edit the entity with \`quorate model edit KIND ID\`.`,
   });
@@ -267,7 +267,7 @@ class LaterChanges {
     this.#store = store;
     this.#nets = nets;
     this.#keys = new Set(nets.map(entityKey));
-    this.seenThrough = metaOf(store).position;
+    this.seenThrough = requireMeta(store).position;
   }
 
   /** Reads the changes that were made before the planning began. */
@@ -282,7 +282,7 @@ class LaterChanges {
    * Returns the latest change to the entity since `net`, if there is one, including changes made during the planning.
    */
   of(net: NetChange): ChangeRow | undefined {
-    const { position } = metaOf(this.#store);
+    const { position } = requireMeta(this.#store);
     if (position.timeline.id !== this.seenThrough.timeline.id)
       throw new QuorateError('version-mismatch', 'a new timeline began while the undo was being planned', {
         remedy: 'Run the undo again.',

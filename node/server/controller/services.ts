@@ -105,12 +105,13 @@ export class Services {
     const compare = (nodes: readonly string[]) => compareModels(client, nodes, { timeoutMs: compareMaxMs });
     const operations = this.#createOperations(replica, compare);
     this.#operations = operations;
-    const [lateJoins, lostHistory] = this.#createLeaderTasks(replica, operations);
-    const succession = new Succession(this.#context, {
-      replica,
-      routers: () => this.#routers,
-      mustWait: () => operations.running() !== null || rivals.isAnyHeard || !this.#catchUp.leads,
-    });
+    const routers = () => this.#routers;
+    const mustWait = () => operations.running() !== null || rivals.isAnyHeard || !this.#catchUp.leads;
+    const isAdopting = () =>
+      storage.model.record('operation', operations.running() ?? '')?.operation.parameters.workflow === 'adopt';
+    const lateJoins = new LateJoins(this.#context, { board, operations });
+    const lostHistory = new LostHistory(this.#context, { replica, routers, mustWait, isAdopting });
+    const succession = new Succession(this.#context, { replica, routers, mustWait });
     this.#leaderTasks = [lateJoins, lostHistory, succession];
     this.#routersSinceMs = clock.monotonicMs();
     this.#routers = this.#createRouterService(replica, lostHistory);
@@ -161,21 +162,6 @@ export class Services {
     });
   }
 
-  #createLeaderTasks(replica: Replica, operations: OperationService): readonly [LateJoins, LostHistory] {
-    const { board, rivals } = this.#deps.watches;
-    return [
-      new LateJoins(this.#context, { board, operations }),
-      new LostHistory(this.#context, {
-        replica,
-        isAdopting: () =>
-          this.#context.storage.model.record('operation', operations.running() ?? '')?.operation.parameters.workflow ===
-          'adopt',
-        routers: () => this.#routers,
-        mustWait: () => operations.running() !== null || rivals.isAnyHeard || !this.#catchUp.leads,
-      }),
-    ];
-  }
-
   stop(): void {
     this.#deps.api.setServing(false);
     this.#news.stop();
@@ -216,10 +202,7 @@ export class Services {
       if (outcome.type === 'restored') this.#onRestored(outcome.index);
       // The model stays the same, but its changes belong to a new timeline from now on.
       if (outcome.type === 'timeline') this.historyChanged(outcome.index);
-      if (outcome.type === 'configured' || outcome.type === 'described' || outcome.type === 'succeeded') {
-        this.#routers?.refresh();
-        signals.emit('statusChanged');
-      }
+      if (outcome.type === 'configured' || outcome.type === 'described' || outcome.type === 'succeeded') this.refresh();
     }
     this.#routers?.changed(changes);
     if (this.#leading && changes.length > 0) this.#duties?.publishApplied(changes);

@@ -5,7 +5,7 @@ import { isUnheard } from '../../../messaging/health/voters.js';
 import type { WorkflowParameters } from '../../../messaging/schemas/operations.js';
 import type { Member as MemberRecord, ProgressView } from '../../../messaging/schemas/status.js';
 import { softwareVersion } from '../../../messaging/version.js';
-import { propose, refusalOf } from '../../member/callers/requests.js';
+import { propose, refusalOf, requireMeta } from '../../member/callers/requests.js';
 import { sleep } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';
 import { defaultTiming } from '../../member/timing.js';
@@ -50,7 +50,7 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
   const askTimeoutMs = Math.max(askTimeoutMinMs, electionTimeoutMs);
   const probeTimeoutMs = 3 * askTimeoutMs;
 
-  const restores = createRestoreActions(sources, { propose: (command) => propose(replica, command) });
+  const restores = createRestoreActions(sources);
 
   const modes = createModeActions(sources);
 
@@ -73,11 +73,7 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
     sources.signals.emit('statusChanged');
   }
 
-  function meta() {
-    const held = storage.model.meta();
-    if (held === undefined) throw new QuorateError('not-a-member');
-    return held;
-  }
+  const meta = () => requireMeta(storage.model);
 
   async function askMembership(node: string): Promise<MembershipAnswer> {
     const answer = await transport.request(node, 'membership.ask', encode(null), askTimeoutMs);
@@ -99,7 +95,7 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
 
   async function probe(node: string): Promise<Probe> {
     try {
-      const answer = validate(probeSchema, decode(await askCandidate(node)), 'internal', `the answer of ${node}`);
+      const answer = probeIn(await askCandidate(node), node);
       const trips: { readonly durationMs: number; readonly offsetMs: number }[] = [];
       for (let trip = 0; trip < roundTrips; trip += 1) {
         const [began, beganAt] = [clock.monotonicMs(), clock.now()];
@@ -212,18 +208,9 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
     },
     raisedGates: () => raisedGates(storage.model),
     prepareCandidate: async (node) => {
-      const answer = await transport.request(
-        node,
-        'candidate.prepare',
-        encode(invitationOf(meta(), node)),
-        probeTimeoutMs,
-      );
-      const { name, version, protocol, addresses } = validate(
-        probeSchema,
-        decode(answer),
-        'internal',
-        `the answer of ${node}`,
-      );
+      const invitation = encode(invitationOf(meta(), node));
+      const answer = await transport.request(node, 'candidate.prepare', invitation, probeTimeoutMs);
+      const { name, version, protocol, addresses } = probeIn(answer, node);
       return { id: node, name, version, protocol, addresses, addedAt: clock.now() } satisfies MemberRecord;
     },
     releaseCandidate: async (node) => {
@@ -256,11 +243,7 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
     operationRecord: (id) => storage.model.record('operation', id),
     operationRecords: () => storage.model.records('operation').map(({ value }) => value),
     putOperation: async (record: OperationRecord) => {
-      const { outcome } = await propose(replica, {
-        type: 'operation.put',
-        revision: record.revision,
-        operation: record.operation,
-      });
+      const { outcome } = await propose(replica, { type: 'operation.put', ...record });
       if (outcome.type !== 'operation') throw refusalOf(outcome);
       publishRecord(record);
       return outcome.revision;
@@ -288,4 +271,8 @@ export function createActions(sources: WorkflowSources, keyReport: Actions['keyR
 function leaderAlone(replica: Replica) {
   const [index, { term }] = [replica.appliedIndex, replica.leadership()];
   return { term, committedInTerm: true, lastIndex: index, commit: index, changePending: false, transferringTo: null };
+}
+
+function probeIn(answer: Uint8Array, node: string) {
+  return validate(probeSchema, decode(answer), 'internal', `the answer of ${node}`);
 }

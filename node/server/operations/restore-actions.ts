@@ -1,13 +1,11 @@
 /** Actions of a restore on a running leader: see `node/workflows/actions.ts`. */
 
 import { decode, encode } from '@msgpack/msgpack';
-import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
+import { toQuorateError, validate } from '../../../messaging/errors.js';
 import type { Position } from '../../../messaging/position.js';
-import { refusalOf } from '../../member/callers/requests.js';
-import type { AppliedEntry } from '../../member/member.js';
+import { propose, refusalOf, requireMeta } from '../../member/callers/requests.js';
 import { createTimeline } from '../../member/start/timeline.js';
 import { backupAnswerSchema, restoreAnswerSchema } from '../../member/transport/peer-messages.js';
-import type { Command } from '../../model/index.js';
 import { membersOf } from '../../raft/index.js';
 import type { Actions, BackupAnswer, RestoreFile } from '../../workflows/actions.js';
 import type { RestoreAnswer, RestoreFacts } from '../../workflows/facts.js';
@@ -17,34 +15,10 @@ import type { WorkflowSources } from './sources.js';
 
 const askTimeoutMs = 3_000;
 
-type RestoreActions = Pick<
-  Actions,
-  | 'askRestore'
-  | 'discardRestore'
-  | 'position'
-  | 'backUp'
-  | 'askBackup'
-  | 'proposeRestore'
-  | 'compactLog'
-  | 'compareModels'
->;
+export function createRestoreActions(sources: WorkflowSources) {
+  const { nodeId, replica, storage, transport, restoreFiles } = sources;
 
-export interface RestoreWork {
-  readonly gather: (file: RestoreFile) => Promise<RestoreFacts>;
-  readonly actions: RestoreActions;
-}
-
-export function createRestoreActions(
-  sources: WorkflowSources,
-  { propose }: { readonly propose: (command: Command) => Promise<AppliedEntry> },
-): RestoreWork {
-  const { nodeId, storage, transport, restoreFiles } = sources;
-
-  function meta() {
-    const held = storage.model.meta();
-    if (held === undefined) throw new QuorateError('not-a-member');
-    return held;
-  }
+  const meta = () => requireMeta(storage.model);
 
   async function ask(
     node: string,
@@ -104,7 +78,7 @@ export function createRestoreActions(
       before.map((position) => position.timeline),
       () => given.timelineId,
     );
-    const { outcome } = await propose({ type: 'model.restore', operation: given.operation, sha256, timeline });
+    const { outcome } = await propose(replica, { type: 'model.restore', operation: given.operation, sha256, timeline });
     if (outcome.type !== 'restored') throw refusalOf(outcome);
     // Adopt the routers of the file's cluster only after the restore, or they could load the model that is being
     // replaced. If this entry is lost, they keep their own model, and an alarm asks the operator to adopt them.
@@ -125,6 +99,6 @@ export function createRestoreActions(
       proposeRestore,
       compactLog: sources.compactLog,
       compareModels: sources.compare,
-    },
+    } satisfies Partial<Actions>,
   };
 }

@@ -9,8 +9,9 @@ import { entityKey } from '../../../messaging/model/entity-key.js';
 import { comparable, type Position } from '../../../messaging/position.js';
 import { hasReached, ignoresType, keepsChange } from '../../../messaging/rollout/reports.js';
 import type { Applied, Rejection, ReplacedVersion } from '../../../messaging/schemas/rollout.js';
+import { requireMeta } from '../../member/callers/requests.js';
 import { type ChangeRow, commandIdOf, contentBefore, type ModelStore } from '../../model/index.js';
-import { changesBack, metaOf } from '../changes/past-changes.js';
+import { changesBack } from '../changes/past-changes.js';
 import { type Progress, type Report, serviceLimits } from '../routers/index.js';
 
 export type RouterVerdict =
@@ -77,7 +78,7 @@ export class CommandChanges {
 
   /** Reads the changes that were made since the last call. */
   async catchUp(): Promise<void> {
-    const { index } = metaOf(this.#model).position;
+    const { index } = requireMeta(this.#model).position;
     for await (const row of changesBack(this.#model, { before: index + 1, after: this.#readThrough })) {
       if (selectingKinds.has(row.entity.kind)) this.#selectedAgainAt = Math.min(this.#selectedAgainAt, row.index);
       const written = this.#written.get(entityKey(row.entity));

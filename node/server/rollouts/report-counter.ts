@@ -14,8 +14,9 @@ import {
   rolloutListedMax,
 } from '../../../messaging/schemas/rollout.js';
 import { boundedCache, type Cache } from '../../../messaging/util/caches.js';
+import { requireMeta } from '../../member/callers/requests.js';
 import type { ModelStore } from '../../model/index.js';
-import { listRemedy, metaOf } from '../changes/past-changes.js';
+import { listRemedy } from '../changes/past-changes.js';
 import { described, type LastChange, lastChangeOf, listRejections } from '../changes/rejections.js';
 import { type Progress, type RouterReports, readerOf, serviceLimits } from '../routers/index.js';
 import { CommandChanges, type RouterVerdict, stateAt } from './command-changes.js';
@@ -95,7 +96,7 @@ export class ReportCounter {
     return listRejections(this.#model, [...reports.progress()], (rejection) => {
       const { kind, id, version } = rejection;
       const held = this.#model.get(kind, id);
-      const key = [metaOf(this.#model).position.timeline.id, kind, id, version, held?.version, held?.updatedAt];
+      const key = [requireMeta(this.#model).position.timeline.id, kind, id, version, held?.version, held?.updatedAt];
       return cached(this.#lastChanges, key.join('/'), () => lastChangeOf(this.#model, rejection));
     });
   }
@@ -108,7 +109,7 @@ export class ReportCounter {
     const newest = readerOf(this.#model).position();
     if (newest === null) throw new QuorateError('not-a-member');
     if (given === undefined) return newest;
-    if (comparable(given, newest) && given.index <= metaOf(this.#model).position.index)
+    if (comparable(given, newest) && given.index <= requireMeta(this.#model).position.index)
       return given.index < newest.index ? given : newest;
     throw new QuorateError(
       'not-found',

@@ -4,11 +4,11 @@ import { formatPosition } from '../../../messaging/position.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { earlyRouters, type RolloutPlan, type StagedRollout } from '../../../messaging/schemas/stages.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
+import { requireMeta } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';
 import type { ModelStore } from '../../model/index.js';
 import { lastChangeOf } from '../../model/transition.js';
-import { metaOf } from '../changes/past-changes.js';
 import type { RouterReports } from '../routers/index.js';
 import { evidenceOf, hasEarlierDataFailed } from './canaries.js';
 import type { PolicyGuard } from './policy-guard.js';
@@ -102,7 +102,7 @@ export class StageJudge {
 
   #model(): Stage['model'] {
     const { model } = this.#storage;
-    const position = formatPosition(lastChangeOf(metaOf(model)));
+    const position = formatPosition(lastChangeOf(requireMeta(model)));
     if (this.#entities.position !== position) this.#entities = { position, byKey: new Map() };
     const { byKey } = this.#entities;
     return {
@@ -117,12 +117,12 @@ export class StageJudge {
   }
 
   #newWatch(leading: JudgeContext, rollout: StagedRollout): StageWatch {
-    const start = { atMs: this.#clock.monotonicMs(), position: lastChangeOf(metaOf(this.#storage.model)) };
+    const start = { atMs: this.#clock.monotonicMs(), position: lastChangeOf(requireMeta(this.#storage.model)) };
     return new StageWatch(this.#keyOf(leading, rollout), leading.reports.progress(), start);
   }
 
   #keyOf({ replica }: JudgeContext, { id, stage, early }: StagedRollout): string {
-    const { timeline } = metaOf(this.#storage.model).position;
+    const { timeline } = requireMeta(this.#storage.model).position;
     return [id, stage, earlyRouters({ early }).length, replica.leadership().term, timeline.id].join(' ');
   }
 }

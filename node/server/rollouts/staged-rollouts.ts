@@ -28,10 +28,10 @@ import {
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { unlessPaused } from '../../member/callers/pause.js';
-import { propose, readBarrier, refusalOf } from '../../member/callers/requests.js';
+import { propose, readBarrier, refusalOf, requireMeta } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
 import { isGateRaised, type ModelStore, policyOf, positionOfRow, rolloutKey, writerOf } from '../../model/index.js';
-import { changesBack, firstOf, metaOf } from '../changes/past-changes.js';
+import { changesBack, firstOf } from '../changes/past-changes.js';
 import type { EventPublisher } from '../publish/events.js';
 import { earlyWith, unhealthyWith, withCanaries } from './canaries.js';
 import type { PolicyGuard } from './policy-guard.js';
@@ -363,7 +363,7 @@ export class StagedRollouts {
   /** Position of the newest write of the rollout or of its undo. The model's newest change may be somebody else's. */
   async #lastWrite(rollout: StagedRollout): Promise<Position | null> {
     const row = await firstOf(changesBack(this.#storage.model, { requestText: writerOf(rollout) }));
-    return row === undefined ? null : positionOfRow(metaOf(this.#storage.model), row.index);
+    return row === undefined ? null : positionOfRow(requireMeta(this.#storage.model), row.index);
   }
 
   #record(): StagedRollout | undefined {

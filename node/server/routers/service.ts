@@ -12,7 +12,7 @@ import { identifierSchema } from '../../../messaging/identifiers.js';
 import { type Msg, NatsEvents, type Subscription } from '../../../messaging/nats/connection.js';
 import { isSamePosition, type Position } from '../../../messaging/position.js';
 import { protocolVersion } from '../../../messaging/protocol.js';
-import { routerEventSchema } from '../../../messaging/schemas/events.js';
+import { type RouterEvent, routerEventSchema } from '../../../messaging/schemas/events.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import {
   type Heartbeat,
@@ -304,13 +304,7 @@ export class RouterService {
     ) {
       this.#refusedAt.set(hello.router, now);
       const message = `router ${hello.router} is refused: ${refusal.message}. ${refusal.remedy}`;
-      this.#options.publishEvent({
-        namespace: 'router',
-        event_type: 'router-hello-refused',
-        router_id: hello.router,
-        router_online: isTwin,
-        message,
-      });
+      this.#publish('router-hello-refused', hello.router, isTwin, message);
     }
     if (this.#options.isLeader()) this.#publishTransitions();
   }
@@ -431,16 +425,14 @@ export class RouterService {
     this.#options.connection.flush().then(received, unanswered);
   }
 
+  #publish(type: RouterEvent['event_type'], id: string, online: boolean, message: RouterEvent['message']): void {
+    const event = { event_type: type, router_id: id, router_online: online, message };
+    this.#options.publishEvent({ namespace: 'router', ...event });
+  }
+
   #publishTransitions(): void {
     for (const { router, online, message } of this.#presence.unpublished(this.#now())) {
-      const type = online ? 'router-online' : 'router-offline';
-      this.#options.publishEvent({
-        namespace: 'router',
-        event_type: type,
-        router_id: router,
-        router_online: online,
-        message,
-      });
+      this.#publish(online ? 'router-online' : 'router-offline', router, online, message);
       this.#presence.published(router, online);
     }
   }
