@@ -215,14 +215,5 @@ export function themeFor(name: ThemeName, depth: ColorDepth): Theme {
 }
 
 export function badgeTone(level: Level): Tone {
-  switch (level) {
-    case 'ok':
-      return 'badge-ok';
-    case 'info':
-      return 'badge-info';
-    case 'warn':
-      return 'badge-warn';
-    case 'bad':
-      return 'badge-bad';
-  }
+  return `badge-${level}`;
 }

@@ -4,7 +4,7 @@ import { type ClusterFacts, isFresh, type MemberRow } from '../../../messaging/h
 import { formatPosition } from '../../../messaging/position.js';
 import { wallTime } from '../../../messaging/util/steady-time.js';
 import { formatAge, formatBytes, formatDuration } from '../format.js';
-import { type Cell, type Column, none, numberCell, stateCell } from './column.js';
+import { type Cell, type Column, none, numberCell, positionColumn, stateCell } from './column.js';
 import { memberColumns } from './members.js';
 
 type Backup = NonNullable<NonNullable<MemberRow['record']>['status']['backup']>;
@@ -55,11 +55,7 @@ export const backupColumns: readonly Column<MemberRow, ClusterFacts>[] = [
     by: (row) => backupOf(row)?.last?.at ?? 0,
   },
   {
-    key: 'position',
-    title: 'Position',
-    width: 10,
-    widthMax: 16,
-    align: 'right',
+    ...positionColumn,
     cell: (row) => ({ text: formatPosition(backupOf(row)?.last?.position ?? null) }),
     by: (row) => backupOf(row)?.last?.position.index ?? -1,
   },
