@@ -22,8 +22,22 @@ import type { Entity } from '../schemas/model.js';
 import { attributesOf, type PolicySide, policySides, selectionOf } from './selection.js';
 import { parentsOf, type Step, type Vertex, Vertices } from './vertices.js';
 
-const joinedSides = ['serviceRoles', 'identityRoles'] as const;
-const linkFields = ['roleAttributes', 'configs', 'type', 'semantic', ...Object.keys(policySides)];
+interface Reference {
+  readonly field: string;
+  readonly kind: string;
+  readonly idsOf: (entity: Entity) => readonly string[];
+}
+
+/** The edges of a part that name an entity by id, by the kind at which they begin. `policySides` has all other edges. */
+const references = new Map<string, Reference>([
+  ['router', { field: 'configs', kind: 'config', idsOf: configIdsOf }],
+  ['service', { field: 'configs', kind: 'config', idsOf: configIdsOf }],
+  ['config', { field: 'type', kind: 'configType', idsOf: (config) => [typeOfConfig(config)] }],
+]);
+/** The sides of a policy whose entities it gives to its routers. */
+export const joinedSides = ['serviceRoles', 'identityRoles'] as const satisfies readonly PolicySide[];
+const referenceFields = new Set(references.values().map(({ field }) => field));
+const linkFields = ['roleAttributes', 'semantic', ...referenceFields, ...Object.keys(policySides)];
 /** The kinds of the vertices that are not entities begin with `#`. */
 const roleKinds = new Map<string, string>(Object.values(policySides).map((kind) => [kind, `#${kind}`]));
 export const isEntity = ({ kind }: Vertex): boolean => !kind.startsWith('#');
@@ -105,9 +119,8 @@ export class ModelGraph {
 
   /** The configs of a router or a service, or the type of a config. */
   referencesOf(entity: Entity | undefined): readonly Vertex[] {
-    if (entity?.kind === 'config') return [this.#vertices.at('configType', typeOfConfig(entity))];
-    if (entity?.kind !== 'router' && entity?.kind !== 'service') return [];
-    return configIdsOf(entity).map((id) => this.#vertices.at('config', id));
+    const reference = entity && references.get(entity.kind);
+    return reference ? reference.idsOf(entity).map((id) => this.#vertices.at(reference.kind, id)) : [];
   }
 
   #attach(vertex: Vertex, entity: Entity, step: Step): void {
@@ -193,10 +206,16 @@ const namesOf = (attributes: readonly string[]): string[] => [...new Set(attribu
 /** Whether the entity can have children in any graph. */
 export function hasLinks(entity: Entity): boolean {
   const { kind } = entity;
-  return kind === 'service' ? configIdsOf(entity).length > 0 : ['router', 'policy', 'config'].includes(kind);
+  return kind === 'router' || kind === 'policy' || (references.get(kind)?.idsOf(entity).length ?? 0) > 0;
 }
 
 /** Whether two versions of an entity have the same links in any graph. */
 export function haveSameLinks(one: Entity, other: Entity): boolean {
   return linkFields.every((field) => isDeepStrictEqual(one.spec[field], other.spec[field]));
+}
+
+/** Whether the entity refers by id to one that the graph does not have. */
+export function refersBeyond(graph: Pick<ModelGraph, 'get'>, entity: Entity): boolean {
+  const reference = references.get(entity.kind);
+  return reference?.idsOf(entity).some((id) => graph.get(reference.kind, id) === undefined) ?? false;
 }

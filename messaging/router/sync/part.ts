@@ -1,12 +1,4 @@
-/**
- * Lets a router without directed delivery pick its part (see `ModelGraph`) from the changes that all routers receive.
- * If a change selects *more* entities, or refers to another config, the router does not have those entities. It then
- * fetches the part again instead of applying the change.
- *
- * The functions are pure, and a `Part` is immutable.
- */
-import { configIdsOf } from '../../kinds/config.js';
-import { hasLinks, haveSameLinks, ModelGraph } from '../../model/graph.js';
+import { hasLinks, haveSameLinks, joinedSides, ModelGraph, refersBeyond } from '../../model/graph.js';
 import { attributesOf, type PolicySide, selectionOf } from '../../model/selection.js';
 import type { Entity, ModelChange } from '../../schemas/model.js';
 
@@ -49,15 +41,15 @@ export function partAfterAll(part: Part, changes: readonly Pick<ModelChange, 'ty
 
 function mayGrow({ graph }: Part, before: Entity | undefined, after: Entity): boolean {
   if (after.kind === 'policy') return mayJoinMore(before, after);
-  // After a restore, the same id may belong to a config of a type that the router does not hold.
-  if (after.kind === 'config' || configIdsOf(after).some((id) => graph.get('config', id) === undefined)) return true;
+  // The graph has no config types, so this holds for every config: after a restore, its id may have another type.
+  if (refersBeyond(graph, after)) return true;
   if (after.kind !== 'router') return false;
   // A policy that the router does not hold may select a new attribute.
   return before === undefined || attributesOf(after).some((each) => !attributesOf(before).includes(each));
 }
 
 function mayJoinMore(before: Entity | undefined, after: Entity): boolean {
-  return (['serviceRoles', 'identityRoles'] as const).some((side) => {
+  return joinedSides.some((side) => {
     const now = rolesOf(after, side);
     const were = before === undefined ? new Set<string>() : rolesOf(before, side);
     if (now.size === 0) return false;
