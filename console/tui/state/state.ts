@@ -452,3 +452,8 @@ export function withView(state: State, change: Partial<View>): State {
 export function paletteHint({ keymap }: State, command: string): string {
   return commandHint(keyFor(keymap, 'palette'), command);
 }
+
+/** Shows the dialog with some of its fields changed. */
+export function withDialog<Dialog extends Overlay>(state: State, dialog: Dialog, change: Partial<Dialog>): State {
+  return withView(state, { overlay: { ...dialog, ...change } });
+}

@@ -105,14 +105,8 @@ function show(out: Output, view: ClusterView, known: Committed | Error): { json:
   return { json, lines };
 }
 
-const idOf = (completes: Asked) =>
-  argument({
-    placeholder: 'ID',
-    required: true,
-    completes,
-    describe: 'Id of the controller',
-    schema: nodeIdSchema,
-  });
+const idOf = (completes: Asked, placeholder = 'ID', describe = 'Id of the controller') =>
+  argument({ placeholder, required: true, completes, describe, schema: nodeIdSchema });
 
 export const joinCommand = defineCommand({
   path: ['members', 'join'],
@@ -164,20 +158,8 @@ export const replaceCommand = defineCommand({
     'Works even if the member is dead or damaged. The new controller must be running and blank. It becomes a learner and catches up; then the two are swapped in one step, so that there are never fewer voters than before. The old data directory must be reset before it can be used again.',
   changes: always,
   args: {
-    node: argument({
-      placeholder: 'OLD',
-      required: true,
-      completes: 'member',
-      describe: 'Id of the member to remove',
-      schema: nodeIdSchema,
-    }),
-    with: argument({
-      placeholder: 'NEW',
-      required: true,
-      completes: 'blank',
-      describe: 'Id of the blank controller that replaces it',
-      schema: nodeIdSchema,
-    }),
+    node: idOf('member', 'OLD', 'Id of the member to remove'),
+    with: idOf('blank', 'NEW', 'Id of the blank controller that replaces it'),
   },
   settings: { ...operationSettings, ...understoodSettings, ...clientSettings },
   examples: [

@@ -23,19 +23,16 @@ import { clusterText } from '../data/contexts.js';
 import { readEntity, readModel } from '../data/model-data.js';
 import { flash, flashed } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
-import { changeTimeoutMs, pollTimeoutMs } from '../limits.js';
+import { changeTimeoutMs } from '../limits.js';
 import type { Answer, Effect, Message, Request, Step } from '../messages.js';
 import type { ChangeOverlay, ChangePhase } from '../overlays.js';
-import { placeOf, type State, withView } from '../state.js';
+import { pollRequest } from '../poll.js';
+import { placeOf, type State, withDialog, withView } from '../state.js';
 import { barredBy } from './offers.js';
 import { beginStages, hasDefaultStages, offersStages } from './stages.js';
 
 export function changeOf(state: State): ChangeOverlay | null {
   return state.view.overlay?.kind === 'change' ? state.view.overlay : null;
-}
-
-function withChange(state: State, dialog: ChangeOverlay, change: Partial<ChangeOverlay>): State {
-  return withView(state, { overlay: { ...dialog, ...change } });
 }
 
 /** The entity's present name, or its new one when it is created. */
@@ -102,13 +99,13 @@ function editorFor({ number, entityKind, base, text }: ChangeOverlay): Effect {
 export function editAgain(state: State, dialog: ChangeOverlay): Step<State> {
   const { step } = dialog.phase;
   if (dialog.aim === 'delete' || !['invalid', 'shown', 'refused', 'conflict'].includes(step)) return [state, []];
-  return [withChange(state, dialog, { phase: { step: 'editing' }, input: emptyInput }), [editorFor(dialog)]];
+  return [withDialog(state, dialog, { phase: { step: 'editing' }, input: emptyInput }), [editorFor(dialog)]];
 }
 
 export function takeEdited(state: State, { number, outcome }: Extract<Message, { type: 'edited' }>): Step<State> {
   const dialog = changeOf(state);
   if (dialog === null || dialog.number !== number || dialog.phase.step !== 'editing') return [state, []];
-  if (!outcome.ok) return [withChange(state, dialog, { phase: { step: 'invalid', error: outcome.error } }), []];
+  if (!outcome.ok) return [withDialog(state, dialog, { phase: { step: 'invalid', error: outcome.error } }), []];
   return judge(state, { ...dialog, text: outcome.value, input: emptyInput, top: 0 });
 }
 
@@ -121,17 +118,17 @@ function judge(state: State, dialog: ChangeOverlay): Step<State> {
     if (dialog.base !== null && fieldChanges(dialog.base, document).length === 0)
       return flashed(withView(state, { overlay: null }), 'info', 'Nothing was changed.');
     if ((document.name ?? dialog.base?.name) === undefined)
-      return [withChange(state, dialog, { phase: { step: 'invalid', error: nameless(dialog.entityKind) } }), []];
+      return [withDialog(state, dialog, { phase: { step: 'invalid', error: nameless(dialog.entityKind) } }), []];
     return check(state, { ...dialog, document });
   } catch (error) {
-    return [withChange(state, dialog, { phase: { step: 'invalid', error: toQuorateError(error).toWire() } }), []];
+    return [withDialog(state, dialog, { phase: { step: 'invalid', error: toQuorateError(error).toWire() } }), []];
   }
 }
 
 function check(state: State, dialog: ChangeOverlay): Step<State> {
   const wanted = writeOf(dialog);
   if (wanted === null) return [state, []];
-  const checking = withChange(state, dialog, { input: emptyInput, phase: { step: 'checking', since: state.now } });
+  const checking = withDialog(state, dialog, { input: emptyInput, phase: { step: 'checking', since: state.now } });
   return [checking, [{ type: 'check-write', number: dialog.number, write: wanted }]];
 }
 
@@ -146,7 +143,7 @@ export function takeChecked(
     const { error } = outcome;
     const isMistake = dialog.aim !== 'delete' && mistakeCodes.includes(error.code);
     const phase: ChangePhase = isMistake ? { step: 'invalid', error } : { step: 'refused', error, requestId: null };
-    return [withChange(state, dialog, { phase }), []];
+    return [withDialog(state, dialog, { phase }), []];
   }
   const exceedsPolicy = outcome.value.forbidden !== undefined;
   const shown = { ...dialog, exceedsPolicy, phase: { step: 'shown', reach: outcome.value } } as const;
@@ -179,7 +176,7 @@ function write(state: State, dialog: ChangeOverlay, requestId: string): Step<Sta
   const override = dialog.exceedsPolicy && { overridePolicy: state.cluster };
   const request: Request = { ...wanted, ...override, number: dialog.number, requestId };
   const isRetry = dialog.phase.step === 'refused';
-  const writing = withChange(state, dialog, {
+  const writing = withDialog(state, dialog, {
     phase: { step: 'writing', since: state.now, requestId, isRetry },
     top: 0,
   });
@@ -187,29 +184,17 @@ function write(state: State, dialog: ChangeOverlay, requestId: string): Step<Sta
 }
 
 function writeOf({ aim, entityKind, base, document }: ChangeOverlay): EntityWrite | null {
-  switch (aim) {
-    case 'delete':
-      return base === null
-        ? null
-        : {
-            verb: 'model.delete',
-            params: { kind: entityKind, id: base.id, version: base.version },
-          };
-    case 'update':
-      return base === null || document === null
-        ? null
-        : {
-            verb: 'model.update',
-            params: { kind: entityKind, id: base.id, version: base.version, patch: patchOf(base, document) },
-          };
-    case 'create': {
-      if (document === null) return null;
-      const { id, name = '', tags = {}, spec = {} } = document;
-      const given = Object.entries(tags).flatMap(([key, value]) => (value === null ? [] : [[key, value] as const]));
-      const draft = { kind: document.kind ?? entityKind, name, tags: Object.fromEntries(given), spec };
-      return { verb: 'model.create', params: id === undefined ? draft : { ...draft, id } };
-    }
+  if (aim !== 'create') {
+    if (base === null) return null;
+    const params = { kind: entityKind, id: base.id, version: base.version };
+    if (aim === 'delete') return { verb: 'model.delete', params };
+    return document && { verb: 'model.update', params: { ...params, patch: patchOf(base, document) } };
   }
+  if (document === null) return null;
+  const { id, name = '', tags = {}, spec = {} } = document;
+  const given = Object.entries(tags).flatMap(([key, value]) => (value === null ? [] : [[key, value] as const]));
+  const draft = { kind: document.kind ?? entityKind, name, tags: Object.fromEntries(given), spec };
+  return { verb: 'model.create', params: id === undefined ? draft : { ...draft, id } };
 }
 
 type Written = Extract<Answer, { verb: 'model.create' | 'model.update' | 'model.delete' }>;
@@ -222,7 +207,7 @@ export function takeWritten(state: State, answer: Written): Step<State> {
   if (!answer.outcome.ok) {
     const { error } = answer.outcome;
     const requestId = isUncertainAfter(dialog.phase.isRetry, error) ? dialog.phase.requestId : null;
-    return [withChange(state, dialog, { phase: { step: 'refused', error, requestId } }), []];
+    return [withDialog(state, dialog, { phase: { step: 'refused', error, requestId } }), []];
   }
   const { entity } = answer.outcome.value;
   const closed = withView(state, { overlay: null });
@@ -251,10 +236,7 @@ export function changeAgain(state: State, dialog: ChangeOverlay): Step<State> {
   if (phase.requestId !== null) return write(state, dialog, phase.requestId);
   if (base === null) return check(state, dialog);
   const request: Request = { verb: 'model.get', params: { kind: base.kind, id: base.id } };
-  return [
-    withChange(state, dialog, { phase: { step: 'reading' } }),
-    [{ type: 'request', request, timeoutMs: pollTimeoutMs }],
-  ];
+  return [withDialog(state, dialog, { phase: { step: 'reading' } }), [pollRequest(request)]];
 }
 
 /**
@@ -267,7 +249,7 @@ export function rebaseChange(state: State, answer: Extract<Answer, { verb: 'mode
   if (answer.request.params.id !== dialog.base.id || answer.request.params.stale) return [state, []];
   if (!answer.outcome.ok) {
     const phase = { step: 'refused', error: answer.outcome.error, requestId: null } as const;
-    return [withChange(state, dialog, { phase }), []];
+    return [withDialog(state, dialog, { phase }), []];
   }
   const newest = answer.outcome.value.entity;
   if (dialog.document === null) return check(state, { ...dialog, base: newest });
@@ -275,7 +257,7 @@ export function rebaseChange(state: State, answer: Extract<Answer, { verb: 'mode
   const { merged, conflicts } = mergeEdit(dialog.base, yours, newest);
   const rebased = { ...dialog, base: newest, text: entityYaml({ ...newest, ...merged }), input: emptyInput, top: 0 };
   if (conflicts.length === 0) return judge(state, rebased);
-  return [withChange(state, rebased, { phase: { step: 'conflict', conflicts } }), []];
+  return [withDialog(state, rebased, { phase: { step: 'conflict', conflicts } }), []];
 }
 
 /** Keeps the operator's values in all conflicts, and goes on to the confirmation. */

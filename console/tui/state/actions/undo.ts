@@ -19,7 +19,7 @@ import { undoTimeoutMs } from '../limits.js';
 import { readChanges } from '../lists/change-list.js';
 import type { Answer, Step } from '../messages.js';
 import type { UndoOverlay, UndoPhase } from '../overlays.js';
-import { placeOf, type State, withView } from '../state.js';
+import { placeOf, type State, withDialog, withView } from '../state.js';
 import { barredBy } from './offers.js';
 import { beginStages } from './stages.js';
 
@@ -56,10 +56,6 @@ function plan(state: State, what: Pick<UndoOverlay, 'change' | 'only' | 'overwri
   ];
 }
 
-function put(state: State, dialog: UndoOverlay, change: Partial<UndoOverlay>): State {
-  return withView(state, { overlay: { ...dialog, ...change } });
-}
-
 function dialogFor(state: State, number: number): UndoOverlay | null {
   const { overlay } = state.view;
   return overlay?.kind === 'undo' && overlay.number === number ? overlay : null;
@@ -73,7 +69,7 @@ export function takeUndoPlan(state: State, answer: Extract<Answer, { verb: 'mode
     ? { step: 'planned', plan: outcome.value }
     : { step: 'refused', error: outcome.error, retry: null };
   const needsStages = outcome.ok && outcome.value.mayRun && outcome.value.exceedsPolicy && outcome.value.writes;
-  return needsStages ? beginStages(state, { ...dialog, phase }) : [put(state, dialog, { phase }), []];
+  return needsStages ? beginStages(state, { ...dialog, phase }) : [withDialog(state, dialog, { phase }), []];
 }
 
 export function takeUndone(state: State, answer: Extract<Answer, { verb: 'model.undo' }>): Step<State> {
@@ -83,7 +79,7 @@ export function takeUndone(state: State, answer: Extract<Answer, { verb: 'model.
   if (!outcome.ok) {
     const { plan: known, requestId } = dialog.phase;
     const retry = isUncertainAfter(dialog.phase.isRetry, outcome.error) ? { plan: known, requestId } : null;
-    return [put(state, dialog, { phase: { step: 'refused', error: outcome.error, retry } }), []];
+    return [withDialog(state, dialog, { phase: { step: 'refused', error: outcome.error, retry } }), []];
   }
   const { counts, position } = outcome.value;
   const closed = withView(state, { overlay: null });
@@ -101,9 +97,9 @@ export function inUndo(state: State, dialog: UndoOverlay, action: Action | null,
     return plan(state, { ...pick(dialog), overwrite: phase.plan.position.index });
   if (action === 'enter') return confirm(state, dialog);
   const by = stride(action, bodyRows(state) - 4);
-  if (by !== null) return [put(state, dialog, { top: scrolled(state, dialog.top, by) }), []];
+  if (by !== null) return [withDialog(state, dialog, { top: scrolled(state, dialog.top, by) }), []];
   const input = mayTypeUndo(dialog) ? edited(dialog.input, action, text) : null;
-  return input === null ? [state, []] : [put(state, dialog, { input }), []];
+  return input === null ? [state, []] : [withDialog(state, dialog, { input }), []];
 }
 
 const pick = ({ change, only, overwrite }: UndoOverlay) => ({ change, only, overwrite });
@@ -137,7 +133,7 @@ function undo(state: State, dialog: UndoOverlay, known: ApiResult<'model.plan-un
     shown: known,
     ...(known.exceedsPolicy && { overridePolicy: state.cluster }),
   } as const;
-  return [put(state, dialog, { phase }), [{ type: 'request', timeoutMs: undoTimeoutMs, request, isRetry }]];
+  return [withDialog(state, dialog, { phase }), [{ type: 'request', timeoutMs: undoTimeoutMs, request, isRetry }]];
 }
 
 function close(state: State, { phase }: UndoOverlay): Step<State> {

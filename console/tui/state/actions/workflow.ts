@@ -17,15 +17,12 @@ import { keysIn } from '../../key-bindings.js';
 import { takeOperation } from '../data/operations.js';
 import { flash } from '../input/navigation.js';
 import { emptyInput } from '../input/text-input.js';
-import { changeTimeoutMs, operationSilentMs, pollTimeoutMs } from '../limits.js';
-import type { Answer, Request, Step } from '../messages.js';
+import { changeTimeoutMs, operationSilentMs } from '../limits.js';
+import type { Answer, Effect, Request, Step } from '../messages.js';
 import type { SnapshotPlace, WorkflowAim, WorkflowOverlay, WorkflowPhase } from '../overlays.js';
-import { type State, withView } from '../state.js';
+import { pollRequest } from '../poll.js';
+import { type State, withDialog, withView } from '../state.js';
 import { withheldBy } from './offers.js';
-
-export function withDialog(state: State, dialog: WorkflowOverlay, change: Partial<WorkflowOverlay>): State {
-  return withView(state, { overlay: { ...dialog, ...change } });
-}
 
 export function dialogOf(state: State): WorkflowOverlay | null {
   return state.view.overlay?.kind === 'workflow' ? state.view.overlay : null;
@@ -61,10 +58,7 @@ function opened(state: State, aim: WorkflowAim, parameters: ParametersView): Ste
   ];
 }
 
-function planRequest(
-  { number }: WorkflowOverlay,
-  aim: Exclude<WorkflowAim, { type: 'cancel' }>,
-): ReturnType<typeof change> {
+function planRequest({ number }: WorkflowOverlay, aim: Exclude<WorkflowAim, { type: 'cancel' }>): Effect {
   return change(
     aim.type === 'start'
       ? { verb: 'operation.plan', params: aim.parameters, number }
@@ -218,16 +212,7 @@ function askForOperation(
   phase: Extract<WorkflowPhase, { step: 'watching' }>,
 ): Step<State> {
   const asked = withDialog(state, dialog, { phase: { ...phase, askedAt: state.now } });
-  return [
-    asked,
-    [
-      {
-        type: 'request',
-        timeoutMs: pollTimeoutMs,
-        request: { verb: 'operation.get', params: { id: phase.operation } },
-      },
-    ],
-  ];
+  return [asked, [pollRequest({ verb: 'operation.get', params: { id: phase.operation } })]];
 }
 
 function change(request: Request): { readonly type: 'request'; readonly request: Request; readonly timeoutMs: number } {

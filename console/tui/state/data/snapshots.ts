@@ -5,11 +5,20 @@ import { type ListedSnapshot, mergedSnapshots, snapshotId, stagingOf } from '../
 import { barredBy } from '../actions/offers.js';
 import { beginWorkflow } from '../actions/workflow.js';
 import { flash, flashed } from '../input/navigation.js';
-import { pollTimeoutMs, preparingPollMs, snapshotsMax, snapshotsPollMs, snapshotTimeoutMs } from '../limits.js';
+import { preparingPollMs, snapshotsMax, snapshotsPollMs, snapshotTimeoutMs } from '../limits.js';
 import type { Answer, Message, Request, Step } from '../messages.js';
 import type { PreparingOverlay, SnapshotPlace } from '../overlays.js';
 import { answered, isDue, pollRequest } from '../poll.js';
-import { type Facts, mayAsk, paletteHint, placeOf, type SnapshotData, type State, withView } from '../state.js';
+import {
+  type Facts,
+  mayAsk,
+  paletteHint,
+  placeOf,
+  type SnapshotData,
+  type State,
+  withDialog,
+  withView,
+} from '../state.js';
 import { unansweredText } from '../unknown.js';
 
 export interface SnapshotRow extends ListedSnapshot {
@@ -90,10 +99,6 @@ export function preparingOf(state: State): PreparingOverlay | null {
   return state.view.overlay?.kind === 'preparing' ? state.view.overlay : null;
 }
 
-function withPreparing(state: State, dialog: PreparingOverlay, change: Partial<PreparingOverlay>): State {
-  return withView(state, { overlay: { ...dialog, ...change } });
-}
-
 /** Prepares a restore: the file is read, the leader receives it, and the checks follow. */
 export function prepareRestore(state: State, { node, name }: SnapshotPlace): Step<State> {
   const barred = barredBy(state);
@@ -126,7 +131,7 @@ export function prepareRestore(state: State, { node, name }: SnapshotPlace): Ste
 export function takeUploadProgress(state: State, sent: Extract<Message, { type: 'uploading' }>): State {
   const dialog = preparingOf(state);
   const progress = `sent ${formatBytes(sent.sentBytes)} of ${formatBytes(sent.sizeBytes)}`;
-  return dialog?.number === sent.number ? withPreparing(state, dialog, { progress }) : state;
+  return dialog?.number === sent.number ? withDialog(state, dialog, { progress }) : state;
 }
 
 export function onRestoreFileRead(
@@ -135,7 +140,7 @@ export function onRestoreFileRead(
 ): Step<State> {
   const dialog = preparingOf(state);
   if (dialog === null || dialog.number !== answer.number || dialog.file !== null) return [state, []];
-  if (!answer.outcome.ok) return [withPreparing(state, dialog, { asking: false, error: answer.outcome.error }), []];
+  if (!answer.outcome.ok) return [withDialog(state, dialog, { asking: false, error: answer.outcome.error }), []];
   const { sha256, sizeBytes } = answer.outcome.value;
   return askStaged(state, { ...dialog, file: { sha256, sizeBytes }, progress: 'the leader is fetching it' });
 }
@@ -145,21 +150,18 @@ function askStaged(state: State, dialog: PreparingOverlay): Step<State> {
   if (file === null) return [state, []];
   const count = state.count + 1;
   const request: Request = { verb: 'restore.stage', params: file, number, requestId: `${state.nonce}-${count}` };
-  return [
-    withPreparing({ ...state, count }, dialog, { asking: true }),
-    [{ type: 'request', request, timeoutMs: pollTimeoutMs }],
-  ];
+  return [withDialog({ ...state, count }, dialog, { asking: true }), [pollRequest(request)]];
 }
 
 export function takeStaged(state: State, answer: Extract<Answer, { verb: 'restore.stage' }>): Step<State> {
   const dialog = preparingOf(state);
   if (dialog === null || dialog.number !== answer.request.number || dialog.file === null) return [state, []];
-  if (!answer.outcome.ok) return [withPreparing(state, dialog, { asking: false, error: answer.outcome.error }), []];
+  if (!answer.outcome.ok) return [withDialog(state, dialog, { asking: false, error: answer.outcome.error }), []];
   // A new leader may have nobody to fetch an uploaded file from.
   if (dialog.node === null && answer.outcome.value.state === 'missing') return prepareRestore(state, dialog);
   const staging = stagingOf(answer.outcome.value, { name: dialog.name, sizeBytes: dialog.file.sizeBytes });
   if (staging.type === 'failed')
-    return [withPreparing(state, dialog, { asking: false, error: staging.error.toWire() }), []];
+    return [withDialog(state, dialog, { asking: false, error: staging.error.toWire() }), []];
   if (staging.type === 'ready')
     return beginWorkflow(
       state,
@@ -168,7 +170,7 @@ export function takeStaged(state: State, answer: Extract<Answer, { verb: 'restor
     );
   const { progress } = staging;
   return [
-    withPreparing(state, dialog, { asking: false, progress, notBefore: state.now + preparingPollMs, error: null }),
+    withDialog(state, dialog, { asking: false, progress, notBefore: state.now + preparingPollMs, error: null }),
     [],
   ];
 }

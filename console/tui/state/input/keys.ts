@@ -13,7 +13,7 @@ import { saveRows, toggleMark } from '../lists/marks.js';
 import { cursorOf, marksOf, nextSort, selectedRow, shownRows, withCursor } from '../lists/rows.js';
 import type { KeyPress, Step } from '../messages.js';
 import type { Overlay } from '../overlays.js';
-import { type ListName, placeOf, type State, type View, withView } from '../state.js';
+import { type ListName, placeOf, type ScreenName, type State, type View, withView } from '../state.js';
 import { edited, scrolled, stride } from './moves.js';
 import { back, backToLast, flash, flashed, goTo, listOf, mainScreens } from './navigation.js';
 import { inOverlay, mayConfirm } from './overlay-input.js';
@@ -21,58 +21,33 @@ import { openActions, openLog, openSelected } from './selected-row.js';
 import { emptyInput, inputOf, insert, type TextInput } from './text-input.js';
 import { moveToMatch, searchFor } from './text-search.js';
 
+/** The contexts of the screens that have keys of their own. */
+const ownContexts: Readonly<Partial<Record<ScreenName, readonly KeyContext[]>>> = {
+  overview: ['overview'],
+  members: ['members'],
+  hosts: ['members'],
+  member: ['members'],
+  model: ['model'],
+  entity: ['entity'],
+  rollout: ['rollout'],
+  changes: ['changes'],
+  'past-change': ['changes'],
+  events: ['events'],
+  metrics: ['metrics'],
+  operations: ['operations'],
+  operation: ['operations'],
+  backups: ['backups'],
+  snapshot: ['backups'],
+};
+
 /** Contexts in which keys are looked up, the innermost first. */
 export function contextsOf(state: State): readonly KeyContext[] {
   if (state.view.prompt !== null) return ['line'];
   const { overlay } = state.view;
   if (overlay !== null) return overlayContexts(overlay);
   const { screen } = placeOf(state);
-  switch (screen) {
-    case 'overview':
-      return ['overview', ...(state.view.panel === 'members' ? (['members'] as const) : []), 'list', 'everywhere'];
-    case 'members':
-    case 'hosts':
-      return ['members', 'list', 'everywhere'];
-    case 'member':
-      return ['members', 'text', 'everywhere'];
-    case 'model':
-      return ['model', 'list', 'everywhere'];
-    case 'rollout':
-      return ['rollout', 'list', 'everywhere'];
-    case 'changes':
-      return ['changes', 'list', 'everywhere'];
-    case 'past-change':
-      return ['changes', 'text', 'everywhere'];
-    case 'events':
-      return ['events', 'list', 'everywhere'];
-    case 'metrics':
-      return ['metrics', 'text', 'everywhere'];
-    case 'entity':
-      return ['entity', 'text', 'everywhere'];
-    case 'operations':
-      return ['operations', 'list', 'everywhere'];
-    case 'operation':
-      return ['operations', 'text', 'everywhere'];
-    case 'backups':
-      return ['backups', 'list', 'everywhere'];
-    case 'snapshot':
-      return ['backups', 'text', 'everywhere'];
-    case 'contexts':
-    case 'history':
-    case 'incidents':
-    case 'register':
-    case 'log':
-    case 'routers':
-      return ['list', 'everywhere'];
-    case 'router':
-    case 'event':
-    case 'attention':
-    case 'moment':
-    case 'register-entry':
-    case 'log-line':
-    case 'new-controller':
-      return ['text', 'everywhere'];
-  }
+  const panel = screen === 'overview' && state.view.panel === 'members' ? (['members'] as const) : [];
+  return [...(ownContexts[screen] ?? []), ...panel, listOf(state) === null ? 'text' : 'list', 'everywhere'];
 }
 
 /**

@@ -5,7 +5,7 @@ import { changeAgain, confirmChange, editAgain, overwriteConflicts } from '../ac
 import { formOf } from '../actions/stage-form.js';
 import { beginRolloutAction, beginStages, confirmStages, inStageForm } from '../actions/stages.js';
 import { inUndo } from '../actions/undo.js';
-import { askAgain, confirm, withDialog } from '../actions/workflow.js';
+import { askAgain, confirm } from '../actions/workflow.js';
 import { findCommand, runCommand } from '../commands/index.js';
 import { openOperationActions } from '../commands/operations.js';
 import { paletteCommands } from '../commands/palette.js';
@@ -14,14 +14,16 @@ import { prepareRestore } from '../data/snapshots.js';
 import { bodyRows } from '../layout.js';
 import { historyMax } from '../limits.js';
 import type { Step } from '../messages.js';
-import type { ChangeOverlay, Overlay, PreparingOverlay, StagesOverlay } from '../overlays.js';
-import { paletteHint, type State, withView } from '../state.js';
+import type { ChangeOverlay, Overlay, PreparingOverlay, StagesOverlay, WorkflowOverlay } from '../overlays.js';
+import { paletteHint, type State, withDialog, withView } from '../state.js';
 import { edited, scrolled, stride } from './moves.js';
 import { flash, flashed } from './navigation.js';
 import { inputOf } from './text-input.js';
 
+type Palette = Extract<Overlay, { kind: 'palette' }>;
+
 /** Whether the confirmation can be typed: only after all checks have passed. Cancelling has no checks. */
-export function mayConfirm({ phase }: Extract<Overlay, { kind: 'workflow' }>): boolean {
+export function mayConfirm({ phase }: WorkflowOverlay): boolean {
   return phase.step === 'asking' || (phase.step === 'planned' && phase.plan.mayRun);
 }
 
@@ -51,22 +53,12 @@ export function inOverlay(state: State, overlay: Overlay, action: Action | null,
 function inHelp(state: State, overlay: Extract<Overlay, { kind: 'help' }>, action: Action | null): Step<State> {
   if (action === 'back') return [withView(state, { overlay: null }), []];
   const by = stride(action, bodyRows(state) - 2);
-  return by === null
-    ? [state, []]
-    : [withView(state, { overlay: { ...overlay, top: scrolled(state, overlay.top, by) } }), []];
+  return by === null ? [state, []] : [withDialog(state, overlay, { top: scrolled(state, overlay.top, by) }), []];
 }
 
-function inPalette(
-  state: State,
-  overlay: Extract<Overlay, { kind: 'palette' }>,
-  action: Action | null,
-  text: string,
-): Step<State> {
+function inPalette(state: State, overlay: Palette, action: Action | null, text: string): Step<State> {
   const found = paletteCommands(state, overlay.input.text);
-  const put = (change: Partial<typeof overlay>): Step<State> => [
-    withView(state, { overlay: { ...overlay, ...change } }),
-    [],
-  ];
+  const put = (change: Partial<typeof overlay>): Step<State> => [withDialog(state, overlay, change), []];
   const chosen = found[Math.min(overlay.index, found.length - 1)];
   switch (action) {
     case 'back':
@@ -99,7 +91,7 @@ function noCommand(state: State, text: string): string {
 }
 
 /** Moving up from the first row recalls earlier commands, newest first. */
-function recall(overlay: Extract<Overlay, { kind: 'palette' }>, state: State, steps: number): Step<State> {
+function recall(overlay: Palette, state: State, steps: number): Step<State> {
   const { history } = state.view;
   const at = Math.max(0, Math.min(steps, history.length));
   const text = at === 0 ? '' : (history[history.length - at] ?? '');
@@ -133,12 +125,7 @@ function choose(state: State, id: string | undefined): Step<State> {
     : runCommand(state, command);
 }
 
-function inWorkflow(
-  state: State,
-  overlay: Extract<Overlay, { kind: 'workflow' }>,
-  action: Action | null,
-  text: string,
-): Step<State> {
+function inWorkflow(state: State, overlay: WorkflowOverlay, action: Action | null, text: string): Step<State> {
   if (action === 'back') return closeWorkflow(state, overlay);
   if (action === 'again') return workflowAgain(state, overlay);
   if (action === 'actions') return operationActions(state, overlay);
@@ -152,7 +139,7 @@ function inWorkflow(
 }
 
 /** Checks the workflow again. For a restore, a new leader may first have to fetch the file. */
-function workflowAgain(state: State, overlay: Extract<Overlay, { kind: 'workflow' }>): Step<State> {
+function workflowAgain(state: State, overlay: WorkflowOverlay): Step<State> {
   const { aim, phase } = overlay;
   const file = aim.type === 'start' ? aim.file : undefined;
   const isAnew = phase.step === 'planned' || (phase.step === 'refused' && phase.retry === null);
@@ -160,12 +147,12 @@ function workflowAgain(state: State, overlay: Extract<Overlay, { kind: 'workflow
 }
 
 /** Opens the menu for the operation that the dialog shows. */
-function operationActions(state: State, { phase }: Extract<Overlay, { kind: 'workflow' }>): Step<State> {
+function operationActions(state: State, { phase }: WorkflowOverlay): Step<State> {
   const operation = phase.step === 'watching' ? state.operations.byId.get(phase.operation)?.operation : undefined;
   return operation === undefined ? [state, []] : openOperationActions(state, operation);
 }
 
-function closeWorkflow(state: State, overlay: Extract<Overlay, { kind: 'workflow' }>): Step<State> {
+function closeWorkflow(state: State, overlay: WorkflowOverlay): Step<State> {
   const closed = withView(state, { overlay: null });
   const { phase } = overlay;
   if (phase.step === 'starting')
@@ -187,10 +174,7 @@ function inChange(state: State, dialog: ChangeOverlay, action: Action | null, te
   if (action === 'again') return changeAgain(state, dialog);
   if (action === 'enter') return confirmChange(state, dialog);
   const by = stride(action, bodyRows(state) - 4);
-  const put = (change: Partial<ChangeOverlay>): Step<State> => [
-    withView(state, { overlay: { ...dialog, ...change } }),
-    [],
-  ];
+  const put = (change: Partial<ChangeOverlay>): Step<State> => [withDialog(state, dialog, change), []];
   if (by !== null) return put({ top: scrolled(state, dialog.top, by) });
   if (dialog.phase.step !== 'shown') return [state, []];
   const input = edited(dialog.input, action, text);
