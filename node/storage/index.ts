@@ -291,7 +291,7 @@ export class DirectoryStorage implements ControllerStorage {
     this.#refuseUnlessBlank();
     if (state.snapshot.index < 1 || state.snapshot.term < 1)
       throw new RangeError('a history begins at index and term 1 or later');
-    const { meta } =
+    const meta =
       state.restoreFrom === undefined
         ? writeInitialModel(this.#stagingFolder, state)
         : await this.#writeRestoredModel(state, state.restoreFrom);
@@ -339,7 +339,7 @@ export class DirectoryStorage implements ControllerStorage {
 
   async initialiseStandalone(state: StandaloneState): Promise<void> {
     this.#refuseUnlessBlank();
-    const { meta } = writeStandaloneModel(this.#stagingFolder, state);
+    const meta = writeStandaloneModel(this.#stagingFolder, state);
     const pending = { file: initialName, index: meta.position.index, term: meta.term };
     this.raft.commitStandalone({ identity: state.identity, pending });
     this.#replace(pending);
@@ -374,7 +374,7 @@ export class DirectoryStorage implements ControllerStorage {
     return this.#worker.run({ job: 'check-model', modelPath: join(this.#directory, modelFileName) });
   }
 
-  async #writeRestoredModel(state: InitialState, file: SnapshotFile): Promise<{ readonly meta: ModelMeta }> {
+  async #writeRestoredModel(state: InitialState, file: SnapshotFile): Promise<ModelMeta> {
     const meta = initialMeta(state);
     const records = initialRecords(state).map(({ value, ...row }) => ({ ...row, value: JSON.stringify(value) }));
     const target = join(this.#stagingFolder, initialName);
@@ -386,7 +386,7 @@ export class DirectoryStorage implements ControllerStorage {
       meta,
       records,
     });
-    return { meta };
+    return meta;
   }
 
   // ----------------------------------------------------------------------------------------------------------- restore
@@ -452,7 +452,7 @@ export class DirectoryStorage implements ControllerStorage {
     exclusively(() => {
       this.raft.commitExchange({ file, index, term });
       this.#swapModelFile(file);
-      checkInstalled({ index, term }, this.#model.meta());
+      checkInstalled({ index }, this.#model.meta());
       this.raft.finishInstall();
     });
   }

@@ -38,11 +38,13 @@ export interface ModelCopy {
   readonly liveAt: number;
 }
 
+type Unusable = 'damaged' | 'unreadable' | 'foreign' | 'too-old';
+
 export type ModelFinding =
   | { readonly found: 'model'; readonly copy: ModelCopy }
   | { readonly found: 'missing' }
   | {
-      readonly found: 'damaged' | 'unreadable' | 'foreign' | 'too-old';
+      readonly found: Unusable;
       readonly sentence: string;
       /** The model, if it is intact but too old or of another scope. It may still hold lost changes. */
       readonly copy?: ModelCopy;
@@ -82,11 +84,7 @@ export interface ReadOptions extends Owner {
 
 export async function readModelFile(options: ReadOptions): Promise<ModelFinding> {
   const path = await modelPathIn(options.directory);
-  const unusable = (
-    found: 'damaged' | 'unreadable' | 'foreign' | 'too-old',
-    why: string,
-    copy?: ModelCopy,
-  ): ModelFinding => ({
+  const unusable = (found: Unusable, why: string, copy?: ModelCopy): ModelFinding => ({
     found,
     ...(copy && { copy }),
     sentence: `the file ${path} ${why}`,
@@ -197,14 +195,11 @@ function positionText({ timeline, indexType, index }: Position): string {
   return `${timeline.id}/${timeline.epoch}/${indexType}/${index}`;
 }
 
-function markSha256({ id, index }: HistoryMark): string {
-  const hash = new EntityHash();
-  hash.addText(`${id}/${index}`);
-  return hash.digest();
-}
+const markSha256 = ({ id, index }: HistoryMark): string => textSha256(`${id}/${index}`);
+const positionSha256 = (at: Position, ofEntities: string): string => textSha256(`${positionText(at)}\n${ofEntities}`);
 
-function positionSha256(position: Position, ofEntities: string): string {
+function textSha256(text: string): string {
   const hash = new EntityHash();
-  hash.addText(`${positionText(position)}\n${ofEntities}`);
+  hash.addText(text);
   return hash.digest();
 }

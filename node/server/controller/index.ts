@@ -88,8 +88,7 @@ export class Controller {
         if (!this.#state.isLeftBehind) this.#replica.createMember().start();
         break;
       case 'blank':
-        this.#state.now = 'blank';
-        this.#sayWhatItWaitsFor();
+        this.#startBlank();
         break;
       case 'bootstrap':
         if (await bootstrap(this.#context, this.#deps.bootstrapper)) {
@@ -97,8 +96,7 @@ export class Controller {
           // A single voter need not wait for an election timeout.
           this.#replica.member?.campaign();
         } else {
-          this.#state.now = 'blank';
-          this.#sayWhatItWaitsFor();
+          this.#startBlank();
         }
         break;
       case 'restore':
@@ -251,7 +249,8 @@ export class Controller {
 
   // ------------------------------------------------------------------------------------------------ starting a cluster
 
-  #sayWhatItWaitsFor(): void {
+  #startBlank(): void {
+    this.#state.now = 'blank';
     const { log, config } = this.#context;
     const { bootstrapExpect: expected, nodeId } = config;
     if (expected === undefined)

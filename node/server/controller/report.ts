@@ -52,8 +52,7 @@ export class Report {
   }
 
   status(sequence = this.publisher.sequence): NodeStatus {
-    const { config, clock, connections, storage, version, ignoredSettings, httpAddress, state } = this.#context;
-    const { events, transport, alarms, tickMs } = this.#context;
+    const { config, connections, state, events, transport, alarms } = this.#context;
     const { replica, watches, services, api, backups, serverAudit } = this.#deps;
     const counters = {
       ...replica.current?.counters,
@@ -68,12 +67,8 @@ export class Report {
     };
     const status = buildStatus(
       {
-        config,
-        version,
-        clock,
-        storage,
+        ...this.#context,
         startedAt: this.#startedAt,
-        httpAddress,
         state: state.now,
         generation: state.generation(),
         replica: state.hasModel ? replica.current : undefined,
@@ -84,12 +79,10 @@ export class Report {
         counters,
         alarms: alarms.list(),
         leaderSubject: api.leaderSubject,
-        ignoredSettings,
         operation: services.operations?.running() ?? null,
         logTimeline: state.logTimeline(),
         backup: backups?.status() ?? null,
         nats: connections.service.info,
-        tickMs,
       },
       sequence,
     );

@@ -13,19 +13,12 @@ import { mayReload, RouterArrival, readerOf } from '../routers/index.js';
 import type { StatusBoard } from '../watch/status-board.js';
 import type { WorkflowSources } from './sources.js';
 
-type ModeActions = Pick<Actions, 'allPublished' | 'changeMode' | 'routersArrived'>;
-
-export interface ModeWork {
-  readonly gather: (depth?: 'quick') => Promise<ModeFacts>;
-  readonly actions: ModeActions;
-}
-
 /** After this many heartbeat intervals, every connected router has sent a heartbeat. */
 const heartbeatsToHearAll = 2.5;
 /** A request to reload can be lost, and a router ignores it between two sessions. */
 const reloadAgainMs = 15_000;
 
-export function createModeActions(sources: WorkflowSources): ModeWork {
+export function createModeActions(sources: WorkflowSources) {
   const { mode, storage, clock, events, connection, nodeId, board } = sources;
   const arrival = new RouterArrival({
     routers: () => sources.routers(),
@@ -92,7 +85,7 @@ export function createModeActions(sources: WorkflowSources): ModeWork {
         return mode.change(modeChange(meta(), to, nodeId, createTimeline(before), storage.raft.hardState().term));
       },
       routersArrived,
-    },
+    } satisfies Partial<Actions>,
   };
 }
 

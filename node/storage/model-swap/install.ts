@@ -52,10 +52,7 @@ export function replaceModel(staged: string, model: string): void {
  * Throws `damaged` if the model has not reached the index of the pending install, which means that the staged file was
  * lost.
  */
-export function checkInstalled(
-  pending: { readonly index: number; readonly term: number },
-  meta: ModelMeta | undefined,
-): void {
+export function checkInstalled(pending: { readonly index: number }, meta: ModelMeta | undefined): void {
   if (meta === undefined || meta.position.index < pending.index) {
     throw new QuorateError(
       'damaged',
@@ -85,18 +82,12 @@ export function initialRecords({ members = [], predecessors = [], operation }: I
  * Writes the first model of a new history into the staging folder. It has a cluster id, a timeline and members, but no
  * entities.
  */
-export function writeInitialModel(
-  folder: string,
-  state: InitialState,
-): { readonly path: string; readonly meta: ModelMeta } {
+export function writeInitialModel(folder: string, state: InitialState): ModelMeta {
   return writeFirstModel(folder, initialMeta(state), state.members ?? []);
 }
 
 /** Writes the first model of a standalone controller, whose indexes begin at 1. */
-export function writeStandaloneModel(
-  folder: string,
-  { identity, timeline, members }: StandaloneState,
-): { readonly path: string; readonly meta: ModelMeta } {
+export function writeStandaloneModel(folder: string, { identity, timeline, members }: StandaloneState): ModelMeta {
   const meta = beginTimeline(undefined, {
     clusterId: identity.clusterId,
     timeline,
@@ -108,11 +99,7 @@ export function writeStandaloneModel(
   return writeFirstModel(folder, meta, members);
 }
 
-function writeFirstModel(
-  folder: string,
-  meta: ModelMeta,
-  members: readonly Member[],
-): { readonly path: string; readonly meta: ModelMeta } {
+function writeFirstModel(folder: string, meta: ModelMeta, members: readonly Member[]): ModelMeta {
   mkdirSync(folder, { recursive: true });
   const path = join(folder, initialName);
   removeDatabase(path);
@@ -126,5 +113,5 @@ function writeFirstModel(
   });
   syncFile(path);
   syncFolder(folder);
-  return { path, meta };
+  return meta;
 }
