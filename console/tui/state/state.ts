@@ -457,3 +457,8 @@ export function paletteHint({ keymap }: State, command: string): string {
 export function withDialog<Dialog extends Overlay>(state: State, dialog: Dialog, change: Partial<Dialog>): State {
   return withView(state, { overlay: { ...dialog, ...change } });
 }
+
+export function withList(state: State, name: ListName, change: Partial<ListView>): State {
+  const { lists } = state.view;
+  return withView(state, { lists: { ...lists, [name]: { ...lists[name], ...change } } });
+}

@@ -14,7 +14,7 @@ import { kindsOf } from '../data/model-data.js';
 import { flash, flashed, goTo, open } from '../input/navigation.js';
 import { selectedRow } from '../lists/rows.js';
 import type { Step } from '../messages.js';
-import { type ChangesOf, placeOf, type State, unreadChanges, withView } from '../state.js';
+import { type ChangesOf, placeOf, type State, unreadChanges, withList } from '../state.js';
 import { type Command, changing, plain } from './command.js';
 
 /** The entity under the cursor, or the one whose screen is open. */
@@ -45,9 +45,7 @@ function showChanges(state: State, of: ChangesOf): Step<State> {
 }
 
 function atNewestChange(state: State): State {
-  const { lists } = state.view;
-  const changes = { ...lists.changes, id: null, index: 0, top: 0 };
-  return withView({ ...state, changes: unreadChanges }, { lists: { ...lists, changes } });
+  return withList({ ...state, changes: unreadChanges }, 'changes', { id: null, index: 0, top: 0 });
 }
 
 /** The change under the cursor, or the one whose screen is open. */
@@ -146,42 +144,21 @@ function exchangeCommands(): readonly Command[] {
 export function modelCommands(state: State): readonly Command[] {
   const blocked = barredBy(state);
   const entity = entityHere(state);
-  const here =
-    entity === null
-      ? []
-      : [
-          changing(
-            `edit ${entity.kind} ${entity.name}`,
-            `Edit ${entity.kind} ${entity.name}`,
-            'change',
-            blocked,
-            (now) => beginUpdate(now, entity),
-          ),
-          changing(
-            `delete ${entity.kind} ${entity.name}`,
-            `Delete ${entity.kind} ${entity.name}`,
-            'remove',
-            blocked,
-            (now) => beginDelete(now, entity),
-          ),
-        ];
+  const here: Command[] = [];
   const past = [
     plain('changes', 'Changes of the model: who, what and when', 'history undo audit', (now) => showChanges(now, null)),
-    ...(entity === null
-      ? []
-      : [
-          plain(
-            `changes ${entity.kind} ${entity.name}`,
-            `Changes of ${entity.kind} ${entity.name}: who, what and when`,
-            'history undo',
-            (now) => showChanges(now, entity),
-          ),
-        ]),
-    ...undoCommands(state),
-    ...rolloutCommands(state),
   ];
+  if (entity !== null) {
+    const name = `${entity.kind} ${entity.name}`;
+    here.push(
+      changing(`edit ${name}`, `Edit ${name}`, 'change', blocked, (now) => beginUpdate(now, entity)),
+      changing(`delete ${name}`, `Delete ${name}`, 'remove', blocked, (now) => beginDelete(now, entity)),
+    );
+    const title = `Changes of ${name}: who, what and when`;
+    past.push(plain(`changes ${name}`, title, 'history undo', (now) => showChanges(now, entity)));
+  }
   const creates = kindsOf(state).map(({ kind }) =>
     changing(`create ${kind}`, `Create a new ${kind}`, 'add entity', blocked, (now) => beginCreate(now, kind)),
   );
-  return [...here, ...past, ...creates, ...exchangeCommands()];
+  return [...here, ...past, ...undoCommands(state), ...rolloutCommands(state), ...creates, ...exchangeCommands()];
 }

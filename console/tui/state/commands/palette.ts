@@ -56,11 +56,7 @@ function ranked(commands: readonly Command[], typed: string): readonly Command[]
     if (words.split(' ').includes(typed)) return 3;
     return id.toLowerCase().startsWith(typed) ? 4 : 5;
   };
-  const blocked = ({ command }: { readonly command: Command }): number =>
-    command.blocked === null && command.needs === undefined ? 0 : 1;
+  const blocked = (command: Command): number => (command.blocked === null && command.needs === undefined ? 0 : 1);
   const exact = commands.filter((command) => closeness(command) <= 3);
-  return [...new Set([...exact, ...similar])]
-    .map((command, order) => ({ command, order, close: closeness(command) }))
-    .sort((a, b) => a.close - b.close || blocked(a) - blocked(b) || a.order - b.order)
-    .map(({ command }) => command);
+  return [...new Set([...exact, ...similar])].sort((a, b) => closeness(a) - closeness(b) || blocked(a) - blocked(b));
 }

@@ -37,6 +37,8 @@ function workflowPrerequisites(state: State): Readonly<Record<OperationParameter
     remedy: `Run \`${command}\` in a shell.`,
     screen,
   });
+  const ofKeys = (title: string, verb: string): Prerequisite =>
+    inShell(title, 'the key folder', `quorate auth ${verb} controller ID`, 'register');
   return {
     join: {
       title: 'Join a controller to the cluster',
@@ -89,18 +91,8 @@ function workflowPrerequisites(state: State): Readonly<Record<OperationParameter
       'quorate restore --from FILE --id ID --data-dir DIR',
       'backups',
     ),
-    'revoke-key': inShell(
-      "Revoke a controller's key",
-      'the key folder',
-      'quorate auth revoke controller ID',
-      'register',
-    ),
-    'rotate-key': inShell(
-      "Rotate a controller's key",
-      'the key folder',
-      'quorate auth rotate controller ID',
-      'register',
-    ),
+    'revoke-key': ofKeys("Revoke a controller's key", 'revoke'),
+    'rotate-key': ofKeys("Rotate a controller's key", 'rotate'),
   };
 }
 

@@ -1,11 +1,11 @@
 /** Commands for the console itself: its lock, its theme, and the filter and order of a list. */
-import { type ThemeName, themeNames } from '../../theme.js';
+import { themeNames } from '../../theme.js';
 import { quickFixCommands, reasonsOf } from '../actions/quick-fixes.js';
 import { filterModel } from '../data/model-data.js';
 import { flash, flashed, listOf } from '../input/navigation.js';
 import { columnsOf, withSelection } from '../lists/rows.js';
 import type { Step } from '../messages.js';
-import { type State, withView } from '../state.js';
+import { type State, withList, withView } from '../state.js';
 import { unheardText } from '../unknown.js';
 import { type Command, plain } from './command.js';
 import { openMenu } from './menu.js';
@@ -28,12 +28,7 @@ export function viewCommands(state: State): readonly Command[] {
         ),
     ...themeNames
       .filter((name) => name !== state.theme)
-      .map((name) =>
-        plain(`theme ${name}`, `Theme: ${name}`, 'colours looks', (now) => [
-          { ...now, theme: name satisfies ThemeName },
-          [],
-        ]),
-      ),
+      .map((name) => plain(`theme ${name}`, `Theme: ${name}`, 'colours looks', (now) => [{ ...now, theme: name }, []])),
     plain('help', 'Help for this screen', 'keys', (now) => [withView(now, { overlay: { kind: 'help', top: 0 } }), []]),
     plain(
       'pause',
@@ -65,8 +60,7 @@ export function togglePause(state: State): Step<State> {
 export function setFilter(state: State, filter: string): State {
   const list = listOf(state);
   if (list === null) return state;
-  const lists = { ...state.view.lists, [list]: { ...state.view.lists[list], filter, top: 0 } };
-  return withSelection(withView(state, { lists }), list);
+  return withSelection(withList(state, list, { filter, top: 0 }), list);
 }
 
 /**
@@ -81,9 +75,7 @@ export function applyFilter(state: State, filter: string): Step<State> {
 function setSort(state: State, column: string): State {
   const list = listOf(state);
   if (list === null) return state;
-  return withView(state, {
-    lists: { ...state.view.lists, [list]: { ...state.view.lists[list], sort: { column, descending: false }, top: 0 } },
-  });
+  return withList(state, list, { sort: { column, descending: false }, top: 0 });
 }
 
 /** Opens the menu of remedies, numbered as on the overview. */

@@ -42,20 +42,11 @@ export function takeNotSwitched(state: State, { name, look }: Extract<Answered, 
   return flash(state, 'bad', `Still in ${state.cluster}. ${name}: ${look.sentence}`);
 }
 
+const markTones = { red: 'badge-bad', yellow: 'badge-warn', green: 'badge-ok', blue: 'badge-info' } as const;
+
 /** The tone of the theme that matches a label's colour. */
 export function toneOfMark({ color }: ContextMark): Tone {
-  switch (color) {
-    case 'red':
-      return 'badge-bad';
-    case 'yellow':
-      return 'badge-warn';
-    case 'green':
-      return 'badge-ok';
-    case 'blue':
-      return 'badge-info';
-    case undefined:
-      return 'strong';
-  }
+  return color === undefined ? 'strong' : markTones[color];
 }
 
 export const contextColumns: readonly Column<ContextRow, Pick<State, 'origin'>>[] = [

@@ -13,7 +13,7 @@ import { entitiesMax, entitiesPageLimit, entityBytesMax, modelPollMs, modelPollM
 import { selected, splitFilter } from '../lists/search.js';
 import type { Answer, Step } from '../messages.js';
 import { answered, failed, isDue, pollRequest, unread } from '../poll.js';
-import { type ModelData, mayAsk, placeOf, type State, withView } from '../state.js';
+import { type ModelData, mayAsk, placeOf, type State, withList } from '../state.js';
 
 const wellKnownKinds = ['router', 'service', 'identity', 'policy', 'config', 'configType'];
 
@@ -72,8 +72,7 @@ export function kindTabText({ kind, count }: KindCount): string {
 }
 
 export function chooseKind(state: State, kind: string): Step<State> {
-  const model = { ...state.view.lists.model, filter: '', marks: [], id: null, index: 0, top: 0 };
-  const cleared = withView(state, { lists: { ...state.view.lists, model } });
+  const cleared = withList(state, 'model', { filter: '', marks: [], id: null, index: 0, top: 0 });
   return readModel(
     withModel(cleared, { ...unread, kind, filter: '', selectors: [], entities: [], position: null, more: false }),
   );

@@ -13,7 +13,7 @@ import { saveRows, toggleMark } from '../lists/marks.js';
 import { cursorOf, marksOf, nextSort, selectedRow, shownRows, withCursor } from '../lists/rows.js';
 import type { KeyPress, Step } from '../messages.js';
 import type { Overlay } from '../overlays.js';
-import { type ListName, placeOf, type ScreenName, type State, type View, withView } from '../state.js';
+import { type ListName, placeOf, type ScreenName, type State, type View, withList, withView } from '../state.js';
 import { edited, scrolled, stride } from './moves.js';
 import { back, backToLast, flash, flashed, goTo, listOf, mainScreens } from './navigation.js';
 import { inOverlay, mayConfirm } from './overlay-input.js';
@@ -171,8 +171,7 @@ function backOrClear(state: State): Step<State> {
   const list = listOf(state);
   if (list === null) return state.view.search === null ? back(state) : [searchFor(state, ''), []];
   const view = state.view.lists[list];
-  if (marksOf(state, list).length > 0)
-    return [withView(state, { lists: { ...state.view.lists, [list]: { ...view, marks: [] } } }), []];
+  if (marksOf(state, list).length > 0) return [withList(state, list, { marks: [] }), []];
   if (view.filter === '') return back(state);
   return applyFilter(state, '');
 }
@@ -201,10 +200,7 @@ function inList(state: State, list: ListName, action: Action): Step<State> {
   const at = cursorOf(state, list);
   const { rows } = shownRows(state, list);
   const view = state.view.lists[list];
-  const put = (change: View['lists'][ListName]): Step<State> => [
-    withView(state, { lists: { ...state.view.lists, [list]: change } }),
-    [],
-  ];
+  const put = (change: View['lists'][ListName]): Step<State> => [withList(state, list, change), []];
   const move = (index: number): Step<State> => put(withCursor(state, list, index, height));
   switch (action) {
     case 'down':

@@ -8,7 +8,7 @@ import { clockStamp, plural } from '../../../presentation/format.js';
 import { flashed } from '../input/navigation.js';
 import { marksMax, savedRowsMax } from '../limits.js';
 import type { Step } from '../messages.js';
-import { type ListName, type State, withView } from '../state.js';
+import { type ListName, type State, withList } from '../state.js';
 import type { FoldedRow } from './folded-events.js';
 import { cursorOf, marksOf, selectedRow, shownRows, tableOf, withCursor } from './rows.js';
 
@@ -24,7 +24,7 @@ export function toggleMark(state: State, list: ListName, height: number): Step<S
   // Moving the cursor also stops the list from following its newest row, which would scroll the marked rows out of
   // view.
   const changed = { ...moved, marks: isMarked ? marks.filter((each) => each !== id) : [...marks, id] };
-  return [withView(state, { lists: { ...state.view.lists, [list]: changed } }), []];
+  return [withList(state, list, changed), []];
 }
 
 /** The values of marked rows that still exist. */

@@ -2,12 +2,12 @@
 
 import type { Column } from '../../../presentation/columns/column.js';
 import { byText } from '../../../presentation/format.js';
-import { type ListName, type ListView, type State, withView } from '../state.js';
+import { type ListName, type ListView, type State, withList } from '../state.js';
 import { matcher, splitFilter } from './search.js';
 import { type RowOf, type Table, tables } from './tables.js';
 
-interface Shown {
-  readonly rows: readonly unknown[];
+interface Shown<Row = unknown> {
+  readonly rows: readonly Row[];
   readonly total: number;
 }
 
@@ -32,16 +32,13 @@ export function columnsOf<Name extends ListName>(state: State, name: Name): read
   return typeof columns === 'function' ? columns(state) : columns;
 }
 
-export function shownRows<Name extends ListName>(
-  state: State,
-  name: Name,
-): { readonly rows: readonly RowOf<Name>[]; readonly total: number } {
+export function shownRows<Name extends ListName>(state: State, name: Name): Shown<RowOf<Name>> {
   const table = tableOf(name);
   const { filter, sort } = state.view.lists[name];
   const from = table.rows(state);
   const memo = memos.get(name);
   if (memo !== undefined && memo.from === from && memo.filter === filter && memo.sort === sort) {
-    return memo.shown as { readonly rows: readonly RowOf<Name>[]; readonly total: number };
+    return memo.shown as Shown<RowOf<Name>>;
   }
   const shown = { rows: sorted(columnsOf(state, name), filtered(table, from, filter), sort), total: from.length };
   memos.set(name, { from, filter, sort, shown });
@@ -107,17 +104,13 @@ export function marksOf(state: State, name: ListName): readonly string[] {
 /** Selects the first row if the chosen one is gone because the operator has asked for other rows. */
 export function withSelection(state: State, name: ListName | null): State {
   if (name === null || selectedRow(state, name) !== null) return state;
-  const { lists } = state.view;
-  return withView(state, { lists: { ...lists, [name]: { ...lists[name], id: null, index: 0 } } });
+  return withList(state, name, { id: null, index: 0 });
 }
 
 /** Ties the cursor to its row before new rows arrive, so that a key acts on the row that the operator saw. */
 export function pinCursor(state: State, name: ListName): State {
-  const { lists } = state.view;
-  const row = lists[name].id === null ? selectedRow(state, name) : null;
-  return row === null
-    ? state
-    : withView(state, { lists: { ...lists, [name]: { ...lists[name], id: tableOf(name).id(row) } } });
+  const row = state.view.lists[name].id === null ? selectedRow(state, name) : null;
+  return row === null ? state : withList(state, name, { id: tableOf(name).id(row) });
 }
 
 /** First visible row, chosen so that the cursor is visible and no space is wasted. */
