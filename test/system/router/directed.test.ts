@@ -12,7 +12,10 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually } from '../../support/wait.js';
 import { clusterName, type FakeCluster, type FakeClusterOptions } from './support/fake-cluster.js';
 import { randomChange, routerIds } from './support/random-changes.js';
+import { installRunningTime } from './support/running-time.js';
 import { clusterFor, router as startRouter } from './support/watched.js';
+
+installRunningTime();
 
 const subjects = subjectsOf(clusterName);
 

@@ -12,7 +12,10 @@ import { Keepalives } from '../../../node/server/routers/presence/keepalives.js'
 import { eventually } from '../../support/wait.js';
 import { clusterName, type FakeClusterOptions } from './support/fake-cluster.js';
 import { ManualClock } from './support/manual-clock.js';
+import { installRunningTime } from './support/running-time.js';
 import { clusterFor, liveRouter } from './support/watched.js';
+
+installRunningTime();
 
 const subjects = subjectsOf(clusterName);
 const position = { timeline: { id: 'a', epoch: 1 }, indexType: 'raft', index: 1 } as const;

@@ -18,8 +18,11 @@ import { temporaryDirectory } from '../../support/temporary-directory.js';
 import { eventually, patiently } from '../../support/wait.js';
 import { clusterName, type FakeCluster } from './support/fake-cluster.js';
 import { anyList, isGoodAfter } from './support/lists.js';
+import { installRunningTime } from './support/running-time.js';
 import { ModelSource } from './support/source.js';
 import { clusterFor, endpointIds, inSync, liveRouter, router } from './support/watched.js';
+
+installRunningTime();
 
 const test = ava.serial;
 const subjects = subjectsOf(clusterName);

@@ -13,6 +13,7 @@ import { type Entity, entityTypeOfKind, type ModelChange } from '../../../../mes
 import { subjectsOf } from '../../../../messaging/subjects.js';
 import { makeEndpointList, RouterService, type RouterServiceEvent } from '../../../../node/server/routers/index.js';
 import { type NatsServer, startNatsServer } from '../../../support/nats.js';
+import { keepPaceWith } from './running-time.js';
 import { ModelSource, Replica } from './source.js';
 
 export interface FakeClusterOptions {
@@ -81,7 +82,9 @@ export class FakeCluster {
   static async start(options: FakeClusterOptions = {}): Promise<FakeCluster> {
     const nats = options.natsUrl === undefined ? await startNatsServer() : undefined;
     const url = options.natsUrl ?? nats?.url ?? '';
+    const endPace = keepPaceWith(url);
     const listener = await openConnection({ servers: [url], name: 'listener' });
+    void listener.closed().then(endPace);
     const cluster = new FakeCluster(url, options.source ?? new ModelSource(), listener, options, nats);
     for (const id of options.controllers ?? ['n1', 'n2', 'n3']) await cluster.add(id);
     cluster.setMembers([...cluster.controllers.keys()]);
