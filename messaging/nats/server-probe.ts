@@ -37,7 +37,6 @@ export interface Certificate {
 
 export interface ServerProbe {
   readonly info: ServerInfo;
-  readonly roundTripMs: number;
   /** Null without TLS. The server's own certificate comes first, then those of the authorities that signed it. */
   readonly tls: {
     readonly certificates: readonly Certificate[];
@@ -103,7 +102,6 @@ export function readGreeting(url: string, timeoutMs: number): Promise<ServerInfo
 
 async function probeSocket(url: string, tls: TlsGiven | undefined, timeoutMs: number): Promise<ServerProbe> {
   const { hostname, port, protocol } = addressOf(url);
-  const began = performance.now();
   const socket = connect({ host: hostname, port });
   const sockets = [socket];
   const timer = setTimeout(() => sockets.at(-1)?.destroy(new Silence(`no answer within ${timeoutMs} ms`)), timeoutMs);
@@ -119,14 +117,12 @@ async function probeSocket(url: string, tls: TlsGiven | undefined, timeoutMs: nu
     await once(socket, 'connect');
     const first = tls?.handshakeFirst === true ? await secured() : null;
     const info = await infoFrom(first ?? socket);
-    // This is the time until the INFO line arrived. It includes the TCP handshake, so it is at least one round trip.
-    const roundTripMs = performance.now() - began;
     const speaksTls: boolean = info.tls_required || (info.tls_available && (tls !== undefined || protocol === 'tls:'));
     const examined = first ?? (speaksTls ? await secured() : null);
     const found = examined && tlsOf(examined);
     // Close in an orderly way, or the server misses the end of the handshake, and logs an error.
     if (examined !== null) await finished(examined.resume().end()).catch(() => undefined);
-    return { info, roundTripMs, tls: found };
+    return { info, tls: found };
   } finally {
     clearTimeout(timer);
     // Destroy the TLS socket first, because Node crashes if the underlying socket is destroyed while the TLS socket is
@@ -137,7 +133,6 @@ async function probeSocket(url: string, tls: TlsGiven | undefined, timeoutMs: nu
 
 async function probeWebSocket(url: string, tls: TlsGiven | undefined, timeoutMs: number): Promise<ServerProbe> {
   const { WebSocket } = await import('ws');
-  const began = performance.now();
   const socket = new WebSocket(url, { ...examining(tls), maxPayload: infoBytesMax });
   socket.on('error', () => undefined);
   let found: ServerProbe['tls'] = null;
@@ -147,7 +142,7 @@ async function probeWebSocket(url: string, tls: TlsGiven | undefined, timeoutMs:
   const signal = AbortSignal.timeout(timeoutMs);
   try {
     const [greeting] = await once(socket, 'message', { signal });
-    return { info: infoIn(String(greeting)), roundTripMs: performance.now() - began, tls: found };
+    return { info: infoIn(String(greeting)), tls: found };
   } catch (error) {
     throw signal.aborted ? new Silence(`no answer within ${timeoutMs} ms`) : error;
   } finally {

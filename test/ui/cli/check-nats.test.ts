@@ -67,7 +67,6 @@ function server(
           connect_urls: ['10.0.0.1:4222', '10.0.0.2:4222'],
           ...info,
         },
-        roundTripMs: 1,
         tls: { certificates: [{ subject: 'nats.example', expiresAt: days(200) }], problem: null },
       },
     },
