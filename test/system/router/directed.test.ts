@@ -6,6 +6,7 @@ import { createKeyPair } from '../../../messaging/nats/nkeys.js';
 import { signScopedUser } from '../../../messaging/nats/user-jwt.js';
 import { connectRouterWith, type RouterClient } from '../../../messaging/router/client.js';
 import { subjectsOf } from '../../../messaging/subjects.js';
+import { serviceLimits } from '../../../node/server/routers/limits.js';
 import { bySpecification, differenceOf } from '../../support/parts.js';
 import { seededRandom } from '../../support/random.js';
 import { temporaryDirectory } from '../../support/temporary-directory.js';
@@ -269,7 +270,8 @@ test('a deleted router is not handed the changes that it missed before', async (
 });
 
 test('a router on a metered link fetches large changes itself, and gets each of them once', async (t) => {
-  const cluster = await clusterFor(t, { heartbeatMs: 50, heartbeatsMissedMax: 1_000 });
+  // As in production, announcements are more frequent than heartbeats, which would otherwise reveal a change first.
+  const cluster = await clusterFor(t, { heartbeatMs: 2 * serviceLimits.announceEveryMs });
   const write = (data: string) => cluster.put('config', 'large', 'large', { type: 'site', data });
   write('');
   cluster.put('router', 'r1', 'r1', { configs: ['large'] });
@@ -277,6 +279,7 @@ test('a router on a metered link fetches large changes itself, and gets each of 
   const view = () => cluster.controller(cluster.leader ?? '').service?.routers()[0];
   await eventually(() => view()?.keepaliveMs !== undefined, { what: 'the leader to know the interval' });
   for (const count of [1, 2]) {
+    await eventually(() => view()?.position?.index === cluster.source.position.index, { what: 'the report' });
     write(`${count}`.repeat(20_000));
     await eventually(() => changes.length === count, { what: 'the change to arrive' });
   }
