@@ -147,7 +147,10 @@ function isKnownKind(kind: string): boolean {
 
 async function countedKinds(out: Output, client: ApiClient, cluster: string): Promise<Shown> {
   const { facts } = await readCluster(client, cluster);
-  const known = entityCountsOf(facts) ?? (await client.request('status.get', {}, { node: 'leader' })).storage?.entities;
+  const heard = entityCountsOf(facts);
+  // Wait for a read, because a blank controller answers for the leader's status while it founds a cluster.
+  if (heard === null) await client.request('model.list', { kind: 'router', limit: 1 });
+  const known = heard ?? (await client.request('status.get', {}, { node: 'leader' })).storage?.entities;
   if (known === undefined) throw new QuorateError('no-leader');
   const counts = { ...Object.fromEntries(kinds.map((kind) => [kind, 0])), ...known };
   const lines = tableLines(out, Object.entries(counts), [
