@@ -127,7 +127,19 @@ function roomOf(state: State, name: ListName): number {
       return schedulesRows(state);
     case 'snapshots':
       return Math.max(1, body - schedulesRows(state) - 5);
-    default:
+    case 'members':
+    case 'routers':
+    case 'changes':
+    case 'events':
+    case 'operations':
+    case 'contexts':
+    case 'history':
+    case 'incidents':
+    case 'log':
+    case 'register':
+    case 'hosts':
+    case 'model':
+    case 'rollout':
       return Math.max(1, body - headed - rowsAbove(state, name));
   }
 }

@@ -1,3 +1,10 @@
+/**
+ * Lets a router without directed delivery pick its part (see `ModelGraph`) from the changes that all routers receive.
+ * If a change selects *more* entities, or refers to another config, the router does not have those entities. It then
+ * fetches the part again instead of applying the change.
+ *
+ * The functions are pure, and a `Part` is immutable.
+ */
 import { hasLinks, haveSameLinks, joinedSides, ModelGraph, refersBeyond } from '../../model/graph.js';
 import { attributesOf, type PolicySide, selectionOf } from '../../model/selection.js';
 import type { Entity, ModelChange } from '../../schemas/model.js';
