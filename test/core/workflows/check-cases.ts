@@ -131,6 +131,9 @@ const cAway: Change = { progress: [progress('b'), away('c')] };
 const bAway: Change = { progress: [away('b'), progress('c')] };
 /** The disk of c is full, but the leader is still in contact with it. */
 const cFull: Change = { progress: [progress('b'), progress('c', { full: true })] };
+const cLacksSpace = heardOnly('c', {
+  alarms: [{ code: 'no-free-space', severity: 'warning', message: 'full', remedy: '', since: 0 }],
+});
 const bothAway: Change = { progress: [away('b'), away('c')] };
 
 const restore: WorkflowParameters = {
@@ -369,6 +372,7 @@ const cases: Readonly<Record<string, readonly Case[]>> = {
     ['ok', remove, {}, /afterwards 2 of 2 voters are healthy/],
     ['ok', remove, cAway, /afterwards 2 of 2 voters/],
     ['fail', remove, bAway, /afterwards 1 of 2 voters is healthy, 2 are needed/],
+    ['fail', { workflow: 'remove', node: 'b' }, cLacksSpace, /the disk of c is full/],
     ['fail', { workflow: 'remove', node: 'b' }, cFull, /afterwards 1 of 2 .* 2 are needed \(the disk of c is full\)/],
     ['ok', remove, cFull, /^afterwards 2 of 2 voters are healthy, 2 are needed$/],
     ['ok', join, cAway, /afterwards 3 of 4 voters/],

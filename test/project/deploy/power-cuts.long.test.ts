@@ -146,13 +146,18 @@ withDisks('an unusable copy is found before anything is stopped, and the advice 
   const { host, step, upgrade } = await smallHost('10.0.0.3');
   const previous = `${modules}/.quorate-previous`;
   const reinstall = `rm -rf ${previous}; npm install --global --prefix /opt --offline --no-audit ./1.tgz`;
-  for (const [damage, named, remedy] of [
-    [`: >${saved}/files.tar`, `${saved}/files.tar`, `rm ${saved}/files.tar`],
-    [`truncate -s -9 ${previous}.tar`, `${previous}.tar`, `rm ${previous}.tar`],
-    [`echo >>${previous}/dist/packed/quorate.js`, previous, reinstall],
-    [`rm ${previous}/.sha256sums; : >${previous}/dist/packed/quorate.js`, previous, reinstall],
-    [`chmod -R go= ${previous}`, previous, `chmod -R a+rX ${previous}`],
-    [`rm -r ${previous}`, previous, reinstall],
+  const damaged = (file: string): string => `${file} is damaged\nDelete that`;
+  for (const [damage, message, remedy] of [
+    [`: >${saved}/files.tar`, damaged(`${saved}/files.tar`), `rm ${saved}/files.tar`],
+    [`truncate -s -9 ${previous}.tar`, damaged(`${previous}.tar`), `rm ${previous}.tar`],
+    [`echo >>${previous}/dist/packed/quorate.js`, damaged(previous), reinstall],
+    [`rm ${previous}/.sha256sums; : >${previous}/dist/packed/quorate.js`, damaged(previous), reinstall],
+    [`chmod -R go= ${previous}`, `cannot read the package in ${previous}\nRun \`chmod`, `chmod -R a+rX ${previous}`],
+    [
+      `rm -r ${previous}`,
+      `${previous} is missing\nThe host still has the new version. To go back, install the earlier`,
+      reinstall,
+    ],
   ] as const) {
     const before = await host.succeed(
       `(${Object.values(upgrade).join(' && ')}) >/dev/null; ${damage}; : >/tmp/systemctl; disks list`,
@@ -160,10 +165,7 @@ withDisks('an unusable copy is found before anything is stopped, and the advice 
     for (const line of [step('inspect'), step('roll_back'), `sh ${saved}/go-back`]) {
       const { code, stderr } = await host.run(line);
       t.is(code, 3);
-      t.regex(
-        stderr,
-        new RegExp(`${named}( is damaged\nDelete that| is missing\n.* install the earlier|\nRun .chmod)`),
-      );
+      t.true(stderr.includes(message), stderr);
     }
     t.is(await host.succeed('! grep stop /tmp/systemctl && disks list'), before);
     await host.succeed(`${remedy} && ${step('roll_back')} && grep 1.0.0 ${modules}/quorate/package.json`);

@@ -89,6 +89,7 @@ for (const [situation, seen, due, outcome] of [
   ['both other voters report that they have no leader', heard(leaderless('n1'), leaderless('n3')), [], 'ok'],
   ['no controller answers on any host', { asked: ids }, [], 'ok'],
   ['it does not answer on its host, which may be isolated', { asked: ['n2'] }, [], 'fail'],
+  ['its own host could not ask', { ...heard(statusOf('n3')), asked: ['n1', 'n3'] }, [], 'fail'],
   ['it hangs, and another voter has no leader', { ...heard(leaderless('n1')), asked: ids }, [], 'ok'],
   ['it follows a leader that answers on no host', { ...heard(statusOf('n2')), asked: ids }, [], 'fail'],
   ['its leader commits nothing', heard(statusOf('n1'), statusOf('n2')), [], 'ok'],
