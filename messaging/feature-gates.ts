@@ -106,6 +106,10 @@ export const featureGates = {
     since: 11,
     summary: 'A rollout policy can refuse a change that has failed before, until an operator retries it.',
   },
+  'rollout-replacement': {
+    since: 12,
+    summary: 'Lets `quorate apply` replace a rollout that has stalled.',
+  },
 } as const satisfies Record<string, GateEntry>;
 
 export type FeatureGate = keyof typeof featureGates;

@@ -49,7 +49,12 @@ const unaimed = {
 };
 
 export const ownTests: readonly OwnTests[] = [
-  { release: '0.6.0', chosen: chosenSince5, others: othersSince5, excluded: unaimed },
+  {
+    release: '0.6.0',
+    chosen: chosenSince5,
+    others: othersSince5,
+    excluded: { ...unaimed, '--version prints the version': olderProtocol },
+  },
   {
     release: '0.5.0',
     chosen: ['system/router/policy'],
