@@ -1,15 +1,18 @@
-/** Predicts the leader's answer to one write, and counts the routers that it concerns. Nothing is changed. */
+/** Plans the writes of the console's dialogs. Nothing is changed. */
+
 import type { ApiClient } from '../../messaging/api-client.js';
 import { QuorateError } from '../../messaging/errors.js';
 import { ModelGraph } from '../../messaging/model/graph.js';
 import { checkVersion } from '../../messaging/model/rules.js';
+import { withClusterName } from '../../messaging/rollout-policy/override-remedy.js';
+import type { PendingWrite } from '../../messaging/rollout-policy/pending-writes.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import { type Draft, entityRules } from '../model-files/cluster/entity-rules.js';
 import { readModel } from '../model-files/cluster/read-model.js';
-import { allRouters } from '../model-files/cluster/read-routers.js';
 import { TrialModel } from '../model-files/cluster/trial-model.js';
 import { byText } from '../presentation/format.js';
-import { impactOf, readPolicy } from './policy.js';
+import { type Edit, stepsOfEdits, stepsOfUndo } from './edit-plan.js';
+import { planWrite, readRolloutState, type StagedWrite, type Staging } from './plan-write.js';
 
 type Versioned = Pick<Entity, 'kind' | 'id' | 'version'>;
 
@@ -25,6 +28,7 @@ export interface Reach {
   readonly routers: number;
   /** Why the rollout policy forbids making the write at once, if it does. */
   readonly forbidden?: string;
+  readonly warnings?: readonly string[];
 }
 
 /** @throws QuorateError the error with which the leader would refuse the write, or that of reading the model */
@@ -43,13 +47,13 @@ export async function checkWrite(client: ApiClient, write: EntityWrite, signal: 
   const concerned = new Set([...routersOf(entities, before), ...routersOf(trial.all(), after)]);
   const routers = [...entities, after ?? []].flat().filter((entity) => entity.kind === 'router');
   const names = new Map(routers.map(({ id, name }) => [id, name]));
-  const policy = await readPolicy(client, status);
-  const impact =
-    policy && impactOf({ before: entities, after: trial.all(), policy, routers: await allRouters(client) });
+  const change = { steps: [], before: entities, after: trial.all(), input: '' };
+  const { refusal, warnings } = await planWrite(await readRolloutState(client, {}, status), change, { retry: true });
   return {
     concerned: [...concerned].map((id) => names.get(id) ?? id).sort(byText),
     routers: names.size,
-    ...(impact?.refusal && { forbidden: impact.refusal.message }),
+    ...(refusal && { forbidden: refusal.message }),
+    ...(warnings.length > 0 && { warnings }),
   };
 }
 
@@ -65,4 +69,29 @@ function tryChange(
   if (outdated !== undefined) throw new QuorateError(outdated.code, outdated.message);
   trial.deleteUnused(before);
   return { before, after: null };
+}
+
+export type StagedEdit = Edit | { readonly undo: readonly PendingWrite[] };
+
+export interface PreparedEdit extends Pick<StagedWrite, 'steps' | 'planned' | 'input' | 'bakeMs' | 'tolerate'> {
+  readonly warnings?: readonly string[];
+}
+
+/** @throws QuorateError if the edit cannot have these stages */
+export async function prepareEdit(
+  client: ApiClient,
+  { edit, sizes, bakeMs }: Pick<Staging, 'sizes' | 'bakeMs'> & { readonly edit: StagedEdit },
+  signal: AbortSignal,
+): Promise<PreparedEdit> {
+  const state = await readRolloutState(client);
+  const change = await ('undo' in edit ? stepsOfUndo(client, edit.undo, signal) : stepsOfEdits(client, [edit], signal));
+  const staging = { sizes, bakeMs, tolerate: state.policy?.tolerate, spread: state.policy?.spread };
+  try {
+    // The dialog shows an earlier failure, so its confirmation is an operator's retry.
+    const { staged, refusal, warnings } = await planWrite(state, change, { staging, retry: true });
+    if (staged !== undefined) return { ...staged, warnings };
+    throw refusal ?? new QuorateError('check-failed', 'the change concerns no router that has connected');
+  } catch (error) {
+    throw withClusterName(error, state.leader.cluster);
+  }
 }

@@ -1,17 +1,25 @@
-/** Plans the rollout of updates that an operator has made by hand, on the command line or in the console. */
+/** Turns edits, an undo or single writes into the change that `planWrite` judges. */
+
 import { createHash } from 'node:crypto';
 import type { ApiClient } from '../../messaging/api-client.js';
-import { withoutNext } from '../../messaging/kinds/config.js';
+import { configIdsOf, withoutNext } from '../../messaging/kinds/config.js';
 import { canonicalJson } from '../../messaging/model/entity-hash.js';
-import { entityKey } from '../../messaging/model/entity-key.js';
+import { entityKey, nameKey } from '../../messaging/model/entity-key.js';
 import { afterWrites, type PendingWrite } from '../../messaging/rollout-policy/pending-writes.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
-import { entityRules } from '../model-files/cluster/entity-rules.js';
+import { type Draft, entityRules } from '../model-files/cluster/entity-rules.js';
 import { readModel } from '../model-files/cluster/read-model.js';
+import { allOfKind } from '../model-files/cluster/read-routers.js';
 import { TrialModel } from '../model-files/cluster/trial-model.js';
 import { fieldChanges } from '../presentation/field-changes.js';
+import { accessKinds } from './lost-services.js';
 import type { StageInput } from './stage-plan.js';
+
+export interface Change extends Pick<StageInput, 'steps' | 'before' | 'after'> {
+  /** A hash of the command's input. */
+  readonly input: string;
+}
 
 export interface Edit {
   readonly kind: string;
@@ -27,11 +35,7 @@ export function inputOfEdits(edits: readonly Edit[]): string {
 }
 
 /** @throws QuorateError if a controller would refuse an edit */
-export async function stepsOfEdits(
-  client: ApiClient,
-  edits: readonly Edit[],
-  signal: AbortSignal,
-): Promise<Pick<StageInput, 'steps' | 'before' | 'after'>> {
+export async function stepsOfEdits(client: ApiClient, edits: readonly Edit[], signal: AbortSignal): Promise<Change> {
   const { entities, status } = await readModel({ client, kinds: [], signal });
   const before = entities.map(withoutNext);
   const trial = new TrialModel(await entityRules(status, new Set(edits.map(({ kind }) => kind))), before);
@@ -44,7 +48,7 @@ export async function stepsOfEdits(
     trial.put(entity);
     steps.push({ type: 'updated', kind, entity, before: held, fields, version: held.version });
   }
-  return { steps, before, after: trial.all() };
+  return { steps, before, after: trial.all(), input: inputOfEdits(edits) };
 }
 
 /** Converts the writes of an undo, which the leader has checked. Each entity is written once. */
@@ -52,7 +56,7 @@ export async function stepsOfUndo(
   client: ApiClient,
   writes: readonly PendingWrite[],
   signal: AbortSignal,
-): Promise<Pick<StageInput, 'steps' | 'before' | 'after'>> {
+): Promise<Change> {
   const before = (await readModel({ client, kinds: [], signal })).entities;
   const after = afterWrites(before, writes);
   const byKey = (model: readonly Entity[]) => new Map(model.map((entity) => [entityKey(entity), entity]));
@@ -62,5 +66,46 @@ export async function stepsOfUndo(
     const entity = will.get(entityKey({ kind, id })) ?? held;
     return entity === null ? [] : [{ type, kind, entity, before: held, fields: fieldChanges(held, entity), version }];
   });
-  return { steps, before, after };
+  return { steps, before, after, input: inputOfEdits(writes) };
+}
+
+export function creationOf({ kind, name, id = name, tags, spec }: Draft): PendingWrite {
+  return { type: 'created', kind, id, patch: { tags, spec } };
+}
+
+/** Whether the write can change what a router runs. A new router can be disabled, or get its first config. */
+export function mayHarm({ type, kind, patch: { spec } }: PendingWrite): boolean {
+  if (type === 'created')
+    return kind === 'router' && (spec?.['disabled'] === true || configIdsOf({ spec: spec ?? {} }).length > 0);
+  return (kind === 'config' || accessKinds.includes(kind)) && (type === 'deleted' || spec !== undefined);
+}
+
+function mayTakeServices({ type, kind, patch: { spec = {} } }: PendingWrite): boolean {
+  if (type === 'deleted') return kind === 'policy' || kind === 'service';
+  return type === 'updated' && (kind === 'policy' || (accessKinds.includes(kind) && 'roleAttributes' in spec));
+}
+
+/**
+ * Reads only the kinds that are needed to judge writes without stages, because the whole model may be large. The change
+ * has no steps, and the leader validates each write. The `id` of an update may be a name.
+ */
+export async function changeOfWrites(
+  { client, policy }: { readonly client: ApiClient; readonly policy: object | null },
+  writes: readonly PendingWrite[],
+): Promise<Change> {
+  const risky = writes.filter((write) => mayHarm(write) && (write.kind === 'router' || write.kind === 'config'));
+  const isLimited = policy === null ? risky.filter(({ kind }) => kind === 'router').length > 1 : risky.length > 0;
+  const policies = writes.some(mayTakeServices) ? await allOfKind(client, 'policy') : [];
+  const services = policies.length > 0 ? await allOfKind(client, 'service') : [];
+  const routers = isLimited || services.length > 0 ? await allOfKind(client, 'router') : [];
+  // A leader of 0.2.0 does not know the kind `config`.
+  const hasConfigs = isLimited && (policy !== null || routers.some((router) => configIdsOf(router).length > 0));
+  const before = [...routers, ...policies, ...services, ...(hasConfigs ? await allOfKind(client, 'config') : [])];
+  const ids = new Map(before.map((entity) => [nameKey(entity), entity.id]));
+  const resolved = writes.map((write) =>
+    write.type === 'updated'
+      ? { ...write, id: ids.get(nameKey({ kind: write.kind, name: write.id })) ?? write.id }
+      : write,
+  );
+  return { steps: [], before, after: afterWrites(before, resolved), input: '' };
 }

@@ -1,7 +1,5 @@
-/** Applies the rollout policy before a command's first write, with the rules that the cluster enforces. */
-import type { ApiClient } from '../../messaging/api-client.js';
 import { QuorateError } from '../../messaging/errors.js';
-import { handlesType, ignoresSuccessor } from '../../messaging/rollout/reports.js';
+import { handlesType, ignoresSuccessor, namesText } from '../../messaging/rollout/reports.js';
 import { routerEffects } from '../../messaging/rollout/router-effects.js';
 import { admitRollout, isWellIn, type ProposedRollout } from '../../messaging/rollout-policy/admission.js';
 import {
@@ -14,22 +12,10 @@ import { repeatedChange, repetitionRefusal } from '../../messaging/rollout-polic
 import type { CurrentPolicy } from '../../messaging/schemas/rollout-policy.js';
 import type { RouterView } from '../../messaging/schemas/router.js';
 import type { FailedChange } from '../../messaging/schemas/stages.js';
-import type { NodeStatus } from '../../messaging/schemas/status.js';
-import { shellOption } from '../../messaging/util/shell-word.js';
+import { shellOption, shellWord } from '../../messaging/util/shell-word.js';
 import { nounOf, stopRemedy } from './refusal-text.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 import { planStages, type StageInput, type StagePlan } from './stage-plan.js';
-
-/** Asks only a leader whose status shows a policy, so this works with earlier releases and their credentials. */
-export async function readPolicy(client: ApiClient, leader: NodeStatus): Promise<CurrentPolicy | null> {
-  if (leader.rolloutPolicy == null) return null;
-  return (await client.request('rollout.get', { policy: true })).policy?.current ?? null;
-}
-
-export async function readFailures(client: ApiClient, leader: NodeStatus): Promise<readonly FailedChange[]> {
-  if ((leader.lastRollout ?? leader.rollout) === undefined) return [];
-  return (await client.request('rollout.get', {})).rollout?.failures ?? [];
-}
 
 /** What a change does to the routers that the policy counts, or without one to the online routers. */
 export interface Impact extends AffectedRouters {
@@ -58,8 +44,8 @@ export function impactOf({ before, after, routers, policy }: Omit<FleetChange, '
  * does not wait for another rollout, or for a router that can confirm a stage.
  */
 export function usesStages(
-  change: FleetChange & { readonly isOptional: boolean },
-  leader: Pick<NodeStatus, 'rollout'>,
+  change: FleetChange & { readonly isOptional?: boolean },
+  { rollout }: { readonly rollout?: object },
 ): boolean {
   const { changed, refusal, isStageable } = impactOf(change);
   if (refusal !== null) return isStageable;
@@ -70,7 +56,7 @@ export function usesStages(
       : mayServeByHand(view, effects.get(view.id)?.changedTypes ?? []),
   );
   if (!change.isOptional || able.length > (change.policy?.allowance.limit ?? 0)) return true;
-  return leader.rollout === undefined && able.some(({ online }) => online);
+  return rollout === undefined && able.some(({ online }) => online);
 }
 
 /** The leader allows a router's first config at once. The commands do not, because it may replace files written by hand. */
@@ -111,4 +97,40 @@ export function planWithinPolicy(input: StageInput & Attempt): StagePlan | null 
     remedy: `Nothing was changed. ${remedy} In an emergency, add \`${shellOption('stages', policy.stages)} --i-understand CLUSTER\`.`,
     details: refusal.details,
   });
+}
+
+interface RefusedWrite extends Pick<FleetChange, 'after' | 'routers'> {
+  readonly policy: CurrentPolicy;
+  readonly cluster: string;
+  readonly args: readonly string[] | undefined;
+}
+
+/** The policy's refusal of a write without stages, with the way out. */
+export function atOnceRefusal(impact: Impact, write: RefusedWrite): QuorateError | null {
+  const { refusal, stopped, changed } = impact;
+  if (refusal === null) return null;
+  const note = [...stopped, ...changed].every(fleetOf(write.routers).isOnline)
+    ? ''
+    : ' An offline router may still serve, so it counts for a day.';
+  return new QuorateError('policy-violation', refusal.message, {
+    remedy: `Nothing was changed.${note} ${wayOut(impact, write)}\nIn an emergency, add \`${shellOption('i-understand', write.cluster)}\`, which writes the whole change at once.`,
+    details: { ...refusal.details, stopped: stopped.length },
+  });
+}
+
+function wayOut({ refusal, stopped, changed, isStageable }: Impact, write: RefusedWrite): string {
+  const { stages, allowance } = write.policy;
+  if (refusal?.details?.['allowedInMs'] !== undefined) return 'Repeat the command after that time.';
+  if (stopped.length + changed.length <= allowance.limit)
+    return 'Wait for the rollout, or abort it: see `quorate rollout status`.';
+  if (isStageable) return `Do it in stages: ${commandWithStages(write.args ?? [], stages)}`;
+  return `${namesText(stopped, stopped.length)} would be disabled, deleted or left without a config, which no stage can test. ${stopRemedy(stopped, write)}`;
+}
+
+/** The same command line with other stages, and without the credentials that a URL may contain. */
+function commandWithStages(args: readonly string[], stages: string): string {
+  const kept = args.filter((word, at) => !/^--stages(=|$)/.test(word) && args[at - 1] !== '--stages');
+  const words = kept.map((word) => shellWord(word.replaceAll(/:\/\/[^/@\s]*@/g, '://CREDENTIALS@')));
+  const end = kept.includes('--') ? kept.indexOf('--') : kept.length;
+  return ['quorate', ...words.toSpliced(end, 0, shellOption('stages', stages))].join(' ');
 }

@@ -1,8 +1,11 @@
 /** Words that the refusals of the planner and of the rollout policy share. Pure. */
 
+import { QuorateError } from '../../messaging/errors.js';
 import { namesText } from '../../messaging/rollout/reports.js';
 import { routersById } from '../../messaging/rollout-policy/allowance.js';
+import type { StagedRollout } from '../../messaging/schemas/stages.js';
 import { formatDuration, plural } from '../../messaging/util/words.js';
+import type { Step } from '../model-files/apply/apply-plan.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
 
 export function nounOf(ids: readonly string[], routers: FleetChange['routers']): string {
@@ -22,4 +25,17 @@ export function stopRemedy(
     ? `for ${plural(policy.allowance.limit, 'router')} every ${formatDuration(policy.bakeMs)}`
     : 'with `--stages none`';
   return `If that is intended, do it separately, ${how}.`;
+}
+
+/** @param step the step whose entity the rollout holds; without one, the change needs stages of its own */
+export function conflictError({ title, startedBy }: StagedRollout, step?: Step): QuorateError {
+  const what = `the unfinished rollout of ${title} by ${startedBy}`;
+  const message =
+    step === undefined
+      ? `a new rollout cannot start before ${what} has ended`
+      : `the ${step.kind} ${step.entity.name} is part of ${what}`;
+  return new QuorateError('rollout-running', message, {
+    remedy:
+      'Nothing was changed. See `quorate rollout status`. Wait for that rollout, or end it with `quorate rollout resume`, `promote` or `abort`. In an emergency, `--i-understand CLUSTER` aborts it and makes this change.',
+  });
 }

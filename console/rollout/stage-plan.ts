@@ -26,6 +26,8 @@ export interface StageInput extends FleetChange {
   readonly steps: readonly Step[];
   /** Whether the steps may stop more routers than the first stage has. */
   readonly mayStop?: boolean;
+  /** The routers that their own step leaves without any service. */
+  readonly cutOff?: readonly string[];
   readonly repeated?: RepeatedChange | undefined;
 }
 
@@ -64,14 +66,16 @@ export function planStages(given: StageInput): StagePlan | null {
   const withoutStages = input.policy ? '`--stages none --i-understand CLUSTER`' : '`--stages none`';
   const views = new Map(input.routers.map((view) => [view.id, view]));
   const all = [...new Set(placed.flatMap(({ concerned }) => [...concerned]))].sort(byNumbers);
-  if (!all.some((id) => views.has(id))) return null;
   const staged = Map.groupBy(
     placed.flatMap((each) => stagedRouters(each.placement).map((router) => ({ router, ...each }))),
     ({ router }) => router,
   );
-  const { appliedOf, isInService } = fleetOf(input.routers);
+  const { appliedOf, isInService, isOnline } = fleetOf(input.routers);
   const ignores = (id: string, type: string): boolean => ignoresType(appliedOf(id), type);
   const effects = routerEffects(input.before, input.after, ignoresSuccessor(appliedOf, input.policy != null));
+  // Only a policy protects an offline router from being stopped.
+  const counts = input.policy ? isInService : isOnline;
+  if (!all.some((id) => views.has(id) && (input.policy || isOnline(id) || !effects.get(id)?.stops))) return null;
   const canTakePart = (id: string): boolean => {
     const applied = views.get(id)?.applied;
     if (applied === undefined || effects.get(id)?.changedTypes.some((type) => ignores(id, type))) return false;
@@ -81,21 +85,28 @@ export function planStages(given: StageInput): StagePlan | null {
   const online = all.filter((id) => views.get(id)?.online === true);
   const affected = online.filter((id) => staged.has(id));
   const known = all.filter((id) => staged.has(id) && views.has(id));
-  const canaries = canariesAmong(known, input.steps, effects);
+  const canaries = canariesAmong(known, input, effects);
   const witnesses = affected.length > 0 ? affected.filter((id) => canaries.has(id)) : online;
   if (!witnesses.some(canTakePart)) throw noCanaryError(witnesses.length, affected.length, withoutStages);
   const unhealthy = online.filter((id) => views.get(id)?.applied?.health?.healthy === false);
   const sharedOf = (id: string): string =>
     (staged.get(id) ?? []).flatMap(({ step, placement }) => (placement.type === 'shared' ? step.entity.id : [])).join();
-  const candidates = bestFirst(affected.filter(canTakePart), input, effects, sharedOf);
+  const best = bestFirst(affected.filter(canTakePart), input, effects, sharedOf);
+  const cutOff = new Set(input.cutOff?.filter((id) => !unhealthy.includes(id)));
+  const losers = best.filter((id) => cutOff.has(id));
+  const candidates = [...new Set([...losers, ...best])];
   // Under a policy, offline routers go last, when others have tried their data.
   const away = input.policy ? [] : all.filter((id) => staged.has(id) && !views.get(id)?.online && canTakePart(id));
   const bystanders = new Set(known.filter((id) => !canaries.has(id)));
   const chosen = withExposedFirst(chooseStages(input, { all, candidates, away, bystanders }), candidates, input);
   const stopped = all.filter((id) => isInService(id) && effects.get(id)?.stops);
-  if (!input.mayStop && stopped.length > firstStageSize(input, all.filter(isInService)))
-    throw tooManyStoppedError(stopped, input);
-  const stages = splitStages(chosen, candidates, input);
+  if (!input.mayStop && stopped.filter(counts).length > firstStageSize(input, all.filter(counts)))
+    throw tooManyStoppedError(stopped.filter(counts), input);
+  const stages = withLoserFirst(
+    splitStages(chosen, candidates, input),
+    losers.filter((id) => !effects.has(id)),
+    cutOff,
+  );
   const writes = assignStages(placed, stages);
   const plan = { stages, writes };
   refuseLargePlan(plan, withoutStages);
@@ -136,12 +147,12 @@ function bestFirst(
 }
 
 /**
- * Returns the routers whose reports say most about the change: those that get new config data, or else those that keep
- * serving with another spec. Only if there are neither does any router qualify, because then there is nothing to test.
+ * Returns the routers whose reports say most about the change: those that get new config data, or else those that lose
+ * all services, or else those that keep serving with another spec. Without any of these there is nothing to test.
  */
 function canariesAmong(
   ids: readonly string[],
-  steps: readonly Step[],
+  { steps, cutOff }: StageInput,
   effects: ReadonlyMap<string, RouterEffect>,
 ): ReadonlySet<string> {
   const changesSpec = ({ kind, fields }: Step): boolean =>
@@ -149,6 +160,7 @@ function canariesAmong(
   const withNewSpec = new Set(steps.filter(changesSpec).map(({ entity }) => entity.id));
   const choices = [
     ids.filter((id) => effects.get(id)?.changedTypes.length),
+    ids.filter((id) => cutOff?.includes(id)),
     ids.filter((id) => withNewSpec.has(id) && !effects.get(id)?.stops),
   ];
   return new Set(choices.find((choice) => choice.length > 0) ?? ids);
@@ -259,6 +271,12 @@ function withExposedFirst(stages: string[][], candidates: readonly string[], { r
   return [first, ...stages.map((stage) => stage.filter((id) => !first.includes(id)))].filter(
     ({ length }) => length > 0,
   );
+}
+
+/** The canaries of new config data say nothing about other routers that lose their services, so one of those goes first. */
+function withLoserFirst(stages: string[][], [loser]: readonly string[], cutOff: ReadonlySet<string>): string[][] {
+  if (loser === undefined || stages[0]?.some((id) => cutOff.has(id))) return stages;
+  return [[loser], ...stages.map((stage) => stage.filter((id) => id !== loser))].filter(({ length }) => length > 0);
 }
 
 /** Gives each step its stage. A step never comes before an earlier step that it depends on. */

@@ -112,23 +112,33 @@ interface Attempt {
   readonly isWell?: (router: string) => boolean;
 }
 
-/** While a router has not recovered from a change, the next attempt must begin with routers that had it already. */
+/** The routers that have not recovered from a change, if its next attempt begins with one that has not had it. */
+export function skippedRouters(
+  repeated: RepeatedChange | undefined,
+  stages: RolloutPlan['stages'],
+  isWell: Attempt['isWell'],
+): readonly string[] {
+  if (repeated === undefined || stages[0]?.every((id) => exposedTo(repeated).includes(id))) return [];
+  return repeated.failedOn.filter((id) => !isWell?.(id) && stages.some((stage) => stage.includes(id)));
+}
+
+/** Under a policy, a repeated change must not skip the routers that it has harmed, and may need an operator. */
 export function repetitionRefusal(
   repeated: RepeatedChange | undefined,
   { policy, retry, stages = [], isWell }: Attempt,
 ): QuorateError | null {
-  if (repeated === undefined) return null;
+  if (repeated === undefined || !policy) return null;
   const refusal = (rule: string, remedy: string) =>
-    new QuorateError(policy ? 'policy-violation' : 'check-failed', `${repetitionText(repeated)}; ${rule}`, {
+    new QuorateError('policy-violation', `${repetitionText(repeated)}; ${rule}`, {
       remedy: `Nothing was changed. Correct the change. ${remedy}`,
     });
-  if (policy?.retry === 'manual' && repeated.isWhole && retry !== true)
+  if (policy.retry === 'manual' && repeated.isWhole && retry !== true)
     return refusal(
       'the rollout policy lets only an operator retry it',
       'If the cause was elsewhere, run the command once with `--retry-failed`.',
     );
-  const harmed = repeated.failedOn.filter((id) => !isWell?.(id) && stages.some((stage) => stage.includes(id)));
-  if (harmed.length === 0 || stages[0]?.every((id) => exposedTo(repeated).includes(id))) return null;
+  const harmed = skippedRouters(repeated, stages, isWell);
+  if (harmed.length === 0) return null;
   return refusal(
     `it must first pass on ${namesText(harmed, harmed.length)}, now offline or unhealthy`,
     'If the cause was elsewhere, repair or retire those routers. To risk another router, add `--stages LIST --i-understand CLUSTER`.',

@@ -68,6 +68,7 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
           },
         ]),
         ...sentenceLines(glyphs.ok, reachText(phase.reach), width, 'plain', 'ok'),
+        ...warningLines(phase.reach.warnings, width),
         ...(phase.reach.forbidden === undefined ? [] : overrideLines(phase.reach.forbidden, width)),
         ...(offersStages(dialog)
           ? [keyLine(viewport.keyOf('stages'), 'roll it out in stages, instead of to all routers at once')]
@@ -105,6 +106,10 @@ function changeLines(viewport: Viewport, dialog: ChangeOverlay): readonly Spans[
         ...retryLines(viewport, dialog, phase.requestId !== null),
       ];
   }
+}
+
+export function warningLines(warnings: readonly string[] | undefined, width: number): readonly Spans[] {
+  return (warnings ?? []).flatMap((warning) => sentenceLines(glyphs.warn, `${capital(warning)}.`, width, 'warn'));
 }
 
 export function overrideLines(refusal: string, width: number): readonly Spans[] {

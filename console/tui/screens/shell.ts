@@ -12,7 +12,7 @@ import type { QuorateEvent } from '../../../messaging/schemas/events.js';
 import { currentMoment } from '../../../messaging/util/steady-time.js';
 import { isReadOnly } from '../../admin/read-only.js';
 import { readLocal, upload } from '../../admin/snapshot-upload.js';
-import { checkWrite } from '../../rollout/check-write.js';
+import { checkWrite, prepareEdit } from '../../rollout/check-write.js';
 import { driveRollout, followLeader, stageTimeoutDefaultMs } from '../../rollout/drive.js';
 import { startRollout } from '../../rollout/start.js';
 import type { Clusters } from '../state/clusters.js';
@@ -24,7 +24,6 @@ import { reduceAll } from '../state/reduce.js';
 import type { State } from '../state/state.js';
 import { needsFrame, paceFrames } from './frames.js';
 import { ask, outcomeOf } from './requests.js';
-import { prepareEdit } from './rollout-effects.js';
 
 export interface Shell {
   readonly state: () => State;
@@ -314,11 +313,11 @@ async function performStaged(
         outcome: await outcomeOf(() => prepareEdit(client, effect, signal)),
       };
     case 'start-rollout': {
-      const { steps, planned, ...given } = effect.prepared;
+      const { steps, planned, input, bakeMs, tolerate } = effect.prepared;
       return {
         type: 'rollout-started',
         number: effect.number,
-        outcome: await outcomeOf(() => startRollout(client, steps, planned, { ...given, retry: true })),
+        outcome: await outcomeOf(() => startRollout(client, steps, planned, { input, bakeMs, tolerate, retry: true })),
       };
     }
     case 'drive-rollout': {

@@ -8,7 +8,7 @@ import { planLines } from '../../rollout/plan-text.js';
 import { formOf } from '../state/actions/stage-form.js';
 import { stagesConfirmation } from '../state/actions/stages.js';
 import type { ChangeOverlay, StageForm, StageSettings, StagesOverlay, UndoOverlay } from '../state/overlays.js';
-import { fieldLinesOf } from './change.js';
+import { fieldLinesOf, warningLines } from './change.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
 import { Dialog } from './components/dialog.js';
 import { headingSpans, waitingSpan } from './components/heading.js';
@@ -66,6 +66,7 @@ function dialogLines(viewport: Viewport, { aim, phase, form, isDetached }: Stage
     case 'shown':
       return [
         title([{ text: 'nothing is changed yet', tone: 'dim' }]),
+        ...warningLines(aim.type === 'start' ? aim.prepared?.warnings : [], width),
         ...sentencesOf(aim, isDetached).flatMap((sentence) => sentenceLines(glyphs.info, sentence, width, 'info')),
         ...back,
         ...(aim.type === 'start' ? [[], ...changeLines(aim.edit, width)] : []),

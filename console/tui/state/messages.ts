@@ -11,14 +11,10 @@ import type {
   WireError,
 } from '../../../messaging/index.js';
 import type { StageSize } from '../../../messaging/rollout/stage-sizes.js';
-import type { PendingWrite } from '../../../messaging/rollout-policy/pending-writes.js';
 import type { Beginning, ConfirmedPlan } from '../../../messaging/schemas/operations.js';
 import type { StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { Moment } from '../../../messaging/util/steady-time.js';
-import type { Step as PlannedStep } from '../../model-files/apply/apply-plan.js';
-import type { EntityWrite, Reach } from '../../rollout/check-write.js';
-import type { Edit } from '../../rollout/edit-plan.js';
-import type { StagePlan } from '../../rollout/stage-plan.js';
+import type { EntityWrite, PreparedEdit, Reach, StagedEdit } from '../../rollout/check-write.js';
 import type { ClusterLook, ContextView } from './clusters.js';
 import type { ManagedProcess, ProcessRequest } from './processes.js';
 
@@ -138,14 +134,6 @@ export interface MousePress {
 }
 
 /** An edit of a config with its stages, ready to be rolled out. */
-export interface PreparedEdit {
-  readonly steps: readonly PlannedStep[];
-  readonly planned: StagePlan;
-  readonly input: string;
-  readonly bakeMs: number;
-  readonly tolerate?: string;
-}
-
 export type Message =
   | { readonly type: 'uploading'; readonly number: number; readonly sentBytes: number; readonly sizeBytes: number }
   | {
@@ -195,7 +183,7 @@ export type Effect =
   | {
       readonly type: 'plan-stages';
       readonly number: number;
-      readonly edit: Edit | { readonly undo: readonly PendingWrite[] };
+      readonly edit: StagedEdit;
       readonly sizes: readonly StageSize[];
       readonly bakeMs: number;
     }

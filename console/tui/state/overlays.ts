@@ -8,9 +8,9 @@ import type { OperationParameters } from '../../../messaging/schemas/operations.
 import type { StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { Conflict } from '../../model-files/apply/merge-edit.js';
 import type { EntityDocument } from '../../model-files/formats/entity-document.js';
-import type { Reach } from '../../rollout/check-write.js';
+import type { PreparedEdit, Reach } from '../../rollout/check-write.js';
 import type { TextInput } from './input/text-input.js';
-import type { PreparedEdit } from './messages.js';
+import type {} from './messages.js';
 
 /** Name of a snapshot, and the controller that holds it. Without a controller, the name is a path on this machine. */
 export interface SnapshotPlace {

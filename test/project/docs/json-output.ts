@@ -178,10 +178,20 @@ const entitiesSchema = z.object({ entities: z.array(entitySchema), position: pos
 const writtenSchema = z.object({ entity: entitySchema, position: positionSchema });
 
 const historySchema = apiVerbs['model.history'].result.omit({ next: true });
+const lostServicesSchema = z.object({
+  /** The enabled routers that lose a service. */
+  routers: z.array(z.string()),
+  /** Those of them that have no service left. */
+  cutOff: z.array(z.string()),
+  /** The names of the services that a router loses. */
+  services: z.array(z.string()),
+});
 const undoneSchema = z.object({
   ...apiVerbs['model.undo'].result.shape,
   /** The failed changes that the undo has brought back. Absent if none is known. */
   failedBefore: undoPlanSchema.shape.failedBefore,
+  /** Present if the change takes services from routers. */
+  lostServices: lostServicesSchema.optional(),
   /** With `--wait`, the outcome of the change on the routers. */
   routers: rolloutSchema.optional(),
 });
@@ -194,6 +204,8 @@ const changedSchema = z.object({
   rollout: stagedRolloutSchema.optional(),
   /** All entities, if that one object stands for several. `entity` is the first of them. */
   entities: z.array(entitySchema).optional(),
+  /** Present if the change takes services from routers. */
+  lostServices: lostServicesSchema.optional(),
 });
 const appliedFilesSchema = z.object({
   /** The changes, in the order in which they are written. */
@@ -211,6 +223,8 @@ const appliedFilesSchema = z.object({
   ),
   /** The online routers that were disabled, deleted or left without a config, if there are several. */
   stopped: z.array(z.string()).optional(),
+  /** Present if the change takes services from routers. */
+  lostServices: lostServicesSchema.optional(),
   /** Number of entities that already match the files. */
   unchanged: z.int(),
   notes: z.array(z.string()),
@@ -359,8 +373,8 @@ export const jsonOutputs: Readonly<Record<string, JsonOutput>> = {
   'model undo': {
     schema: undoneSchema,
     source: 'undoneSchema',
-    withFlag: { 'dry-run': undoPlanSchema },
-    note: 'With `--dry-run`, the command prints an [undo plan](protocol.md#undo-plan). Otherwise, the `failedBefore` of that plan is added to the result. An undo in stages also adds `rollout`.',
+    withFlag: { 'dry-run': undoPlanSchema.extend({ lostServices: lostServicesSchema.optional() }) },
+    note: 'With `--dry-run`, the command prints an [undo plan](protocol.md#undo-plan), with `lostServices` if there are any. Otherwise, the `failedBefore` of that plan is added to the result. An undo in stages also adds `rollout`.',
   },
   events: {
     schema: eventSchema,

@@ -38,10 +38,6 @@ test.serial('first configs need stages, and a router that joins a changed config
   await eventually(async () => (await api.request('routers.rollout', { prompt: true })).counts.applied === 3, {
     what: 'reports',
   });
-  t.regex(
-    (await quorate(`model create -f ${fileOf(...routersWith('configs: [web]'))}`)).stderr,
-    /first config at once/,
-  );
   const seen = new Set<unknown>();
   routers[0]?.on('change', () => {
     const config = routers[0]?.model.get('config', 'web');
@@ -50,6 +46,9 @@ test.serial('first configs need stages, and a router that joins a changed config
   t.regex((await quorate(`apply -f ${fleet(79)} --until-stage 1`)).stdout, /is paused after stage 1 of 2/);
   await quorate('rollout abort --yes');
   t.deepEqual([...seen], ['{"port":79}']);
+  const created = await quorate(`model create -f ${fileOf(...routersWith('configs: [web]'))}`);
+  t.is(created.code, 0);
+  t.regex(created.stderr, /gives \d running routers .* their first config at once/);
   await quorate('rollout policy clear');
 });
 

@@ -1,9 +1,10 @@
 /** Staged rollouts in the console: the offer after an edit, the Rollout screen, and the abort. */
 import test from 'ava';
+import type { PreparedEdit } from '../../../console/rollout/check-write.js';
 import { beginUpdate, changeOf } from '../../../console/tui/state/actions/change.js';
 import { beginRolloutAction } from '../../../console/tui/state/actions/stages.js';
 import { rolloutRows } from '../../../console/tui/state/lists/rollout-rows.js';
-import type { Message, PreparedEdit } from '../../../console/tui/state/messages.js';
+import type { Message } from '../../../console/tui/state/messages.js';
 import { reduceAll } from '../../../console/tui/state/reduce.js';
 import { placeOf, type State } from '../../../console/tui/state/state.js';
 import { parseStages } from '../../../messaging/rollout/stage-sizes.js';

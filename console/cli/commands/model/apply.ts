@@ -18,7 +18,9 @@ import { type WriteCommand, Writes } from '../../../model-files/cluster/run-writ
 import { applySetTag } from '../../../model-files/formats/key-tags.js';
 import { formatCount, plural } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
+import { lossText, lostServices } from '../../../rollout/lost-services.js';
 import { pendingEntities } from '../../../rollout/pending-entities.js';
+import { readRolloutState, type WritePlan } from '../../../rollout/plan-write.js';
 import { unfinishedRollout } from '../../../rollout/start.js';
 import { clientSettings, dryRunSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
 import { choice, path, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
@@ -27,9 +29,9 @@ import { ProgressLine } from '../../output/progress.js';
 import { always, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
 import { contradiction } from '../rollout/contradiction.js';
 import { abortForOverride, abortNotice, rolloutInTheWay, subjectsOfSteps } from '../rollout/override.js';
-import { PolicyCheck } from '../rollout/policy-check.js';
+import { checkedPlan, planJson, runStages, stageLines } from '../rollout/plan.js';
 import { printCompleted } from '../rollout/rollout.js';
-import { continueRollout, refuseConflict, StagedChange, stageSettings, stagingOf } from '../rollout/stages.js';
+import { continueRollout, stageSettings, stagingOf } from '../rollout/stages.js';
 import { isWaiting, prepareWait, waitForRouters, waitSettings } from '../routers/wait.js';
 import { type Session, withSession } from '../session.js';
 import { PlanView } from './apply-view.js';
@@ -112,10 +114,10 @@ export const applyCommand = defineCommand({
     const input = { manifests: manifests.entities, set: given.set, prune: given.prune };
     const apply = async ({ client, connection }: Session, hasAborted = false): Promise<void> => {
       const { out, signal } = context;
-      const { held, unfinished } = await readWithRollout(context, client);
-      const leader = held.status;
-      const check = await PolicyCheck.read(context, client, given, leader);
-      const staging = stagingOf(given, check.policy);
+      const held = await readWhole(context, client);
+      const state = await readRolloutState(client, given, held.status);
+      const { leader, unfinished } = state;
+      const staging = stagingOf(given, state.policy);
       const continues = unfinished !== null && staging !== null && unfinished.rollout.input === prefixOf(input);
       const view = await plan(context, held, manifests, {
         ...given,
@@ -135,27 +137,32 @@ export const applyCommand = defineCommand({
         await abortForOverride(context, client, inTheWay);
         return apply({ client, connection }, true);
       }
-      refuseConflict(context, unfinished, steps, false);
       const pending = pendingEntities(unfinished, held.entities, unchangedOf(view, manifests));
       const refusal = contradiction(context, unfinished, pending);
       if (refusal !== null) throw refusal;
       const change = { steps: writes, before: held.entities, after, input: prefixOf(input) };
-      const staged = await StagedChange.plan(context, client, leader, change, staging);
-      refuseConflict(context, unfinished, steps, staged !== null);
-      const stopping = staged === null ? await check.ofChange(change) : [];
+      const writePlan = await checkedPlan(context, state, change, {
+        staging,
+        retry: given.retry,
+        guardsServices: true,
+      });
+      const { staged, stopping = [], lostServices: lost } = writePlan;
       // A rerun with stages has nothing to write, and must not succeed while routers reject what the files say.
       const waiting = staging !== null && writes.length === 0 ? { ...given, wait: true } : given;
-      if (staged === null) await prepareWait(client, waiting);
-      if (given.dryRun) return showOnly(context, view, ' Nothing was changed (--dry-run).', staged);
+      if (staged === undefined) await prepareWait(client, waiting);
+      if (given.dryRun) return showOnly(context, view, ' Nothing was changed (--dry-run).', writePlan);
       const deletions = steps.filter(({ type }) => type === 'deleted').length;
       const asks = deletions > 0 && !given.yes;
       if (!out.json && steps.length > 0)
-        out.print([...view.lines(out, asks ? undefined : shownMax), ...(staged?.lines() ?? [])].join('\n'));
+        out.print([...view.lines(out, asks ? undefined : shownMax), ...stageLines(writePlan)].join('\n'));
       if (asks) await refuseReadOnly(connection, given);
       const purpose = `apply this, and delete ${plural(deletions, 'entity')}${inTarget(context)}`;
       await confirm(out, { action: 'apply', word: given.cluster, purpose, yes: !asks, signal });
-      if (staged !== null)
-        return printCompleted(context, await staged.run(context, client, prefixOf(input)), view.json());
+      if (staged !== undefined)
+        return printCompleted(context, await runStages(context, client, staged), {
+          ...view.json(),
+          lostServices: lost,
+        });
       const command = await commandOfApply(client, leader, { ...input, writes: writes.length });
       if (command.written > 0)
         out.note(
@@ -165,7 +172,13 @@ export const applyCommand = defineCommand({
       if (!out.json) out.print(outcomeLine(context, view, position, isWaiting(waiting)));
       const routers = await waitForRouters(context, client, { ...waiting, stopping }, position);
       if (out.json)
-        out.printJson(Object.assign(view.json(), { position, routers }, stopping.length > 0 && { stopped: stopping }));
+        out.printJson(
+          Object.assign(
+            view.json(),
+            { position, routers, lostServices: lost },
+            stopping.length > 0 && { stopped: stopping },
+          ),
+        );
       else if (position !== null) out.print(out.style('dim', `  ${takeBack(context, position)}`));
     };
     return withSession(context, given, apply);
@@ -186,13 +199,16 @@ export const diffCommand = defineCommand({
     try {
       const manifests = await readAll(given);
       const options = Object.assign({ overwrite: true }, given);
-      const { held, unfinished } = await withSession(context, given, async ({ client }) =>
-        readWithRollout(context, client),
-      );
+      const { held, unfinished } = await withSession(context, given, async ({ client }) => {
+        const model = await readWhole(context, client);
+        return { held: model, unfinished: await unfinishedRollout(client, model.status) };
+      });
       const view = await plan(context, held, manifests, options);
       const pending = pendingEntities(unfinished, held.entities, unchangedOf(view, manifests));
       const refusal = contradiction(context, unfinished, pending);
-      showOnly(context, view, '');
+      const lost = lostServices(held.entities, view.plan.after);
+      showOnly(context, view, '', { lostServices: lost, warnings: [] });
+      if (lost !== undefined) context.out.warn(clean(lossText(lost)));
       if (refusal !== null) context.out.warn(clean(`${refusal.message}. ${refusal.remedy}`));
       return view.plan.steps.length + pending.length === 0 ? 0 : 1;
     } catch (error) {
@@ -227,10 +243,9 @@ async function readAll({ files, kind, set, prune, allowEmpty }: Input): Promise<
 const emptyRemedy =
   'Check the path, and the program that wrote the file. If it is meant to be empty, for example to delete all entities of a set, give --allow-empty.';
 
-async function readWithRollout({ out, signal }: CommandContext, client: ApiClient) {
+function readWhole({ out, signal }: CommandContext, client: ApiClient): Promise<WholeModel> {
   const progress = new ProgressLine(out, 'Reading the model');
-  const held = await readModel({ client, kinds, signal, onProgress: progress.show }).finally(() => progress.end());
-  return { held, unfinished: await unfinishedRollout(client, held.status) };
+  return readModel({ client, kinds, signal, onProgress: progress.show }).finally(() => progress.end());
 }
 
 async function plan(
@@ -259,10 +274,15 @@ async function plan(
   return new PlanView(Object.assign({}, made, { notes: allNotes }), held.entities);
 }
 
-function showOnly(context: CommandContext, view: PlanView, ending: string, staged: StagedChange | null = null): void {
+function showOnly(
+  context: CommandContext,
+  view: PlanView,
+  ending: string,
+  writePlan: WritePlan = { warnings: [] },
+): void {
   const { out } = context;
-  if (out.json) out.printJson({ ...view.json(), ...staged?.json() });
-  else if (view.plan.steps.length > 0) out.print([...view.lines(out), ...(staged?.lines() ?? [])].join('\n'));
+  if (out.json) out.printJson({ ...view.json(), ...planJson(writePlan) });
+  else if (view.plan.steps.length > 0) out.print([...view.lines(out), ...stageLines(writePlan)].join('\n'));
   out.note(`${view.counts(planned)}${inTarget(context)}.${ending}`);
 }
 

@@ -1,4 +1,6 @@
 /** `quorate model undo`: reverts a change of the model. */
+
+import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { newRequestId } from '../../../../messaging/identifiers.js';
 import { formatPosition } from '../../../../messaging/position.js';
@@ -15,15 +17,16 @@ import {
   undoPartsText,
   undoWarnings,
 } from '../../../presentation/past-changes.js';
-import { inputOfEdits } from '../../../rollout/edit-plan.js';
+import { stepsOfUndo } from '../../../rollout/edit-plan.js';
+import { readRolloutState, type WritePlan } from '../../../rollout/plan-write.js';
 import { clientSettings, dryRunSetting, requestIdSetting, switchSetting, yesSetting } from '../../config/common.js';
 import { text } from '../../config/setting.js';
 import { confirm, isOutdated } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, followUp, inTarget } from '../command.js';
 import { abortForOverride, abortNotice, overriddenRollout, rolloutInTheWay } from '../rollout/override.js';
+import { checkedPlan, checkedWrites, planJson, runStages, stageLines } from '../rollout/plan.js';
 import { printCompleted } from '../rollout/rollout.js';
-import { type PreparedUndo, prepareUndo } from '../rollout/staged-undo.js';
-import { stageSettings } from '../rollout/stages.js';
+import { type StageFlags, stageSettings, stagingOf } from '../rollout/stages.js';
 import { prepareWait, waitForRouters, waitSettings } from '../routers/wait.js';
 import { type Session, withSession } from '../session.js';
 
@@ -81,12 +84,12 @@ export const modelUndoCommand = defineCommand({
         ? unfinished?.rollout
         : rolloutInTheWay(unfinished, given, asked.steps);
       const plan = inTheWay ? withoutRolloutLocks(asked) : asked;
-      const { staged, stopping }: PreparedUndo =
-        plan.mayRun && !inTheWay ? await prepareUndo(context, client, given, writes) : {};
-      const lines = [...planLines(context, plan), ...(staged?.lines() ?? [])];
+      const writePlan = plan.mayRun && !inTheWay ? await planUndo(context, client, given, writes) : { warnings: [] };
+      const { staged, stopping, lostServices } = writePlan;
+      const lines = [...planLines(context, plan), ...stageLines(writePlan)];
       if (inTheWay && plan.mayRun) lines.push(abortNotice(inTheWay));
       if (dryRun) {
-        if (out.json) out.printJson({ ...plan, ...staged?.json() });
+        if (out.json) out.printJson({ ...plan, ...planJson(writePlan) });
         else out.print([...lines, 'Nothing was changed (--dry-run).'].join('\n'));
         return plan.mayRun ? 0 : 1;
       }
@@ -108,10 +111,7 @@ export const modelUndoCommand = defineCommand({
       if (inTheWay) return abortForOverride(context, client, inTheWay).then(() => undo({ client, connection }, true));
       if (staged !== undefined) {
         const { counts, failedBefore } = plan;
-        printCompleted(context, await staged.run(context, client, inputOfEdits(writes ?? [])), {
-          counts,
-          failedBefore,
-        });
+        printCompleted(context, await runStages(context, client, staged), { counts, failedBefore, lostServices });
         return 0;
       }
       const undoing = client.request('model.undo', { change, only, overwrite: through }, { requestId, signal });
@@ -124,12 +124,42 @@ export const modelUndoCommand = defineCommand({
         done.counts.length === 0 ? null : done.position,
       );
       if (out.json)
-        out.printJson({ counts: done.counts, position: done.position, routers, failedBefore: plan.failedBefore });
+        out.printJson({
+          counts: done.counts,
+          position: done.position,
+          routers,
+          failedBefore: plan.failedBefore,
+          lostServices,
+        });
       return 0;
     };
     return withSession(context, { ...given, requestId }, undo);
   },
 });
+
+/**
+ * The stages of the config file do not apply to an undo.
+ * @param writes undefined if the leader has not listed them. It still enforces the policy before its first write.
+ */
+async function planUndo(
+  context: CommandContext,
+  client: ApiClient,
+  given: StageFlags,
+  writes: ApiResult<'model.plan-undo'>['writes'],
+): Promise<WritePlan> {
+  const state = await readRolloutState(client, given);
+  const isLimited = writes?.some(({ kind }) => kind === 'config' || kind === 'router');
+  const staging = stagingOf({ ...given, defaultStages: undefined }, isLimited ? state.policy : null);
+  if (staging === null) return checkedWrites(context, client, given, writes ?? []);
+  if (writes === undefined)
+    throw new QuorateError('check-failed', 'this undo is too large for a rollout, or the leader is too old', {
+      remedy: 'Nothing was changed. Roll out the earlier files with `quorate apply`, in parts if necessary.',
+    });
+  return checkedPlan(context, state, await stepsOfUndo(client, writes, context.signal), {
+    staging,
+    retry: given.retry,
+  });
+}
 
 const isRolloutLock = ({ error }: UndoObstacle): boolean => error.code === 'rollout-running';
 

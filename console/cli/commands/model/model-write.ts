@@ -18,15 +18,16 @@ import {
 } from '../../../model-files/formats/entity-document.js';
 import { withoutKeyTags, withoutSetTag } from '../../../model-files/formats/key-tags.js';
 import { clean } from '../../../presentation/text.js';
-import type { Edit } from '../../../rollout/edit-plan.js';
+import { creationOf, type Edit } from '../../../rollout/edit-plan.js';
+import { readRolloutState, type WritePlan } from '../../../rollout/plan-write.js';
 import { clientSettings, fileSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { anyText, integer, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
 import { confirm, isOutdated } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
 import { abortForEdits, abortForOverride, abortNotice, rolloutBlockingDeletion } from '../rollout/override.js';
-import { checkCreations, overrideSetting, PolicyCheck } from '../rollout/policy-check.js';
+import { checkedWrites } from '../rollout/plan.js';
 import { rollOutEdits, stagingOfEdits } from '../rollout/staged-edits.js';
-import { stageSettings } from '../rollout/stages.js';
+import { overrideSetting, stageSettings } from '../rollout/stages.js';
 import { prepareWait, type WaitSettings, waitForRouters, waitSettings } from '../routers/wait.js';
 import { defineSessionCommand, type Session, withSession } from '../session.js';
 import { getEntity, kindArgument, kinds, refArgument, type Written } from './model.js';
@@ -121,8 +122,8 @@ export const modelCreateCommand = defineCommand({
         const checking = precheckCreates(drafts, precheckOptions(context, client, given, documents));
         await context.out.during('Checking the file', checking);
       }
-      const stopping = await checkCreations(context, client, given, drafts);
-      const report = await reporter(context, client, { ...given, stopping }, drafts.length);
+      const plan = await checkedWrites(context, client, given, drafts.map(creationOf));
+      const report = await reporter(context, client, given, drafts.length, plan);
       for (const [place, draft] of drafts.entries()) {
         context.signal.throwIfAborted();
         await warnOfUnquoted(context.out, client, documents[place]?.unquoted, draft.spec);
@@ -177,8 +178,8 @@ export const modelUpdateCommand = defineCommand({
       return { kind, ref, version: given.version ?? each.version, patch, unquoted: each.unquoted };
     });
     return withSession(context, given, async ({ client }) => {
-      const check = await PolicyCheck.read(context, client, given, updates);
-      const staging = stagingOfEdits(given, updates, check.policy);
+      let state = await readRolloutState(client, given);
+      const staging = stagingOfEdits(given, updates, state.policy);
       if (updates.length > 1) {
         const checking = precheckUpdates(updates, precheckOptions(context, client, given, documents));
         await context.out.during('Checking the file', checking);
@@ -191,20 +192,28 @@ export const modelUpdateCommand = defineCommand({
           given.requestId && nthRequestId(given.requestId, place + 1),
           setsWithinData(given.sets),
         );
-      if (await abortForEdits(context, client, given, () => Promise.all(updates.map(editAt))))
+      const readEdits = () => Promise.all(updates.map(editAt));
+      if (await abortForEdits(context, client, given, readEdits)) {
         updates = updates.map((update) => ({ ...update, version: undefined }));
-      if (
-        staging !== null &&
-        (await rollOutEdits(context, client, await Promise.all(updates.map(editAt)), staging, given.requestId))
-      )
-        return;
-      const writes = updates.map(({ kind, ref, patch }) => ({ type: 'updated' as const, kind, id: ref, patch }));
-      const stopping = updates.length > 1 ? await check.ofWrites(writes) : [];
-      const report = await reporter(context, client, { ...given, stopping }, updates.length);
+        state = { ...state, unfinished: null };
+      }
+      // Of several updates, one may name an entity that an earlier one renames, so each is resolved in its turn.
+      const single = updates.length === 1 ? await readEdits() : undefined;
+      const tried = staging && (await rollOutEdits(context, state, single ?? (await readEdits()), staging, given));
+      if (tried === 'done') return;
+      const writes = single ?? updates.map(({ kind, ref, patch }) => ({ kind, id: ref, patch }));
+      const plan =
+        tried ??
+        (await checkedWrites(
+          context,
+          client,
+          given,
+          writes.map((each) => ({ ...each, type: 'updated' })),
+        ));
+      const report = await reporter(context, client, given, updates.length, plan);
       for (const [place, update] of updates.entries()) {
         context.signal.throwIfAborted();
-        const { name, ...edit } = await editAt(update, place);
-        if (updates.length === 1) await check.ofWrites([{ type: 'updated', ...edit }]);
+        const { name, ...edit } = single?.[0] ?? (await editAt(update, place));
         const updated = client.request('model.update', edit);
         await report('updated', await context.out.during(`Updating ${edit.kind} ${name}`, updated));
       }
@@ -241,11 +250,10 @@ export const modelEditCommand = defineSessionCommand({
   settings: { requestId: requestIdSetting, ...stageSettings, ...waitSettings, ...clientSettings, yes: yesSetting },
   examples: [{ comment: 'With nano', line: 'EDITOR=nano quorate model edit service web' }],
   async run(context, given, { client }) {
-    const readCheck = () => PolicyCheck.read(context, client, given, [given]);
     // Refuse wrong flags before the editor opens.
-    stagingOfEdits(given, [given], (await readCheck()).policy);
+    stagingOfEdits(given, [given], (await readRolloutState(client, given)).policy);
     const { entity } = await context.out.during('Asking the leader', getEntity(client, given.kind, given.ref));
-    const report = await reporter(context, client, given, 1);
+    await prepareWait(client, given);
     const before = entityYaml(entity);
     const after = await editText(before, `${given.kind}-${entity.id}.yaml`, context.env);
     if (after === before) {
@@ -264,10 +272,13 @@ export const modelEditCommand = defineSessionCommand({
     const { kind, id } = entity;
     const hasAborted = await abortForEdits(context, client, given, async () => [{ ...entity, patch }]);
     const version = hasAborted ? undefined : entity.version;
-    const check = await readCheck();
-    const staging = stagingOfEdits(given, [given], check.policy);
-    if (staging !== null && (await rollOutEdits(context, client, [{ kind, id, version, patch }], staging))) return;
-    await check.ofWrites([{ type: 'updated', kind, id, patch }]);
+    const state = await readRolloutState(client, given);
+    const staging = stagingOfEdits(given, [given], state.policy);
+    const tried =
+      staging && (await rollOutEdits(context, state, [{ kind, id, version, patch }], staging, { retry: given.retry }));
+    if (tried === 'done') return;
+    const plan = tried ?? (await checkedWrites(context, client, given, [{ type: 'updated', kind, id, patch }]));
+    const report = await reporter(context, client, given, 1, plan);
     await report('updated', await client.request('model.update', { kind, id, version, patch }));
   },
 });
@@ -299,9 +310,8 @@ export const modelDeleteCommand = defineCommand({
         'Asking the leader',
         entityToChange(client, kind, ref, { requestId }),
       );
-      const report = await reporter(context, client, given, 1);
-      const check = await PolicyCheck.read(context, client, given, [entity]);
-      if (kind === 'router') await check.ofWrites([{ type: 'deleted', kind, id: entity.id, patch: {} }]);
+      const plan = await checkedWrites(context, client, given, [{ type: 'deleted', kind, id: entity.id, patch: {} }]);
+      const report = await reporter(context, client, given, 1, plan);
       const isExpected = (given.version ?? entity.version) === entity.version;
       const inTheWay = isExpected ? await rolloutBlockingDeletion(context, client, given, entity) : null;
       if (inTheWay !== null) context.out.note(abortNotice(inTheWay));
@@ -411,6 +421,7 @@ async function reporter(
   client: ApiClient,
   given: WaitSettings,
   writes: number,
+  { stopping, lostServices }: WritePlan,
 ): Promise<(verb: string, written: Written) => Promise<void>> {
   const { out } = context;
   await prepareWait(client, given);
@@ -419,8 +430,9 @@ async function reporter(
     reported += 1;
     const details = `id ${entity.id}, version ${entity.version}, position ${formatPosition(position)}`;
     if (!out.json) out.print(`${entity.kind} ${entity.name} ${verb}${inTarget(context)}  ${out.style('dim', details)}`);
-    const routers = reported === writes ? await waitForRouters(context, client, given, position) : undefined;
-    if (out.json && writes === 1) out.printJson({ entity, position, routers });
-    else if (out.json) out.printJsonLine({ entity, position, routers });
+    const routers =
+      reported === writes ? await waitForRouters(context, client, { ...given, stopping }, position) : undefined;
+    if (out.json && writes === 1) out.printJson({ entity, position, routers, lostServices });
+    else if (out.json) out.printJsonLine({ entity, position, routers, lostServices });
   };
 }

@@ -1,0 +1,67 @@
+/** Shows the plan of a write on the command line, and runs its stages. */
+import type { ApiClient } from '../../../../messaging/api-client.js';
+import type { PendingWrite } from '../../../../messaging/rollout-policy/pending-writes.js';
+import { clean } from '../../../presentation/text.js';
+import { type Change, changeOfWrites, mayHarm } from '../../../rollout/edit-plan.js';
+import { planLines } from '../../../rollout/plan-text.js';
+import {
+  planWrite,
+  type RolloutState,
+  readRolloutState,
+  type StagedWrite,
+  type WriteOptions,
+  type WritePlan,
+} from '../../../rollout/plan-write.js';
+import { startRollout } from '../../../rollout/start.js';
+import type { CommandContext } from '../command.js';
+import { type CompletedRollout, followRollout } from './follow.js';
+
+/** Plans the change, and prints the warnings. @throws QuorateError if the change is refused */
+export async function checkedPlan(
+  { out, args }: CommandContext,
+  state: RolloutState,
+  change: Change,
+  options: WriteOptions,
+): Promise<WritePlan> {
+  const plan = await planWrite(state, change, { ...options, args });
+  if (plan.note !== undefined) out.note(plan.note);
+  for (const warning of plan.warnings) out.warn(clean(warning));
+  if (plan.refusal !== undefined) throw plan.refusal;
+  return plan;
+}
+
+/** Like {@link checkedPlan}, for writes without stages by a command that has not read the model. */
+export async function checkedWrites(
+  context: CommandContext,
+  client: ApiClient,
+  { overridePolicy, retry = true }: { readonly overridePolicy?: string | undefined; readonly retry?: boolean },
+  writes: readonly PendingWrite[],
+): Promise<WritePlan> {
+  if (!writes.some(mayHarm)) return { warnings: [] };
+  const state = await readRolloutState(client, { overridePolicy });
+  return checkedPlan(context, state, await changeOfWrites(state, writes), { retry });
+}
+
+export function stageLines({ staged }: WritePlan): readonly string[] {
+  return staged === undefined ? [] : planLines(staged.planned, staged.bakeMs).map((line) => `  ${line}`);
+}
+
+/** The keys that a plan adds to the JSON of a dry run. */
+export function planJson({ staged, lostServices }: WritePlan): Record<string, unknown> {
+  return {
+    stages: staged?.planned.plan.stages.map((routers) => ({ routers })),
+    unstaged: staged?.planned.unstaged.map(({ kind, entity: { id, name } }) => ({ kind, id, name })),
+    lostServices,
+  };
+}
+
+export async function runStages(
+  context: CommandContext,
+  client: ApiClient,
+  staged: StagedWrite,
+  requestId?: string,
+): Promise<CompletedRollout> {
+  const { steps, planned, input, bakeMs, tolerate, retry } = staged;
+  const rollout = await startRollout(client, steps, planned, { input, bakeMs, tolerate, retry }, requestId);
+  return followRollout(context, client, { rollout, stages: planned.plan.stages }, staged);
+}

@@ -1,0 +1,204 @@
+/**
+ * Plans a write of the model, for every command and for the console: whether it has stages, whether the policy or an
+ * unfinished rollout forbids it, and what the operator must be warned of. It changes nothing, and prints nothing.
+ */
+import type { ApiClient } from '../../messaging/api-client.js';
+import { type QuorateError, toQuorateError } from '../../messaging/errors.js';
+import { configIdsOf } from '../../messaging/kinds/config.js';
+import { entityKey } from '../../messaging/model/entity-key.js';
+import { namesText } from '../../messaging/rollout/reports.js';
+import type { StageSize } from '../../messaging/rollout/stage-sizes.js';
+import { isWellIn } from '../../messaging/rollout-policy/admission.js';
+import { limitedRouters, routersById } from '../../messaging/rollout-policy/allowance.js';
+import { repeatedChange, repetitionRefusal, skippedRouters } from '../../messaging/rollout-policy/failed-changes.js';
+import type { CurrentPolicy } from '../../messaging/schemas/rollout-policy.js';
+import type { RouterView } from '../../messaging/schemas/router.js';
+import type { FailedChange } from '../../messaging/schemas/stages.js';
+import type { NodeStatus } from '../../messaging/schemas/status.js';
+import type { Step } from '../model-files/apply/apply-plan.js';
+import { settledRouters } from '../model-files/cluster/read-routers.js';
+import type { DriveSettings } from './drive.js';
+import type { Change } from './edit-plan.js';
+import { type LostServices, lossText, lostServices } from './lost-services.js';
+import { atOnceRefusal, impactOf, mayServeByHand, planWithinPolicy, usesStages } from './policy.js';
+import { conflictError, nounOf } from './refusal-text.js';
+import { fleetOf } from './split-stages.js';
+import type { StagePlan } from './stage-plan.js';
+import { requireStages, type UnfinishedRollout, unfinishedRollout } from './start.js';
+
+/** What a write has to respect. */
+export interface RolloutState {
+  readonly client: ApiClient;
+  readonly leader: NodeStatus;
+  /** Null if there is none, or if the write overrides it. */
+  readonly policy: CurrentPolicy | null;
+  readonly isOverride: boolean;
+  readonly unfinished: UnfinishedRollout | null;
+}
+
+/** Asks only for what the leader's status shows, so this works with earlier releases and their credentials. */
+export async function readRolloutState(
+  client: ApiClient,
+  { overridePolicy }: { readonly overridePolicy?: string | undefined } = {},
+  status?: NodeStatus,
+): Promise<RolloutState> {
+  const leader = status ?? (await client.request('status.get', {}, { node: 'leader' }));
+  const isOverride = overridePolicy !== undefined;
+  const view =
+    leader.rolloutPolicy == null || isOverride ? null : await client.request('rollout.get', { policy: true });
+  const policy = view?.policy?.current ?? null;
+  return { client, leader, policy, isOverride, unfinished: await unfinishedRollout(client, leader) };
+}
+
+export interface Staging extends DriveSettings {
+  readonly sizes: readonly StageSize[];
+  readonly bakeMs: number;
+  readonly tolerate?: string;
+  readonly spread?: string | undefined;
+  /** True if only the policy asks for stages. They are then used only for routers that get new data. */
+  readonly isOptional?: boolean;
+  /** Whether the steps may stop more routers than the first stage has. */
+  readonly mayStop?: boolean;
+  /** Whether the change is written at once, with a warning, if it cannot be staged. */
+  readonly mayFallBack?: boolean;
+}
+
+export interface WriteOptions {
+  /** The stages that are asked for, if any. */
+  readonly staging?: Staging | null;
+  /** Whether the policy's stages are also used for a change that leaves a serving router without any service. */
+  readonly guardsServices?: boolean;
+  /** Whether an operator asks for another attempt at a change that has failed. */
+  readonly retry?: boolean | undefined;
+  /** The words of the command, which a remedy repeats. */
+  readonly args?: readonly string[] | undefined;
+}
+
+export interface StagedWrite extends Staging {
+  readonly steps: readonly Step[];
+  readonly planned: StagePlan;
+  readonly input: string;
+  readonly retry: boolean;
+}
+
+export interface WritePlan {
+  /** Absent if the change is written at once. */
+  readonly staged?: StagedWrite;
+  /** Why the policy forbids writing the change at once. */
+  readonly refusal?: QuorateError;
+  /** The routers that a write without stages stops, if they are several. */
+  readonly stopping?: readonly string[];
+  readonly lostServices?: LostServices | undefined;
+  /** Why stages that were asked for are not needed. */
+  readonly note?: string;
+  readonly warnings: readonly string[];
+}
+
+/** @throws QuorateError `rollout-running`; the reason why stages that are required cannot be planned */
+export async function planWrite(state: RolloutState, change: Change, options: WriteOptions = {}): Promise<WritePlan> {
+  const { client, policy, unfinished } = state;
+  const { staging } = options;
+  const locked = new Set(unfinished?.details.entities);
+  const conflict = change.steps.find(({ entity }) => locked.has(entityKey(entity)));
+  if (unfinished !== null && conflict !== undefined) throw conflictError(unfinished.rollout, conflict);
+  const lost = lostServices(change.before, change.after);
+  const withLoss = (plan: WritePlan): WritePlan =>
+    lost === undefined ? plan : { ...plan, lostServices: lost, warnings: [lossText(lost), ...plan.warnings] };
+  if (staging == null || change.steps.length === 0) return withLoss(await planAtOnce(state, change, options));
+
+  const routers = await settledRouters(client);
+  const cutOff = cutOffInStages(change, lost).filter(fleetOf(routers).isInService);
+  const input = { ...change, ...staging, policy, routers, cutOff, retry: options.retry === true };
+  const isWanted = policy === null || usesStages(input, { rollout: unfinished?.rollout });
+  // Stages that only guard services must not refuse a change that the policy allows at once, nor admit a forbidden one.
+  const atOnce = isWanted ? undefined : await planAtOnce(state, change, options, routers);
+  if (atOnce !== undefined && (atOnce.refusal || !options.guardsServices || cutOff.length === 0))
+    return withLoss(atOnce);
+  const failures = await readFailures(state);
+  try {
+    const planned = planWithinPolicy({ ...input, failures });
+    if (planned === null) {
+      const note = 'No stages: the change concerns no router that has connected and stays in service.';
+      return withLoss({ ...(atOnce ?? (await planAtOnce(state, change, options, routers))), note });
+    }
+    requireStages(state.leader, staging);
+    if (unfinished !== null) throw conflictError(unfinished.rollout);
+    const staged = { ...staging, steps: change.steps, input: change.input, retry: input.retry, planned };
+    return withLoss({ staged, warnings: policy === null ? stageWarnings(planned, routers) : [] });
+  } catch (error) {
+    const { code, message } = toQuorateError(error);
+    const isNew = repeatedChange(failures, change, change.input) === undefined;
+    const isUnstageable = unstageableCodes.includes(code) || (code === 'policy-violation' && isNew);
+    if (!isUnstageable || (isWanted && !staging.mayFallBack)) throw error;
+    const plan = atOnce ?? (await planAtOnce(state, change, options, routers));
+    return withLoss({ ...plan, warnings: [`the default stages are not used: ${message}`, ...plan.warnings] });
+  }
+}
+
+const unstageableCodes = ['check-failed', 'too-large', 'gate-closed', 'rollout-running'];
+
+async function readFailures({ client, leader, isOverride }: RolloutState): Promise<readonly FailedChange[]> {
+  if (isOverride || (leader.lastRollout ?? leader.rollout) === undefined) return [];
+  return (await client.request('rollout.get', {})).rollout?.failures ?? [];
+}
+
+/**
+ * The routers that lose all services through their own step, so that a stage can show the harm. Access policies and
+ * services are written last. If other routers need those writes to keep a service, stages would cut them off too.
+ */
+function cutOffInStages({ before, after }: Change, lost: LostServices | undefined): readonly string[] {
+  if (!lost?.cutOff.length) return [];
+  const early = [...before.filter(({ kind }) => kind !== 'router'), ...routersById(after).values()];
+  const cutOff = lostServices(before, early)?.cutOff ?? [];
+  const forGood = new Set(lost.cutOff);
+  return cutOff.every((id) => forGood.has(id)) ? cutOff : [];
+}
+
+/** What a policy would refuse in these stages. */
+function stageWarnings({ plan, repeated, stopped }: StagePlan, routers: readonly RouterView[]): readonly string[] {
+  const fleet = fleetOf(routers);
+  const skipped = skippedRouters(repeated, plan.stages, isWellIn(fleet));
+  const silent = stopped.filter((id) => !fleet.isOnline(id));
+  return [
+    ...naming(skipped, (names) => `this change failed on ${names}, now offline or unhealthy; it risks another router`),
+    ...naming(silent, (names) => `this stops ${names}; an offline router may still serve, and no stage can notice`),
+  ];
+}
+
+async function planAtOnce(
+  state: RolloutState,
+  change: Change,
+  { retry, args }: WriteOptions,
+  known?: readonly RouterView[],
+): Promise<WritePlan> {
+  const [{ client, leader, policy }, { before, after }] = [state, change];
+  const failures = policy?.retry === 'manual' ? await readFailures(state) : [];
+  const repetition = repetitionRefusal(repeatedChange(failures, change), { policy, retry });
+  if (repetition !== null) return { refusal: repetition, warnings: [] };
+  const limit = policy?.allowance.limit ?? Infinity;
+  const firsts = configuredRouters(after);
+  for (const id of configuredRouters(before)) firsts.delete(id);
+  if (limitedRouters(before, after).length < (policy === null ? 2 : 1) && firsts.size <= limit) return { warnings: [] };
+  const routers = known ?? (await settledRouters(client));
+  const impact = impactOf({ before, after, policy, routers });
+  const refusal = policy && atOnceRefusal(impact, { after, policy, routers, args, cluster: leader.cluster });
+  if (refusal) return { refusal, warnings: [] };
+  const stopping = impact.stopped.length < 2 ? [] : impact.stopped;
+  const running = routers.flatMap((view) => (firsts.has(view.id) && mayServeByHand(view) ? view.id : []));
+  const stops = `this STOPS ${stopping.length} ${nounOf(stopping, routers)}s`;
+  const gives = `this gives ${running.length} running routers`;
+  const warnings = [
+    ...naming(stopping, (names) => `${stops} (${names}): they are disabled, deleted or left without a config`),
+    ...naming(
+      running.length > limit ? running : [],
+      (names) => `${gives} (${names}) their first config at once; \`quorate apply\` can do that in stages`,
+    ),
+  ];
+  return { stopping, warnings };
+}
+
+const configuredRouters = (model: Change['after']): Set<string> =>
+  new Set(model.flatMap((each) => (each.kind === 'router' && configIdsOf(each).length > 0 ? each.id : [])));
+
+const naming = (ids: readonly string[], sentence: (names: string) => string): readonly string[] =>
+  ids.length === 0 ? [] : [sentence(namesText(ids, ids.length))];
