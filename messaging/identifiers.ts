@@ -46,3 +46,10 @@ export function newRequestId(): string {
 
 /** Begins the request id of an undo that reverts a stopped rollout, or a change that routers did not apply. */
 export const revertIdPrefix = 'undo_';
+/** Follows the command's id in the request ids that undo a failed rollout. Those of an abort lack it. */
+export const automaticIdSuffix = '-auto';
+
+/** Whether a write belongs to the undo of a failed rollout, or to that of `--undo-on-reject`, whose id is a hash. */
+export function isAutomaticUndo(requestId: string): boolean {
+  return new RegExp(`^${revertIdPrefix}([0-9a-f]{32}|.+${automaticIdSuffix})(-\\d+)?$`).test(requestId);
+}

@@ -62,6 +62,12 @@ export function nextOfConfig({ spec }: { readonly spec: Spec }): NextData | unde
   return isJsonMap(data) && Array.isArray(routers) ? { data, routers } : undefined;
 }
 
+/** The data of a config for one router, which is the staged data once a rollout has reached that router. */
+export function dataOfConfig(config: { readonly spec: Spec }, router: string): unknown {
+  const next = nextOfConfig(config);
+  return next?.routers.includes(router) ? next.data : config.spec['data'];
+}
+
 export function withoutNext(entity: Entity): Entity {
   const isStaged = entity.kind === 'config' && Object.hasOwn(entity.spec, 'next');
   return isStaged ? { ...entity, spec: withoutField(entity.spec, 'next') } : entity;

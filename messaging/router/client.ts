@@ -212,6 +212,7 @@ class NatsRouterClient implements RouterClient {
       phase: () => this.phase,
       isRefused: () => refusedAsDisabled(this.#state),
       probe: (isRepeat) => this.#probe(isRepeat),
+      isUndoAutomatic: (question) => this.#link.isUndoAutomatic(question),
       sendHeartbeat: () => this.#dispatch({ input: 'timer', timer: 'heartbeat' }),
     });
   }

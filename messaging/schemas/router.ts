@@ -5,8 +5,8 @@ import { historyMarkSchema, keptModelSchema, keptReportedMax } from '../history/
 import { identifierSchema } from '../identifiers.js';
 import { indexTypeSchema, positionSchema } from '../position.js';
 import { messageVersionSchema, versionRangeSchema } from '../protocol.js';
-import { entitySchema, modelChangeSchema } from './model.js';
-import { appliedSchema } from './rollout.js';
+import { entityIdSchema, entitySchema, modelChangeSchema } from './model.js';
+import { appliedSchema, configTypesReportedMax } from './rollout.js';
 
 export const controllersMax = 128;
 export const addressesMax = 16;
@@ -212,6 +212,15 @@ export function understandKeepalives(controllers: readonly Pick<Endpoint, 'proto
 const receivedPagesSchema = z.object({ entities: z.int().min(1), entitiesSum: z.string().regex(/^[0-9a-f]{64}$/) });
 export type ReceivedPages = z.infer<typeof receivedPagesSchema>;
 
+/** Asks whether an automatic undo gave the router the configs of these types that it had at `position`. */
+const undoQuestionSchema = z.object({
+  types: z.array(entityIdSchema).max(configTypesReportedMax),
+  position: positionSchema,
+});
+export type UndoQuestion = z.infer<typeof undoQuestionSchema>;
+/** A refusal lacks the field. */
+export const undoAnswerSchema = z.object({ automatic: z.boolean().optional() });
+
 /**
  * Requests missing data: either the changes after a position, or the model in pages. Any controller may answer the
  * request for the first page. Later pages are requested from the same controller
@@ -228,6 +237,8 @@ export const syncRequestSchema = z.object({
   piece: z.object({ of: z.string().max(64).optional(), offset: z.int().min(0).optional() }).optional(),
   /** With `piece`: `br` if the router takes an answer that is compressed with Brotli. Other values are ignored. */
   encoding: z.string().max(16).optional(),
+  /** If present, the answer is `{ v, automatic }`. Older controllers ignore the field, and answer `want`. */
+  undo: undoQuestionSchema.optional(),
   want: z.discriminatedUnion('what', [
     z.object({ what: z.literal('changes'), after: positionSchema }),
     z.object({

@@ -11,6 +11,7 @@ import { nextTask, plan, retry, type Task, takeResult, want } from './guard-redu
 import type { CallResult, Demand, GuardContext, GuardState } from './guard-state.js';
 import { initialState, passedContents, reportedHealth, withRecord } from './guard-state.js';
 import { dataKeyOf, revisionOf } from './variants.js';
+import { relapseOf } from './withdrawn.js';
 
 export interface ConfigGuardOptions {
   readonly record: ConfigRecord;
@@ -21,6 +22,8 @@ export interface ConfigGuardOptions {
   readonly needsModel: boolean;
   /** Whether a new connection has contact. `isRepeat` is set before a further attempt at rejected data. */
   readonly probe: (isRepeat?: boolean) => Promise<boolean>;
+  /** Whether an automatic undo brought the data that the model had at this position. Undefined if nobody says. */
+  readonly isUndoAutomatic: (position: Position) => Promise<boolean | undefined>;
   readonly settle: (key: string, outcome: Outcome) => void;
   /** Called when the health has changed, or there is new work. */
   readonly onChange: () => void;
@@ -97,7 +100,9 @@ export class ConfigGuard {
     while (this.#state.phase.name !== 'idle') {
       const before = this.health;
       const result = await this.#call(this.#state);
-      const [state, ...verdicts] = takeResult(this.#state, result, this.#context());
+      const isUndoAutomatic =
+        result.isUndoAutomatic ?? (relapseOf(this.#state, result) && (await this.#askAboutUndo()));
+      const [state, ...verdicts] = takeResult(this.#state, { ...result, isUndoAutomatic }, this.#context());
       this.#enter(state);
       await this.#save();
       for (const { key, outcome } of verdicts) settle(dataKeyOf(key), outcome);
@@ -142,12 +147,21 @@ export class ConfigGuard {
     const passed = [...fallbacks, ...passedContents(this.#state)].map((each) => each.key);
     const previousData = this.#options.calls.rendering ? passedContents(this.#state).at(-1)?.data : undefined;
     const call = { reason, revision: revisionOf(key), key, passed, previousData, mayHaveHarmed };
+    const returnsOriginals = data === null && this.#state.record.withdrawn && this.#context().hasOriginals;
     const failure = await this.#options.calls.apply(data, call, () => {
       this.#enter({ ...this.#state, isOverwritten: true });
       this.#options.onChange();
     });
-    if (failure !== null || data === null) return { failure };
-    return { health: await this.#options.calls.health(true, call.revision) };
+    // No config is not tested, unless an automatic undo has brought hand-written files back.
+    const isUndoAutomatic = returnsOriginals ? await this.#askAboutUndo() : undefined;
+    if (failure !== null || (data === null && !isUndoAutomatic)) return { failure };
+    return { health: await this.#options.calls.health(true, call.revision), isUndoAutomatic };
+  }
+
+  async #askAboutUndo(): Promise<boolean | undefined> {
+    const { wanted } = this.#state.record;
+    const answer = wanted === null ? undefined : await this.#options.isUndoAutomatic(wanted.position);
+    return wanted === this.#state.record.wanted ? answer : undefined;
   }
 
   async #regainsContact(): Promise<boolean> {

@@ -6,6 +6,7 @@ import { QuorateError, validate } from '../../errors.js';
 import type { Position } from '../../position.js';
 import { entityIdSchema } from '../../schemas/model.js';
 import { type Applied, configTypesReportedMax, driftReportedMax } from '../../schemas/rollout.js';
+import type { UndoQuestion } from '../../schemas/router.js';
 import { isBefore, mergeReports, reasonOf, type Subject } from '../apply/verdicts.js';
 import type { RouterLog } from '../client-api.js';
 import type { RouterClock } from '../clock.js';
@@ -28,6 +29,7 @@ export interface ConfigRunnerOptions extends ConfigStoreOptions {
   /** Whether the controllers refuse the router as disabled; undefined unless it is refused for that reason, or live. */
   readonly isRefused: () => boolean | undefined;
   readonly probe: (isRepeat?: boolean) => Promise<boolean>;
+  readonly isUndoAutomatic: (question: UndoQuestion) => Promise<boolean | undefined>;
   readonly onProgress: () => void;
   readonly onRejected: (subject: Subject, reason: string) => void;
 }
@@ -142,6 +144,7 @@ export class ConfigRunner {
       clock,
       needsModel: isTooOld,
       probe,
+      isUndoAutomatic: (position) => this.#options.isUndoAutomatic({ types: [type].flat(), position }),
       settle: (key, outcome) => versions.settle(key, outcome),
       onChange: () => {
         onProgress();

@@ -52,6 +52,8 @@ const recordSchema = z.object({
   wanted: z.object({ key: z.string(), position: positionSchema }).nullable(),
   /** The keys of recently rejected data, each with the data that the router ran instead. */
   fallbacks: z.array(z.object({ rejected: z.string(), ran: contentSchema })).optional(),
+  /** The data that worked before the newest change, until that has passed its probation: see withdrawn.ts. */
+  withdrawn: contentSchema.optional(),
   failures: z.array(failureSchema),
   /** The data to blame if the process dies now. */
   suspect: z.object({ key: z.string(), isApplying: z.boolean() }).nullable(),

@@ -1,5 +1,5 @@
 /** Finds the config that a router should run, which is the staged data once a rollout has reached the router. Pure. */
-import { configOf, nextOfConfig } from '../../kinds/config.js';
+import { configOf, dataOfConfig } from '../../kinds/config.js';
 import { isJsonMap, type JsonMap } from '../../kinds/document.js';
 import type { Entity } from '../../schemas/model.js';
 import type { ModelView } from '../model-view.js';
@@ -22,8 +22,7 @@ export function effectiveConfig(
   if (router?.spec['disabled'] === true) return undefined;
   const config = configOf(model, router, type);
   if (config === undefined) return undefined;
-  const next = nextOfConfig(config);
-  const data = next?.routers.includes(routerId) ? next.data : config.spec['data'];
+  const data = dataOfConfig(config, routerId);
   return isJsonMap(data) ? { config, data } : undefined;
 }
 

@@ -41,7 +41,8 @@ import {
   withRecord,
   withTriedWhileHealthy,
 } from './guard-state.js';
-import { distinctFrom, hasSameData, isVariant, variantOf } from './variants.js';
+import { dataKeyOf, distinctFrom, hasSameData, isVariant, variantOf } from './variants.js';
+import { type Relapse, relapseOf } from './withdrawn.js';
 
 /** Work that takes the guard out of the phase `idle`. */
 export type Task = { readonly atMs: number; readonly begin: (state: GuardState, context: GuardContext) => GuardState };
@@ -50,6 +51,7 @@ export type Task = { readonly atMs: number; readonly begin: (state: GuardState, 
 export type Step = readonly [GuardState, ...{ readonly key: string; readonly outcome: Outcome }[]];
 
 const idle = (state: GuardState): GuardState => ({ ...state, phase: { name: 'idle' } });
+const keepsUndoneText = (reason: string) => reasonOf(`keeps the data of an undone change: ${reason}`);
 const trialOf = ({ probation }: GuardState, key?: string) => probation.find(({ content }) => content.key === key);
 
 /** An operator's request. Unverified data is tried from the earlier data again, which shows whether that works by now. */
@@ -102,11 +104,17 @@ export function want(
   const isFailedTakeover = context.hasOriginals && state.record.good?.data === null && state.health?.healthy === false;
   const isKept =
     content.data === null && context.keepsRemoved && !isFailedTakeover && passedContents(state).at(-1)?.data != null;
-  const isUndone = hasSameData(state.record.good, content) && !hasSameData(state.resumed, content);
-  if (isUndone && !isKept) state = { ...state, resumed: null };
+  const { resumed, rejected, record } = state;
+  // A router that has returned to withdrawn data stays on it after a restart.
+  const hasFailed = [...rejected.keys()].some((each) => dataKeyOf(each) === key);
+  const isUndone = resumed !== null && hasSameData(record.good, content) && !hasSameData(resumed, content);
+  const withdrawn = resumed === null || resumed.key === record.unverified ? undefined : resumed;
+  if (isUndone && !isKept && !hasFailed) state = { ...withRecord(state, { withdrawn }), resumed: null };
   const passed = passedContents(state);
   const asked = isKept ? (passed.at(-1) ?? content) : content;
-  const known = [state.wanted, passed.at(-1)].find((each) => hasSameData(each, asked));
+  const known = [state.wanted, passed.at(-1), ...passed.filter((each) => rejected.has(each.key))].find((each) =>
+    hasSameData(each, asked),
+  );
   const wanted = known ?? (context.renders && asked.data !== null ? distinctFrom(passed, asked) : asked);
   if (isKept || router === 'absent') return { ...state, wanted, demand: isKept ? 'kept' : 'deleted' };
   return { ...state, wanted, demand: isStaged ? 'staged' : 'stable' };
@@ -127,7 +135,10 @@ export function plan(given: GuardState, context: GuardContext): Step {
   return outcome === undefined ? [state] : [state, { key, outcome }];
 }
 
-export function takeResult(state: GuardState, result: CallResult, context: GuardContext): Step {
+export function takeResult(given: GuardState, result: CallResult, context: GuardContext): Step {
+  const relapse = result.isUndoAutomatic === true && !context.isDisabled && relapseOf(given, result);
+  if (relapse) return [returnToWithdrawn(given, relapse, context)];
+  const state = result.isUndoAutomatic === false ? withRecord(given, { withdrawn: undefined }) : given;
   const { phase } = state;
   const { failure = null, health, hasContact = false } = result;
   switch (phase.name) {
@@ -191,7 +202,7 @@ function takeCheck(given: GuardState, health: RouterHealth | undefined, context:
   }
   if (running !== null && context.nowMs >= state.probationEndsAtMs) {
     const deaths = state.record.deaths.filter((key) => key !== running.key);
-    state = { ...withRecord(state, { suspect: null, deaths }), probationEndsAtMs: Infinity };
+    state = { ...withRecord(state, { suspect: null, deaths, withdrawn: undefined }), probationEndsAtMs: Infinity };
   }
   if (trial !== undefined && !isUnverified && becomesGood(given, trial, context))
     state = withGood(fallbacksAfterProbation(state, trial.content), trial.content);
@@ -224,7 +235,8 @@ function beginTrial(
   const parts = changedKeysByType(renderedTypes, content.data, (state.probation.at(-1)?.content ?? good).data);
   const trial = { content, wasHealthy, hadContact: hasContact, isRetry: cause === 'unhealthy', mayHaveHarmed, parts };
   const noted = renders && wasHealthy ? withTriedWhileHealthy(state, trial, true) : state;
-  return apply(withRecord(noted, { good }), content, {
+  const served = state.running?.data != null && (wasHealthy || trial.isRetry) ? state.running : undefined;
+  return apply(withRecord(noted, { good, withdrawn: served }), content, {
     name: 'applying',
     trial,
     reason: isResumed ? 'start' : 'change',
@@ -253,7 +265,7 @@ function pass(given: GuardState, trial: Trial, health: RouterHealth | undefined,
     isRefreshDue: content === given.resumed,
   };
   // A removal has no probation, or a restart would bring the removed config back for a moment.
-  const passed = content.data === null ? withGood(state, content) : state;
+  const passed = content.data === null ? withGood(withRecord(state, { withdrawn: undefined }), content) : state;
   return [idle(withRunning(passed, content, health, context)), { key: content.key, outcome }];
 }
 
@@ -294,7 +306,7 @@ function goBack(
     cause === 'unhealthy' ? withoutWithdrawn(given, given.wanted) : given,
     trial.content,
   );
-  const text = keepsUndone ? reasonOf(`keeps the data of an undone change: ${origin}${reason}`) : origin + reason;
+  const text = keepsUndone ? keepsUndoneText(origin + reason) : origin + reason;
   const [state, failure] = withFailure(pruned, { key, cause, reason: text }, context);
   const hasHarmedAgain =
     trial.wasHealthy && trial.mayHaveHarmed && given.running === null && given.restore.error === undefined;
@@ -302,6 +314,17 @@ function goBack(
   const workedBefore = cause === 'cut-off' ? trial.hadContact : trial.wasHealthy;
   const wasSuspected = cause === 'cut-off' ? failure.attempts > 1 : trial.isRetry;
   return beginRestore(noted, context, { failure, workedBefore, wasSuspected, hasHarmedAgain });
+}
+
+/** The withdrawn data stays on probation, so that an operator's abort or undo can still take it away. */
+function returnToWithdrawn(state: GuardState, { withdrawn, key, reason }: Relapse, context: GuardContext): GuardState {
+  // Failing health must not be blamed on this data, because going back from it is known not to help.
+  const unblamed = { wasHealthy: false, hadContact: false, isRetry: false, mayHaveHarmed: false, parts: [] };
+  const others = verifiedTrials(state).filter(({ content }) => content.key !== withdrawn.key);
+  const probation = withdrawn.key === state.record.good?.key ? [] : [...others, { content: withdrawn, ...unblamed }];
+  const failed = { key, cause: 'unhealthy', reason: keepsUndoneText(reason) } as const;
+  const [next, failure] = withFailure({ ...state, probation }, failed, context);
+  return beginRestore(next, context, { failure, workedBefore: true, wasSuspected: true, hasHarmedAgain: false });
 }
 
 function beginRestore(state: GuardState, context: GuardContext, revert: Revert | null = null): GuardState {

@@ -61,6 +61,8 @@ export interface CallResult {
   readonly health?: RouterHealth | undefined;
   readonly hasContact?: boolean;
   readonly fingerprint?: string | undefined;
+  /** Whether an automatic undo has brought the wanted data. Undefined if no controller has said. */
+  readonly isUndoAutomatic?: boolean | undefined;
 }
 
 /** The data that the model asks for. */

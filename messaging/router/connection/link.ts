@@ -17,7 +17,13 @@ import type { Position } from '../../position.js';
 import { broadcastSchema, partMessageSchema } from '../../schemas/directed.js';
 import { entityChangeEventSchema } from '../../schemas/events.js';
 import type { ModelChange } from '../../schemas/model.js';
-import { type RouterDirect, routerDirectSchema, type SyncRequest } from '../../schemas/router.js';
+import {
+  type RouterDirect,
+  routerDirectSchema,
+  type SyncRequest,
+  type UndoQuestion,
+  undoAnswerSchema,
+} from '../../schemas/router.js';
 import { keepaliveAddressee, type RouterVerb, subjectsOf } from '../../subjects.js';
 import { parseOrUndefined } from '../../util/atomic-file.js';
 import { compiled } from '../../util/compiled-schema.js';
@@ -286,6 +292,12 @@ export class RouterLink {
     const origin = this.#trials.origin();
     const request = trialRequest(this.#options.router, origin);
     return contactIn(await this.#answerTo(this.#subjectOf('sync'), request, limits.helloTimeoutMs), origin);
+  }
+
+  /** Undefined if no controller says. An older one refuses the trial request that carries the question. */
+  async isUndoAutomatic(undo: UndoQuestion): Promise<boolean | undefined> {
+    const request = { ...trialRequest(this.#options.router, this.#trials.origin()), undo };
+    return (await this.request('sync', request, undoAnswerSchema, limits.helloTimeoutMs))?.automatic;
   }
 
   /** Call this after a hello that has led to no session. Moves to another server if the router's cluster is only there. */

@@ -76,7 +76,8 @@ export async function planUndo(
 ): Promise<Undo> {
   const rows = await rowsOf(store, params);
   const nets = netChanges(rows, await changeBefore(store, rows));
-  const later = new LaterChanges(store, nets, stamp.requestId);
+  const undoId = stamp.rollout ?? stamp.requestId;
+  const later = new LaterChanges(store, nets, undoId);
   await later.readPast();
   const overlay = new ModelOverlay([], store);
   const [commands, steps, obstacles]: [EntityCommand[], UndoStep[], UndoObstacle[]] = [[], [], []];
@@ -105,7 +106,7 @@ export async function planUndo(
       hinder(() => notKept(store, `the previous version of the ${kind} ${net.last.entity.name}`));
       continue;
     }
-    let command = inverseOf(net, now, { ...stamp, requestId, partOf: partOfStamp(requestId, stamp.requestId) });
+    let command = inverseOf(net, now, { ...stamp, requestId, partOf: partOfStamp(requestId, undoId) });
     if (command === null) continue;
     const conflict = rolloutConflict(store, rollout, command);
     if (conflict !== undefined) hinder(() => refusedWith(conflict));

@@ -3,7 +3,7 @@
  * from the plan, so another leader or another command can repeat them safely.
  */
 import { isRetryable, QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { nthRequestId } from '../../../messaging/identifiers.js';
+import { automaticIdSuffix, nthRequestId } from '../../../messaging/identifiers.js';
 import { configIdsOf, type NextData, nextOfConfig } from '../../../messaging/kinds/config.js';
 import { isJsonMap } from '../../../messaging/kinds/document.js';
 import { withoutField } from '../../../messaging/kinds/kind.js';
@@ -231,7 +231,8 @@ export class StageWrites {
 
   #stamp(number: number): Stamp {
     const rollout = writerOf(this.#rollout);
-    const requestId = nthRequestId(rollout, number);
-    return { ...this.#author, requestId, partOf: number === 1 ? undefined : partOfStamp(requestId, rollout), rollout };
+    const isAutomatic = this.#rollout.state === 'undoing' && this.#rollout.reason !== undefined;
+    const requestId = nthRequestId(isAutomatic ? rollout + automaticIdSuffix : rollout, number);
+    return { ...this.#author, requestId, partOf: partOfStamp(requestId, rollout), rollout };
   }
 }

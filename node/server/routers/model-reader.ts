@@ -41,6 +41,7 @@ export interface RouterModelReader {
 }
 
 export interface ReversibleChange extends Pick<ModelChange, 'entity' | 'previousIndex'> {
+  readonly requestId: string;
   /** The entity before the change. Null if it did not exist, and undefined if its earlier state is unknown. */
   readonly before: Content | null | undefined;
 }
@@ -89,7 +90,8 @@ export function readerOf(store: ModelStore, leadership?: () => string | undefine
         for (const row of rows) {
           if (row.trimmed !== undefined) return;
           before = row.index;
-          yield { entity: row.entity, previousIndex: row.previousIndex, before: contentBefore(row) };
+          const { entity, previousIndex, requestId } = row;
+          yield { entity, previousIndex, requestId, before: contentBefore(row) };
         }
       }
     },

@@ -221,8 +221,8 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'every router takes the staged data of a rollout',
-    file: 'messaging/router/config/effective-config.js',
-    find: 'next?.routers.includes(routerId) ?',
+    file: 'messaging/kinds/config.js',
+    find: 'next?.routers.includes(router) ?',
     replace: 'next ?',
     why: 'The first stage gives the change to all routers that use `onConfig`.',
   },

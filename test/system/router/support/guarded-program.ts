@@ -40,6 +40,8 @@ export class GuardedProgram {
   /** What the last call with `fatal` or `exits` was told. */
   mayHaveHarmed: boolean | undefined;
   isStaged = false;
+  /** What the controllers say about the newest change. */
+  isUndoAutomatic: boolean | undefined = false;
   #upAtMs = -Infinity;
   guard: ConfigGuard;
   readonly #outcomes = new Map<string, Outcome>();
@@ -134,6 +136,7 @@ export class GuardedProgram {
       clock: this.clock,
       needsModel,
       probe: async () => !this.blocks.has(this.#runs),
+      isUndoAutomatic: async () => this.isUndoAutomatic,
       settle: (key, outcome) => this.#outcomes.set(key, outcome),
       onChange: () => {},
     });

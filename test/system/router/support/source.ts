@@ -155,7 +155,7 @@ export class Replica implements RouterModelReader {
 
   *changesBack(index: number): Generator<ReversibleChange> {
     for (const change of this.#journal.toReversed())
-      if (change.position.index <= index) yield { ...change, before: this.#before.get(change) };
+      if (change.position.index <= index) yield { requestId: '', ...change, before: this.#before.get(change) };
   }
 
   transition(): TransitionRecord | undefined {
