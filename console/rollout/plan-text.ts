@@ -24,7 +24,7 @@ export function planLines(
     ...note(stopped, 'disabled, deleted or left without a config; their stage cannot notice if that does harm'),
     ...note(
       unhealthy.filter((id) => !(plan.stages[0]?.includes(id) && exposedTo(repeated).includes(id))),
-      'unhealthy now; they are judged only if they recover',
+      'unhealthy or rejecting now; they are no evidence unless they recover',
     ),
   ];
 }

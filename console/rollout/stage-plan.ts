@@ -12,7 +12,7 @@ import { findKind } from '../../messaging/kinds/index.js';
 import { entityKey, nameKey } from '../../messaging/model/entity-key.js';
 import { ModelGraph } from '../../messaging/model/graph.js';
 import { ownValue, patchBetween } from '../../messaging/model/patch.js';
-import { handlesType, ignoresSuccessor, ignoresType, namesText } from '../../messaging/rollout/reports.js';
+import { handlesType, ignoresSuccessor, ignoresType, isTroubled, namesText } from '../../messaging/rollout/reports.js';
 import { type RouterEffect, routerEffects } from '../../messaging/rollout/router-effects.js';
 import { countOf, withoutFinalAll } from '../../messaging/rollout/stage-sizes.js';
 import { routersById } from '../../messaging/rollout-policy/allowance.js';
@@ -37,7 +37,7 @@ export interface StagePlan {
   readonly unstaged: readonly Step[];
   /** Online routers that get the change last, because their programs cannot take part in stages. */
   readonly unable: readonly string[];
-  /** Online routers whose health check already fails. */
+  /** Online routers that are already unhealthy, or reject a change. */
   readonly unhealthy: readonly string[];
   readonly repeated?: RepeatedChange | undefined;
   /** Routers in service that the change leaves without a config that they run. No health check can object to that. */
@@ -88,7 +88,7 @@ export function planStages(given: StageInput): StagePlan | null {
   const canaries = canariesAmong(known, input, effects);
   const witnesses = affected.length > 0 ? affected.filter((id) => canaries.has(id)) : online;
   if (!witnesses.some(canTakePart)) throw noCanaryError(witnesses.length, affected.length, withoutStages);
-  const unhealthy = online.filter((id) => views.get(id)?.applied?.health?.healthy === false);
+  const unhealthy = online.filter((id) => isTroubled(appliedOf(id)));
   const sharedOf = (id: string): string =>
     (staged.get(id) ?? []).flatMap(({ step, placement }) => (placement.type === 'shared' ? step.entity.id : [])).join();
   const best = bestFirst(affected.filter(canTakePart), input, effects, sharedOf);
@@ -140,7 +140,7 @@ function bestFirst(
     policy != null && !effects.get(id)?.changedTypes.every((type) => handlesType(appliedOf(id), type));
   const ranked = Map.groupBy(
     interleaved(preferred, (id) => ownValue(entities.get(id)?.tags ?? {}, spread) ?? ''),
-    (id) => 2 * Number(appliedOf(id)?.health?.healthy === false) + Number(lacksHandler(id)),
+    (id) => 2 * Number(isTroubled(appliedOf(id))) + Number(lacksHandler(id)),
   );
   const exposed = exposedTo(repeated).filter((id) => ids.includes(id));
   return [...new Set([...exposed, ...[0, 1, 2, 3].flatMap((rank) => interleaved(ranked.get(rank) ?? [], sharedOf))])];

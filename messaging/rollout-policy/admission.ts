@@ -24,6 +24,8 @@ export interface ProposedRollout {
   readonly plan: RolloutPlan;
   readonly bakeMs: number;
   readonly tolerate?: string;
+  /** The routers that run staged data of a rollout that this one replaces. They may all be in the first stage. */
+  readonly holders?: readonly string[] | undefined;
 }
 
 export interface Fleet {
@@ -58,13 +60,15 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fl
   const stages = steps.map((step) => reachedBy(...step, fleet));
   const hidden = rewritten(rollout.plan) ?? selfStaged(rollout.plan) ?? transient(rollout.plan, stages, fleet);
   if (limited.size === 0 && hidden === undefined) return { limit, canaries: [], stopped: [] };
+  const holders = new Set(rollout.holders);
+  const held = onlineOf(stages[0] ?? []).filter(({ id }) => holders.has(id)).length;
   const fault =
     hidden ??
     laxSetting(policy, rollout) ??
     unwatched(rollout.plan, stages) ??
-    oversized(policy, rollout.plan, stages.map(onlineOf), fleet) ??
-    untried(stages, limit) ??
-    together(stages, policy.spread);
+    oversized(policy, rollout.plan, stages.map(onlineOf), fleet, held) ??
+    untried(stages, Math.max(limit, held)) ??
+    together(stages, policy.spread, holders);
   if (fault !== undefined) {
     const flags = `${shellOption('stages', policy.stages)} ${shellOption('bake', exactDuration(policy.bakeMs))}`;
     throw new QuorateError('policy-violation', `the rollout is laxer than the rollout policy: ${fault}`, {
@@ -75,7 +79,9 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fl
     new Set(idsOf(stages.flat())),
     new Set(idsOf(stages.flat().filter(({ stops }) => stops))),
   ];
-  const canaries = idsOf(stages.find((stage) => stage.length > 0) ?? []).filter((id) => limited.has(id));
+  const canaries = idsOf(stages.find((stage) => stage.length > 0) ?? []).filter(
+    (id) => limited.has(id) && !holders.has(id),
+  );
   return { limit, canaries, stopped: [...limited].filter((id) => stopping.has(id) || !reached.has(id)) };
 }
 
@@ -187,7 +193,13 @@ function unwatched(plan: RolloutPlan, stages: Stages): string | undefined {
  * A client may take a percentage of the routers that the change concerns, or of the fleet. The larger number is the
  * limit, and a stage may be left out if it is empty by either.
  */
-function oversized(policy: CurrentPolicy, plan: RolloutPlan, stages: Stages, fleet: Fleet): string | undefined {
+function oversized(
+  policy: CurrentPolicy,
+  plan: RolloutPlan,
+  stages: Stages,
+  fleet: Fleet,
+  held: number,
+): string | undefined {
   const sizes = parseStages(policy.stages) ?? [];
   const planned = new Set(plan.stages.flat());
   const all = [...routersById(fleet.model).values()].filter(({ id }) => fleet.isOnline(id) || planned.has(id));
@@ -197,7 +209,7 @@ function oversized(policy: CurrentPolicy, plan: RolloutPlan, stages: Stages, fle
     totalsOf(sizes, concerned),
   ];
   const later = most.filter((_, at) => at > 0 && [most, least].every((totals) => totals[at] !== totals[at - 1]));
-  const limits = [policy.allowance.limit, ...later];
+  const limits = [Math.max(policy.allowance.limit, held), ...later.filter((total) => total > held)];
   const reached = new Set<string>();
   for (const [at, stage] of stages.entries()) {
     if (stage.length === 0) continue;
@@ -241,7 +253,8 @@ function untried(stages: Stages, limit: number): string | undefined {
   return found && `${found.subject} reaches ${found.routers.length} ${noun} before any stage has tried it`;
 }
 
-function together(stages: Stages, tag: string | undefined): string | undefined {
-  const [group] = tag === undefined ? [] : unspreadGroups(stages, tag).flat();
+function together(stages: Stages, tag: string | undefined, holders: ReadonlySet<string>): string | undefined {
+  const groups = tag === undefined ? [] : unspreadGroups(stages, tag).flat();
+  const group = groups.find(([, routers]) => !routers.every((id) => holders.has(id)));
   return group && `the routers with ${tag}=${group[0]} are all in one stage`;
 }

@@ -108,6 +108,8 @@ interface Attempt {
   readonly retry?: boolean | undefined;
   /** Absent if the change is written at once. */
   readonly stages?: RolloutPlan['stages'];
+  /** The routers that run staged data of a rollout that this attempt replaces. */
+  readonly holders?: readonly string[] | undefined;
   /** Whether a router is online, and does not report that it is unhealthy. */
   readonly isWell?: (router: string) => boolean;
 }
@@ -125,7 +127,7 @@ export function skippedRouters(
 /** Under a policy, a repeated change must not skip the routers that it has harmed, and may need an operator. */
 export function repetitionRefusal(
   repeated: RepeatedChange | undefined,
-  { policy, retry, stages = [], isWell }: Attempt,
+  { policy, retry, stages = [], holders = [], isWell }: Attempt,
 ): QuorateError | null {
   if (repeated === undefined || !policy) return null;
   const refusal = (rule: string, remedy: string) =>
@@ -137,7 +139,7 @@ export function repetitionRefusal(
       'the rollout policy lets only an operator retry it',
       'If the cause was elsewhere, run the command once with `--retry-failed`.',
     );
-  const harmed = skippedRouters(repeated, stages, isWell);
+  const harmed = skippedRouters({ ...repeated, reached: [...repeated.reached, ...holders] }, stages, isWell);
   if (harmed.length === 0) return null;
   return refusal(
     `it must first pass on ${namesText(harmed, harmed.length)}, now offline or unhealthy`,

@@ -18,7 +18,8 @@ export function rolloutEventOf(before: StagedRollout | undefined, now: StagedRol
   const event = (type: RolloutEvent['type'], text: string) => ({ type, message: `rollout of ${now.title} ${text}` });
   if (before?.id !== now.id) {
     const plan = `${plural(now.stages.length, 'stage')}, bake time ${formatDuration(now.bakeMs)}`;
-    return event('rollout.started', `started by ${now.startedBy}: ${plan}`);
+    const replacing = now.replaced === undefined ? '' : `; it replaces the stalled rollout of ${now.replaced.title}`;
+    return event('rollout.started', `started by ${now.startedBy}: ${plan}${replacing}`);
   }
   if (isPaused(now) && !isPaused(before)) return event('rollout.paused', `is paused after ${stageOf(now)}`);
   if (now.halted && !before.halted) return event('rollout.failed', `stands still in ${stageOf(now)}: ${now.halted}`);

@@ -3,11 +3,11 @@
  * use this verdict, on the leader and in clients. Pure.
  */
 import { isRetryable, QuorateError, toQuorateError } from '../errors.js';
-import { type ReportSummary, rolloutListedMax } from '../schemas/rollout.js';
+import type { ReportSummary } from '../schemas/rollout.js';
 import type { ExcusedRouter, RolloutView, StageProgress } from '../schemas/stages.js';
 import { hasStagePassed, type StagedRollout } from '../schemas/stages.js';
 import { formatDuration } from '../util/words.js';
-import { lossOf, namesText, reasonsText, unrecoveredText } from './reports.js';
+import { asBeforeText, lossOf, namesText, reasonsText } from './reports.js';
 
 /** The first of these that applies. */
 export type Verdict =
@@ -61,45 +61,20 @@ export function isMerelyUnverified({ counts, rejections }: JudgedReports): boole
 }
 
 /** A router that went back has been harmed, and another attempt would harm it again. */
-function isSettled({ reverted, final }: JudgedReports['rejections'][number], lastedMs: number): boolean {
+export function isSettled(
+  { reverted, final }: Pick<JudgedReports['rejections'][number], 'reverted' | 'final'>,
+  lastedMs: number,
+): boolean {
   return reverted === true || (final ?? lastedMs >= unreportedRetryMs);
 }
 
-/**
- * Returns the listed routers that have failed, or none if they are more than `room`.
- * @param at with `isOverdue`, the routers that are still pending or retrying have failed too
- */
-export function excusable(
-  { rejections, lost = [], unhealthy, pending }: ReportSummary,
-  room: number,
-  at: { readonly nowMs: number; readonly isOverdue: boolean; readonly previous?: Judgement },
-): readonly ExcusedRouter[] {
-  const lastedMs = (router: string): number => at.nowMs - (at.previous?.rejectingSinceMs.get(router) ?? at.nowMs);
-  const failed = [
-    ...(at.isOverdue ? pending.map((router) => ({ router, reason: 'did not confirm the change' })) : []),
-    ...(unhealthy?.routers ?? []),
-    ...lost.map(lossOf),
-    ...rejections.filter((each) => at.isOverdue || isSettled(each, lastedMs(each.router))),
-  ];
-  const byRouter = new Map(failed.map(({ router, reason }) => [router, { router, reason }]));
-  return byRouter.size > room ? [] : [...byRouter.values()];
-}
-
-/** The listed routers that have failed a stage. Pending routers have failed only if nothing else has ended it. */
-export function failingRouters({ state, routers, excused = [] }: StageProgress, hasEnded: boolean): string[] {
-  const failed = excusable(routers, Infinity, { nowMs: 0, isOverdue: hasEnded && state === 'waiting' });
-  return [...new Set([...failed, ...routers.rejections, ...excused].map(({ router }) => router))].slice(
-    0,
-    rolloutListedMax,
-  );
-}
-
 /** Ends the wait of a client, also of one that does not know `halted`. @throws QuorateError `rollout-failed` */
-export function refuseHalted({ halted }: Pick<StagedRollout, 'halted'>): void {
-  if (halted === undefined) return;
-  throw new QuorateError('rollout-failed', `the rollout stands still: ${halted}`, {
+export function refuseHalted(rollout: StagedRollout | undefined): void {
+  if (rollout?.halted === undefined) return;
+  throw new QuorateError('rollout-failed', `the rollout stands still: ${rollout.halted}`, {
     remedy:
-      'Repair or retire the routers that failed, and run `quorate rollout resume`. `quorate rollout abort` undoes the change on all routers.',
+      'Apply corrected files, or repair or retire the routers that failed and run `quorate rollout resume`. `quorate rollout abort` undoes the change on all routers.',
+    details: { rollout, restored: null },
   });
 }
 
@@ -153,12 +128,14 @@ export function stageFailureText({ counts, rejections, lost = [], unhealthy }: R
 export function timeoutText(routers: ReportSummary, timeoutMs: number): string {
   const { counts, pending } = routers;
   const { verdict } = judgeReports(routers);
-  if (verdict === 'retrying') return stageFailureText(routers);
-  if (verdict !== 'pending' && routers.unrecovered !== undefined)
-    return `no router has shown within ${formatDuration(timeoutMs)} that the change works; ${unrecoveredText(routers.unrecovered)}`;
-  const who =
-    verdict === 'pending' ? `${namesText(pending, counts.pending)} did not confirm` : 'no router was online to confirm';
-  return `${who} the change within ${formatDuration(timeoutMs)}`;
+  const within = `within ${formatDuration(timeoutMs)}`;
+  if (verdict === 'pending') return `${namesText(pending, counts.pending)} did not confirm the change ${within}`;
+  if (verdict !== 'confirmed' && verdict !== 'unconfirmed') return stageFailureText(routers);
+  if (routers.unrecovered !== undefined)
+    return `no router has shown ${within} that the change works; ${asBeforeText(routers).join(', ')}`;
+  return counts.applied + counts.received === 0
+    ? `no router was online to confirm the change ${within}`
+    : `a part of the change is untested, and none of the routers that could test it was online and healthy ${within}`;
 }
 
 /** Whether the model refused a write of the plan, for example because somebody has taken its name since. */

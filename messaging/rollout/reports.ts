@@ -49,20 +49,21 @@ function fieldsOf(content: Content | null): ReadonlyMap<string, string> {
 
 /** Counts the online routers whose health check fails, and lists the first `listedMax`. Undefined if there are none. */
 export function unhealthyOf(
-  among: Iterable<Pick<RouterView, 'id' | 'applied'> & { readonly presence?: string }>,
+  among: Iterable<Pick<RouterView, 'id' | 'applied'>>,
   listedMax: number,
 ): UnhealthyRouters | undefined {
   const all = [...among].filter(({ applied }) => applied?.health?.healthy === false);
-  const routers = all.slice(0, listedMax).map(({ id, applied, presence }) => ({
-    router: id,
-    reason: presence === 'offline' ? 'went offline' : healthReasonOf(applied),
-  }));
+  const routers = all.slice(0, listedMax).map(({ id, applied }) => ({ router: id, reason: healthReasonOf(applied) }));
   return all.length === 0 ? undefined : { count: all.length, routers };
 }
 
 /** Whether the report shows something that a `retry` message can resolve: a rejection, or drift. */
 export function needsRetry(applied: RouterView['applied']): boolean {
   return Boolean(applied?.rejectedCount || applied?.drift?.length);
+}
+
+export function isTroubled(applied: RouterView['applied']): boolean {
+  return applied?.health?.healthy === false || Boolean(applied?.rejectedCount);
 }
 
 /** Its program may run another revision than its files have, which a retry repairs. */
@@ -88,7 +89,8 @@ export function outcomeText({
   pending,
   offline,
   lost = [],
-  unrecovered,
+  untried,
+  ...troubled
 }: Omit<ReportSummary, 'position'>): string {
   const causes = lost.map(lossOf);
   const away = counts.offline - (counts.disabled ?? 0);
@@ -100,16 +102,19 @@ export function outcomeText({
     part(counts.rejected, 'rejected', reasonsText(rejections, counts.rejected)),
     part(counts.lost ?? 0, 'lost', causes.length === 0 ? '' : reasonsText(causes, counts.lost ?? 0)),
     part(counts.pending, 'pending', namesText(pending, counts.pending)),
-    unrecoveredText(unrecovered),
+    asBeforeText(troubled),
     part(counts.disabled ?? 0, 'disabled', ''),
     part(away, 'offline', namesText(offline.slice(0, away), away)),
     part(counts.unconcerned ?? 0, 'not concerned', ''),
+    untried ? `not tried by ${namesText(untried.routers, untried.count)} (offline)` : [],
   ].flat();
   return parts.length === 0 ? 'no routers' : parts.join(', ');
 }
 
-export function unrecoveredText({ count, routers }: UnhealthyRouters = { count: 0, routers: [] }): readonly string[] {
-  return part(count, 'unhealthy as before', reasonsText(routers, count));
+export function asBeforeText({ unrecovered, rejecting }: Pick<ReportSummary, 'unrecovered' | 'rejecting'>): string[] {
+  return Object.entries({ unhealthy: unrecovered, rejecting }).flatMap(([state, all]) =>
+    all ? part(all.count, `${state} as before`, reasonsText(all.routers, all.count)) : [],
+  );
 }
 
 interface RouterReason {

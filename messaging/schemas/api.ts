@@ -191,7 +191,7 @@ export const apiVerbs = {
   },
   'rollout.start': {
     summary:
-      'Records a staged rollout, and refuses other writes to its entities until it ends. Refused with `rollout-running` while another one is unfinished.',
+      'Records a staged rollout, and refuses other writes to its entities until it ends. Refused with `rollout-running` while another one is unfinished, unless it replaces that one.',
     to: 'leader',
     changes: true,
     since: 8,

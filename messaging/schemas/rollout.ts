@@ -174,6 +174,10 @@ export const rolloutSchema = z.object({
   unhealthy: unhealthyRoutersSchema.optional(),
   /** In a staged rollout: the routers that were unhealthy before the change, and have not recovered. Not in `counts`. */
   unrecovered: unhealthyRoutersSchema.optional(),
+  /** In a staged rollout: the routers that were rejecting before the change, and still are. Not in `counts`. */
+  rejecting: unhealthyRoutersSchema.optional(),
+  /** In a staged rollout: offline routers of later stages whose new data no online router could test. */
+  untried: z.object({ count: z.int(), routers: z.array(z.string()) }).optional(),
   /** True if the change concerns routers, and none of them is online. */
   unconfirmed: z.boolean().optional(),
   /** The ids that `list` asked for. Absent if they exceed 256 KiB, or if the leader is older than 0.4.0. */

@@ -63,6 +63,11 @@ export const rolloutStartSchema = z.object({
   tolerate: toleranceSchema.optional(),
   /** Set if an operator knowingly repeats a change that has failed. */
   retry: z.boolean().optional(),
+  /**
+   * The id of a stalled rollout whose place this one takes. The plan must write each config that has staged data, and
+   * have all routers with such data in its first stage. Needs the feature `rollout-replacement`.
+   */
+  replaces: z.string().optional(),
   plan: rolloutPlanSchema,
 });
 
@@ -137,11 +142,16 @@ export const stagedRolloutSchema = z.object({
   position: positionSchema.nullable(),
   /** The routers that were offline when their stage began. They are not waited for. */
   offline: z.array(z.string()),
-  /** The routers that were unhealthy when their stage began; for later stages, when the first began. */
+  /** The routers that were unhealthy, and those that were rejecting a change, when the rollout started. */
   unhealthy: z.array(z.string()).optional(),
+  rejecting: z.array(z.string()).optional(),
+  /** The routers that were unhealthy when their stage began. If they are healthy now, the change may be their fix. */
+  unhealthyAtStage: z.array(z.string()).optional(),
+  /** The stalled rollout whose place this one has taken, with the revision of its record at that time. */
+  replaced: z.object({ id: z.string(), title: z.string(), revision: z.int(), halted: z.boolean() }).optional(),
   /** Set if a stage has failed, but an undo would take a fix from routers. The rollout then stands still. */
   halted: z.string().optional(),
-  /** The routers that were failing when the undo began. */
+  /** The routers that were failing when the undo began, or when the rollout came to stand still. */
   failedOn: z.array(z.string()).optional(),
   /** The most recent changes that were undone, newest first. Each rollout takes them over from the one before. */
   failures: z.array(failedChangeSchema).optional(),
@@ -200,6 +210,8 @@ export const rolloutViewSchema = z.object({
   progress: stageProgressSchema.nullable(),
   /** The routers of each stage, and the entities that the rollout changes as `KIND/ID`. Only with `details`. */
   details: z.object({ stages: z.array(z.array(z.string())), entities: z.array(z.string()) }).optional(),
+  /** Only with `details`: present if a new rollout may replace this one, with the failures that it would take over. */
+  stalled: z.object({ failures: z.array(failedChangeSchema) }).optional(),
   /** Only with `policy`, and only if the feature `rollout-policy` is enabled. */
   policy: policyViewSchema.optional(),
 });

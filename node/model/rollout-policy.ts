@@ -11,7 +11,7 @@ import type { Allowance, PolicyChange, RolloutPolicy } from '../../messaging/sch
 import { type EntityCommand, type RolloutPutCommand, subjectOf } from './commands.js';
 import { commandIdOf } from './entity-history.js';
 import { isGateRaised } from './gates.js';
-import { rolloutKey, unfinishedRollout } from './rollout.js';
+import { replaces, rolloutKey, unfinishedRollout } from './rollout.js';
 import type { ModelStore } from './store.js';
 
 const changesKeptMax = 50;
@@ -81,10 +81,15 @@ export function pendingWriteOf(command: EntityCommand): PendingWrite {
   return { type: 'created', kind, id, patch: { name, tags, spec } };
 }
 
-export function allowanceAt(store: Records, policy: RolloutPolicy, limit: number, now: number): Allowance {
+export function allowanceAt(
+  store: Records,
+  policy: RolloutPolicy,
+  limit: number,
+  now: number,
+  rollout = unfinishedRollout(store),
+): Allowance {
   const used = new Map<string, number | null>();
   for (const [router, at] of recentlyChanged(store, policy, now)) used.set(router, at + policy.bakeMs - now);
-  const rollout = unfinishedRollout(store);
   const { canaries = [], stopped = [] } = rollout?.reservation ?? {};
   const hasPassed = rollout !== null && (rollout.stage > 1 || (rollout.passed ?? 0) > 0);
   for (const router of hasPassed ? stopped : [...canaries, ...stopped]) used.set(router, null);
@@ -129,11 +134,13 @@ export function judgeRollout(store: ModelStore, { rollout, plan }: RolloutPutCom
   const { id, startedAt, reservation } = rollout;
   if (rollout.overridesPolicy) return { refusal: null, record: () => recordOverride(store, id, startedAt) };
   const policy = policyOf(store);
-  const isNew = plan !== null && unfinishedRollout(store) === null && store.record('rollout', rolloutKey)?.id !== id;
+  const other = unfinishedRollout(store);
+  const isNew =
+    plan !== null && (other === null || replaces(rollout, other)) && store.record('rollout', rolloutKey)?.id !== id;
   if (!isNew || policy === null || reservation === undefined) return { refusal: null };
   const { limit, canaries, stopped } = reservation;
   return {
-    refusal: allowanceRefusal(allowanceAt(store, policy, limit, startedAt), [...canaries, ...stopped]),
+    refusal: allowanceRefusal(allowanceAt(store, policy, limit, startedAt, null), [...canaries, ...stopped]),
     // Otherwise a loop of failing rollouts could harm one router after another.
     record: () => recordChanged(store, policy, canaries, startedAt),
   };

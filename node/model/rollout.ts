@@ -42,7 +42,7 @@ export function putRollout(store: ModelStore, { rollout, plan }: RolloutPutComma
       return { code: 'version-mismatch', message: `the rollout of ${rollout.title} was changed in the meantime` };
   } else {
     if (stored?.id === rollout.id) return undefined;
-    if (stored !== undefined && isUnfinished(stored))
+    if (stored !== undefined && isUnfinished(stored) && !replaces(rollout, stored))
       return {
         code: 'rollout-running',
         message: `the rollout of ${stored.title} by ${stored.startedBy} is unfinished`,
@@ -54,14 +54,24 @@ export function putRollout(store: ModelStore, { rollout, plan }: RolloutPutComma
         code: 'version-mismatch',
         message: `the ${outdated.kind} ${outdated.id} was changed after the rollout was planned`,
       };
+    unlock(store);
     store.putRecord('rolloutPlan', rolloutKey, plan);
     for (const [key, own] of writes) store.putRecord('rolloutLock', key, { shared: own.some(({ shared }) => shared) });
   }
   store.putRecord('rollout', rolloutKey, rollout);
   if (isUnfinished(rollout)) return undefined;
   store.deleteRecord('rolloutPlan', rolloutKey);
-  for (const { key } of store.records('rolloutLock')) store.deleteRecord('rolloutLock', key);
+  unlock(store);
   return undefined;
+}
+
+/** The leader sets `replaced` only behind the gate `rollout-replacement`. */
+export function replaces({ replaced }: StagedRollout, { id, revision }: StagedRollout): boolean {
+  return replaced?.id === id && replaced.revision === revision;
+}
+
+function unlock(store: ModelStore): void {
+  for (const { key } of store.records('rolloutLock')) store.deleteRecord('rolloutLock', key);
 }
 
 function isCurrent(store: ModelStore, { kind, id, version }: PlannedWrite): boolean {

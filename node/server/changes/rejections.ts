@@ -55,7 +55,7 @@ export async function listRejections(
   return { routers: new Set(all.map(({ router }) => router)).size, entities };
 }
 
-export function described(model: ModelStore, { kind, id, reason, reverted, unverified }: Rejection) {
+export function described(model: Pick<ModelStore, 'get'>, { kind, id, reason, reverted, unverified }: Rejection) {
   return {
     kind,
     id,

@@ -1,7 +1,8 @@
 /** The leader's part of the rollout policy: it supplies what the rules need to know about the routers. */
 import { QuorateError } from '../../../messaging/errors.js';
+import { withoutNext } from '../../../messaging/kinds/config.js';
 import { countOf, parseStages } from '../../../messaging/rollout/stage-sizes.js';
-import { admitRollout, isWellIn } from '../../../messaging/rollout-policy/admission.js';
+import { admitRollout, isWellIn, type ProposedRollout } from '../../../messaging/rollout-policy/admission.js';
 import { allowanceRefusal, isInService } from '../../../messaging/rollout-policy/allowance.js';
 import {
   type ModelChange,
@@ -117,7 +118,7 @@ export class PolicyGuard {
    * @throws QuorateError `policy-violation`
    */
   admit(
-    rollout: ApiParsedParams<'rollout.start'>,
+    rollout: ApiParsedParams<'rollout.start'> & Pick<ProposedRollout, 'holders'>,
     failures: StagedRollout['failures'],
     isOverridden: boolean,
   ): Pick<StagedRollout, 'reservation' | 'overridesPolicy' | 'failures' | 'repeats'> {
@@ -137,15 +138,20 @@ export class PolicyGuard {
       policy,
       retry: rollout.retry,
       stages: rollout.plan.stages,
+      holders: rollout.holders,
       isWell: isWellIn(fleet),
     });
     if (refusal !== null) throw refusal;
     return { ...remembered, reservation: admitRollout(policy, rollout, fleet) };
   }
 
-  /** What a plan would do to the routers and their configs. None of its writes may be in the model. */
-  changeOf({ writes }: RolloutPlan): ModelChange {
-    const before = [...this.#routers(), ...configsOf(this.#deps.model, writes)];
+  /**
+   * What a plan would do to the routers and their configs, apart from staged data.
+   * @param originalOf needed if some of its writes are in the model
+   */
+  changeOf({ writes }: RolloutPlan, originalOf?: (kind: string, id: string) => Entity | undefined): ModelChange {
+    const held = [...this.#routers(), ...configsOf(this.#deps.model, writes)];
+    const before = (originalOf ? held.flatMap(({ kind, id }) => originalOf(kind, id) ?? []) : held).map(withoutNext);
     return { before, after: afterWrites(before, writes) };
   }
 

@@ -22,10 +22,10 @@ import { type Progress, type RouterReports, readerOf, serviceLimits } from '../r
 import { CommandChanges, type RouterVerdict, stateAt } from './command-changes.js';
 
 type Params = ApiParsedParams<'routers.rollout'>;
-type Outcome =
+export type Outcome =
   | RouterVerdict
   | { readonly state: 'offline' | 'disabled' }
-  | { readonly state: 'lost'; readonly cause: LostRouter['cause'] };
+  | { readonly state: 'lost'; readonly cause: LostRouter['cause']; readonly disabled?: boolean };
 
 /** Number of journal searches whose results are cached for clients that poll. */
 const searchesKeptMax = 64;
@@ -53,43 +53,31 @@ export class ReportCounter {
     const absent = [...(wanted ?? this.#routersOfModel())].filter((id) => !unconcerned.has(id) && !known.has(id));
     const needsJournal = absent.length > 0 || routers.some((router) => !isDecidedByPosition(router, position));
     const command = needsJournal && !params.allRejections ? await this.#commandAt(position) : null;
-    const outcomes = routers.map((router) => ({ id: router.id, ...outcomeOf(router, position, command, params) }));
-    const idsOf = (state: Outcome['state']) => outcomes.filter((each) => each.state === state).map(({ id }) => id);
-    const { unknown = [], gone = [] } = Object.groupBy(absent, (id) =>
-      reports.presence.census.isUnknown(id) ? 'unknown' : 'gone',
-    );
-    const [pending, offline] = [idsOf('pending').concat(unknown), idsOf('offline').concat(gone)];
-    const rejected = outcomes.filter((each) => each.state === 'rejected');
-    const lost = outcomes.filter((each) => each.state === 'lost').map(({ id, cause }) => ({ router: id, cause }));
-    const disabled = idsOf('disabled');
-    const superseded = idsOf('superseded').length;
+    const outcomes = [
+      ...routers.map((router) => ({ id: router.id, ...outcomeOf(router, position, command, params) })),
+      ...absent.map((id) => ({ id, state: reports.presence.census.isUnknown(id) ? 'pending' : 'offline' }) as const),
+    ];
+    const { counts, lost, ...summary } = summaryOf(this.#model, position, outcomes);
+    const offline = outcomes.flatMap(({ id, state }) => (state === 'offline' ? id : []));
     const online = routers.filter(({ presence }) => presence === 'online');
     const unhealthy = unhealthyOf(online, rolloutListedMax);
-    if (params.prompt) reports.prompt([...pending, ...rejected.filter(({ final }) => !final).map(({ id }) => id)]);
+    const awaited = outcomes.filter((each) => each.state === 'pending' || (each.state === 'rejected' && !each.final));
+    if (params.prompt) reports.prompt(awaited.map(({ id }) => id));
     return {
-      position,
-      counts: {
-        applied: idsOf('applied').length,
-        received: idsOf('received').length,
-        rejected: rejected.length,
-        pending: pending.length,
-        offline: offline.length + disabled.length,
-        ...(disabled.length > 0 && { disabled: disabled.length }),
-        ...(superseded > 0 && { superseded }),
-        ...(lost.length > 0 && { lost: lost.length }),
-        ...(unconcerned.size > 0 && { unconcerned: unconcerned.size }),
-      },
-      rejections: rejected
-        .sort((one, other) => certaintyOf(other) - certaintyOf(one))
-        .slice(0, rolloutListedMax)
-        .map(({ id, rejection, final }) => ({ router: id, ...described(this.#model, rejection), final })),
-      pending: pending.slice(0, rolloutListedMax),
-      offline: [...offline, ...disabled].slice(0, rolloutListedMax),
-      ...(params.lost && { lost: lost.slice(0, rolloutListedMax) }),
+      ...summary,
+      counts: { ...counts, ...(unconcerned.size > 0 && { unconcerned: unconcerned.size }) },
+      ...(params.lost && { lost }),
       ...(unhealthy && { unhealthy }),
       ...(params.list && listOf(params.list === 'online' ? online.map(({ id }) => id) : [...unconcerned])),
-      ...(areAllOffline(command, offline, routers.length + absent.length) && { unconfirmed: true }),
+      ...(areAllOffline(command, offline, outcomes.length) && { unconfirmed: true }),
     };
+  }
+
+  /** Prepares the verdicts of single routers on the command at `given`, or with `allRejections` on the whole model. */
+  async verdicts(given: Position, allRejections: boolean) {
+    const position = this.#target(given);
+    const command = allRejections ? null : await this.#commandAt(position);
+    return { position, verdictOf: (router: Progress) => verdictOf(router, position, command) };
   }
 
   rejections(reports: RouterReports): Promise<Rejections> {
@@ -143,6 +131,41 @@ export class ReportCounter {
   }
 }
 
+/** Counts the routers by their outcomes, and names the first of each kind. */
+export function summaryOf(
+  model: Pick<ModelStore, 'get'>,
+  position: Position,
+  outcomes: readonly (Outcome & { readonly id: string })[],
+): ReportSummary {
+  const idsOf = (state: Outcome['state']) => outcomes.filter((each) => each.state === state).map(({ id }) => id);
+  const [pending, disabled, superseded] = [idsOf('pending'), idsOf('disabled'), idsOf('superseded').length];
+  const offline = [...idsOf('offline'), ...disabled];
+  const rejected = outcomes.filter((each) => each.state === 'rejected');
+  const lost = outcomes.filter((each) => each.state === 'lost');
+  return {
+    position,
+    counts: {
+      applied: idsOf('applied').length,
+      received: idsOf('received').length,
+      rejected: rejected.length,
+      pending: pending.length,
+      offline: offline.length,
+      ...(disabled.length > 0 && { disabled: disabled.length }),
+      ...(superseded > 0 && { superseded }),
+      ...(lost.length > 0 && { lost: lost.length }),
+    },
+    rejections: rejected
+      .sort((one, other) => certaintyOf(other) - certaintyOf(one))
+      .slice(0, rolloutListedMax)
+      .map(({ id, rejection, final }) => ({ router: id, ...described(model, rejection), final })),
+    pending: pending.slice(0, rolloutListedMax),
+    offline: offline.slice(0, rolloutListedMax),
+    lost: lost
+      .slice(0, rolloutListedMax)
+      .map(({ id, cause, disabled }) => ({ router: id, cause, ...(disabled && { disabled }) })),
+  };
+}
+
 /** Whether the router's state follows from its positions alone, whatever the command changed. */
 function isDecidedByPosition({ presence, position, applied, ended }: Progress, target: Position): boolean {
   const hasMovedOn = hasReached(position, { ...target, index: target.index + 1 });
@@ -158,12 +181,10 @@ function outcomeOf(
   { lost, lostAfter }: Params,
 ): Outcome {
   const isOffline = router.presence === 'offline';
-  if (command === null) return isOffline ? { state: 'offline' } : verdictOnModel(router, target);
-  if (isOffline && command.hasDisabled(router)) return { state: router.disabling?.isTold ? 'disabled' : 'pending' };
-  const reported: Outcome = isOffline ? { state: 'offline' } : command.verdictOf(router);
-  const present: Outcome =
-    reported.state === 'applied' && command.isIgnoredBy(router) ? { state: 'received' } : reported;
-  if (lost === undefined || (present.state === 'rejected' && present.final === true)) return present;
+  if (isOffline && command?.hasDisabled(router)) return { state: router.disabling?.isTold ? 'disabled' : 'pending' };
+  const present: Outcome = isOffline ? { state: 'offline' } : verdictOf(router, target, command);
+  if (command === null || lost === undefined || (present.state === 'rejected' && present.final === true))
+    return present;
   for (const session of router.ended) {
     if (!hasReached(session.until, command.first)) continue;
     if (lostAfter !== undefined && session.until !== null && hasReached(lostAfter, session.until)) continue;
@@ -173,6 +194,11 @@ function outcomeOf(
     if (lost === 'any' || state === 'pending' || state === 'rejected') return { state: 'lost', cause: session.cause };
   }
   return present;
+}
+
+function verdictOf(router: Progress, target: Position, command: CommandChanges | null): RouterVerdict {
+  const reported = command?.verdictOf(router) ?? verdictOnModel(router, target);
+  return reported.state === 'applied' && command?.isIgnoredBy(router) ? { state: 'received' } : reported;
 }
 
 /** Counts every rejection, whichever change caused it. */

@@ -1,20 +1,21 @@
-/** Keeps the watch of the current stage, and combines its reports, its tolerance and its evidence into one judgement. */
-import { entityKey } from '../../../messaging/model/entity-key.js';
-import { formatPosition } from '../../../messaging/position.js';
-import type { Entity } from '../../../messaging/schemas/model.js';
+/** Keeps the watch of the current stage, asks for its decision, and describes its progress. */
+import { comparable, formatPosition, type Position } from '../../../messaging/position.js';
+import { failureText, timeoutText } from '../../../messaging/rollout/report-verdict.js';
+import { healthReasonOf, lossOf } from '../../../messaging/rollout/reports.js';
+import { type ReportSummary, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
 import { earlyRouters, type RolloutPlan, type StagedRollout } from '../../../messaging/schemas/stages.js';
-import { SerialQueue } from '../../../messaging/util/serial-queue.js';
 import { requireMeta } from '../../member/callers/requests.js';
 import type { Clock } from '../../member/clock.js';
 import type { Replica } from '../../member/replica.js';
 import type { ModelStore } from '../../model/index.js';
 import { lastChangeOf } from '../../model/transition.js';
 import type { RouterReports } from '../routers/index.js';
-import { evidenceOf, hasEarlierDataFailed } from './canaries.js';
+import type { JudgedStage } from './next-step.js';
+import { type Participants, participantsOf, type Stage } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
-import type { ReportCounter } from './report-counter.js';
-import { isLeftEmpty, reportsOfStage, type Stage, withdrawnAmong } from './stage-reports.js';
-import type { JudgedStage } from './stage-verdict.js';
+import { type Outcome, type ReportCounter, summaryOf } from './report-counter.js';
+import { decideStage } from './stage-decision.js';
+import { factsOf, type Observation, type ReportedRouter } from './stage-facts.js';
 import { StageWatch } from './stage-watch.js';
 
 export interface JudgeContext {
@@ -27,11 +28,9 @@ export interface JudgeContext {
 export class StageJudge {
   readonly #storage: { readonly model: ModelStore };
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  /** Two judgements at once could both spend the same tolerance. */
-  readonly #queue = new SerialQueue();
   #watch: StageWatch | undefined;
-  /** The routers and their configs, which are read once for each change of the model. */
-  #entities = { position: '', byKey: new Map<string, Entity | undefined>() };
+  /** Read once for each change of the model or of the stage. */
+  #participants: { readonly key: string; readonly value: Participants } | undefined;
 
   constructor(storage: { readonly model: ModelStore }, clock: Pick<Clock, 'monotonicMs'>) {
     this.#storage = storage;
@@ -42,78 +41,46 @@ export class StageJudge {
     return this.#watch?.isDriven(this.#clock.monotonicMs()) === true;
   }
 
+  get drivenAtMs(): number {
+    return this.#watch?.askedAtMs ?? -Infinity;
+  }
+
   /** Starts to watch the rollout's stage, with its whole bake time. */
   restart(leading: JudgeContext, rollout: StagedRollout): void {
     this.#watch = this.#newWatch(leading, rollout);
   }
 
   keepWatching(): void {
-    this.#watch?.asked(this.#clock.monotonicMs());
+    if (this.#watch !== undefined) this.#watch.askedAtMs = this.#clock.monotonicMs();
   }
 
   /** @param drives whether the caller keeps the bake time running */
-  judge(leading: JudgeContext, rollout: StagedRollout, plan: RolloutPlan, drives: boolean): Promise<JudgedStage> {
-    const key = this.#keyOf(leading, rollout);
-    const watch = this.#watch?.covers(key, this.#clock.monotonicMs()) ? this.#watch : this.#newWatch(leading, rollout);
+  async judge(leading: JudgeContext, rollout: StagedRollout, plan: RolloutPlan, drives: boolean): Promise<JudgedStage> {
+    const [{ reports, counter, policy }, { model }] = [leading, this.#storage];
+    const isCovered = this.#watch?.key === this.#keyOf(leading, rollout) && this.isDriven;
+    const watch = (isCovered && this.#watch) || this.#newWatch(leading, rollout);
     if (drives) {
       this.#watch = watch;
       this.keepWatching();
     }
-    return this.#queue.run(() => this.#judge(leading, { rollout, plan, watch, model: this.#model() }, drives));
-  }
-
-  async #judge(leading: JudgeContext, stage: Stage, drives: boolean): Promise<JudgedStage> {
-    const { rollout, plan, watch } = stage;
-    const nowMs = this.#clock.monotonicMs();
-    const { summary, routers, unrecovered } = await reportsOfStage(
-      leading,
-      stage,
-      drives && watch.shouldPrompt(nowMs),
-      nowMs,
-    );
-    if (watch.excuse(rollout, summary, routers, nowMs)) return this.#judge(leading, stage, drives);
-    const excused = watch.excusedIn(rollout).map(({ router }) => router);
-    const unknown = unrecovered.filter(
-      (id) => !leading.reports.presence.mayBeOnline(id) && !rollout.offline.includes(id),
-    );
-    const needsEvidence = rollout.drivers !== undefined && summary.counts.pending === 0;
-    const evidence = needsEvidence
-      ? evidenceOf(stage, { judged: routers, excused, unrecovered, unknown }, leading.reports)
-      : undefined;
-    const judged = watch.judge(
-      isLeftEmpty(stage) ? { ...rollout, bakeMs: 0 } : rollout,
-      summary,
-      routers,
-      nowMs,
-      evidence,
-    );
-    if (drives) leading.reports.prompt(judged.unheard, 'heartbeat');
+    // After a migration or a recovery, rejections can no longer be traced to the rollout's writes, so all of them count.
+    const written = rollout.position !== null && comparable(rollout.position, watch.position) ? rollout.position : null;
+    const { position, verdictOf } = await counter.verdicts(written ?? watch.position, written === null);
+    const [stage, nowMs] = [{ rollout, plan, model }, this.#clock.monotonicMs()];
+    const key = [watch.key, rollout.written, formatPosition(lastChangeOf(requireMeta(model)))].join(' ');
+    if (this.#participants?.key !== key)
+      this.#participants = { key, value: participantsOf(stage, reports.isInService) };
+    const participants = this.#participants.value;
+    const { judged, awaited, unheard } = judgeStage(stage, participants, watch, {
+      ...{ position, verdictOf, nowMs },
+      reports: new Map(Array.from(reports.progress(), (each) => [each.id, each])),
+      mayBeOnline: (id) => reports.presence.mayBeOnline(id),
+    });
+    if (drives)
+      reports.prompt([...(watch.shouldPrompt(awaited.length, nowMs) ? awaited : []), ...unheard], 'heartbeat');
     // A canary that was deleted or disabled still counts against the policy, so its replacement has to wait.
-    const mustWait =
-      judged.canaries !== undefined &&
-      rollout.reservation !== undefined &&
-      leading.policy.hasJustChanged(withdrawnAmong(plan.stages[rollout.stage - 1] ?? [], stage));
-    const isStranded =
-      (judged.progress.state === 'failed' || judged.isOverdue) && hasEarlierDataFailed(stage, leading.reports);
-    const serving = routers.filter(({ applied }) => applied?.health?.healthy && !applied.rejectedCount);
-    const healed = isStranded ? serving.map(({ id }) => id) : judged.healed;
-    return { ...judged, healed, unknown, canaries: mustWait ? undefined : judged.canaries };
-  }
-
-  #model(): Stage['model'] {
-    const { model } = this.#storage;
-    const position = formatPosition(lastChangeOf(requireMeta(model)));
-    if (this.#entities.position !== position) this.#entities = { position, byKey: new Map() };
-    const { byKey } = this.#entities;
-    return {
-      get(kind, id) {
-        const key = entityKey({ kind, id });
-        if (!byKey.has(key)) byKey.set(key, model.get(kind, id));
-        return byKey.get(key);
-      },
-      outcomeOf: (requestId) => model.outcomeOf(requestId),
-      referrers: (kind, id, limit) => model.referrers(kind, id, limit),
-    };
+    const mustWait = judged.canaries && rollout.reservation && policy.hasJustChanged(participants.withdrawn);
+    return mustWait ? { ...judged, canaries: undefined } : judged;
   }
 
   #newWatch(leading: JudgeContext, rollout: StagedRollout): StageWatch {
@@ -125,4 +92,106 @@ export class StageJudge {
     const { timeline } = requireMeta(this.#storage.model).position;
     return [id, stage, earlyRouters({ early }).length, replica.leadership().term, timeline.id].join(' ');
   }
+}
+
+/** Also returns the routers whose reports are `awaited`, and those that are `unheard` since the bake time ended. */
+export function judgeStage(
+  stage: Stage,
+  participants: Participants,
+  watch: StageWatch,
+  observation: Observation & { readonly position: Position },
+): { readonly judged: JudgedStage; readonly awaited: readonly string[]; readonly unheard: readonly string[] } {
+  const [{ rollout, model }, { position, reports, nowMs }] = [stage, observation];
+  const facts = factsOf(stage, participants, watch, observation);
+  const decision = decideStage(facts);
+  const excused = watch.excused ?? rollout.excused ?? [];
+  const counted = facts.given.filter(({ isExcused }) => !isExcused);
+  const failed = new Set(decision.type === 'fail' || decision.type === 'excuse' ? decision.routers : []);
+  if (decision.type === 'excuse') {
+    const added = counted.flatMap((each) => (failed.has(each.id) ? { router: each.id, reason: reasonOf(each) } : []));
+    watch.excused = [...excused, ...added].map((each, at) => (at < rolloutListedMax ? each : { router: each.router }));
+    return judgeStage(stage, participants, watch, observation);
+  }
+  const online = counted.flatMap(({ id, report }) => (report.presence === 'online' && reports.get(id)) || []);
+  const isBaking = decision.type === 'add' || decision.type === 'pass';
+  const bakeMs = facts.hasPassed || isLeftEmpty(stage, participants) ? 0 : rollout.bakeMs;
+  if (!isBaking) watch.wait(nowMs);
+  const { leftMs, unheard } = isBaking ? watch.bake(bakeMs, online, nowMs) : { leftMs: bakeMs, unheard: [] };
+  const isBaked = leftMs === 0 && unheard.length === 0;
+  const untried = decision.type === 'pass' ? decision.untried : [];
+  const progress = {
+    state: ({ wait: 'waiting', fail: 'failed', add: 'baking', pass: isBaked ? 'passed' : 'baking' } as const)[
+      decision.type
+    ],
+    bakeLeftMs: leftMs,
+    routers: {
+      ...stageSummary(counted, failed, { model, position }),
+      ...(untried.length > 0 && { untried: { count: untried.length, routers: untried.slice(0, rolloutListedMax) } }),
+    },
+    ...(excused.length > 0 && { excused: [...excused] }),
+  };
+  const added = new Set(decision.type === 'add' && (isBaked || !decision.bakesFirst) ? decision.routers : []);
+  const suspects = counted.filter(
+    ({ id, state, report }) =>
+      failed.has(id) || state.type === 'unknown' || (state.type === 'pending' && report.verdict.state === 'rejected'),
+  );
+  const late = facts.isOverdue ? timeoutText(progress.routers, rollout.drive?.timeoutMs ?? 0) : undefined;
+  const judged = {
+    progress,
+    failedOn: [...suspects.map(({ id }) => id), ...excused.map(({ router }) => router)].slice(0, rolloutListedMax),
+    failure: decision.type === 'fail' ? { reason: failureText(progress, late), spared: decision.spared } : undefined,
+    canaries: added.size > 0 ? participants.routers.filter(({ id }) => added.has(id)) : undefined,
+  };
+  return { judged, unheard, awaited: counted.flatMap(({ id, state }) => (state.type === 'pending' ? id : [])) };
+}
+
+/** Whether all routers of the stage have passed as canaries of earlier stages, and it changes nothing else. */
+function isLeftEmpty({ rollout, plan }: Stage, { routers }: Participants): boolean {
+  return (
+    rollout.early !== undefined &&
+    (rollout.passed ?? 0) >= rollout.stage - 1 &&
+    plan.stages[rollout.stage - 1]?.length === 0 &&
+    plan.writes.every((write) => write.stage !== rollout.stage || write.shared) &&
+    !routers.some(({ isNew }) => isNew)
+  );
+}
+
+function reasonOf({ id, state, report: { verdict, applied } }: ReportedRouter): string {
+  if (state.type === 'unknown') return lossOf({ router: id, cause: state.cause }).reason;
+  if ('by' in state && state.by === 'health') return healthReasonOf(applied);
+  return verdict.state === 'rejected' ? verdict.rejection.reason : 'did not confirm the change';
+}
+
+/** Routers that are no worse than before are named apart from the counts, unless they have `failed` the stage. */
+function stageSummary(
+  routers: readonly ReportedRouter[],
+  failed: ReadonlySet<string>,
+  { model, position }: Pick<Stage, 'model'> & { readonly position: Position },
+): ReportSummary {
+  const {
+    unrecovered,
+    rejecting,
+    counted = [],
+  } = Object.groupBy(routers, ({ id, state }) => {
+    if (failed.has(id) || (state.type !== 'as before' && state.type !== 'unknown')) return 'counted';
+    return state.type === 'as before' && state.by === 'rejection' ? 'rejecting' : 'unrecovered';
+  });
+  const outcomeOf = ({ id, state, report: { verdict } }: ReportedRouter): Outcome => {
+    if (state.type === 'offline') return { state: 'offline' };
+    if (state.type === 'pending' && verdict.state !== 'rejected') return { state: 'pending' };
+    if (state.type !== 'unknown') return verdict;
+    return { state: 'lost', cause: state.cause, disabled: model.get('router', id)?.spec['disabled'] === true };
+  };
+  const named = (listed: readonly ReportedRouter[]) => ({
+    count: listed.length,
+    routers: listed.slice(0, rolloutListedMax).map((each) => ({ router: each.id, reason: reasonOf(each) })),
+  });
+  const unhealthy = counted.filter(({ state }) => state.type === 'harmed' && state.by === 'health');
+  const outcomes = counted.map((each) => ({ id: each.id, ...outcomeOf(each) }));
+  return {
+    ...summaryOf(model, position, outcomes),
+    ...(unhealthy.length > 0 && { unhealthy: named(unhealthy) }),
+    ...(unrecovered && { unrecovered: named(unrecovered) }),
+    ...(rejecting && { rejecting: named(rejecting) }),
+  };
 }

@@ -5,13 +5,11 @@
  */
 
 import type { Position } from '../../../messaging/position.js';
-import { excusable, type Judgement, judgeReports } from '../../../messaging/rollout/report-verdict.js';
-import { hasReached, unhealthyOf } from '../../../messaging/rollout/reports.js';
-import { toleratedAmong } from '../../../messaging/rollout-policy/settings.js';
-import { type LostRouter, type ReportSummary, rolloutListedMax } from '../../../messaging/schemas/rollout.js';
-import { type ExcusedRouter, hasStagePassed, type StagedRollout } from '../../../messaging/schemas/stages.js';
+import { isSettled } from '../../../messaging/rollout/report-verdict.js';
+import type { ExcusedRouter } from '../../../messaging/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
-import { type Evidence, type JudgedStage, stageVerdict } from './stage-verdict.js';
+import type { RouterVerdict } from './command-changes.js';
+import type { RouterReport } from './router-state.js';
 
 /** A command that has not asked for this long no longer drives its rollout. */
 const drivenForMs = 10_000;
@@ -22,144 +20,89 @@ export class StageWatch {
   /** The model's newest change when this watch began. */
   readonly position: Position;
   /** Identifies the rollout, its stage and the leadership. */
-  readonly #key: string;
-  readonly #startedAtMs: number;
-  /** The routers that were unhealthy before the change, and are no longer; true if they had the change by then. */
-  readonly #recovered = new Map<string, boolean>();
-  #progressedAtMs: number;
-  #pending = 0;
+  readonly key: string;
+  readonly startedAtMs: number;
+  askedAtMs: number;
+  /** The record has them only once the stage has passed. */
+  excused: readonly ExcusedRouter[] | undefined;
   /** The sessions of routers that had ended before this watch began. */
   readonly #endedBefore: WeakSet<object>;
-  #askedAtMs: number;
-  #judgement: Judgement | undefined;
-  #excused: readonly ExcusedRouter[] | undefined;
+  /** The routers that were unhealthy before the change, and have been healthy since. True once they have relapsed. */
+  readonly #recovered = new Map<string, boolean>();
+  readonly #rejectingSinceMs = new Map<string, number>();
+  #progressedAtMs: number;
+  #pending = 0;
   #waitingSinceMs: number | undefined;
   #bakingSinceMs: number | undefined;
   /** The time of each router's last message, recorded when the bake time ended. */
   #heardAtEnd: ReadonlyMap<string, number> | undefined;
 
   constructor(key: string, routers: Iterable<Progress>, start: { readonly atMs: number; readonly position: Position }) {
-    this.#key = key;
-    this.#startedAtMs = start.atMs;
-    this.#progressedAtMs = start.atMs;
-    this.#askedAtMs = start.atMs;
+    this.key = key;
+    this.startedAtMs = this.askedAtMs = this.#progressedAtMs = start.atMs;
     this.position = start.position;
     this.#endedBefore = new WeakSet([...routers].flatMap(({ ended }) => ended));
   }
 
   isDriven(nowMs: number): boolean {
-    return nowMs - this.#askedAtMs < drivenForMs;
+    return nowMs - this.askedAtMs < drivenForMs;
   }
 
-  covers(key: string, nowMs: number): boolean {
-    return key === this.#key && this.isDriven(nowMs);
-  }
-
-  asked(nowMs: number): void {
-    this.#askedAtMs = nowMs;
-  }
-
-  shouldPrompt(nowMs: number): boolean {
+  shouldPrompt(pending: number, nowMs: number): boolean {
+    if (pending < this.#pending) this.#progressedAtMs = nowMs;
+    this.#pending = pending;
     return nowMs - this.#progressedAtMs >= promptAfterMs;
   }
 
-  /** Whether a session of this router has ended during this watch. */
-  hasEnded({ ended }: Progress): boolean {
-    return ended.some((session) => !this.#endedBefore.has(session));
-  }
-
-  /** The routers that have restarted during this watch, or are offline although they were online for their stage. */
-  lostAmong(routers: readonly Progress[], { offline }: StagedRollout): readonly LostRouter[] {
-    const excused = new Set(offline);
-    return routers.flatMap(({ id, presence, ended }): LostRouter[] => {
-      const cause = ended.find((session) => !this.#endedBefore.has(session))?.cause;
-      if (cause !== undefined) return [{ router: id, cause }];
-      return presence === 'offline' && !excused.has(id) ? [{ router: id, cause: 'offline' }] : [];
-    });
-  }
-
-  /** Whether a router that was unhealthy before has recovered. From then on, it is judged and bakes like any other. */
-  hasRecovered({ id, applied, ended }: Progress, hasChange: boolean): boolean {
-    if (this.#recovered.has(id) || applied?.health?.healthy !== true) return this.#recovered.has(id);
-    this.#recovered.set(id, hasChange);
-    for (const session of ended) this.#endedBefore.add(session);
-    this.#bakingSinceMs = undefined;
-    return true;
-  }
-
-  /** Unhealthy routers get half of the timeout to apply the change, so that they cannot make the stage overdue. */
-  awaitsUnhealthy({ drive }: StagedRollout, nowMs: number): boolean {
-    return nowMs - this.#startedAtMs < (drive?.timeoutMs ?? 0) / 2;
-  }
-
-  isOverdue({ drive }: StagedRollout, nowMs: number): boolean {
-    return nowMs - (this.#waitingSinceMs ?? Infinity) >= (drive?.timeoutMs ?? Infinity);
-  }
-
-  excusedIn(rollout: StagedRollout): readonly ExcusedRouter[] {
-    return this.#excused ?? rollout.excused ?? [];
-  }
-
-  /** Excuses failed routers within the tolerance, but never the last one. If it does, the rest must be counted again. */
-  excuse(rollout: StagedRollout, summary: ReportSummary, routers: readonly Progress[], nowMs: number): boolean {
-    const before = this.excusedIn(rollout);
-    const { applied, received, rejected, pending, superseded = 0, lost = 0 } = summary.counts;
-    const reached = applied + received + rejected + pending + superseded + lost + before.length;
-    const room = Math.min(toleratedAmong(reached, rollout.tolerate), reached - 1) - before.length;
-    if (room <= 0) return false;
-    const at = { nowMs, isOverdue: this.isOverdue(rollout, nowMs), previous: this.#judgement };
-    const added = excusable(withHealth(summary, routers), room, at);
-    this.#excused = [...before, ...added].map((each, place) =>
-      place < rolloutListedMax ? each : { router: each.router },
-    );
-    return added.length > 0;
-  }
-
-  /**
-   * @param summary the state of the routers of the stages so far
-   * @returns the progress, and the routers that must be heard from before the stage can pass
-   */
-  judge(
-    rollout: StagedRollout,
-    summary: ReportSummary,
-    routers: readonly Progress[],
+  /** Takes note of a router's report, and returns what the earlier ones add to it. */
+  observe(
+    { id, applied, ended }: Pick<Progress, 'id' | 'applied' | 'ended'>,
+    verdict: RouterVerdict,
+    wasUnhealthy: boolean,
     nowMs: number,
-    evidence: Evidence = { type: 'tested' },
-  ): JudgedStage & { readonly unheard: readonly string[] } {
-    const online = routers.filter(({ presence }) => presence === 'online');
-    const judged = withHealth(summary, online);
-    if (summary.counts.pending < this.#pending) this.#progressedAtMs = nowMs;
-    this.#pending = summary.counts.pending;
-    this.#judgement = judgeReports(judged, nowMs, this.#judgement);
-    const reports = this.#judgement.verdict;
-    const isBaking = reports === 'confirmed' && evidence.type !== 'missing';
-    this.#bakingSinceMs = isBaking ? (this.#bakingSinceMs ?? nowMs) : undefined;
-    this.#waitingSinceMs = isBaking ? undefined : (this.#waitingSinceMs ?? nowMs);
-    const bakedMs = hasStagePassed(rollout) ? Infinity : nowMs - (this.#bakingSinceMs ?? nowMs);
-    const bakeLeftMs = Math.max(0, Math.ceil(rollout.bakeMs - bakedMs));
-    // A router that has died counts as online for three more heartbeats, so its silence proves nothing.
-    if (!isBaking || bakeLeftMs > 0) this.#heardAtEnd = undefined;
-    else if (rollout.bakeMs > 0) this.#heardAtEnd ??= new Map(online.map(({ id, heardAt }) => [id, heardAt]));
-    const unheard = online.filter(({ id, heardAt }) => heardAt === this.#heardAtEnd?.get(id)).map(({ id }) => id);
-    const { state, canaries } = stageVerdict({ reports, evidence, isBaked: bakeLeftMs === 0 && unheard.length === 0 });
-    const excused = this.excusedIn(rollout);
-    const healed = routers.filter(
-      ({ id, applied }) => this.#recovered.get(id) && applied?.health?.healthy !== false && !applied?.rejectedCount,
-    );
+  ): Pick<RouterReport, 'isSettled' | 'ended' | 'hasRelapsed'> {
+    const isHealthy = applied?.health?.healthy;
+    if (this.#recovered.has(id) && isHealthy === false) this.#recovered.set(id, true);
+    if (wasUnhealthy && isHealthy === true && !this.#recovered.has(id)) {
+      // From now on the router is judged like any other, and needs its own bake time.
+      this.#recovered.set(id, false);
+      for (const session of ended) this.#endedBefore.add(session);
+      this.#bakingSinceMs = undefined;
+    }
+    const sinceMs = this.#rejectingSinceMs.get(id) ?? nowMs;
+    if (verdict.state === 'rejected') this.#rejectingSinceMs.set(id, sinceMs);
+    else this.#rejectingSinceMs.delete(id);
     return {
-      progress: { state, bakeLeftMs, routers: judged, ...(excused.length > 0 && { excused: [...excused] }) },
-      canaries,
-      unheard,
-      healed: healed.map(({ id }) => id),
-      isOverdue: this.isOverdue(rollout, nowMs),
+      isSettled:
+        verdict.state === 'rejected' && isSettled({ ...verdict.rejection, final: verdict.final }, nowMs - sinceMs),
+      ended: ended.find((session) => !this.#endedBefore.has(session))?.cause,
+      hasRelapsed: this.#recovered.get(id) === true,
     };
   }
-}
 
-/** The health of a router that is still pending may be the very fault that the change corrects, so it does not count. */
-function withHealth(summary: ReportSummary, routers: readonly Progress[]): ReportSummary {
-  const reached = routers.filter(
-    ({ presence, applied }) => presence === 'online' && hasReached(applied?.position ?? null, summary.position),
-  );
-  return { ...summary, unhealthy: unhealthyOf(reached, rolloutListedMax) };
+  waitedMs(nowMs: number): number {
+    return nowMs - (this.#waitingSinceMs ?? Infinity);
+  }
+
+  /** Ends the bake time, which begins anew with the next call of {@link bake}. */
+  wait(nowMs: number): void {
+    this.#waitingSinceMs ??= nowMs;
+    this.#bakingSinceMs = undefined;
+  }
+
+  /** Returns the bake time that is left, and after it the routers that have not been heard from since. */
+  bake(
+    bakeMs: number,
+    online: readonly Pick<Progress, 'id' | 'heardAt'>[],
+    nowMs: number,
+  ): { readonly leftMs: number; readonly unheard: readonly string[] } {
+    this.#waitingSinceMs = undefined;
+    this.#bakingSinceMs ??= nowMs;
+    const leftMs = Math.max(0, Math.ceil(bakeMs - (nowMs - this.#bakingSinceMs)));
+    // A router that has died counts as online for three more heartbeats, so its silence proves nothing.
+    if (leftMs > 0 || bakeMs === 0) this.#heardAtEnd = undefined;
+    else this.#heardAtEnd ??= new Map(online.map(({ id, heardAt }) => [id, heardAt]));
+    const unheard = online.filter(({ id, heardAt }) => heardAt === this.#heardAtEnd?.get(id));
+    return { leftMs, unheard: unheard.map(({ id }) => id) };
+  }
 }

@@ -7,6 +7,7 @@ import { automaticIdSuffix, nthRequestId } from '../../../messaging/identifiers.
 import { configIdsOf, type NextData, nextOfConfig } from '../../../messaging/kinds/config.js';
 import { isJsonMap } from '../../../messaging/kinds/document.js';
 import { withoutField } from '../../../messaging/kinds/kind.js';
+import { canonicalJson } from '../../../messaging/model/entity-hash.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
 import { keyTags, revokedTag } from '../../../messaging/registers/revocation.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
@@ -49,6 +50,11 @@ export function commandOf({ type, kind, id, patch }: PlannedWrite, stamp: Stamp)
   const { name = '', spec = {} } = patch;
   const tags = Object.entries(patch.tags ?? {}).filter((tag): tag is [string, string] => tag[1] !== null);
   return prepareCreate({ kind, id, name, tags: Object.fromEntries(tags), spec }, stamp);
+}
+
+function endingStages(command: EntityCommand): EntityCommand {
+  if (command.type !== 'update' || command.kind !== 'config') return command;
+  return { ...command, patch: { ...command.patch, spec: { ...command.patch.spec, next: null } } };
 }
 
 export class StageWrites {
@@ -111,8 +117,8 @@ export class StageWrites {
     for (let from = 0; from < commands.length; from += inFlightMax)
       await Promise.all(commands.slice(from, from + inFlightMax).map((command) => revert(command).catch(keep)));
     // The staged data must go even if the journal no longer has the rollout's writes.
-    for (const [at, { id, shared }] of this.#plan.writes.entries())
-      if (shared === true && model.get('config', id)?.spec['next'] !== undefined)
+    for (const [at, { kind, id }] of this.#plan.writes.entries())
+      if (kind === 'config' && model.get('config', id)?.spec['next'] !== undefined)
         await write(this.#setNext(id, null, at));
     return kept.slice(0, keptListedMax);
   }
@@ -138,7 +144,10 @@ export class StageWrites {
     const covered = new Set(commands.map((command) => entityKey(subjectOf(command))));
     for (const obstacle of plan.obstacles)
       if (!covered.has(entityKey(obstacle)) && !this.#isRetired(obstacle)) keep(QuorateError.fromWire(obstacle.error));
-    return commands.filter((command) => !this.#isRetired(subjectOf(command)));
+    // The staged data of a rollout that this one has replaced must not return.
+    return commands
+      .filter((command) => !this.#isRetired(subjectOf(command)))
+      .map((command) => (subjectOf(command).spec?.['next'] == null ? command : endingStages(command)));
   }
 
   /** Whether this is a router that somebody else has deleted. The lock allows that only to `quorate routers retire`. */
@@ -161,8 +170,8 @@ export class StageWrites {
 
   #commandAt(planned: PlannedWrite, at: number): EntityCommand {
     const command = this.#keepingRevocation(commandOf(planned, this.#stamp(at + 1)));
-    if (planned.shared !== true || command.type !== 'update') return command;
-    return { ...command, patch: { ...command.patch, spec: { ...command.patch.spec, next: null } } };
+    const hasStagedData = planned.shared || (planned.kind === 'config' && this.#rollout.replaced !== undefined);
+    return hasStagedData ? endingStages(command) : command;
   }
 
   /** A router that was revoked during the rollout must stay disabled. */
@@ -206,7 +215,9 @@ export class StageWrites {
       if (only?.has(planned.id) === false) continue;
       const [config, data] = [planned.shared && model.get('config', planned.id), planned.patch.spec?.['data']];
       const routers = holders.get(planned.id)?.map(({ router }) => router) ?? [];
-      if (!config || !isJsonMap(data) || routers.join() === (nextOfConfig(config)?.routers ?? []).join()) continue;
+      if (!config || !isJsonMap(data)) continue;
+      const next = nextOfConfig(config) ?? { data, routers: [] };
+      if (routers.join() === next.routers.join() && canonicalJson(data) === canonicalJson(next.data)) continue;
       await schemas.checked(model, commandOf(planned, this.#stamp(1)));
       commands.push(this.#setNext(planned.id, { data, routers }, at));
     }

@@ -7,15 +7,14 @@ import { entityKey } from '../../../messaging/model/entity-key.js';
 import type { Position } from '../../../messaging/position.js';
 import { endOfRollout, rolloutEventOf } from '../../../messaging/rollout/events.js';
 import {
-  failingRouters,
   isRefusedWrite,
   promotionRefusal,
   refuseHalted,
   skipRefusal,
 } from '../../../messaging/rollout/report-verdict.js';
-import { failuresAfter, failuresWith } from '../../../messaging/rollout-policy/failed-changes.js';
+import { idsOf } from '../../../messaging/rollout-policy/admission.js';
+import { exposedTo, failuresAfter, failuresWith } from '../../../messaging/rollout-policy/failed-changes.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
-import { rolloutListedMax } from '../../../messaging/schemas/rollout.js';
 import {
   isPaused,
   isUnfinished,
@@ -23,7 +22,6 @@ import {
   type RolloutView,
   refuseLargePlan,
   type StagedRollout,
-  type StageProgress,
 } from '../../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
@@ -33,12 +31,13 @@ import type { Clock } from '../../member/clock.js';
 import { isGateRaised, type ModelStore, policyOf, positionOfRow, rolloutKey, writerOf } from '../../model/index.js';
 import { changesBack, firstOf } from '../changes/past-changes.js';
 import type { EventPublisher } from '../publish/events.js';
-import { earlyWith, unhealthyWith, withCanaries } from './canaries.js';
+import { hasStalled, type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './next-step.js';
+import { earlyWith, newcomersIn, type Stage, withCanaries } from './participants.js';
 import type { PolicyGuard } from './policy-guard.js';
+import { failuresOfStalled, replacementOf } from './replacement.js';
 import { RollCall } from './roll-call.js';
+import { conditionsWith } from './router-state.js';
 import { type JudgeContext, StageJudge } from './stage-judge.js';
-import { newcomersIn } from './stage-reports.js';
-import { type JudgedStage, needsNoClient, nextStep, type RolloutStep } from './stage-verdict.js';
 import { commandOf, type StageWriteDeps, StageWrites } from './stage-writes.js';
 
 /** What a request needs of the running controller. */
@@ -66,6 +65,8 @@ export class StagedRollouts {
   readonly #judge: StageJudge;
   readonly #rollCall = new RollCall();
   #plan: { readonly id: string; readonly plan: RolloutPlan } | undefined;
+  /** When this leader first saw the current rollout. */
+  #seen = { key: '', atMs: 0 };
   /** Requests that change the rollout run one at a time, so that a retry does not compete with its first attempt. */
   readonly #queue = new SerialQueue();
 
@@ -102,7 +103,10 @@ export class StagedRollouts {
     };
   }
 
-  start(leading: LeaderContext, { plan, retry, ...given }: ApiParsedParams<'rollout.start'>): Promise<StagedRollout> {
+  start(
+    leading: LeaderContext,
+    { plan, retry, replaces, ...given }: ApiParsedParams<'rollout.start'>,
+  ): Promise<StagedRollout> {
     return this.#inTurn(leading, async () => {
       if (this.#storage.model.record('gate', 'staged-rollouts') === undefined)
         throw new QuorateError('gate-closed', 'stages need the feature staged-rollouts, which is not enabled yet');
@@ -111,15 +115,20 @@ export class StagedRollouts {
         throw new QuorateError('gate-closed', 'a tolerance needs the feature rollout-policy, which is not enabled yet');
       checkPlan(plan);
       for (const planned of plan.writes) commandOf(planned, { requestId: given.id, at: startedAt, by: startedBy });
-      const isRepeated = this.#record()?.id === given.id;
-      const admitted = isRepeated
-        ? {}
-        : leading.policy.admit({ ...given, plan, retry }, this.#record()?.failures, leading.overridesPolicy);
+      const found = this.#record();
+      if (found?.id === given.id) return found;
+      const stalled = found?.id === replaces ? this.#stalled(leading) : undefined;
+      const {
+        failures = found?.failures,
+        replaced,
+        holders = [],
+      } = stalled ? replacementOf(stalled, plan, leading.policy) : {};
+      const admitted = leading.policy.admit({ ...given, plan, retry, holders }, failures, leading.overridesPolicy);
       const stages = plan.stages.map((routers) => routers.length);
       const begun = { revision: 1, state: 'running', stage: 0, written: 0, position: null } as const;
       const rollout = await this.#put(
         leading,
-        { ...given, ...begun, ...admitted, startedBy, startedAt, stages, offline: [] },
+        { ...given, ...begun, ...admitted, replaced, startedBy, startedAt, stages, offline: [] },
         plan,
       );
       this.#judge.restart(leading, rollout);
@@ -140,7 +149,12 @@ export class StagedRollouts {
         const drivers = [...new Set([leading.by, ...(rollout.drivers ?? [])])].slice(0, driversMax);
         // A client of 0.4.0 knows no pause, and drives to the end.
         const kept = rollout.drive && { ...rollout.drive, untilStage: undefined };
-        rollout = await this.#update(leading, rollout, { drivers, drive: drive ?? kept, halted: undefined });
+        rollout = await this.#update(leading, rollout, {
+          drivers,
+          drive: drive ?? kept,
+          halted: undefined,
+          failedOn: undefined,
+        });
       }
       const isLeftToLeader = drive !== undefined && rollout.drive !== undefined && rollout.stage === 0;
       if (isLeftToLeader && this.#awaitsRollCall(leading, rollout, { type: 'write', stage })) return rollout;
@@ -158,7 +172,7 @@ export class StagedRollouts {
       if (as === 'undone' || rollout.state === 'undoing') {
         // An abort must work even if the stage cannot be judged.
         const judged = await this.#judged(leading, rollout, false).catch(() => null);
-        return this.#undo(leading, rollout, reason, judged?.progress, judged?.unknown);
+        return this.#undo(leading, rollout, reason, judged?.failedOn);
       }
       if (unlessFailing === true) await this.#refuseFailing(leading, rollout);
       return this.#complete(leading, await this.#permitted(leading, rollout, rollout.stages.length));
@@ -176,16 +190,37 @@ export class StagedRollouts {
     if (isDriver) refuseHalted(rollout);
     const { stages, writes } = this.#planOf(rollout);
     const judged = isDriver ? stepped : await this.#judged(leading, rollout, drives && rollout.drivers === undefined);
-    const more = details ? { details: { stages, entities: writes.map(entityKey) } } : {};
+    const stalled = details ? this.#stalled(leading) : undefined;
+    const more = {
+      ...(details && { details: { stages, entities: writes.map(entityKey) } }),
+      ...(stalled && { stalled: { failures: failuresOfStalled(stalled, leading.policy) } }),
+    };
     return { rollout, driven: this.#isDriven(rollout), progress: judged?.progress ?? null, ...more };
   }
 
   /** Drives a rollout that needs no client, in the name of the operator who last advanced it. */
   async attend(leadingAs: (operator: string) => LeaderContext): Promise<void> {
     const rollout = this.#record();
-    if (rollout === undefined || !needsNoClient(rollout)) return;
+    if (rollout === undefined || !isUnfinished(rollout)) return;
     const leading = leadingAs(rollout.endedBy ?? rollout.drivers?.[0] ?? rollout.startedBy);
-    await this.#inTurn(leading, () => this.#drive(leading, rollout.id));
+    this.#undrivenMs(leading, rollout);
+    if (needsNoClient(rollout)) await this.#inTurn(leading, () => this.#drive(leading, rollout.id));
+  }
+
+  /** The unfinished rollout, if another may replace it. */
+  #stalled(leading: LeaderContext): Stage | undefined {
+    const [rollout, { model }] = [this.#record(), this.#storage];
+    if (rollout === undefined || !isGateRaised(model, 'rollout-replacement')) return undefined;
+    return hasStalled(rollout, this.#undrivenMs(leading, rollout))
+      ? { rollout, plan: this.#planOf(rollout), model }
+      : undefined;
+  }
+
+  /** A new leader cannot know when the rollout was last driven, so it counts from its own first look. */
+  #undrivenMs({ replica }: LeaderContext, { id }: StagedRollout): number {
+    const [key, nowMs] = [`${id} ${replica.leadership().term}`, this.#clock.monotonicMs()];
+    if (this.#seen.key !== key) this.#seen = { key, atMs: nowMs };
+    return nowMs - Math.max(this.#seen.atMs, this.#judge.drivenAtMs);
   }
 
   /** Takes all steps that are due. Returns the judgement of the stage at which the rollout then waits. */
@@ -213,7 +248,7 @@ export class StagedRollouts {
   }
 
   #routersAddedBy(step: RolloutStep, rollout: StagedRollout): readonly string[] {
-    if (step.type === 'add-canaries') return step.canaries.routers;
+    if (step.type === 'add-canaries') return idsOf(step.canaries);
     if (step.type !== 'write' || step.stage <= rollout.stage) return [];
     const plan = this.#planOf(rollout);
     const newcomers = newcomersIn({ rollout: { ...rollout, stage: step.stage }, plan, model: this.#storage.model });
@@ -229,10 +264,11 @@ export class StagedRollouts {
       case 'complete':
         return this.#complete(leading, rollout);
       case 'undo':
-        return this.#undo(leading, rollout, step.reason?.slice(0, reasonCharactersMax), step.progress);
+        return this.#undo(leading, rollout, step.reason?.slice(0, reasonCharactersMax), step.failedOn);
       case 'halt':
         return this.#update(leading, rollout, {
           halted: step.reason,
+          failedOn: step.failedOn?.slice(),
           drive: { timeoutMs: rollout.drive?.timeoutMs ?? 0 },
         });
       case 'pass': {
@@ -246,9 +282,9 @@ export class StagedRollouts {
         const widened = await this.#update(leading, rollout, {
           written: stage - 1,
           early,
-          unhealthy: unhealthyWith(rollout, step.canaries.routers, leading.reports),
+          ...this.#conditionsWith(leading, rollout, idsOf(step.canaries)),
           stages: this.#planOf({ ...rollout, early }).stages.map((ids) => ids.length),
-          reservation: reservation && { ...reservation, canaries: [...step.canaries.routers] },
+          reservation: reservation && { ...reservation, canaries: idsOf(step.canaries) },
         });
         return this.#writeThrough(leading, widened, stage);
       }
@@ -269,19 +305,15 @@ export class StagedRollouts {
     leading: LeaderContext,
     given: StagedRollout,
     reason: string | undefined,
-    progress?: StageProgress,
-    unknown: readonly string[] = [],
+    failedOn?: readonly string[],
   ): Promise<StagedRollout> {
-    const failing = progress && failingRouters(progress, reason !== undefined);
-    // If the stage waits and no router has failed, the change is suspected of having silenced its unhealthy canaries.
-    const failedOn = progress?.state === 'waiting' && !failing?.length ? unknown.slice(0, rolloutListedMax) : failing;
     const rollout =
       given.state === 'running'
         ? await this.#update(leading, given, {
             state: 'undoing',
             endedBy: leading.by,
             reason,
-            failedOn,
+            failedOn: failedOn?.slice(),
             halted: undefined,
           })
         : given;
@@ -331,24 +363,19 @@ export class StagedRollouts {
     let rollout = given;
     this.#judge.restart(leading, { ...rollout, stage });
     if (stage > rollout.stage) {
-      const present = [...leading.reports.progress()].filter(({ presence }) => presence === 'online');
-      const online = new Set(present.map(({ id }) => id));
       const added = this.#planOf(rollout).stages.slice(rollout.stage, stage).flat();
-      const offline = [...rollout.offline, ...added.filter((id) => !online.has(id))];
-      rollout = await this.#update(leading, rollout, {
-        stage,
-        offline,
-        unhealthy: unhealthyWith(
-          rollout,
-          rollout.stage === 0 ? this.#planOf(rollout).stages.flat() : added,
-          leading.reports,
-        ),
-      });
+      rollout = await this.#update(leading, rollout, { stage, ...this.#conditionsWith(leading, rollout, added) });
     }
     if (rollout.written === stage) return rollout;
     await this.#writesOf(leading, rollout).writeStage();
     this.#judge.keepWatching();
     return this.#update(leading, rollout, { written: stage, position: await this.#lastWrite(rollout) });
+  }
+
+  #conditionsWith({ reports }: LeaderContext, rollout: StagedRollout, joining: readonly string[]) {
+    const planned = new Set(this.#planOf(rollout).stages.flat());
+    const exposed = rollout.stage <= 1 && !rollout.passed ? exposedTo(rollout.repeats) : [];
+    return conditionsWith(rollout, joining, [...reports.progress((id) => planned.has(id))], exposed);
   }
 
   async #judged(leading: LeaderContext, rollout: StagedRollout, drives: boolean): Promise<JudgedStage | null> {

@@ -200,7 +200,7 @@ async function watchRollout(context: CommandContext, client: ApiClient): Promise
     };
   };
   await watch(out, { signal, show });
-  refuseHalted(followed ?? {});
+  refuseHalted(followed);
   if (followed?.state === 'undone')
     throw new QuorateError('rollout-failed', `the rollout was ${undoneText(followed)}: ${clean(causeText(followed))}`);
 }

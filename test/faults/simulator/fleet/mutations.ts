@@ -256,8 +256,8 @@ const mutations: readonly Omit<Mutation, 'profile'>[] = [
   },
   {
     name: 'a rollout does not wait for the bake time',
-    file: 'node/server/rollouts/stage-watch.js',
-    find: 'bakeLeftMs === 0 && ',
+    file: 'node/server/rollouts/stage-judge.js',
+    find: 'leftMs === 0 && ',
     replace: '',
     why: 'A change that does harm after a moment reaches the next stage.',
   },
