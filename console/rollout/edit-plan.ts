@@ -16,7 +16,7 @@ import { fieldChanges } from '../presentation/field-changes.js';
 import { accessKinds } from './lost-services.js';
 import type { StageInput } from './stage-plan.js';
 
-export interface Change extends Pick<StageInput, 'steps' | 'before' | 'after'> {
+export interface Change extends Pick<StageInput, 'steps' | 'before' | 'after' | 'replacement'> {
   /** A hash of the command's input. */
   readonly input: string;
 }

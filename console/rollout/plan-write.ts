@@ -79,6 +79,8 @@ export interface StagedWrite extends Staging {
   readonly planned: StagePlan;
   readonly input: string;
   readonly retry: boolean;
+  /** The id of the stalled rollout whose place it takes. */
+  readonly replaces?: string | undefined;
 }
 
 export interface WritePlan {
@@ -96,8 +98,8 @@ export interface WritePlan {
 
 /** @throws QuorateError `rollout-running`; the reason why stages that are required cannot be planned */
 export async function planWrite(state: RolloutState, change: Change, options: WriteOptions = {}): Promise<WritePlan> {
-  const { client, policy, unfinished } = state;
-  const { staging } = options;
+  const [{ client }, { staging }, { replacement }] = [state, options, change];
+  const { policy, unfinished } = replacement === undefined ? state : withoutRollout(state);
   const locked = new Set(unfinished?.details.entities);
   const conflict = change.steps.find(({ entity }) => locked.has(entityKey(entity)));
   if (unfinished !== null && conflict !== undefined) throw conflictError(unfinished.rollout, conflict);
@@ -109,21 +111,29 @@ export async function planWrite(state: RolloutState, change: Change, options: Wr
   const routers = await settledRouters(client);
   const cutOff = cutOffInStages(change, lost).filter(fleetOf(routers).isInService);
   const input = { ...change, ...staging, policy, routers, cutOff, retry: options.retry === true };
-  const isWanted = policy === null || usesStages(input, { rollout: unfinished?.rollout });
+  const isWanted = policy === null || replacement !== undefined || usesStages(input, { rollout: unfinished?.rollout });
   // Stages that only guard services must not refuse a change that the policy allows at once, nor admit a forbidden one.
   const atOnce = isWanted ? undefined : await planAtOnce(state, change, options, routers);
   if (atOnce !== undefined && (atOnce.refusal || !options.guardsServices || cutOff.length === 0))
     return withLoss(atOnce);
-  const failures = await readFailures(state);
+  const failures = replacement?.failures ?? (await readFailures(state));
   try {
-    const planned = planWithinPolicy({ ...input, failures });
+    const planned = planWithinPolicy({ ...input, failures, holders: replacement?.holders });
+    if (planned === null && replacement && state.unfinished) throw conflictError(state.unfinished.rollout);
     if (planned === null) {
       const note = 'No stages: the change concerns no router that has connected and stays in service.';
       return withLoss({ ...(atOnce ?? (await planAtOnce(state, change, options, routers))), note });
     }
     requireStages(state.leader, staging);
     if (unfinished !== null) throw conflictError(unfinished.rollout);
-    const staged = { ...staging, steps: change.steps, input: change.input, retry: input.retry, planned };
+    const staged = {
+      ...staging,
+      steps: change.steps,
+      input: change.input,
+      retry: input.retry,
+      planned,
+      replaces: replacement?.replaces,
+    };
     return withLoss({ staged, warnings: policy === null ? stageWarnings(planned, routers) : [] });
   } catch (error) {
     const { code, message } = toQuorateError(error);
@@ -133,6 +143,12 @@ export async function planWrite(state: RolloutState, change: Change, options: Wr
     const plan = atOnce ?? (await planAtOnce(state, change, options, routers));
     return withLoss({ ...plan, warnings: [`the default stages are not used: ${message}`, ...plan.warnings] });
   }
+}
+
+/** A rollout that is replaced no longer locks its entities, or reserves routers. */
+function withoutRollout({ policy }: RolloutState): Pick<RolloutState, 'policy' | 'unfinished'> {
+  const used = policy?.allowance.used.filter(({ forMs }) => forMs !== null) ?? [];
+  return { unfinished: null, policy: policy && { ...policy, allowance: { ...policy.allowance, used } } };
 }
 
 const unstageableCodes = ['check-failed', 'too-large', 'gate-closed', 'rollout-running'];

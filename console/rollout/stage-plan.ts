@@ -17,10 +17,24 @@ import { type RouterEffect, routerEffects } from '../../messaging/rollout/router
 import { countOf, withoutFinalAll } from '../../messaging/rollout/stage-sizes.js';
 import { routersById } from '../../messaging/rollout-policy/allowance.js';
 import { exposedTo, type RepeatedChange } from '../../messaging/rollout-policy/failed-changes.js';
-import { type PlannedWrite, type RolloutPlan, refuseLargePlan } from '../../messaging/schemas/stages.js';
+import {
+  type FailedChange,
+  type PlannedWrite,
+  type RolloutPlan,
+  refuseLargePlan,
+} from '../../messaging/schemas/stages.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
 import { nounOf, stopRemedy } from './refusal-text.js';
 import { type FleetChange, fleetOf, splitStages } from './split-stages.js';
+
+/** The stalled rollout whose place a change takes. */
+export interface Replacement {
+  readonly replaces: string;
+  /** The routers that have had the stalled change, and those of them that run its staged data. */
+  readonly reached: readonly string[];
+  readonly holders: readonly string[];
+  readonly failures: readonly FailedChange[];
+}
 
 export interface StageInput extends FleetChange {
   readonly steps: readonly Step[];
@@ -28,6 +42,7 @@ export interface StageInput extends FleetChange {
   readonly mayStop?: boolean;
   /** The routers that their own step leaves without any service. */
   readonly cutOff?: readonly string[];
+  readonly replacement?: Replacement;
   readonly repeated?: RepeatedChange | undefined;
 }
 
@@ -102,11 +117,12 @@ export function planStages(given: StageInput): StagePlan | null {
   const stopped = all.filter((id) => isInService(id) && effects.get(id)?.stops);
   if (!input.mayStop && stopped.filter(counts).length > firstStageSize(input, all.filter(counts)))
     throw tooManyStoppedError(stopped.filter(counts), input);
-  const stages = withLoserFirst(
+  const ordered = withLoserFirst(
     splitStages(chosen, candidates, input),
     losers.filter((id) => !effects.has(id)),
     cutOff,
   );
+  const stages = withFirst(new Set(input.replacement?.holders), ordered);
   const writes = assignStages(placed, stages);
   const plan = { stages, writes };
   refuseLargePlan(plan, withoutStages);
@@ -128,7 +144,7 @@ export function planStages(given: StageInput): StagePlan | null {
 /** Orders the routers by how much they can show as canaries, and by how little is lost if they fail. */
 function bestFirst(
   ids: readonly string[],
-  { after, routers, policy, spread = '', repeated }: StageInput,
+  { after, routers, policy, spread = '', repeated, replacement }: StageInput,
   effects: ReadonlyMap<string, RouterEffect>,
   sharedOf: (id: string) => string,
 ): readonly string[] {
@@ -142,8 +158,9 @@ function bestFirst(
     interleaved(preferred, (id) => ownValue(entities.get(id)?.tags ?? {}, spread) ?? ''),
     (id) => 2 * Number(isTroubled(appliedOf(id))) + Number(lacksHandler(id)),
   );
-  const exposed = exposedTo(repeated).filter((id) => ids.includes(id));
-  return [...new Set([...exposed, ...[0, 1, 2, 3].flatMap((rank) => interleaved(ranked.get(rank) ?? [], sharedOf))])];
+  const best = [0, 1, 2, 3].flatMap((rank) => interleaved(ranked.get(rank) ?? [], sharedOf));
+  const [exposed, reached] = [exposedTo(repeated).filter((id) => ids.includes(id)), new Set(replacement?.reached)];
+  return [...new Set([...exposed, ...best.filter((id) => reached.has(id)), ...best])];
 }
 
 /**
@@ -267,10 +284,14 @@ function chooseStages(
 /** A change that has failed begins on the routers that had it, whichever routers the first stage names. */
 function withExposedFirst(stages: string[][], candidates: readonly string[], { repeated }: StageInput): string[][] {
   const exposed = repeated?.failedOn.length ? exposedTo(repeated) : [];
-  const first = candidates.filter((id) => exposed.includes(id)).slice(0, stages[0]?.length);
-  return [first, ...stages.map((stage) => stage.filter((id) => !first.includes(id)))].filter(
-    ({ length }) => length > 0,
-  );
+  return withFirst(new Set(candidates.filter((id) => exposed.includes(id)).slice(0, stages[0]?.length)), stages);
+}
+
+/** Moves those of these routers that have a stage into a first stage of their own. */
+function withFirst(first: ReadonlySet<string>, stages: readonly (readonly string[])[]): string[][] {
+  const planned = new Set(stages.flat());
+  const later = stages.map((stage) => stage.filter((id) => !first.has(id)));
+  return [[...first].filter((id) => planned.has(id)), ...later].filter(({ length }) => length > 0);
 }
 
 /** The canaries of new config data say nothing about other routers that lose their services, so one of those goes first. */

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import type { ApiClient } from '../../messaging/api-client.js';
 import { gateRemedy, QuorateError } from '../../messaging/errors.js';
 import { newRequestId } from '../../messaging/identifiers.js';
+import type { ApiParams } from '../../messaging/schemas/api.js';
 import { isUnfinished, type RolloutView, type StagedRollout } from '../../messaging/schemas/stages.js';
 import type { NodeStatus } from '../../messaging/schemas/status.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
@@ -10,15 +11,15 @@ import { plural } from '../presentation/format.js';
 import type { DriveSettings } from './drive.js';
 import type { StagePlan } from './stage-plan.js';
 
-export interface UnfinishedRollout extends Required<Pick<RolloutView, 'details'>> {
+export interface UnfinishedRollout extends Required<Pick<RolloutView, 'details'>>, Pick<RolloutView, 'stalled'> {
   readonly rollout: StagedRollout;
 }
 
 /** Asks only a leader whose status shows a rollout, so this works with earlier releases and their credentials. */
 export async function unfinishedRollout(client: ApiClient, leader: NodeStatus): Promise<UnfinishedRollout | null> {
   if (leader.rollout === undefined) return null;
-  const { rollout, details } = await client.request('rollout.get', { details: true });
-  return rollout !== null && details !== undefined && isUnfinished(rollout) ? { rollout, details } : null;
+  const { rollout, details, stalled } = await client.request('rollout.get', { details: true });
+  return rollout !== null && details !== undefined && isUnfinished(rollout) ? { rollout, details, stalled } : null;
 }
 
 /** @throws QuorateError `gate-closed` */
@@ -44,7 +45,7 @@ export function startRollout(
   client: ApiClient,
   steps: readonly Step[],
   { plan }: StagePlan,
-  given: { readonly input: string; readonly bakeMs: number; readonly tolerate?: string; readonly retry?: boolean },
+  given: Pick<ApiParams<'rollout.start'>, 'input' | 'bakeMs' | 'tolerate' | 'retry' | 'replaces'>,
   requestId?: string,
 ): Promise<StagedRollout> {
   // The rollout is named after a shared config if it has one, because that is the change that the stages protect from.

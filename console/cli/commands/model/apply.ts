@@ -4,7 +4,7 @@ import { isUncertain, remedyOfCause } from '../../../../messaging/api/may-be-don
 import type { ApiClient, RequestOptions } from '../../../../messaging/api-client.js';
 import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
-import { usesConfigs } from '../../../../messaging/kinds/config.js';
+import { usesConfigs, withoutNext } from '../../../../messaging/kinds/config.js';
 import { entityKey, nameKey } from '../../../../messaging/model/entity-key.js';
 import { patchBetween } from '../../../../messaging/model/patch.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
@@ -21,6 +21,7 @@ import { clean } from '../../../presentation/text.js';
 import { lossText, lostServices } from '../../../rollout/lost-services.js';
 import { pendingEntities } from '../../../rollout/pending-entities.js';
 import { readRolloutState, type WritePlan } from '../../../rollout/plan-write.js';
+import { replacementNotice, replacing } from '../../../rollout/replace.js';
 import { unfinishedRollout } from '../../../rollout/start.js';
 import { clientSettings, dryRunSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
 import { choice, path, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
@@ -119,7 +120,8 @@ export const applyCommand = defineCommand({
       const { leader, unfinished } = state;
       const staging = stagingOf(given, state.policy);
       const continues = unfinished !== null && staging !== null && unfinished.rollout.input === prefixOf(input);
-      const view = await plan(context, held, manifests, {
+      const stable = { ...held, entities: unfinished?.stalled ? held.entities.map(withoutNext) : held.entities };
+      const view = await plan(context, stable, manifests, {
         ...given,
         overwrite: given.overwrite || continues || hasAborted,
       });
@@ -137,15 +139,18 @@ export const applyCommand = defineCommand({
         await abortForOverride(context, client, inTheWay);
         return apply({ client, connection }, true);
       }
-      const pending = pendingEntities(unfinished, held.entities, unchangedOf(view, manifests));
+      const change = { steps: writes, before: stable.entities, after, input: prefixOf(input) };
+      const replacement = unfinished && replacing(unfinished, change, held.entities, subjectsOf(view, manifests));
+      const pending = replacement ? [] : pendingEntities(unfinished, held.entities, unchangedOf(view, manifests));
       const refusal = contradiction(context, unfinished, pending);
       if (refusal !== null) throw refusal;
-      const change = { steps: writes, before: held.entities, after, input: prefixOf(input) };
-      const writePlan = await checkedPlan(context, state, change, {
-        staging,
+      const writePlan = await checkedPlan(context, state, replacement ?? change, {
+        // Only a rollout can replace another.
+        staging: replacement ? (staging ?? { sizes: [], bakeMs: 0, timeoutMs: given.waitTimeoutMs }) : staging,
         retry: given.retry,
         guardsServices: true,
       });
+      if (unfinished && replacement) out.warn(clean(replacementNotice(unfinished)));
       const { staged, stopping = [], lostServices: lost } = writePlan;
       // A rerun with stages has nothing to write, and must not succeed while routers reject what the files say.
       const waiting = staging !== null && writes.length === 0 ? { ...given, wait: true } : given;

@@ -61,7 +61,7 @@ export async function runStages(
   staged: StagedWrite,
   requestId?: string,
 ): Promise<CompletedRollout> {
-  const { steps, planned, input, bakeMs, tolerate, retry } = staged;
-  const rollout = await startRollout(client, steps, planned, { input, bakeMs, tolerate, retry }, requestId);
+  const { steps, planned, input, bakeMs, tolerate, retry, replaces } = staged;
+  const rollout = await startRollout(client, steps, planned, { input, bakeMs, tolerate, retry, replaces }, requestId);
   return followRollout(context, client, { rollout, stages: planned.plan.stages }, staged);
 }

@@ -1,7 +1,7 @@
 /** Real controllers and three router clients that share the config `web`. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type ConfigHandler, connectRouter, formatPosition } from '../../../../messaging/index.js';
+import { connectRouter, formatPosition } from '../../../../messaging/index.js';
 import { callQuorate } from '../../../support/cli.js';
 import { startCluster } from '../../../support/cluster.js';
 import { temporaryDirectory } from '../../../support/temporary-directory.js';
@@ -22,13 +22,17 @@ export const fleet = (port: number): string =>
     ...routersWith('configs: [web]'),
   );
 
-export async function startPolicyFleet(controllers: number, more: Pick<ConfigHandler, 'health'> = {}) {
+export async function startPolicyFleet(
+  controllers: number,
+  { health }: { readonly health?: (port: unknown, router: string) => boolean } = {},
+) {
   const cluster = await startCluster({ controllers });
   const { api } = cluster;
   const quorate = (line: string) =>
     callQuorate([...line.split(' '), '--nats', cluster.natsUrl, '--cluster', cluster.name], { timeoutMs: 90_000 });
   const override = `--i-understand ${cluster.name}`;
   const ports = new Map<string, unknown>();
+  const loaded: (readonly [router: string, port: unknown])[] = [];
   const routers = await Promise.all(
     ids.map(async (id) => {
       const router = await connectRouter({
@@ -37,7 +41,13 @@ export async function startPolicyFleet(controllers: number, more: Pick<ConfigHan
         id,
         dataDirectory: temporaryDirectory(id),
       });
-      router.onConfig('web.v1', { apply: (data) => void ports.set(id, data?.['port']), ...more });
+      router.onConfig('web.v1', {
+        apply(data) {
+          ports.set(id, data?.['port']);
+          loaded.push([id, data?.['port']]);
+        },
+        ...(health && { health: () => health(ports.get(id), id), healthIntervalMs: 200, probationMs: 0 }),
+      });
       await router.whenLive();
       return router;
     }),
@@ -49,5 +59,5 @@ export async function startPolicyFleet(controllers: number, more: Pick<ConfigHan
     await Promise.all(routers.map((router) => router.close()));
     await cluster.end();
   };
-  return { cluster, api, quorate, override, ports, routers, leader, lastChange, end };
+  return { cluster, api, quorate, override, ports, loaded, routers, leader, lastChange, end };
 }
