@@ -88,6 +88,8 @@ export const appliedSchema = z.object({
   drift: z.array(z.string().max(reasonCharactersMax)).max(driftReportedMax).optional(),
   /** With `drift`: the folders into which the agent copies edited files before it replaces them. */
   editsKeptIn: z.array(z.string().max(reasonCharactersMax)).max(driftReportedMax).optional(),
+  /** Only from an unhealthy agent: how many `retry` messages its process has finished with. */
+  retries: z.int().min(0).optional(),
 });
 export type Applied = z.infer<typeof appliedSchema>;
 

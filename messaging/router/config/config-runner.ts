@@ -48,6 +48,7 @@ export class ConfigRunner {
   #loading: Promise<void> | null = null;
   #cancelWait = (): void => {};
   #isRunning = false;
+  readonly #retries = { asked: 0, done: 0 };
 
   constructor(options: ConfigRunnerOptions) {
     this.#options = options;
@@ -90,6 +91,7 @@ export class ConfigRunner {
 
   retry(): void {
     for (const { guard } of this.#handled.values()) guard?.retry();
+    this.#retries.asked += 1;
     this.#wake();
   }
 
@@ -109,11 +111,13 @@ export class ConfigRunner {
     const editsKeptIn = shortened(drifted.flatMap(({ calls }) => calls.rendering?.editsFolder ?? []));
     const unchanged = all.flatMap(([, { calls }]) => calls.rendering?.unchanged ?? []);
     const notServing = all.flatMap(([types, { guard }]) => (guard?.hasLostConfig === true ? types : []));
+    const isAgent = all.some(([, { calls }]) => calls.rendering);
     return {
       ...merged,
       configTypes: [...this.#handled.keys()].flat(),
       // Any other program may read further configs with `config()`.
-      ...(all.some(([, { calls }]) => calls.rendering) && { ignoresOtherTypes: true }),
+      ...(isAgent && { ignoresOtherTypes: true }),
+      ...(isAgent && merged.health?.healthy === false && { retries: this.#retries.done }),
       ...(unchanged.length > 0 && { unchanged }),
       ...(drift.length > 0 && { drift }),
       ...(editsKeptIn.length > 0 && { editsKeptIn }),
@@ -203,6 +207,10 @@ export class ConfigRunner {
       }
     } while (nextAtMs <= clock.now());
     this.#isRunning = false;
+    if (this.#retries.done < this.#retries.asked) {
+      this.#retries.done = this.#retries.asked;
+      this.#options.onProgress();
+    }
     if (nextAtMs < Infinity) this.#cancelWait = clock.after(nextAtMs - clock.now(), () => this.#wake());
   }
 }

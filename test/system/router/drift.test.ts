@@ -83,16 +83,17 @@ test.serial('a router without its config is not serving, until it gets one or is
 
 const inTerminal = findTool('tmux') === undefined ? test.serial.skip : test.serial;
 
-inTerminal('a retry says where an edit is kept, and asks first in a terminal', async (t) => {
+inTerminal('a retry says where an edit is kept, and does not stop a script in a terminal', async (t) => {
   const file = await start(t, 'c');
   file.isEdited = true;
   await eventually(() => reasonOf('routers-drifted'), { what: 'drift' });
   const words = `routers retry --nats ${servers[0]} --cluster ${name}`.split(' ');
   const terminal = await startTerminal([process.execPath, `${checkoutRoot}/dist/packed/quorate.js`, ...words]);
-  await terminal.waitForText(/c will replace.*\/data\/edits.*Type/s);
-  await terminal.sendKeys('Enter');
-  t.not(await terminal.waitForExit(), 0);
-  t.true(file.isEdited);
+  await terminal.waitForText(/c will replace.*\/data\/edits/s);
+  t.is(await terminal.waitForExit(), 0);
+  t.false(file.isEdited);
+  file.isEdited = true;
+  await eventually(async () => (await quorate('routers --json')).stdout.includes('"drift"'), { what: 'new drift' });
   t.deepEqual(JSON.parse((await quorate('routers retry --json')).stdout), {
     applied: ['c'],
     edits: [{ router: 'c', files: ['/etc/site'], keptIn: ['/data/edits'] }],

@@ -19,14 +19,15 @@ import { clean } from '../../../presentation/text.js';
 import { pollReports } from '../../../rollout/poll-reports.js';
 import { clientSettings, yesSetting } from '../../config/common.js';
 import { formatDuration, text } from '../../config/setting.js';
-import { confirm, isOutdated } from '../../output/confirm.js';
 import { done } from '../auth/common.js';
-import { always, argument, type CommandContext, defineCommand, inTarget } from '../command.js';
+import { always, argument, defineCommand } from '../command.js';
 import { withSession } from '../session.js';
 import { waitDefaultMs, waitSettings } from './wait.js';
 
 /** Each attempt lists all routers. */
 const pauseMinMs = 250;
+/** How long to wait for an older agent, which does not report the end of its reload. */
+const unreportedReloadMs = 5_000;
 
 interface Outcome {
   readonly applied: string[];
@@ -43,7 +44,7 @@ export const routersRetryCommand = defineCommand({
   path: ['routers', 'retry'],
   summary: 'Ask routers to try a rejected change again, or to repair drift',
   description:
-    'A router does not keep retrying a config that has harmed it. Use this command after you have removed the cause. An agent also renders files again that were changed or deleted by hand, and keeps a copy of each edit; in a terminal, the command asks first. An unhealthy agent that you name reloads its program. The command waits for the outcome, and does not change the model.',
+    'A router does not keep retrying a config that has harmed it. Use this command after you have removed the cause. An agent also renders files again that were changed or deleted by hand, and keeps a copy of each edit. An unhealthy agent that you name reloads its program. The command waits for the outcome, and does not change the model.',
   changes: always,
   args: {
     id: argument({
@@ -62,13 +63,14 @@ export const routersRetryCommand = defineCommand({
     const { out, signal } = context;
     const timeoutMs = given.waitTimeoutMs ?? waitDefaultMs;
     return withSession(context, given, async ({ client }) => {
-      const before = await confirmedRouters(context, client, given);
+      const before = routersToRetry(await allRouters(client), given.id);
+      for (const line of editLines(before)) out.warn(line);
       await ask(client, before);
       const outcome = await out.during(
         'Waiting for the routers',
         pollReports<Outcome>(
           async (elapsedMs) => {
-            const result = outcomeOf(before, await allRouters(client));
+            const result = outcomeOf(before, await allRouters(client), elapsedMs());
             const dueInMs = timeoutMs - elapsedMs();
             return result.pending.length + result.reloading.length === 0 || dueInMs <= 0 ? { result } : { dueInMs };
           },
@@ -91,24 +93,6 @@ export const routersRetryCommand = defineCommand({
     });
   },
 });
-
-/** Returns the routers to ask, after showing the edits that they will replace. Scripts need no confirmation. */
-async function confirmedRouters(
-  context: CommandContext,
-  client: ApiClient,
-  given: { readonly id: string | undefined; readonly cluster: string; readonly yes: boolean },
-): Promise<readonly RouterView[]> {
-  const { out, signal } = context;
-  const read = async () => routersToRetry(await allRouters(client), given.id);
-  const routers = await read();
-  const shown = editLines(routers);
-  for (const line of shown) out.warn(line);
-  const yes = given.yes || !out.canAsk || shown.length === 0;
-  const purpose = `replace these files${inTarget(context)}`;
-  await confirm(out, { action: 'retry', word: given.id ?? given.cluster, purpose, yes, signal });
-  const compare = async () => editLines(await read()).filter((line) => !shown.includes(line));
-  return (await isOutdated(out, yes, compare)) ? confirmedRouters(context, client, given) : routers;
-}
 
 function editsOf(routers: readonly RouterView[]) {
   return routers
@@ -139,7 +123,7 @@ async function ask(client: ApiClient, routers: readonly RouterView[]): Promise<v
 }
 
 /** A router keeps a rejection in its report during the attempt, and then removes it or counts the attempt. */
-function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[]): Outcome {
+function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[], elapsedMs: number): Outcome {
   const reports = new Map(routers.filter(({ online }) => online).map(({ id, applied }) => [id, applied]));
   const outcome: Outcome = { applied: [], rejected: [], pending: [], drifted: [], reloading: [], unhealthy: [] };
   for (const { id: router, applied: before } of asked) {
@@ -151,7 +135,11 @@ function outcomeOf(asked: readonly RouterView[], routers: readonly RouterView[])
     if ((report ?? before)?.health?.healthy === false)
       outcome.unhealthy.push({ router, reason: healthReasonOf(report ?? before) });
     if (again !== undefined) outcome.rejected.push({ router, reason: again.reason, reverted: again.reverted });
-    else if (!needsRetry(before) && report?.health?.healthy !== true) outcome.reloading.push(router);
+    else if (!needsRetry(before) && report?.health?.healthy !== true) {
+      const isDone =
+        before?.retries === undefined ? elapsedMs >= unreportedReloadMs : report?.retries !== before.retries;
+      if (!isDone) outcome.reloading.push(router);
+    }
     // A process that has just started reports no rejections until it has handled its model.
     else if (report?.position != null && !needsRetry(report)) outcome.applied.push(router);
     else {
