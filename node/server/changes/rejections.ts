@@ -4,6 +4,7 @@
  */
 
 import { revertIdPrefix } from '../../../messaging/identifiers.js';
+import { nextOfConfig } from '../../../messaging/kinds/config.js';
 import { entityKey } from '../../../messaging/model/entity-key.js';
 import { isSamePosition } from '../../../messaging/position.js';
 import {
@@ -39,13 +40,29 @@ export async function listRejections(
   const all = reporting.flatMap(
     ({ id, applied }) => applied?.rejected.map((rejection) => ({ router: id, rejection })) ?? [],
   );
-  const groups = [...Map.groupBy(all, ({ rejection }) => entityKey(rejection)).values()];
+  const proven = new Set(largestGroups(all).flatMap((group) => (isProven(model, group, reporting) ? group : [])));
+  const byRouter = Map.groupBy(
+    all.filter((each) => !proven.has(each)),
+    ({ router }) => router,
+  );
+  // An agent that renders several configs together rejects all that have changed, for one reason.
+  const otherSuspects = ({ router, rejection }: Rejecting): readonly Rejection[] =>
+    (byRouter.get(router) ?? [])
+      .map((each) => each.rejection)
+      .filter((other) => other !== rejection && other.kind === 'config' && other.reason === rejection.reason);
+  const isFirstSuspect = (each: Rejecting): boolean =>
+    otherSuspects(each).every(({ position }) => (position?.index ?? 0) >= (each.rejection.position?.index ?? 0));
+  const groups = largestGroups(all.filter((each) => !proven.has(each) || otherSuspects(each).length === 0));
   const entities: Rejections['entities'] = [];
-  for (const group of groups.sort((a, b) => b.length - a.length).slice(0, rolloutListedMax)) {
+  for (const group of groups) {
     const first = group.find(({ rejection }) => rejection.final === true) ?? group[0];
     if (first === undefined) continue;
     const last = await lastChange(first.rejection);
-    const isSafe = last !== undefined && isCause(model, last.row, group, reporting) && isHarmless(model, last.row);
+    const isSafe =
+      last !== undefined &&
+      group.some(isFirstSuspect) &&
+      isCause(model, last.row, group, reporting) &&
+      isHarmless(model, last.row);
     const undo = isSafe ? undoOf(model, last) : undefined;
     const change = undo?.only === false ? undo.change : null;
     const { router, rejection } = first;
@@ -53,6 +70,11 @@ export async function listRejections(
     entities.push({ ...described(model, rejection), ...final, routers: group.length, router, change, undo });
   }
   return { routers: new Set(all.map(({ router }) => router)).size, entities };
+}
+
+function largestGroups(all: readonly Rejecting[]): readonly (readonly Rejecting[])[] {
+  const groups = [...Map.groupBy(all, ({ rejection }) => entityKey(rejection)).values()];
+  return groups.sort((a, b) => b.length - a.length).slice(0, rolloutListedMax);
 }
 
 export function described(model: Pick<ModelStore, 'get'>, { kind, id, reason, reverted, unverified }: Rejection) {
@@ -94,10 +116,26 @@ function isCause(
   // The routers started with the entity, or were given it later, so its last change may be old and unrelated. The
   // update of a config counts as the cause only if no router has accepted it.
   if (entity.kind !== 'config' || type !== 'updated' || current.length === 0) return false;
+  return !isAccepted(model, entity, group, reporting);
+}
+
+/** Whether the rejected entity is a config whose data other routers run. Those outside a stage run its old data. */
+function isProven(model: ModelStore, group: readonly Rejecting[], reporting: readonly Progress[]): boolean {
+  const { kind, id = '' } = group[0]?.rejection ?? {};
+  const config = kind === 'config' ? model.get(kind, id) : undefined;
+  return config != null && nextOfConfig(config) === undefined && isAccepted(model, config, group, reporting);
+}
+
+function isAccepted(
+  model: ModelStore,
+  entity: ChangeRow['entity'],
+  group: readonly Rejecting[],
+  reporting: readonly Progress[],
+): boolean {
   const rejecting = new Set(group.map(({ router }) => router));
   const accepting = new Set(reporting.map(({ id }) => id).filter((id) => !rejecting.has(id)));
   const users = model.referrers(entity.kind, entity.id, serviceLimits.routersMax);
-  return !users.some(({ kind, id }) => (kind === 'router' ? accepting.has(id) : accepting.size > 0));
+  return users.some(({ kind, id }) => (kind === 'router' ? accepting.has(id) : accepting.size > 0));
 }
 
 function isHarmless(model: ModelStore, row: ChangeRow): boolean {

@@ -13,7 +13,7 @@ import type { Progress } from '../../../node/server/routers/index.js';
 import { Model, stamp } from '../../core/model/support.js';
 import { routerEvent } from '../../ui/console/fixtures.js';
 
-const upgraded: Command = {
+const upgraded: Extract<Command, { type: 'member.describe' }> = {
   type: 'member.describe',
   member: { id: 'a', name: 'a', version: 'test', protocol: { min: 1, max: 3 }, addresses: [], addedAt: 1 },
 };
@@ -336,4 +336,30 @@ test('no remedy suggests the undo of an automatic revert', async (t) => {
     const { entities } = await listRejections(model.store, [router], (each) => lastChangeOf(model.store, each));
     t.is(entities[0]?.undo !== undefined, requestId === 'by-an-operator', requestId);
   }
+});
+
+test('a config is not blamed for the bad one that an agent renders with it', async (t) => {
+  const model = new Model();
+  model.apply(
+    { ...upgraded, member: { ...upgraded.member, protocol: { min: 1, max: 6 } } },
+    { type: 'gate.raise', gate: 'typed-config', version: 6, at: 5 },
+  );
+  model.create('configType', 'app', { schema: {} });
+  for (const id of ['web', 'site']) model.create('config', id, { type: 'app', data: {} });
+  model.create('router', 'edge-1', { configs: ['web'] });
+  const [site, web] = ['site', 'web'].map((id) => {
+    model.update('config', id, { spec: { data: { port: 1 } } });
+    return { kind: 'config', id, version: 2, reason: 'unusable', position: model.store.meta()?.position };
+  });
+  const blamed = async (rejected: readonly unknown[], others: readonly string[]) => {
+    const routers = [['edge-4', rejected], ...others.map((id) => [id, []])].map(
+      ([id, rejected]) => ({ id, presence: 'online', applied: { position: null, rejected } }) as Progress,
+    );
+    const { entities } = await listRejections(model.store, routers, (each) => lastChangeOf(model.store, each));
+    return entities.map(({ id, undo }) => (undo === undefined ? id : `undo ${id}`));
+  };
+  t.deepEqual(await blamed([web, site], ['edge-1']), ['undo site']);
+  t.deepEqual(await blamed([web, site], []), ['web', 'undo site']);
+  t.deepEqual(await blamed([web], ['edge-1']), ['undo web']);
+  t.deepEqual(await blamed([{ ...web, reason: 'another' }, site], ['edge-1']), ['undo web', 'undo site']);
 });
