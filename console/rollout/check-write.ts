@@ -6,12 +6,13 @@ import { ModelGraph } from '../../messaging/model/graph.js';
 import { checkVersion } from '../../messaging/model/rules.js';
 import { withClusterName } from '../../messaging/rollout-policy/override-remedy.js';
 import type { PendingWrite } from '../../messaging/rollout-policy/pending-writes.js';
+import type { ApiResult } from '../../messaging/schemas/api.js';
 import type { Entity, EntityPatch } from '../../messaging/schemas/model.js';
 import { type Draft, entityRules } from '../model-files/cluster/entity-rules.js';
 import { readModel } from '../model-files/cluster/read-model.js';
 import { TrialModel } from '../model-files/cluster/trial-model.js';
 import { byText } from '../presentation/format.js';
-import { type Edit, stepsOfEdits, stepsOfUndo } from './edit-plan.js';
+import { changeOfWrites, type Edit, stepsOfEdits, stepsOfUndo } from './edit-plan.js';
 import { planWrite, readRolloutState, type StagedWrite, type Staging } from './plan-write.js';
 
 type Versioned = Pick<Entity, 'kind' | 'id' | 'version'>;
@@ -71,8 +72,18 @@ function tryChange(
   return { before, after: null };
 }
 
+export type CheckedUndo = ApiResult<'model.plan-undo'> & Pick<Reach, 'warnings'>;
+
+/** Adds the warnings about an undo without stages. The leader has already said whether its policy allows that. */
+export async function checkUndo(client: ApiClient, plan: CheckedUndo): Promise<CheckedUndo> {
+  if (!plan.mayRun || plan.writes === undefined) return plan;
+  const state = { ...(await readRolloutState(client)), policy: null };
+  return { ...plan, warnings: (await planWrite(state, await changeOfWrites(state, plan.writes))).warnings };
+}
+
 export type StagedEdit = Edit | { readonly undo: readonly PendingWrite[] };
 
+/** An edit of a config with its stages, ready to be rolled out. */
 export interface PreparedEdit extends Pick<StagedWrite, 'steps' | 'planned' | 'input' | 'bakeMs' | 'tolerate'> {
   readonly warnings?: readonly string[];
 }

@@ -2,13 +2,15 @@
  * Plans a write of the model, for every command and for the console: whether it has stages, whether the policy or an
  * unfinished rollout forbids it, and what the operator must be warned of. It changes nothing, and prints nothing.
  */
+
 import type { ApiClient } from '../../messaging/api-client.js';
 import { type QuorateError, toQuorateError } from '../../messaging/errors.js';
 import { configIdsOf } from '../../messaging/kinds/config.js';
 import { entityKey } from '../../messaging/model/entity-key.js';
 import { namesText } from '../../messaging/rollout/reports.js';
+import { routerEffects } from '../../messaging/rollout/router-effects.js';
 import type { StageSize } from '../../messaging/rollout/stage-sizes.js';
-import { isWellIn } from '../../messaging/rollout-policy/admission.js';
+import { idsOf, isWellIn } from '../../messaging/rollout-policy/admission.js';
 import { limitedRouters, routersById } from '../../messaging/rollout-policy/allowance.js';
 import { repeatedChange, repetitionRefusal, skippedRouters } from '../../messaging/rollout-policy/failed-changes.js';
 import type { CurrentPolicy } from '../../messaging/schemas/rollout-policy.js';
@@ -194,16 +196,24 @@ async function planAtOnce(
   const limit = policy?.allowance.limit ?? Infinity;
   const firsts = configuredRouters(after);
   for (const id of configuredRouters(before)) firsts.delete(id);
-  if (limitedRouters(before, after).length < (policy === null ? 2 : 1) && firsts.size <= limit) return { warnings: [] };
+  const limited = limitedRouters(before, after);
+  if (limited.length === 0 && firsts.size === 0) return { warnings: [] };
+  // A leader that is still finding out which routers are online delays only a write that depends on the answer.
+  const isDecisive = policy === null ? limited.length > 1 : limited.length > 0 || firsts.size > limit;
+  if (!isDecisive && (await client.request('routers.list', { limit: 1 })).provisional) return { warnings: [] };
   const routers = known ?? (await settledRouters(client));
   const impact = impactOf({ before, after, policy, routers });
   const refusal = policy && atOnceRefusal(impact, { after, policy, routers, args, cluster: leader.cluster });
   if (refusal) return { refusal, warnings: [] };
   const stopping = impact.stopped.length < 2 ? [] : impact.stopped;
   const running = routers.flatMap((view) => (firsts.has(view.id) && mayServeByHand(view) ? view.id : []));
+  const effects = routerEffects(before, after);
+  const given = routers.filter(({ id }) => effects.get(id)?.changedTypes.length);
+  const away = given.some(({ online }) => online) ? [] : idsOf(given);
   const stops = `this STOPS ${stopping.length} ${nounOf(stopping, routers)}s`;
   const gives = `this gives ${running.length} running routers`;
   const warnings = [
+    ...naming(away, (names) => `no online router gets the new data; it waits, untried, for the return of ${names}`),
     ...naming(stopping, (names) => `${stops} (${names}): they are disabled, deleted or left without a config`),
     ...naming(
       running.length > limit ? running : [],

@@ -4,6 +4,7 @@ import { QuorateError } from '../../messaging/errors.js';
 import { namesText } from '../../messaging/rollout/reports.js';
 import { routersById } from '../../messaging/rollout-policy/allowance.js';
 import type { StagedRollout } from '../../messaging/schemas/stages.js';
+import type { NodeStatus } from '../../messaging/schemas/status.js';
 import { formatDuration, plural } from '../../messaging/util/words.js';
 import type { Step } from '../model-files/apply/apply-plan.js';
 import { type FleetChange, fleetOf } from './split-stages.js';
@@ -38,4 +39,9 @@ export function conflictError({ title, startedBy }: StagedRollout, step?: Step):
     remedy:
       'Nothing was changed. See `quorate rollout status`. Wait for that rollout, or end it with `quorate rollout resume`, `promote` or `abort`. In an emergency, `--i-understand CLUSTER` aborts it and makes this change.',
   });
+}
+
+/** Ends the advice to repeat a change that has failed or was aborted. */
+export function withRetryFlag({ rolloutPolicy }: Pick<NodeStatus, 'rolloutPolicy'>): string {
+  return rolloutPolicy?.retry === 'manual' ? ' with `--retry-failed`' : '';
 }

@@ -14,7 +14,7 @@ import {
 import { glyphs } from '../../presentation/tones.js';
 import { mayOverwrite, mayTypeUndo, undoConfirmation } from '../state/actions/undo.js';
 import type { UndoOverlay } from '../state/overlays.js';
-import { changeOfField, overrideLines } from './change.js';
+import { changeOfField, overrideLines, warningLines } from './change.js';
 import { confirmationSpans, type Target } from './components/confirmation.js';
 import { Dialog } from './components/dialog.js';
 import { headingSpans, waitingSpan } from './components/heading.js';
@@ -91,6 +91,7 @@ function undoLines(viewport: Viewport, dialog: UndoOverlay): readonly Spans[] {
             tone: phase.plan.mayRun ? 'dim' : 'bad',
           },
         ]),
+        ...warningLines(phase.plan.warnings, width),
         ...(phase.plan.exceedsPolicy
           ? overrideLines('the rollout policy forbids this undo without stages', width)
           : []),

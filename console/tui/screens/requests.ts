@@ -1,4 +1,5 @@
 /** Sends the console's requests to the controllers. */
+
 import type { ApiClient } from '../../../messaging/api-client.js';
 import { toQuorateError } from '../../../messaging/errors.js';
 import { planChanged } from '../../../messaging/operations/confirmed-plan.js';
@@ -6,6 +7,7 @@ import type { Beginning } from '../../../messaging/schemas/operations.js';
 import { begin, planBeginning } from '../../admin/leaderless.js';
 import { recheckForOlderLeader, undoDifferences } from '../../admin/recheck.js';
 import { aimed, aimedText } from '../../presentation/aimed-commands.js';
+import { checkUndo } from '../../rollout/check-write.js';
 import type { Answer, Effect, Outcome, Request } from '../state/messages.js';
 
 type RequestEffect = Extract<Effect, { type: 'request' }>;
@@ -46,6 +48,8 @@ async function send({ request, timeoutMs, isRetry }: RequestEffect, client: ApiC
     if (isFirst) await recheckForOlderLeader(client, params, timeoutMs);
     return client.request(request.verb, params, options);
   }
+  if (request.verb === 'model.plan-undo')
+    return checkUndo(client, await client.request(request.verb, { ...request.params, writes: true }, options));
   if (isFirst) await recheck(request, timeoutMs, client);
   return client.request(request.verb, request.params, options);
 }

@@ -133,7 +133,6 @@ export interface MousePress {
   readonly row: number;
 }
 
-/** An edit of a config with its stages, ready to be rolled out. */
 export type Message =
   | { readonly type: 'uploading'; readonly number: number; readonly sentBytes: number; readonly sizeBytes: number }
   | {

@@ -8,7 +8,7 @@ import type { OperationParameters } from '../../../messaging/schemas/operations.
 import type { StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { Conflict } from '../../model-files/apply/merge-edit.js';
 import type { EntityDocument } from '../../model-files/formats/entity-document.js';
-import type { PreparedEdit, Reach } from '../../rollout/check-write.js';
+import type { CheckedUndo, PreparedEdit, Reach } from '../../rollout/check-write.js';
 import type { TextInput } from './input/text-input.js';
 import type {} from './messages.js';
 
@@ -164,7 +164,7 @@ export interface UndoOverlay {
 
 export type UndoPhase =
   | { readonly step: 'planning'; readonly since: number }
-  | { readonly step: 'planned'; readonly plan: ApiResult<'model.plan-undo'> }
+  | { readonly step: 'planned'; readonly plan: CheckedUndo }
   | ({ readonly step: 'undoing'; readonly plan: ApiResult<'model.plan-undo'> } & SentRequest)
   /** `retry` is set if the change may have been undone. A repeated request with its id undoes the change only once. */
   | {

@@ -69,7 +69,6 @@ test('an undo that exceeds the policy leads to its stages', (t) => {
   const [asking, [effect]] = beginUndo(under(policy), 'r9@1', false);
   if (effect?.type !== 'request' || effect.request.verb !== 'model.plan-undo') return t.fail('no plan is asked for');
   const { request } = effect;
-  t.true(request.params.writes);
   const position = { timeline: { id: 'one', epoch: 1 }, indexType: 'raft', index: 9 } as const;
   const change = {
     position,

@@ -125,3 +125,11 @@ test('a config that is in use is suspect only on the router that failed with it'
     [['a'], undefined],
   );
 });
+
+test('without a policy, only online routers limit how many a rollout stops', (t) => {
+  const disabled = [...'def'].map((id) => entity('router', id, { configs: ['web'], disabled: true }));
+  t.truthy(stagesOf([web, ...disabled], { offline: 'def', policy: null }));
+  t.is(stagesOf(disabled, { offline: 'def', policy: null }), undefined);
+  t.throws(() => stagesOf([web, ...disabled], { policy: null }), { code: 'check-failed' });
+  t.throws(() => stagesOf([web, ...disabled], { offline: 'def' }), { code: 'check-failed' });
+});

@@ -136,7 +136,7 @@ export const applyCommand = defineCommand({
         const yes = given.yes || steps.every(({ type }) => type !== 'deleted');
         if (!yes) showOnly(context, view, ` ${abortNotice(inTheWay)}`);
         await confirm(out, { action: 'apply', word: given.cluster, purpose: 'abort the rollout', yes, signal });
-        await abortForOverride(context, client, inTheWay);
+        await abortForOverride(context, state, inTheWay);
         return apply({ client, connection }, true);
       }
       const change = { steps: writes, before: stable.entities, after, input: prefixOf(input) };

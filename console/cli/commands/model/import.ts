@@ -29,7 +29,6 @@ import { type ImportOutcome, runImport } from '../../../model-files/import/run-i
 import type { SavedModel } from '../../../model-files/import/saved-order.js';
 import { countsInWords, formatCount, formatDuration, plural } from '../../../presentation/format.js';
 import { clean } from '../../../presentation/text.js';
-import { creationOf } from '../../../rollout/edit-plan.js';
 import { pendingEntities } from '../../../rollout/pending-entities.js';
 import { unfinishedRollout } from '../../../rollout/start.js';
 import { clientSettings, dryRunSetting, setting, understoodSetting, yesSetting } from '../../config/common.js';
@@ -40,7 +39,7 @@ import { ProgressLine } from '../../output/progress.js';
 import { always, argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
 import { nameOfGiven, readGiven } from '../given-file.js';
 import { contradiction } from '../rollout/contradiction.js';
-import { checkedWrites } from '../rollout/plan.js';
+import { checkedCreations } from '../rollout/plan.js';
 import { prepareWait, type WaitSettings, waitForRouters, waitSettings } from '../routers/wait.js';
 import { withSession } from '../session.js';
 import { kinds } from './model.js';
@@ -106,7 +105,7 @@ export const importCommand = defineCommand({
         (source.entitiesSha256 === null || plan.kinds.length === 0 ? null : closedGate('model-import', leader)) ??
         (plan.usesConfigs ? closedGate('typed-config', leader) : null);
       await warnOfRollout(context, client, leader, source);
-      await checkedWrites(context, client, session, Array.from(entitiesByKind(source).get('router') ?? [], creationOf));
+      await checkedCreations(context, client, session, entitiesByKind(source).get('router') ?? []);
       await prepareWait(client, given);
       if (given.dryRun) {
         const inScript = widensAccess ? [`  To skip the question: ${namedInScript(withoutPostureChecks)}`] : [];

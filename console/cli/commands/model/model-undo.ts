@@ -1,6 +1,5 @@
 /** `quorate model undo`: reverts a change of the model. */
 
-import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { newRequestId } from '../../../../messaging/identifiers.js';
 import { formatPosition } from '../../../../messaging/position.js';
@@ -18,12 +17,12 @@ import {
   undoWarnings,
 } from '../../../presentation/past-changes.js';
 import { stepsOfUndo } from '../../../rollout/edit-plan.js';
-import { readRolloutState, type WritePlan } from '../../../rollout/plan-write.js';
+import { type RolloutState, readRolloutState, type WritePlan } from '../../../rollout/plan-write.js';
 import { clientSettings, dryRunSetting, requestIdSetting, switchSetting, yesSetting } from '../../config/common.js';
 import { text } from '../../config/setting.js';
 import { confirm, isOutdated } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, followUp, inTarget } from '../command.js';
-import { abortForOverride, abortNotice, overriddenRollout, rolloutInTheWay } from '../rollout/override.js';
+import { abortForOverride, abortNotice, rolloutInTheWay } from '../rollout/override.js';
 import { checkedPlan, checkedWrites, planJson, runStages, stageLines } from '../rollout/plan.js';
 import { printCompleted } from '../rollout/rollout.js';
 import { type StageFlags, stageSettings, stagingOf } from '../rollout/stages.js';
@@ -79,12 +78,13 @@ export const modelUndoCommand = defineCommand({
       const first = await ask(0);
       const through = overwrite ? first.position.index : 0;
       const { writes, ...asked } = first.mayRun || !overwrite ? first : await ask(through);
-      const unfinished = hasAborted ? null : await overriddenRollout(client, given);
+      const state = await readRolloutState(client, given);
+      const unfinished = state.isOverride && !hasAborted ? state.unfinished : null;
       const inTheWay = asked.obstacles.some(isRolloutLock)
         ? unfinished?.rollout
         : rolloutInTheWay(unfinished, given, asked.steps);
       const plan = inTheWay ? withoutRolloutLocks(asked) : asked;
-      const writePlan = plan.mayRun && !inTheWay ? await planUndo(context, client, given, writes) : { warnings: [] };
+      const writePlan = plan.mayRun && !inTheWay ? await planUndo(context, state, given, writes) : { warnings: [] };
       const { staged, stopping, lostServices } = writePlan;
       const lines = [...planLines(context, plan), ...stageLines(writePlan)];
       if (inTheWay && plan.mayRun) lines.push(abortNotice(inTheWay));
@@ -108,7 +108,7 @@ export const modelUndoCommand = defineCommand({
         });
       const compare = async () => undoDifferences(asked, await ask(through));
       if (await isOutdated(out, yes || hasAborted, compare)) return undo({ client, connection });
-      if (inTheWay) return abortForOverride(context, client, inTheWay).then(() => undo({ client, connection }, true));
+      if (inTheWay) return abortForOverride(context, state, inTheWay).then(() => undo({ client, connection }, true));
       if (staged !== undefined) {
         const { counts, failedBefore } = plan;
         printCompleted(context, await runStages(context, client, staged), { counts, failedBefore, lostServices });
@@ -143,19 +143,18 @@ export const modelUndoCommand = defineCommand({
  */
 async function planUndo(
   context: CommandContext,
-  client: ApiClient,
+  state: RolloutState,
   given: StageFlags,
   writes: ApiResult<'model.plan-undo'>['writes'],
 ): Promise<WritePlan> {
-  const state = await readRolloutState(client, given);
   const isLimited = writes?.some(({ kind }) => kind === 'config' || kind === 'router');
   const staging = stagingOf({ ...given, defaultStages: undefined }, isLimited ? state.policy : null);
-  if (staging === null) return checkedWrites(context, client, given, writes ?? []);
+  if (staging === null) return checkedWrites(context, state, given, writes ?? []);
   if (writes === undefined)
     throw new QuorateError('check-failed', 'this undo is too large for a rollout, or the leader is too old', {
       remedy: 'Nothing was changed. Roll out the earlier files with `quorate apply`, in parts if necessary.',
     });
-  return checkedPlan(context, state, await stepsOfUndo(client, writes, context.signal), {
+  return checkedPlan(context, state, await stepsOfUndo(state.client, writes, context.signal), {
     staging,
     retry: given.retry,
   });

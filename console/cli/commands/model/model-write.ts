@@ -18,14 +18,14 @@ import {
 } from '../../../model-files/formats/entity-document.js';
 import { withoutKeyTags, withoutSetTag } from '../../../model-files/formats/key-tags.js';
 import { clean } from '../../../presentation/text.js';
-import { creationOf, type Edit } from '../../../rollout/edit-plan.js';
+import type { Edit } from '../../../rollout/edit-plan.js';
 import { readRolloutState, type WritePlan } from '../../../rollout/plan-write.js';
 import { clientSettings, fileSetting, requestIdSetting, setting, yesSetting } from '../../config/common.js';
 import { anyText, integer, repeated, type SettingTable, type SettingValues, text } from '../../config/setting.js';
 import { confirm, isOutdated } from '../../output/confirm.js';
 import { always, argument, type CommandContext, defineCommand, inTarget, usageError } from '../command.js';
 import { abortForEdits, abortForOverride, abortNotice, rolloutBlockingDeletion } from '../rollout/override.js';
-import { checkedWrites } from '../rollout/plan.js';
+import { checkedCreations, checkedWrites } from '../rollout/plan.js';
 import { rollOutEdits, stagingOfEdits } from '../rollout/staged-edits.js';
 import { overrideSetting, stageSettings } from '../rollout/stages.js';
 import { prepareWait, type WaitSettings, waitForRouters, waitSettings } from '../routers/wait.js';
@@ -122,7 +122,7 @@ export const modelCreateCommand = defineCommand({
         const checking = precheckCreates(drafts, precheckOptions(context, client, given, documents));
         await context.out.during('Checking the file', checking);
       }
-      const plan = await checkedWrites(context, client, given, drafts.map(creationOf));
+      const plan = await checkedCreations(context, client, given, drafts);
       const report = await reporter(context, client, given, drafts.length, plan);
       for (const [place, draft] of drafts.entries()) {
         context.signal.throwIfAborted();
@@ -193,7 +193,7 @@ export const modelUpdateCommand = defineCommand({
           setsWithinData(given.sets),
         );
       const readEdits = () => Promise.all(updates.map(editAt));
-      if (await abortForEdits(context, client, given, readEdits)) {
+      if (await abortForEdits(context, state, given, readEdits)) {
         updates = updates.map((update) => ({ ...update, version: undefined }));
         state = { ...state, unfinished: null };
       }
@@ -206,7 +206,7 @@ export const modelUpdateCommand = defineCommand({
         tried ??
         (await checkedWrites(
           context,
-          client,
+          state,
           given,
           writes.map((each) => ({ ...each, type: 'updated' })),
         ));
@@ -270,14 +270,15 @@ export const modelEditCommand = defineSessionCommand({
     await warnOfUnquoted(context.out, client, document.unquoted, document.spec ?? {});
     const patch = patchOf(entity, document);
     const { kind, id } = entity;
-    const hasAborted = await abortForEdits(context, client, given, async () => [{ ...entity, patch }]);
+    const found = await readRolloutState(client, given);
+    const hasAborted = await abortForEdits(context, found, given, async () => [{ ...entity, patch }]);
     const version = hasAborted ? undefined : entity.version;
-    const state = await readRolloutState(client, given);
+    const state = hasAborted ? { ...found, unfinished: null } : found;
     const staging = stagingOfEdits(given, [given], state.policy);
     const tried =
       staging && (await rollOutEdits(context, state, [{ kind, id, version, patch }], staging, { retry: given.retry }));
     if (tried === 'done') return;
-    const plan = tried ?? (await checkedWrites(context, client, given, [{ type: 'updated', kind, id, patch }]));
+    const plan = tried ?? (await checkedWrites(context, state, given, [{ type: 'updated', kind, id, patch }]));
     const report = await reporter(context, client, given, 1, plan);
     await report('updated', await client.request('model.update', { kind, id, version, patch }));
   },
@@ -310,10 +311,11 @@ export const modelDeleteCommand = defineCommand({
         'Asking the leader',
         entityToChange(client, kind, ref, { requestId }),
       );
-      const plan = await checkedWrites(context, client, given, [{ type: 'deleted', kind, id: entity.id, patch: {} }]);
+      const state = await readRolloutState(client, given);
+      const plan = await checkedWrites(context, state, {}, [{ type: 'deleted', kind, id: entity.id, patch: {} }]);
       const report = await reporter(context, client, given, 1, plan);
       const isExpected = (given.version ?? entity.version) === entity.version;
-      const inTheWay = isExpected ? await rolloutBlockingDeletion(context, client, given, entity) : null;
+      const inTheWay = isExpected ? await rolloutBlockingDeletion(context, state, given, entity) : null;
       if (inTheWay !== null) context.out.note(abortNotice(inTheWay));
       if (!given.yes) await refuseReadOnly(connection, given);
       await confirm(context.out, {
@@ -332,7 +334,7 @@ export const modelDeleteCommand = defineCommand({
       if (await isOutdated(context.out, given.yes, compare)) return attempt({ client, connection });
       // Delete only the version that the operator confirmed, not a newer one.
       const version = given.version ?? (given.yes ? undefined : entity.version);
-      if (inTheWay !== null) await abortForOverride(context, client, inTheWay);
+      if (inTheWay !== null) await abortForOverride(context, state, inTheWay);
       const deleted = client.request('model.delete', { kind, id: entity.id, version: inTheWay ? undefined : version });
       await report('deleted', await context.out.during('Deleting', deleted));
     };

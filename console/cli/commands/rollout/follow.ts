@@ -18,6 +18,7 @@ import {
 import { clean } from '../../../presentation/text.js';
 import { type DriveEvent, type DriveSettings, driveRollout, stageTimeoutDefaultMs } from '../../../rollout/drive.js';
 import { followWrite } from '../../../rollout/follow-write.js';
+import { withRetryFlag } from '../../../rollout/refusal-text.js';
 import { requireStages } from '../../../rollout/start.js';
 import { type CommandContext, followUp } from '../command.js';
 import { takeBack } from '../model/take-back.js';
@@ -107,9 +108,10 @@ export async function followRollout(
   const restored = await followUndo(context, client, ended, stages);
   const hadNoHealthyCanary =
     ended.reason !== undefined && ended.stage === 1 && stages[0]?.every((id) => ended.unhealthy?.includes(id));
+  const flag = await client.request('status.get', {}, { node: 'leader' }).then(withRetryFlag, () => '');
   const advice = hadNoHealthyCanary
-    ? 'Correct the change. If these routers have a fault of their own, begin `--stages` with the name of another (`@ID`).'
-    : 'Remove the cause, and make the change again.';
+    ? `Correct the change. If these routers have a fault of their own, repeat it${flag}, and begin \`--stages\` with the name of another (\`@ID\`).`
+    : `Remove the cause, and make the change again${flag}.`;
   throw new QuorateError('rollout-failed', `the rollout was stopped and ${undoneText(ended)}; ${sparedText(ended)}`, {
     remedy: `${restored.text} ${advice}`,
     details: { rollout: ended, restored: restored.routers },

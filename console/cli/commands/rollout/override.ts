@@ -2,7 +2,7 @@
  * A command with `--i-understand` aborts a rollout that is in its way. Writing past the rollout would not last, because
  * a later stage or the undo would overwrite the change.
  */
-import type { ApiClient } from '../../../../messaging/api-client.js';
+
 import { newRequestId } from '../../../../messaging/identifiers.js';
 import { configIdsOf } from '../../../../messaging/kinds/config.js';
 import { entityKey } from '../../../../messaging/model/entity-key.js';
@@ -14,7 +14,9 @@ import { readModel } from '../../../model-files/cluster/read-model.js';
 import { undoneText } from '../../../presentation/stages.js';
 import { clean } from '../../../presentation/text.js';
 import { type Edit, inputOfEdits, stepsOfEdits } from '../../../rollout/edit-plan.js';
-import { type UnfinishedRollout, unfinishedRollout } from '../../../rollout/start.js';
+import type { RolloutState } from '../../../rollout/plan-write.js';
+import { withRetryFlag } from '../../../rollout/refusal-text.js';
+import type { UnfinishedRollout } from '../../../rollout/start.js';
 import type { CommandContext } from '../command.js';
 
 interface Given {
@@ -22,12 +24,6 @@ interface Given {
   readonly stages?: unknown;
 }
 type Subject = Pick<Entity, 'kind' | 'id'>;
-
-/** Returns the unfinished rollout if the command has an override. */
-export async function overriddenRollout(client: ApiClient, given: Given): Promise<UnfinishedRollout | null> {
-  if (given.overridePolicy === undefined) return null;
-  return unfinishedRollout(client, await client.request('status.get', {}, { node: 'leader' }));
-}
 
 /** Returns the rollout that an override has to abort: it holds one of these entities, or the command has stages too. */
 export function rolloutInTheWay(
@@ -56,16 +52,15 @@ export const abortNotice = (rollout: StagedRollout): string =>
 
 export async function abortForOverride(
   { out }: CommandContext,
-  client: ApiClient,
+  { client, leader }: RolloutState,
   { id }: StagedRollout,
 ): Promise<void> {
-  const reason = 'an emergency change (--i-understand) took its place';
-  const ending = client.request('rollout.end', { id, as: 'undone', reason }, { requestId: newRequestId() });
+  const ending = client.request('rollout.end', { id, as: 'undone' }, { requestId: newRequestId() });
   const ended = await out.during('Aborting the rollout', ending);
   out.warn(
     ended.state === 'completed'
       ? `${nameOf(ended)} was completed in the meantime`
-      : `${nameOf(ended)} was aborted and ${undoneText(ended)}; start it again if you still need it`,
+      : `${nameOf(ended)} was aborted and ${undoneText(ended)}; if you still need it, start it again${withRetryFlag(leader)}`,
   );
   for (const cause of ended.kept ?? []) out.warn(`not undone: ${clean(cause)}`);
 }
@@ -76,28 +71,28 @@ export async function abortForOverride(
  */
 export async function abortForEdits(
   context: CommandContext,
-  client: ApiClient,
+  state: RolloutState,
   given: Given,
   readEdits: () => Promise<readonly Edit[]>,
 ): Promise<boolean> {
-  const unfinished = await overriddenRollout(client, given);
-  if (unfinished === null) return false;
+  const { client, unfinished, isOverride } = state;
+  if (unfinished === null || !isOverride) return false;
   const edits = await readEdits();
   if (given.stages != null && unfinished.rollout.input === inputOfEdits(edits)) return false;
   const { steps } = await stepsOfEdits(client, edits, context.signal);
   const rollout = rolloutInTheWay(unfinished, given, [...edits, ...subjectsOfSteps(steps)]);
-  if (rollout !== null) await abortForOverride(context, client, rollout);
+  if (rollout !== null) await abortForOverride(context, state, rollout);
   return rollout !== null;
 }
 
 /** Returns null also if the entity is in use, because its deletion would be refused after the abort. */
 export async function rolloutBlockingDeletion(
   { signal }: CommandContext,
-  client: ApiClient,
+  { client, unfinished }: RolloutState,
   given: Given,
   entity: Subject,
 ): Promise<StagedRollout | null> {
-  const rollout = rolloutInTheWay(await overriddenRollout(client, given), given, [entity]);
+  const rollout = rolloutInTheWay(unfinished, given, [entity]);
   if (rollout === null) return null;
   const { entities } = await readModel({ client, kinds: [], signal });
   const used = entities.flatMap(({ kind, spec }) => referencesOf(kind, spec).map(entityKey));

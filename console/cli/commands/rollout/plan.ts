@@ -1,8 +1,9 @@
 /** Shows the plan of a write on the command line, and runs its stages. */
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import type { PendingWrite } from '../../../../messaging/rollout-policy/pending-writes.js';
+import type { Draft } from '../../../model-files/cluster/entity-rules.js';
 import { clean } from '../../../presentation/text.js';
-import { type Change, changeOfWrites, mayHarm } from '../../../rollout/edit-plan.js';
+import { type Change, changeOfWrites, creationOf, mayHarm } from '../../../rollout/edit-plan.js';
 import { planLines } from '../../../rollout/plan-text.js';
 import {
   planWrite,
@@ -33,13 +34,23 @@ export async function checkedPlan(
 /** Like {@link checkedPlan}, for writes without stages by a command that has not read the model. */
 export async function checkedWrites(
   context: CommandContext,
-  client: ApiClient,
-  { overridePolicy, retry = true }: { readonly overridePolicy?: string | undefined; readonly retry?: boolean },
+  state: RolloutState,
+  { retry }: Pick<WriteOptions, 'retry'>,
   writes: readonly PendingWrite[],
 ): Promise<WritePlan> {
-  if (!writes.some(mayHarm)) return { warnings: [] };
-  const state = await readRolloutState(client, { overridePolicy });
   return checkedPlan(context, state, await changeOfWrites(state, writes), { retry });
+}
+
+/** Most new entities cannot harm a router, and need no request. These commands have no flag for a retry. */
+export async function checkedCreations(
+  context: CommandContext,
+  client: ApiClient,
+  given: { readonly overridePolicy?: string | undefined },
+  drafts: Iterable<Draft>,
+): Promise<WritePlan> {
+  const writes = Array.from(drafts, creationOf).filter(mayHarm);
+  if (writes.length === 0) return { warnings: [] };
+  return checkedWrites(context, await readRolloutState(client, given), { retry: true }, writes);
 }
 
 export function stageLines({ staged }: WritePlan): readonly string[] {

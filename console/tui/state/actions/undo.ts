@@ -8,7 +8,6 @@ import {
   quotedConfirmation,
 } from '../../../presentation/confirmation.js';
 import { countsText } from '../../../presentation/past-changes.js';
-import { servingStatus } from '../../../presentation/rejections.js';
 import type { Action } from '../../key-bindings.js';
 import { clusterText } from '../data/contexts.js';
 import { edited, scrolled, stride } from '../input/moves.js';
@@ -48,11 +47,10 @@ export function beginUndo(state: State, change: Position | string, only: boolean
 function plan(state: State, what: Pick<UndoOverlay, 'change' | 'only' | 'overwrite'>): Step<State> {
   const number = state.count + 1;
   const phase = { step: 'planning', since: state.now } as const;
-  const params = servingStatus(state)?.rolloutPolicy ? { ...what, writes: true } : what;
   const overlay: UndoOverlay = { ...what, kind: 'undo', number, input: emptyInput, top: 0, phase };
   return [
     withView({ ...state, count: number }, { overlay, prompt: null }),
-    [{ type: 'request', timeoutMs: undoTimeoutMs, request: { verb: 'model.plan-undo', params, number } }],
+    [{ type: 'request', timeoutMs: undoTimeoutMs, request: { verb: 'model.plan-undo', params: what, number } }],
   ];
 }
 
