@@ -3,7 +3,13 @@ import test from 'ava';
 import { QuorateError } from '../../../messaging/errors.js';
 import { nthRequestId } from '../../../messaging/identifiers.js';
 import type { ApiParsedParams, Entity } from '../../../messaging/index.js';
-import { type Command, type EntityCommand, journalIndexesMax, prepareImport } from '../../../node/model/index.js';
+import {
+  type Command,
+  type EntityCommand,
+  journalIndexesMax,
+  prepareImport,
+  schemaSha256Of,
+} from '../../../node/model/index.js';
 import { bringsBack, failedBefore } from '../../../node/server/changes/failed-changes.js';
 import { answerHistory } from '../../../node/server/changes/past-changes.js';
 import { lastChangeOf, listRejections } from '../../../node/server/changes/rejections.js';
@@ -13,7 +19,7 @@ import type { Progress } from '../../../node/server/routers/index.js';
 import { Model, stamp } from '../../core/model/support.js';
 import { routerEvent } from '../../ui/console/fixtures.js';
 
-const upgraded: Extract<Command, { type: 'member.describe' }> = {
+const upgraded: Command = {
   type: 'member.describe',
   member: { id: 'a', name: 'a', version: 'test', protocol: { min: 1, max: 3 }, addresses: [], addedAt: 1 },
 };
@@ -339,16 +345,14 @@ test('no remedy suggests the undo of an automatic revert', async (t) => {
 });
 
 test('a config is not blamed for the bad one that an agent renders with it', async (t) => {
-  const model = new Model();
-  model.apply(
-    { ...upgraded, member: { ...upgraded.member, protocol: { min: 1, max: 6 } } },
-    { type: 'gate.raise', gate: 'typed-config', version: 6, at: 5 },
-  );
+  const model = begun();
   model.create('configType', 'app', { schema: {} });
-  for (const id of ['web', 'site']) model.create('config', id, { type: 'app', data: {} });
+  const type = model.store.get('configType', 'app');
+  const checked = { schemaSha256: type && schemaSha256Of(type) };
+  for (const id of ['web', 'site']) model.create('config', id, { type: 'app', data: {} }, checked);
   model.create('router', 'edge-1', { configs: ['web'] });
   const [site, web] = ['site', 'web'].map((id) => {
-    model.update('config', id, { spec: { data: { port: 1 } } });
+    model.update('config', id, { spec: { data: { port: 1 } } }, checked);
     return { kind: 'config', id, version: 2, reason: 'unusable', position: model.store.meta()?.position };
   });
   const blamed = async (rejected: readonly unknown[], others: readonly string[]) => {
