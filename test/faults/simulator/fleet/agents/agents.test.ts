@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import test from 'ava';
 import { checkoutRoot } from '../../../../support/checkout.js';
+import { testSeed } from '../../../../support/seed.js';
 import { simulateIn } from '../../mutant-copy.js';
 import { runSchedules } from '../../runner.js';
 import { agentScripts } from './scripts.js';
@@ -18,7 +19,9 @@ for (const name of Object.keys(agentScripts)) {
 
 test.serial('a fleet of agents withstands random changes and troubles', async (t) => {
   t.timeout(1_800_000);
-  t.deepEqual((await run(65, 1)).failures, []);
+  // Multiplied, so that neighbouring seeds share no schedule.
+  const [failure] = (await run(testSeed() * 1_000, 3)).failures;
+  t.is(failure, undefined, `npm run faults simulate -- --profile agents --seed ${failure?.seed} --trace`);
 });
 
 test.serial('a seed repeats its schedule of agents exactly', async (t) => {

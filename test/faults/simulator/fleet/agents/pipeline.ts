@@ -40,11 +40,23 @@ export async function quorate({ bus, directory, trace, violate }: Site, ...words
   return { code, output };
 }
 
-export function apply(site: Site, files: FleetFiles): Promise<Ending> {
+export function apply(site: Site, files: FleetFiles, ...flags: readonly string[]): Promise<Ending> {
   const path = join(site.directory, 'fleet.yaml');
   const documents = entitiesOf(files).map((entity) => JSON.stringify(entity));
   writeFileSync(path, documents.join('\n---\n'));
-  return quorate(site, 'apply', '-f', path, '--applyset', 'fleet', '--prune', '--yes', '--wait-timeout', '30s');
+  return quorate(
+    site,
+    'apply',
+    '-f',
+    path,
+    '--applyset',
+    'fleet',
+    '--prune',
+    '--yes',
+    '--wait-timeout',
+    '30s',
+    ...flags,
+  );
 }
 
 function entitiesOf({ shared, sites }: FleetFiles): readonly object[] {

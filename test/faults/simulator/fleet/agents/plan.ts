@@ -8,6 +8,10 @@ const routerTroubles = ['offline', 'stopped', 'killed', 'restarting', 'sick'] as
 
 export type Trouble =
   | { readonly kind: (typeof routerTroubles)[number]; readonly routers: readonly number[] }
+  /** The routers get a site config that they reject, and that stays in the files. */
+  | { readonly kind: 'rejecting'; readonly routers: readonly number[] }
+  /** Happens once this many programs use the backend of the change. */
+  | { readonly kind: 'old backend is switched off'; readonly moved: number }
   | { readonly kind: 'backend dies' | 'leader changes' };
 
 export type Quality = Flaw | 'good';
@@ -16,6 +20,8 @@ export type Quality = Flaw | 'good';
 export interface Change {
   /** A new shared config also names the backend that is alive. */
   readonly shared?: Quality;
+  /** If set, that is a new backend, and the old one stays alive for now. */
+  readonly movesBackend?: boolean;
   readonly sites?: { readonly quality: Quality; readonly routers: readonly number[] };
   readonly pruned?: readonly number[];
 }
@@ -34,6 +40,8 @@ export interface AgentPlan {
   /** The stages of the policy. The first one is a count. */
   readonly stages: string;
   readonly metered?: readonly number[];
+  /** The routers that depend on all others. */
+  readonly dependents?: readonly number[];
   /** If set, the programs begin with hand-written files, and the routers without configs. */
   readonly isTakeover?: boolean;
   readonly rounds: readonly Round[];
@@ -44,6 +52,12 @@ export function randomPlan(random: Random): AgentPlan {
   return {
     stages: random.pick(['1,50%,100%', '1,100%', '2,100%']),
     metered: everyRouter.filter(() => random.chance(0.15)),
+    // A router reports no health before its first config, so the leader cannot tell that another one has harmed it.
+    dependents: random
+      .shuffle(everyRouter)
+      .slice(0, random.pick([1, 2, 5]))
+      .sort()
+      .filter(() => !isTakeover),
     isTakeover,
     rounds: [randomRound(random, isTakeover), randomRound(random, false)],
   };
@@ -56,7 +70,7 @@ function randomRound(random: Random, isTakeover: boolean): Round {
   const troubles = (counts: readonly number[]) => Array.from({ length: random.pick(counts) }, trouble);
   const sites = (quality: Quality) => ({ quality, routers: isTakeover ? everyRouter : some([1, 3, 4, 5, 6]) });
   // Harm that outlasts its file changes the fleet for the next run, so it is chosen more often.
-  const flaw = random.chance(0.3) ? 'wedging' : random.pick(flaws);
+  const flaw = random.chance(0.4) ? random.pick<Flaw>(['wedging', 'disturbing']) : random.pick(flaws);
   const good: readonly Change[] = [{ shared: 'good' }, { shared: 'good', sites: sites('good') }];
   const changes: readonly Change[] = [
     random.pick(good),
@@ -67,11 +81,25 @@ function randomRound(random: Random, isTakeover: boolean): Round {
     { sites: sites(random.pick(['good', flaw])) },
     { pruned: some(), ...(random.chance(0.3) && { shared: 'good' }) },
   ];
+  const rejecting: readonly Trouble[] = isTakeover ? [] : [{ kind: 'rejecting', routers: some([1, 1, 2, 5]) }];
+  const goodChange = random.pick(good.filter((each) => !isTakeover || each.sites));
+  if (random.chance(0.1)) return { before: rejecting, delaySeconds: 10, change: goodChange, runs: 1 };
+  if (random.chance(0.15))
+    return {
+      change: { ...goodChange, movesBackend: true },
+      runs: random.between(1, 2),
+      during: [{ kind: 'old backend is switched off', moved: random.pick([1, 3, 6, 6]) }, ...troubles([1, 1, 2])],
+    };
   const isOutage = random.chance(0.2);
   const outage: readonly Trouble[] = [{ kind: 'backend dies' }, { kind: 'sick', routers: some([0, 1, 2]) }];
   const silence: Trouble = { kind: random.pick(['offline', 'stopped', 'killed']), routers: some([5, 6, 6]) };
   return {
-    before: [...(isOutage ? outage : []), ...(random.chance(0.2) ? [silence] : []), ...troubles([0, 0, 1, 1, 2])],
+    before: [
+      ...(random.chance(0.15) ? rejecting : []),
+      ...(isOutage ? outage : []),
+      ...(random.chance(0.2) ? [silence] : []),
+      ...troubles([0, 0, 1, 1, 2]),
+    ],
     delaySeconds: random.pick([0, 6, 20, 30]),
     change: random.pick((isOutage && random.chance(0.7) ? good : changes).filter((each) => !isTakeover || each.sites)),
     runs: random.between(1, 3),

@@ -8,8 +8,9 @@ export const types = ['proxy.v1', 'site.v1'] as const;
 /**
  * `invalid` fails the check, and with `ignored` the program silently keeps its previous file. It dies of `fatal`, cannot
  * serve with `broken`, and serves for only a few seconds with `leaking`. `wedging` is like `broken`, and leaves the machine sick.
+ * With `disturbing`, the program itself serves, but those that depend on it do not.
  */
-export const flaws = ['invalid', 'ignored', 'fatal', 'broken', 'leaking', 'wedging'] as const;
+export const flaws = ['invalid', 'ignored', 'fatal', 'broken', 'leaking', 'wedging', 'disturbing'] as const;
 export type Flaw = (typeof flaws)[number];
 
 /** The data of one config. Only the shared config names a backend. */
@@ -36,6 +37,8 @@ export class Program {
   isSick = false;
   /** Set while an operator corrects such faults at once. */
   isAttended = false;
+  /** The programs on other machines that this one depends on. */
+  peers: readonly Program[] = [];
   /** Called whenever the program has read its file, even if it died of it. */
   onLoad: (file: ProgramFile, wasServing: boolean) => void = () => undefined;
   /** Undefined while the program is down. */
@@ -54,7 +57,12 @@ export class Program {
     this.#load();
   }
 
+  get isDisturbed(): boolean {
+    return this.peers.some(({ running }) => running !== undefined && has(running, 'disturbing'));
+  }
+
   get isServing(): boolean {
+    if (this.isDisturbed) return false;
     if (this.running === undefined || this.isSick || has(this.running, 'broken') || has(this.running, 'wedging'))
       return false;
     if (has(this.running, 'leaking') && this.#site.time.now - this.#loadedAtMs > leaksForMs) return false;

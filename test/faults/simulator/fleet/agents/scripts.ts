@@ -3,6 +3,15 @@ import { type AgentPlan, everyRouter, type Round } from './plan.js';
 
 const planOf = (round: Round): AgentPlan => ({ stages: '1,50%,100%', rounds: [round] });
 
+/** One agent is stopped in the last stage, and so misses the undo. */
+const switchOff = {
+  during: [
+    { kind: 'old backend is switched off', moved: 6 },
+    { kind: 'stopped', routers: [6] },
+  ],
+  runs: 1,
+} as const;
+
 export const agentScripts: Readonly<Record<string, AgentPlan>> = {
   'a bad change while all routers are offline': planOf({
     before: [{ kind: 'offline', routers: everyRouter }, { kind: 'leader changes' }],
@@ -29,6 +38,31 @@ export const agentScripts: Readonly<Record<string, AgentPlan>> = {
   }),
   'bad first configs over hand-written files': {
     ...planOf({ change: { shared: 'broken', sites: { quality: 'good', routers: everyRouter } }, runs: 1 }),
+    isTakeover: true,
+  },
+  'a canary that breaks all the others': {
+    ...planOf({ change: { shared: 'disturbing' }, runs: 2 }),
+    dependents: [2, 3, 4, 5, 6],
+  },
+  'a site config that breaks a router of a later stage': {
+    ...planOf({ change: { sites: { quality: 'disturbing', routers: [1, 2, 3] } }, runs: 1 }),
+    dependents: [3],
+  },
+  'a good change beside standing rejections': planOf({
+    before: [{ kind: 'rejecting', routers: [1, 4] }],
+    delaySeconds: 10,
+    change: { shared: 'good' },
+    runs: 1,
+  }),
+  'an undo to a backend that was switched off': planOf({
+    ...switchOff,
+    change: { shared: 'good', movesBackend: true },
+  }),
+  'an undo to hand-written files whose backend was switched off': {
+    ...planOf({
+      ...switchOff,
+      change: { shared: 'good', movesBackend: true, sites: { quality: 'good', routers: everyRouter } },
+    }),
     isTakeover: true,
   },
 };

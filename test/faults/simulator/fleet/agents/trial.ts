@@ -1,5 +1,6 @@
 /** Plays a plan: each round has troubles and a change, and ends with a good change on a fleet without troubles. */
 import type { Fleet } from '../fleet.js';
+import { clusterName } from '../site.js';
 import { AgentRouter } from './agent-router.js';
 import { bakeMs, HarmWatch } from './harm-watch.js';
 import { apply, type FleetFiles, quorate } from './pipeline.js';
@@ -8,6 +9,12 @@ import { type Part, versionsOf } from './program.js';
 
 /** A run may be refused while the routers of an earlier change still count against the policy. */
 const goodRunsMax = 3;
+
+/** A harmless change must complete at its first run if the only trouble is that some routers reject their site configs. */
+function mustComplete({ before = [], during = [], change: { shared = 'good', sites, pruned } }: Round): boolean {
+  const isHarmless = shared === 'good' && (sites?.quality ?? 'good') === 'good' && pruned === undefined;
+  return isHarmless && during.length === 0 && before.every(({ kind }) => kind === 'rejecting');
+}
 
 export class AgentTrial {
   readonly #fleet: Fleet;
@@ -19,6 +26,8 @@ export class AgentTrial {
   readonly #troubled = new Set<AgentRouter>();
   #files: FleetFiles;
   #commits = 0;
+  #backends = 0;
+  #isApplying = false;
 
   constructor(fleet: Fleet, plan: AgentPlan) {
     this.#fleet = fleet;
@@ -29,6 +38,8 @@ export class AgentTrial {
       const isMetered = plan.metered?.includes(number) === true;
       return new AgentRouter(fleet.site, `edge-${number}`, { isMetered, handWritten, deadBackends });
     });
+    for (const { program } of this.#numbered(plan.dependents))
+      program.peers = this.#routers.map((router) => router.program).filter((each) => each !== program);
     this.#watch = new HarmWatch(fleet.site, this.#routers, Number.parseInt(plan.stages, 10));
     this.#files = {
       shared: { ...this.#part('shared', 'good'), backend },
@@ -56,11 +67,12 @@ export class AgentTrial {
       const { rollout } = await clients.api.request('status.get', {}, { node: 'leader' });
       if (rollout !== undefined) await quorate(site, 'rollout', 'resume');
       await this.#fleet.until(() => this.#falseReport(), 1_000);
-      await this.#repair(round.change);
+      await this.#repair(round);
     }
   }
 
-  async #playRound({ before = [], delaySeconds = 0, change, runs, during = [] }: Round): Promise<void> {
+  async #playRound(round: Round): Promise<void> {
+    const { before = [], delaySeconds = 0, change, runs, during = [] } = round;
     const fleet = this.#fleet;
     for (const { program } of this.#routers) program.isAttended = false;
     for (const trouble of before) await this.#cause(trouble);
@@ -68,24 +80,55 @@ export class AgentTrial {
     this.#commit(change);
     this.#watch.beginChange(this.#numbered(change.pruned));
     const disturb = async (): Promise<void> => {
-      for (const trouble of during)
-        await fleet.wait(0, fleet.site.random.pick([1, 15])).then(() => this.#cause(trouble));
+      for (const [at, trouble] of during.entries()) {
+        // A trouble follows the end of the old backend soon, so that it falls into the same stage.
+        const delayMaxSeconds =
+          at > 0 && during[0]?.kind === 'old backend is switched off' ? 4 : fleet.site.random.pick([1, 15]);
+        await ('moved' in trouble ? this.#untilMoved(trouble.moved) : fleet.wait(0, delayMaxSeconds));
+        await this.#cause(trouble);
+      }
     };
     const repeat = async (): Promise<void> => {
       for (let run = 1; run <= runs; run += 1) {
-        if ((await apply(fleet.site, this.#files)).code === 0) this.#checkSuccess();
+        await this.#run(mustComplete(round));
         if (run < runs) await fleet.wait(0, (2 * bakeMs) / 1_000);
       }
+      this.#isApplying = false;
     };
+    this.#isApplying = true;
     await Promise.all([disturb(), repeat()]);
+  }
+
+  async #run(mustSucceed: boolean): Promise<void> {
+    const { site } = this.#fleet;
+    const harmed = this.#watch.harmedFromNow();
+    // A rollout watches only the routers that it changes.
+    const concerned = this.#routers.filter((router) => this.#otherFile([router]) !== undefined);
+    const { code, output } = await apply(site, this.#files);
+    if (code !== 0) return mustSucceed ? site.violate('harmless change fails', output) : undefined;
+    this.#checkSuccess();
+    const down = harmed().filter((router) => concerned.includes(router) && !this.#troubled.has(router));
+    if (down.length > 0) site.violate('success despite harm', `${down.map(({ id }) => id).join(', ')} served before`);
+  }
+
+  async #untilMoved(count: number): Promise<void> {
+    const hasMoved = ({ program }: AgentRouter) => program.running?.parts[0]?.backend === this.#liveBackend;
+    while (this.#isApplying && this.#routers.filter(hasMoved).length < count) await this.#fleet.wait(1, 1);
   }
 
   async #cause(trouble: Trouble): Promise<void> {
     const fleet = this.#fleet;
     fleet.site.trace?.(`trouble: ${JSON.stringify(trouble)}`);
-    if (trouble.kind === 'backend dies') this.#deadBackends.add(this.#liveBackend);
+    if (trouble.kind === 'backend dies') this.#backends += 1;
+    if (trouble.kind === 'backend dies' || trouble.kind === 'old backend is switched off')
+      for (let old = 0; old < this.#backends; old += 1) this.#deadBackends.add(`backend-${old}`);
     if (trouble.kind === 'leader changes') await fleet.restartLeader();
     if (!('routers' in trouble)) return;
+    if (trouble.kind === 'rejecting') {
+      for (const router of this.#numbered(trouble.routers)) this.#troubled.add(router);
+      this.#commit({ sites: { quality: 'invalid', routers: trouble.routers } });
+      return void (await apply(fleet.site, this.#files, '--stages', 'none', '--i-understand', clusterName));
+    }
     const afflict = async (router: AgentRouter): Promise<void> => {
       this.#troubled.add(router);
       if (trouble.kind === 'sick') router.program.isSick = true;
@@ -118,9 +161,13 @@ export class AgentTrial {
   }
 
   /** Commits a change that corrects the previous one. It must reach every router, and stay there. */
-  async #repair({ sites, pruned = [] }: Change): Promise<void> {
+  async #repair({ before = [], change: { sites, pruned = [] } }: Round): Promise<void> {
+    const rejecting = before.flatMap((trouble) => (trouble.kind === 'rejecting' ? trouble.routers : []));
     const { site } = this.#fleet;
-    this.#commit({ shared: 'good', sites: { quality: 'good', routers: sites?.routers ?? pruned } });
+    this.#commit({
+      shared: 'good',
+      sites: { quality: 'good', routers: [...(sites?.routers ?? pruned), ...rejecting] },
+    });
     await this.#applyGood();
     // A router that was deleted is offline until its next attempt to connect.
     if (pruned.length > 0) await this.#fleet.until(() => this.#otherFile());
@@ -147,9 +194,9 @@ export class AgentTrial {
   }
 
   /** Names a router without troubles whose program does not run what the files say. */
-  #otherFile(): string | undefined {
+  #otherFile(routers = this.#routers): string | undefined {
     const { shared, sites } = this.#files;
-    for (const { id, program } of this.#routers.filter((router) => !this.#troubled.has(router))) {
+    for (const { id, program } of routers.filter((router) => !this.#troubled.has(router))) {
       const [own, running] = [sites.get(id), versionsOf(program.running?.parts)];
       if (own != null && running !== versionsOf([shared, own]))
         return `${id} runs ${running || 'nothing'} instead of ${versionsOf([shared, own])}`;
@@ -172,7 +219,8 @@ export class AgentTrial {
     return undefined;
   }
 
-  #commit({ shared, sites, pruned }: Change): void {
+  #commit({ shared, movesBackend, sites, pruned }: Change): void {
+    if (movesBackend) this.#backends += 1;
     this.#commits += 1;
     const next = new Map(this.#files.sites);
     if (sites) for (const { id } of this.#numbered(sites.routers)) next.set(id, this.#part(id, sites.quality));
@@ -188,7 +236,7 @@ export class AgentTrial {
   }
 
   get #liveBackend(): string {
-    return `backend-${this.#deadBackends.size}`;
+    return `backend-${this.#backends}`;
   }
 
   #numbered(numbers: readonly number[] = []): readonly AgentRouter[] {
