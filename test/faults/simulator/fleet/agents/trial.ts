@@ -90,7 +90,7 @@ export class AgentTrial {
     };
     const repeat = async (): Promise<void> => {
       for (let run = 1; run <= runs; run += 1) {
-        await this.#run(mustComplete(round));
+        await this.#run(run === 1 && mustComplete(round));
         if (run < runs) await fleet.wait(0, (2 * bakeMs) / 1_000);
       }
       this.#isApplying = false;
