@@ -16,11 +16,11 @@ export interface RouterReport extends Pick<Progress, 'presence' | 'applied'> {
   /** What the report says about the writes of the rollout. */
   readonly verdict: RouterVerdict;
   /** Whether no further attempt at a rejected change is worth waiting for. */
-  readonly isSettled: boolean;
+  readonly isSettled?: boolean;
   /** How a session of the router has ended during the stage, if one has. */
-  readonly ended: LostRouter['cause'] | undefined;
+  readonly ended?: LostRouter['cause'] | undefined;
   /** Whether the router has recovered during the stage, and has become unhealthy again. */
-  readonly hasRelapsed: boolean;
+  readonly hasRelapsed?: boolean;
   /** Whether a router with a fault still has time to apply the change and to recover. */
   readonly hasTime: boolean;
 }
@@ -64,6 +64,9 @@ function hasEarlierCause(rejection: Rejection, applied: Applied | undefined): bo
   );
 }
 
+/** A change can harm routers that do not get it. The record has room for this many of them. */
+const elsewhereMax = 1_000;
+
 /** A router that the record does not name, such as a new one, is ready. */
 export function conditionsIn(rollout: StagedRollout): (router: string) => Condition {
   const [unhealthy, rejecting, offline] = [rollout.unhealthy, rollout.rejecting, rollout.offline].map(
@@ -81,15 +84,17 @@ export function conditionsIn(rollout: StagedRollout): (router: string) => Condit
 
 /**
  * The fields of the record once the routers `joining` get the change.
- * @param reports the last reports of all routers of the plan, also of those that are offline
+ * @param all the last reports of all routers, also of those that are offline
  * @param exposed the routers that had the same change before. It cannot plead the harm of its own earlier attempt.
  */
 export function conditionsWith(
   rollout: StagedRollout,
-  joining: readonly string[],
-  reports: readonly Pick<Progress, 'id' | 'presence' | 'applied'>[],
+  { planned, joining }: Readonly<Record<'planned' | 'joining', readonly string[]>>,
+  all: readonly Pick<Progress, 'id' | 'presence' | 'applied'>[],
   exposed: readonly string[],
-): Pick<StagedRollout, 'offline' | 'unhealthy' | 'rejecting' | 'unhealthyAtStage'> {
+): Pick<StagedRollout, 'offline' | 'unhealthy' | 'rejecting' | 'unhealthyAtStage' | 'healthyElsewhere'> {
+  const ids = new Set(planned);
+  const { reports = [], others = [] } = Object.groupBy(all, ({ id }) => (ids.has(id) ? 'reports' : 'others'));
   const online = new Set(reports.flatMap(({ id, presence }) => (presence === 'online' ? id : [])));
   const offline = [...rollout.offline, ...joining.filter((id) => !online.has(id))];
   // Without drivers, the leader asks for no positive evidence, so every router has to be judged.
@@ -101,5 +106,13 @@ export function conditionsWith(
   const atStage = { offline, unhealthyAtStage: [...earlier, ...unhealthy.filter((id) => joined.has(id))] };
   if (rollout.stage > 0) return atStage;
   const rejecting = those(({ rejectedCount }) => rejectedCount > 0);
-  return { ...atStage, ...(unhealthy.length > 0 && { unhealthy }), ...(rejecting.length > 0 && { rejecting }) };
+  const healthy = others.flatMap(({ id, presence, applied }) =>
+    presence === 'online' && applied?.health?.healthy ? id : [],
+  );
+  return {
+    ...atStage,
+    ...(unhealthy.length > 0 && { unhealthy }),
+    ...(rejecting.length > 0 && { rejecting }),
+    ...(healthy.length > 0 && { healthyElsewhere: healthy.slice(0, elsewhereMax) }),
+  };
 }

@@ -19,7 +19,7 @@ export interface Observation {
   readonly nowMs: number;
 }
 
-export type ReportedRouter = GivenRouter & { readonly report: RouterReport };
+export type ReportedRouter = GivenRouter & { readonly report: RouterReport; readonly isElsewhere?: boolean };
 export type ReportedStage = Omit<StageFacts, 'given'> & { readonly given: readonly ReportedRouter[] };
 
 export function factsOf(
@@ -30,6 +30,8 @@ export function factsOf(
 ): ReportedStage {
   const { stage, reservation, repeats } = rollout;
   const [conditionOf, timeoutMs] = [conditionsIn(rollout), rollout.drive?.timeoutMs];
+  // Half of the timeout, so that routers with a fault cannot make the stage overdue.
+  const hasTime = nowMs - watch.startedAtMs < (timeoutMs ?? 0) / 2;
   const excused = new Set((watch.excused ?? rollout.excused)?.map(({ router }) => router));
   const routerOf = ({ id, stage, subjects }: Participant) => ({
     ...{ id, stage, subjects, condition: conditionOf(id) },
@@ -53,8 +55,7 @@ export function factsOf(
     const report: RouterReport = {
       ...{ verdict, applied: seen?.applied, presence: seen?.presence ?? (isAway ? 'offline' : 'unheard') },
       ...watch.observe(seen ?? { id, ended: [] }, verdict, condition.wasUnhealthy || condition.unhealthyAtStage, nowMs),
-      // Half of the timeout, so that routers with a fault cannot make the stage overdue.
-      hasTime: router.stage === stage && nowMs - watch.startedAtMs < (timeoutMs ?? 0) / 2,
+      hasTime: hasTime && router.stage === stage,
     };
     if (participant.isNew && report.presence !== 'online' && report.ended === undefined) return [];
     const { same = [], changed = [] } = Object.groupBy(participant.configs, ({ type }) =>
@@ -68,6 +69,16 @@ export function factsOf(
     };
   };
   const given = routers.filter((each) => each.stage <= stage).flatMap(givenOf);
+  // Before the rollout completes, routers outside it must be as healthy as they were.
+  const judged = new Set(given.map(({ id }) => id));
+  for (const id of stage < plan.stages.length ? [] : (rollout.healthyElsewhere ?? [])) {
+    const { presence, applied } = reports.get(id) ?? {};
+    if (presence !== 'online' || applied?.health?.healthy !== false || judged.has(id)) continue;
+    const condition = { ...conditionOf(id), unhealthyAtStage: true };
+    const report: RouterReport = { presence, applied, hasTime, verdict: { state: 'applied' } };
+    const router = { id, stage, condition, report, subjects: [], tests: [], renders: [], isHealthy: false };
+    given.push({ ...router, state: stateOf(condition, report), isExcused: excused.has(id), isElsewhere: true });
+  }
 
   // If an earlier attempt has taken its canary offline, only routers that had that attempt may replace it.
   const isBound =

@@ -132,8 +132,10 @@ export function judgeStage(
   };
   const added = new Set(decision.type === 'add' && (isBaked || !decision.bakesFirst) ? decision.routers : []);
   const suspects = counted.filter(
-    ({ id, state, report }) =>
-      failed.has(id) || state.type === 'unknown' || (state.type === 'pending' && report.verdict.state === 'rejected'),
+    ({ id, state, report, isElsewhere }) =>
+      (failed.has(id) && !isElsewhere) ||
+      state.type === 'unknown' ||
+      (state.type === 'pending' && report.verdict.state === 'rejected'),
   );
   const late = facts.isOverdue ? timeoutText(progress.routers, rollout.drive?.timeoutMs ?? 0) : undefined;
   const judged = {
@@ -187,7 +189,9 @@ function stageSummary(
     routers: listed.slice(0, rolloutListedMax).map((each) => ({ router: each.id, reason: reasonOf(each) })),
   });
   const unhealthy = counted.filter(({ state }) => state.type === 'harmed' && state.by === 'health');
-  const outcomes = counted.map((each) => ({ id: each.id, ...outcomeOf(each) }));
+  const outcomes = counted.flatMap((each) =>
+    each.isElsewhere && failed.has(each.id) ? [] : { id: each.id, ...outcomeOf(each) },
+  );
   return {
     ...summaryOf(model, position, outcomes),
     ...(unhealthy.length > 0 && { unhealthy: named(unhealthy) }),

@@ -297,6 +297,7 @@ export class StagedRollouts {
       state: 'completed',
       endedBy: leading.by,
       halted: undefined,
+      healthyElsewhere: undefined,
       failures: failuresAfter(written),
     });
   }
@@ -323,6 +324,7 @@ export class StagedRollouts {
     const failures = failuresWith(rollout, plan, leading.policy.changeOf(plan));
     return this.#update(leading, rollout, {
       state: 'undone',
+      healthyElsewhere: undefined,
       position,
       failures,
       ...(kept.length > 0 && { kept: [...kept] }),
@@ -373,9 +375,9 @@ export class StagedRollouts {
   }
 
   #conditionsWith({ reports }: LeaderContext, rollout: StagedRollout, joining: readonly string[]) {
-    const planned = new Set(this.#planOf(rollout).stages.flat());
+    const planned = this.#planOf(rollout).stages.flat();
     const exposed = rollout.stage <= 1 && !rollout.passed ? exposedTo(rollout.repeats) : [];
-    return conditionsWith(rollout, joining, [...reports.progress((id) => planned.has(id))], exposed);
+    return conditionsWith(rollout, { planned, joining }, [...reports.progress()], exposed);
   }
 
   async #judged(leading: LeaderContext, rollout: StagedRollout, drives: boolean): Promise<JudgedStage | null> {

@@ -114,7 +114,7 @@ function endsOf(fleet: readonly Kind[], plan: { stages: string[][]; exposed: rea
     );
     const rollout = {
       ...run.rollout,
-      ...conditionsWith(run.rollout, latest, reports, stage === 1 ? plan.exposed : []),
+      ...conditionsWith(run.rollout, { planned: ids, joining: latest }, reports, stage === 1 ? plan.exposed : []),
       stage,
     };
     const stageOf = run.stageOf.map((own, at) => (latest.includes(String(at)) ? stage : own));

@@ -54,11 +54,12 @@ function verdictOf(router: Progress): RouterVerdict {
     : { state };
 }
 
-/** All routers get the shared config `web`, and those in `sites` a config of their own too. */
+/** All routers get the shared config `web`, and those in `sites` a config of their own too. `z` gets nothing. */
 export function stageOf(given: Given = {}) {
   const { stages: layout = 'a bc de', sites = '', retired = '', disables = '', failedOn = '', start = {} } = given;
   const stages = layout.split(' ').map((stage) => [...stage]);
-  const [ids, current] = [stages.flat(), given.rollout?.stage ?? 1];
+  const planned = stages.flat();
+  const [ids, current] = [[...planned, 'z'], given.rollout?.stage ?? 1];
   const write = (kind: string, id: string, spec: Record<string, unknown>): PlannedWrite =>
     ({ stage: stages.length, type: 'updated', kind, id, patch: { spec }, shared: id === 'web' }) as PlannedWrite;
   const writes = [
@@ -84,7 +85,7 @@ export function stageOf(given: Given = {}) {
     const reports = reportsOf(ids, at > 0 && at + 1 === current ? (given.atStage ?? start) : start, sites);
     rollout = {
       ...rollout,
-      ...conditionsWith(rollout, joining, reports, [...failedOn]),
+      ...conditionsWith(rollout, { planned, joining }, reports, [...failedOn]),
       stage: at + 1,
       written: at + 1,
     };

@@ -44,9 +44,9 @@ export const agentScripts: Readonly<Record<string, AgentPlan>> = {
     ...planOf({ change: { shared: 'disturbing' }, runs: 2 }),
     dependents: [2, 3, 4, 5, 6],
   },
-  'a site config that breaks a router of a later stage': {
+  'a site config that breaks a router outside the rollout': {
     ...planOf({ change: { sites: { quality: 'disturbing', routers: [1, 2, 3] } }, runs: 1 }),
-    dependents: [3],
+    dependents: [6],
   },
   'a good change beside standing rejections': planOf({
     before: [{ kind: 'rejecting', routers: [1, 4] }],

@@ -102,12 +102,10 @@ export class AgentTrial {
   async #run(mustSucceed: boolean): Promise<void> {
     const { site } = this.#fleet;
     const harmed = this.#watch.harmedFromNow();
-    // A rollout watches only the routers that it changes.
-    const concerned = this.#routers.filter((router) => this.#otherFile([router]) !== undefined);
     const { code, output } = await apply(site, this.#files);
     if (code !== 0) return mustSucceed ? site.violate('harmless change fails', output) : undefined;
     this.#checkSuccess();
-    const down = harmed().filter((router) => concerned.includes(router) && !this.#troubled.has(router));
+    const down = harmed().filter((router) => !this.#troubled.has(router));
     if (down.length > 0) site.violate('success despite harm', `${down.map(({ id }) => id).join(', ')} served before`);
   }
 
@@ -194,9 +192,9 @@ export class AgentTrial {
   }
 
   /** Names a router without troubles whose program does not run what the files say. */
-  #otherFile(routers = this.#routers): string | undefined {
+  #otherFile(): string | undefined {
     const { shared, sites } = this.#files;
-    for (const { id, program } of routers.filter((router) => !this.#troubled.has(router))) {
+    for (const { id, program } of this.#routers.filter((router) => !this.#troubled.has(router))) {
       const [own, running] = [sites.get(id), versionsOf(program.running?.parts)];
       if (own != null && running !== versionsOf([shared, own]))
         return `${id} runs ${running || 'nothing'} instead of ${versionsOf([shared, own])}`;
