@@ -82,7 +82,7 @@ async function readLine(args: readonly string[]): Promise<ParsedLine> {
   return parseLine(args, root, commands);
 }
 
-const emptyRoot = defineGroup({ path: [], summary: '', examples: [] });
+const emptyRoot = defineGroup({ path: [], summary: '', examples: {} });
 
 async function loadAlone(name: string | undefined): Promise<Command | undefined> {
   if (name === 'console') return (await import('./commands/console.js')).consoleCommand;

@@ -38,11 +38,6 @@ export type ArgumentValues<Table extends ArgumentTable> = {
   readonly [Name in keyof Table]: Table[Name] extends Argument<infer Value> ? Value : never;
 };
 
-export interface Example {
-  readonly line: string;
-  readonly comment: string;
-}
-
 export interface CommandContext {
   readonly out: Output;
   readonly env: NodeJS.ProcessEnv;
@@ -78,7 +73,8 @@ interface CommandText {
   readonly summary: string;
   /** The longer description in the help, with one paragraph per line. */
   readonly description?: string;
-  readonly examples: readonly Example[];
+  /** Command lines for the help, each under the comment that introduces it. */
+  readonly examples: Readonly<Record<string, string>>;
   /** Whether the command changes the cluster with these words and flags. If so, the choice of the cluster must be unambiguous. */
   readonly changes?: (words: readonly string[], flags: Sources['flags']) => boolean;
   /** True if the command runs until it is stopped. SIGINT is then its normal end, with exit code 0. */

@@ -50,13 +50,11 @@ export const consoleCommand = defineCommand({
   summary: 'Open the console: a live view of the cluster, from which you can run it',
   description: 'In the console, press ? for the keys, : for everything you can do, and q to quit.',
   settings: { ...consoleSettings, ...stageDefaults, ...clientSettings },
-  examples: [
-    {
-      comment: 'The cluster "demo"',
-      line: 'quorate console --cluster demo --as alice --nats tls://10.0.0.1:4222 --tls-ca ca.pem --nkey-seed-file alice.seed',
-    },
-    { comment: 'Without the ability to change anything', line: 'quorate console --read-only' },
-  ],
+  examples: {
+    'The cluster "demo"':
+      'quorate console --cluster demo --as alice --nats tls://10.0.0.1:4222 --tls-ca ca.pem --nkey-seed-file alice.seed',
+    'Without the ability to change anything': 'quorate console --read-only',
+  },
   async run(context, given) {
     const { out } = context;
     if (!out.isTerminal || !out.io.stdin.isTTY) {

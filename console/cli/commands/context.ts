@@ -36,10 +36,10 @@ export const contextGroup = defineGroup({
   summary: 'Store the connection options of several clusters by name',
   description:
     'A context holds what you would otherwise give as --nats, --cluster, --creds-file and so on. It names the file that holds the credentials; the credentials themselves are never stored or shown. The context in use applies unless a config file names the cluster; --context or QUORATE_CONTEXT selects another. If a config file and the context in use name different clusters, a command that changes something asks which one you mean; without a terminal it is refused until you give --context or --cluster.',
-  examples: [
-    { comment: 'List the contexts', line: 'quorate context list' },
-    { comment: 'One command on another cluster', line: 'quorate status --context staging' },
-  ],
+  examples: {
+    'List the contexts': 'quorate context list',
+    'One command on another cluster': 'quorate status --context staging',
+  },
 });
 
 /** A copy of a setting that is read only from its flag and has no default. */
@@ -94,16 +94,12 @@ export const contextAddCommand = defineCommand({
     }),
     yes: yesSetting,
   },
-  examples: [
-    {
-      comment: 'With credentials made by nsc',
-      line: 'quorate context add prod --nats tls://nats.example.com:4222 --cluster prod --creds-file ~/.nsc/alice.creds',
-    },
-    {
-      comment: 'With a user whose password is in a file',
-      line: 'quorate context add staging --nats tls://10.0.0.9:4222 --cluster staging --user alice --password-file ~/.secrets/staging',
-    },
-  ],
+  examples: {
+    'With credentials made by nsc':
+      'quorate context add prod --nats tls://nats.example.com:4222 --cluster prod --creds-file ~/.nsc/alice.creds',
+    'With a user whose password is in a file':
+      'quorate context add staging --nats tls://10.0.0.9:4222 --cluster staging --user alice --password-file ~/.secrets/staging',
+  },
   async run({ out, env }, values) {
     if (values.nats === undefined && values.cluster === undefined)
       throw usageError(
@@ -116,9 +112,10 @@ export const contextAddCommand = defineCommand({
       throw usageError(`there is a context ${values.name} already`, 'Give --replace to replace it.');
     const context = { ...contextFrom(values), ...markFrom(values) };
     const current = storeContext(path, values.name, context);
-    if (out.json) out.printJson({ name: values.name, current: current === values.name, context });
-    else
-      out.print(`Context ${values.name} is saved in ${path}${current === values.name ? ', and is now in use' : ''}.`);
+    out.result(
+      { name: values.name, current: current === values.name, context },
+      () => `Context ${values.name} is saved in ${path}${current === values.name ? ', and is now in use' : ''}.`,
+    );
     if (current === values.name) warnOfConfigFile({ out, env }, current);
   },
 });
@@ -158,17 +155,17 @@ export const contextMarkCommand = defineCommand({
   description: 'Without --label and --color, the context is shown like any other again.',
   args: { name: knownName },
   settings: { ...markSettings, yes: yesSetting },
-  examples: [
-    { comment: 'Make production stand out', line: 'quorate context mark prod --label PRODUCTION --color red' },
-  ],
+  examples: { 'Make production stand out': 'quorate context mark prod --label PRODUCTION --color red' },
   async run(context, { name, ...mark }) {
     const { out, env } = context;
     const { current, byName } = known(context, name);
     const { label: _label, color: _color, ...connection } = byName[name] ?? {};
     const marked = { ...connection, ...markFrom(mark) };
     writeContexts(contextsPath(env), { current, byName: { ...byName, [name]: marked } });
-    if (out.json) out.printJson({ name, current: current === name, context: marked });
-    else out.print(`The console shows context ${name} as ${mark.label ?? text(marked.cluster)}.`);
+    out.result(
+      { name, current: current === name, context: marked },
+      () => `The console shows context ${name} as ${mark.label ?? text(marked.cluster)}.`,
+    );
   },
 });
 
@@ -177,12 +174,11 @@ export const contextUseCommand = defineCommand({
   summary: 'Use a context from now on',
   args: { name: knownName },
   settings: { yes: yesSetting },
-  examples: [{ comment: 'Use the staging cluster from now on', line: 'quorate context use staging' }],
+  examples: { 'Use the staging cluster from now on': 'quorate context use staging' },
   async run(context, { name }) {
     const contexts = known(context, name);
     writeContexts(contextsPath(context.env), { ...contexts, current: name });
-    if (context.out.json) context.out.printJson({ current: name });
-    else context.out.print(`Context ${name} is in use.`);
+    context.out.result({ current: name }, () => `Context ${name} is in use.`);
     warnOfConfigFile(context, name);
   },
 });
@@ -204,14 +200,16 @@ export const contextRemoveCommand = defineCommand({
   summary: 'Remove a context, but not the files that it refers to',
   args: { name: knownName },
   settings: { yes: yesSetting },
-  examples: [{ comment: 'A cluster that no longer exists', line: 'quorate context remove staging' }],
+  examples: { 'A cluster that no longer exists': 'quorate context remove staging' },
   async run(context, { name }) {
     const contexts = known(context, name);
     const { [name]: _removed, ...byName } = contexts.byName;
     const current = contexts.current === name ? null : contexts.current;
     writeContexts(contextsPath(context.env), { current, byName });
-    if (context.out.json) context.out.printJson({ removed: name, current });
-    else context.out.print(`Context ${name} is removed${current === null ? '; no context is in use now' : ''}.`);
+    context.out.result(
+      { removed: name, current },
+      () => `Context ${name} is removed${current === null ? '; no context is in use now' : ''}.`,
+    );
   },
 });
 
@@ -228,7 +226,7 @@ export const contextListCommand = defineCommand({
   path: ['context', 'list'],
   summary: 'List the contexts, with the one in use marked',
   settings: { watch: watchSetting },
-  examples: [{ comment: 'Which cluster would a command go to?', line: 'quorate context list' }],
+  examples: { 'Which cluster would a command go to?': 'quorate context list' },
   async run(context, given) {
     await printList(context, given, () => {
       const { current, byName } = readContexts(contextsPath(context.env));

@@ -95,17 +95,17 @@ export const root: Command = defineGroup({
   summary: 'Runs, shows and changes a replicated group of controllers for NATS-connected routers',
   description:
     'A setting is taken from its flag, from the environment variable that the help names, or from a YAML config file, in that order of precedence. Exit codes: 0 done, 1 refused or failed, 2 usage or configuration, 129, 130 and 143 terminated by SIGHUP, SIGINT and SIGTERM.',
-  examples: [
-    { comment: 'A whole cluster on this machine, to try things out', line: 'quorate demo' },
-    { comment: 'Is the cluster healthy?', line: 'quorate status --context demo' },
-  ],
+  examples: {
+    'A whole cluster on this machine, to try things out': 'quorate demo',
+    'Is the cluster healthy?': 'quorate status --context demo',
+  },
 });
 
 const helpCommand: Command = {
   ...defineGroup({
     path: ['help'],
     summary: 'Show help for a command',
-    examples: [{ comment: 'How to join a controller', line: 'quorate help members join' }],
+    examples: { 'How to join a controller': 'quorate help members join' },
   }),
   args: {
     command: argument({ placeholder: 'COMMAND', repeatable: true, describe: 'The command', schema: repeated(anyText) }),

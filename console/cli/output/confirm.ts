@@ -18,13 +18,12 @@ export interface Question {
   readonly yes: boolean;
   /** Flags that replace the confirmation in a script. */
   readonly inScript?: string;
-  readonly signal: AbortSignal;
 }
 
 /** @throws QuorateError `not-confirmed` if the text differs, or there is no terminal to ask on. */
 export async function confirm(
-  out: Output,
-  { action, word, released = word, purpose, yes, inScript = '--yes', signal }: Question,
+  { out, signal }: { readonly out: Output; readonly signal: AbortSignal },
+  { action, word, released = word, purpose, yes, inScript = '--yes' }: Question,
 ): Promise<void> {
   if (yes) return;
   if (!out.canAsk) {

@@ -64,11 +64,11 @@ export class Output {
   readonly json: boolean;
   readonly format: OutputFormat;
   readonly quiet: boolean;
-  readonly #io: Io;
+  readonly io: Io;
   readonly #noColor: boolean;
 
   constructor(io: Io, options: OutputOptions) {
-    this.#io = io;
+    this.io = io;
     this.format = options.json ? 'json' : (options.format ?? 'text');
     this.json = this.format === 'json' || this.format === 'yaml';
     this.quiet = options.quiet;
@@ -77,7 +77,7 @@ export class Output {
 
   /** Width of the terminal; null if stdout is not a terminal, so that nothing is cut. */
   get columns(): number | null {
-    return this.#io.stdout.isTTY === true ? (this.#io.stdout.columns ?? 80) : null;
+    return this.io.stdout.isTTY === true ? (this.io.stdout.columns ?? 80) : null;
   }
 
   /** Width at which text is wrapped; very large without a terminal, so that lines stay whole. */
@@ -86,16 +86,12 @@ export class Output {
   }
 
   get isTerminal(): boolean {
-    return this.#io.stdout.isTTY === true;
+    return this.io.stdout.isTTY === true;
   }
 
   /** Whether an operator can answer a question on this terminal. */
   get canAsk(): boolean {
-    return this.#io.stdin.isTTY && this.#io.stderr.isTTY === true && !this.json;
-  }
-
-  get io(): Io {
-    return this.#io;
+    return this.io.stdin.isTTY && this.io.stderr.isTTY === true && !this.json;
   }
 
   /**
@@ -103,17 +99,17 @@ export class Output {
    * print until they are stopped.
    */
   whileRead(signal: AbortSignal): AbortSignal {
-    const { stdoutLost } = this.#io;
+    const { stdoutLost } = this.io;
     return stdoutLost === undefined ? signal : AbortSignal.any([signal, stdoutLost]);
   }
 
-  style(style: Style, text: string, stream: Stream = this.#io.stdout): string {
+  style(style: Style, text: string, stream: Stream = this.io.stdout): string {
     if (!this.#hasColors(stream)) return text;
     return styleText(formats[style], text, { validateStream: false });
   }
 
   #hasColors(stream: Stream): boolean {
-    return !this.#noColor && stream.isTTY === true && this.#io.env['TERM'] !== 'dumb';
+    return !this.#noColor && stream.isTTY === true && this.io.env['TERM'] !== 'dumb';
   }
 
   /**
@@ -125,35 +121,41 @@ export class Output {
   }
 
   print(text: string): void {
-    this.#io.stdout.write(`${this.asText(text, this.#io.stdout)}\n`);
+    this.io.stdout.write(`${this.asText(text, this.io.stdout)}\n`);
   }
 
   /** Replaces the previous lines. Each line is cleared only after its new text, which avoids flicker. */
   redraw(lines: readonly string[]): void {
-    const shown = lines.slice(0, Math.max(1, (this.#io.stdout.rows ?? 24) - 1));
-    this.#io.stdout.write(
-      `\u001b[H${shown.map((line) => `${this.asText(line, this.#io.stdout)}\u001b[K\n`).join('')}\u001b[J`,
+    const shown = lines.slice(0, Math.max(1, (this.io.stdout.rows ?? 24) - 1));
+    this.io.stdout.write(
+      `\u001b[H${shown.map((line) => `${this.asText(line, this.io.stdout)}\u001b[K\n`).join('')}\u001b[J`,
     );
   }
 
   /** Prints a single document, indented for readability. */
   printJson(value: unknown): void {
-    this.#io.stdout.write(this.format === 'yaml' ? toYaml(value) : `${toJson(value, 2)}\n`);
+    this.io.stdout.write(this.format === 'yaml' ? toYaml(value) : `${toJson(value, 2)}\n`);
+  }
+
+  /** Prints the result of a command: `json` for a program, and otherwise the text or the lines that `describe` returns. */
+  result(json: unknown, describe: () => string | readonly string[]): void {
+    if (this.json) this.printJson(json);
+    else this.print([describe()].flat().join('\n'));
   }
 
   /** Prints one of several documents; as JSON, each takes one line. */
   printJsonLine(value: unknown): void {
-    this.#io.stdout.write(this.format === 'yaml' ? `---\n${toYaml(value)}` : `${toJson(value)}\n`);
+    this.io.stdout.write(this.format === 'yaml' ? `---\n${toYaml(value)}` : `${toJson(value)}\n`);
   }
 
   /** Prints additional information on stderr; not with --quiet or --json. */
   note(text: string): void {
-    if (!this.quiet && !this.json) this.#io.stderr.write(`${this.asText(text, this.#io.stderr)}\n`);
+    if (!this.quiet && !this.json) this.io.stderr.write(`${this.asText(text, this.io.stderr)}\n`);
   }
 
   warn(text: string): void {
     if (this.json) return;
-    this.#io.stderr.write(`${this.style('warn', 'warning:', this.#io.stderr)} ${this.asText(text, this.#io.stderr)}\n`);
+    this.io.stderr.write(`${this.style('warn', 'warning:', this.io.stderr)} ${this.asText(text, this.io.stderr)}\n`);
   }
 
   /** The flags that commands in the remedy of an error must repeat. */
@@ -162,7 +164,7 @@ export class Output {
   /** Prints an error on stderr: as text, or with --json as an object. */
   error(thrown: unknown): void {
     const error = toQuorateError(thrown);
-    const { stderr } = this.#io;
+    const { stderr } = this.io;
     if (this.json) {
       stderr.write(`${toJson({ error: error.toWire() })}\n`);
       return;
@@ -178,14 +180,14 @@ export class Output {
           .map((line) => `  ${line}\n`)
           .join('')}`,
       );
-    if (error.code === 'internal' && this.#io.env['QUORATE_DEBUG'] !== undefined) stderr.write(`${debugText(error)}\n`);
+    if (error.code === 'internal' && this.io.env['QUORATE_DEBUG'] !== undefined) stderr.write(`${debugText(error)}\n`);
   }
 
   /** Waits for `work`. After a second, a progress line names what is awaited. */
   async during<T>(awaited: string, work: Promise<T>): Promise<T> {
     if (this.quiet || this.json) return work;
     const what = harmless(awaited);
-    const { stderr } = this.#io;
+    const { stderr } = this.io;
     const began = performance.now();
     const draw = (): void => {
       const seconds = Math.round((performance.now() - began) / 1000);

@@ -61,8 +61,8 @@ test('every command has a summary without a full stop, and examples that begin w
   for (const command of commands) {
     const name = command.path.join(' ');
     t.regex(command.summary, /^[A-Z].*[^.]$/, name);
-    t.true(command.examples.length > 0, name);
-    for (const { line } of command.examples) t.regex(line, /quorate /, name);
+    t.true(Object.keys(command.examples).length > 0, name);
+    for (const line of Object.values(command.examples)) t.regex(line, /quorate /, name);
   }
 });
 

@@ -41,10 +41,10 @@ export const authCertificateCommand = defineFolderCommand({
     }),
     yes: yesSetting,
   },
-  examples: [
-    { comment: 'Before the old certificate expires', line: 'quorate auth certificate' },
-    { comment: 'Before the authority expires', line: 'quorate auth certificate --authority' },
-  ],
+  examples: {
+    'Before the old certificate expires': 'quorate auth certificate',
+    'Before the authority expires': 'quorate auth certificate --authority',
+  },
   async run({ out }, given) {
     const store = openStore(given.directory);
     const { dir } = folderFlags(given);
@@ -70,8 +70,10 @@ export const authCertificateCommand = defineFolderCommand({
     const days = certificateDays(store, now);
     const renewal = { store, deployment, files, days, now };
     const { json, lines } = await (isOperatorMode(deployment) ? renewForEachHost : reloadServers)(out, renewal);
-    if (out.json) out.printJson({ hosts: deployment.hosts, days, ...json, notice: notice ?? undefined });
-    else out.print([...lines, ...(notice === null ? [] : [pending(out, notice)])].join('\n'));
+    out.result({ hosts: deployment.hosts, days, ...json, notice: notice ?? undefined }, () => [
+      ...lines,
+      ...(notice === null ? [] : [pending(out, notice)]),
+    ]);
   },
 });
 

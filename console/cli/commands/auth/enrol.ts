@@ -61,13 +61,10 @@ export const authEnrolCommand = defineFolderCommand({
     }),
     yes: yesSetting,
   },
-  examples: [
-    { comment: 'A token that is valid for ten minutes', line: 'quorate auth enrol router edge-7 --valid 10m' },
-    {
-      comment: 'A key that cannot read the configs of other routers',
-      line: 'quorate auth enrol router edge-7 --scope own',
-    },
-  ],
+  examples: {
+    'A token that is valid for ten minutes': 'quorate auth enrol router edge-7 --valid 10m',
+    'A key that cannot read the configs of other routers': 'quorate auth enrol router edge-7 --scope own',
+  },
   async run({ out }, given) {
     const { keys, access } = await openFolder(out, given, 'use');
     const { store, deployment } = access;
@@ -111,7 +108,7 @@ export const authServeCommand = defineFolderCommand({
     'Runs until SIGTERM or Ctrl-C, on the machine with the folder of `quorate auth`. Accepts the public keys that routers submit with their tokens, updates and reloads the configuration of nats-server, and deletes expired tokens. It is needed only for enrolment, and never in operator mode.',
   runsUntilStopped: true,
   settings: { directory: folderSetting, ...reachSettings, exitWithParent: parentSetting },
-  examples: [{ comment: 'While routers are being set up', line: 'quorate auth serve --dir /etc/quorate/auth' }],
+  examples: { 'While routers are being set up': 'quorate auth serve --dir /etc/quorate/auth' },
   async run(context, given) {
     if (modeOf(accessOf(given)).signsKeys)
       throw usageError(

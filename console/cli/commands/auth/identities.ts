@@ -56,11 +56,11 @@ export const authAddCommand = defineFolderCommand({
     }),
     yes: yesSetting,
   },
-  examples: [
-    { comment: 'A fourth controller', line: 'quorate auth add controller ctrl4' },
-    { comment: 'An operator with read-only access', line: 'quorate auth add operator bob' },
-    { comment: 'An administrator, who may change everything', line: 'quorate auth add operator alice --access admin' },
-  ],
+  examples: {
+    'A fourth controller': 'quorate auth add controller ctrl4',
+    'An operator with read-only access': 'quorate auth add operator bob',
+    'An administrator, who may change everything': 'quorate auth add operator alice --access admin',
+  },
   async run({ out }, given) {
     const { role, name } = given;
     checkName(role, name);
@@ -121,12 +121,10 @@ export const authListCommand = defineFolderCommand({
   description:
     'In operator mode, the folder is first merged with the register of the controllers, and revocations that it has not pushed yet are pushed. With --json, `register` lists every key and token.',
   settings: { directory: folderSetting, ...reachSettings, watch: watchSetting },
-  examples: [
-    {
-      comment: 'The names of the routers',
-      line: 'quorate auth list --json | jq -r \'.identities[] | select(.role == "router") | .name\'',
-    },
-  ],
+  examples: {
+    'The names of the routers':
+      'quorate auth list --json | jq -r \'.identities[] | select(.role == "router") | .name\'',
+  },
   async run(context, given) {
     await printList(context, given, async () => identitiesIn(context.out, await openFolder(context.out, given, 'use')));
   },

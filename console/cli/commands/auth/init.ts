@@ -30,13 +30,11 @@ export const authGroup = defineGroup({
   summary: 'Manage the identities that may connect to NATS, and their permissions',
   description:
     "Keeps a folder with the identities of a deployment (NKeys: files of mode 0600, never shown) and a complete configuration of nats-server: TLS, one account, and for each identity exactly the subjects that its role needs. In NATS's operator mode, which `quorate deploy plan` uses, keys can be changed without touching the NATS hosts. See docs/guides/security.md.",
-  examples: [
-    {
-      comment: 'Begin',
-      line: 'quorate auth init --mode operator --cluster prod --nats-host nats1.example.com --controller-ids ctrl1,ctrl2,ctrl3',
-    },
-    { comment: 'Who may connect?', line: 'quorate auth list' },
-  ],
+  examples: {
+    Begin:
+      'quorate auth init --mode operator --cluster prod --nats-host nats1.example.com --controller-ids ctrl1,ctrl2,ctrl3',
+    'Who may connect?': 'quorate auth list',
+  },
 });
 
 export const authInitCommand = defineFolderCommand({
@@ -103,20 +101,13 @@ export const authInitCommand = defineFolderCommand({
     }),
     yes: yesSetting,
   },
-  examples: [
-    {
-      comment: 'One NATS server on this machine',
-      line: 'quorate auth init --cluster demo',
-    },
-    {
-      comment: 'Three NATS servers, in operator mode',
-      line: 'quorate auth init --mode operator --cluster prod --nats-host nats1,nats2,nats3 --nats-folder /var/lib/nats',
-    },
-    {
-      comment: 'Three NATS servers with static keys, which your own script updates after each change',
-      line: 'quorate auth init --cluster prod --nats-host nats1,nats2,nats3 --nats-folder /etc/nats --reload-command /usr/local/bin/push-nats-accounts',
-    },
-  ],
+  examples: {
+    'One NATS server on this machine': 'quorate auth init --cluster demo',
+    'Three NATS servers, in operator mode':
+      'quorate auth init --mode operator --cluster prod --nats-host nats1,nats2,nats3 --nats-folder /var/lib/nats',
+    'Three NATS servers with static keys, which your own script updates after each change':
+      'quorate auth init --cluster prod --nats-host nats1,nats2,nats3 --nats-folder /etc/nats --reload-command /usr/local/bin/push-nats-accounts',
+  },
   async run({ out }, given) {
     const store = openStore(given.directory);
     if (given.mode === 'operator' && given.reloadCommand !== undefined) throw noReloadInOperatorMode();
@@ -214,12 +205,10 @@ export const authSetCommand = defineFolderCommand({
     }),
     yes: yesSetting,
   },
-  examples: [
-    {
-      comment: 'Copy the accounts to three hosts after each change',
-      line: "quorate auth set --reload-command 'for host in nats1 nats2 nats3; do scp accounts.conf $host:/etc/nats/ && ssh $host systemctl reload nats-server || exit 1; done'",
-    },
-  ],
+  examples: {
+    'Copy the accounts to three hosts after each change':
+      "quorate auth set --reload-command 'for host in nats1 nats2 nats3; do scp accounts.conf $host:/etc/nats/ && ssh $host systemctl reload nats-server || exit 1; done'",
+  },
   async run({ out }, given) {
     if (given.signal === (given.reloadCommand !== undefined))
       throw usageError('exactly one of --reload-command and --reload-by-signal is needed', 'Give one of them.');
@@ -228,8 +217,9 @@ export const authSetCommand = defineFolderCommand({
       return { ...held, reloadCommand: given.reloadCommand ?? null };
     });
     const now = reloadCommand === null ? 'the nats-server of this machine gets a signal' : 'the command runs';
-    if (out.json) out.printJson({ reloadCommand });
-    else
-      out.print(`${done(out, `after each change, ${now}`)}\n  to try it: quorate auth push${folderFlags(given).dir}`);
+    out.result(
+      { reloadCommand },
+      () => `${done(out, `after each change, ${now}`)}\n  to try it: quorate auth push${folderFlags(given).dir}`,
+    );
   },
 });

@@ -124,8 +124,7 @@ export function showDryRun(out: Output, access: Access, given: KeyWorkflowSettin
       ? [`${out.style('bold', plan)} in cluster ${access.deployment.cluster}`]
       : linesOf(out, access, given.verbose, plan);
   const last = mayRun ? 'Nothing was changed (--dry-run).' : 'It cannot start; nothing was changed.';
-  if (out.json) out.printJson({ findings, mayRun });
-  else out.print([...lines, last].join('\n'));
+  out.result({ findings, mayRun }, () => [...lines, last]);
   return mayRun ? 0 : 1;
 }
 
@@ -161,7 +160,7 @@ async function passChecks(
   if (findings.every(({ outcome }) => outcome === 'ok')) return null;
   // With static keys, scripts do not need --yes unless a check has failed, so that existing scripts keep working.
   const yes = given.yes || (failureIn(findings) === undefined && !out.canAsk && modeOf(access).reloadsServers);
-  await confirm(out, { action: 'revoke', word: node, purpose: `cut ${node} off`, yes, signal });
+  await confirm({ out, signal }, { action: 'revoke', word: node, purpose: `cut ${node} off`, yes });
   if (yes || plan.again === undefined) return null;
   const now = { ...plan, ...(await plan.again()) };
   const effects =

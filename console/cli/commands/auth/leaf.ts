@@ -93,9 +93,7 @@ export const authLeafCommand = defineFolderCommand({
     }),
     yes: yesSetting,
   },
-  examples: [
-    { comment: 'A site with two routers', line: 'quorate auth leaf site1 --host 10.0.1.1 --routers edge-8,edge-9' },
-  ],
+  examples: { 'A site with two routers': 'quorate auth leaf site1 --host 10.0.1.1 --routers edge-8,edge-9' },
   async run({ out }, given) {
     const { name } = given;
     const { access } = await openFolder(out, given, given.dropOld ? 'revoke' : 'use');
@@ -117,19 +115,15 @@ export const authLeafCommand = defineFolderCommand({
     };
     const leaf = await createLeaf(access, wanted, Date.now());
     const folder = access.store.leafFolder(name);
-    if (out.json) out.printJson({ name, host, port, routers: leaf.routers, folder });
-    else
-      out.print(
-        [
-          done(out, `${folder} holds the leaf node ${name}, for ${listed(leaf.routers)}`),
-          `  copy its files into ${wanted.folder} on ${host}, and there: nats-server -c ${shellWord(`${wanted.folder}/${fileNames.server}`)}`,
-          ...(before === undefined
-            ? []
-            : [
-                `  once it runs from the new files: quorate auth leaf ${shellOperands(name, ` --drop-old${folderFlags(given).dirAndNats}`)}`,
-              ]),
-        ].join('\n'),
-      );
+    out.result({ name, host, port, routers: leaf.routers, folder }, () => [
+      done(out, `${folder} holds the leaf node ${name}, for ${listed(leaf.routers)}`),
+      `  copy its files into ${wanted.folder} on ${host}, and there: nats-server -c ${shellWord(`${wanted.folder}/${fileNames.server}`)}`,
+      ...(before === undefined
+        ? []
+        : [
+            `  once it runs from the new files: quorate auth leaf ${shellOperands(name, ` --drop-old${folderFlags(given).dirAndNats}`)}`,
+          ]),
+    ]);
     for (const warning of await versionWarnings(access)) out.warn(warning);
     if (trust.leafPortOnDemand === true) {
       addLeafPort(access.store);
@@ -180,7 +174,6 @@ async function dropOldLinks(out: Output, access: Access, name: string): Promise<
     done: `the earlier links of leaf node ${name} are revoked`,
     pending: `earlier links of leaf node ${name} may still work on servers that lack the change`,
   };
-  if (out.json) out.printJson({ name, ...appliedJson(applied) });
-  else out.print(appliedLines(out, access, applied, outcome).join('\n'));
+  out.result({ name, ...appliedJson(applied) }, () => appliedLines(out, access, applied, outcome));
   return exitCodeOf(access, applied);
 }

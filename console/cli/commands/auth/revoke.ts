@@ -59,12 +59,12 @@ export const authRevokeCommand = defineFolderCommand({
     acceptsUntested: acceptUntestedSetting,
     ...keyWorkflowSettings,
   },
-  examples: [
-    { comment: 'A router that was stolen', line: 'quorate auth revoke router edge-7' },
-    { comment: 'An operator who has left', line: 'quorate auth revoke operator bob' },
-    { comment: 'One key, in operator mode', line: 'quorate auth revoke key PUBLIC-KEY' },
-    { comment: 'Does the cluster still need it?', line: 'quorate auth revoke controller ctrl3 --dry-run' },
-  ],
+  examples: {
+    'A router that was stolen': 'quorate auth revoke router edge-7',
+    'An operator who has left': 'quorate auth revoke operator bob',
+    'One key, in operator mode': 'quorate auth revoke key PUBLIC-KEY',
+    'Does the cluster still need it?': 'quorate auth revoke controller ctrl3 --dry-run',
+  },
   async run(context, given) {
     const { out } = context;
     const { keys, access } = await openFolder(out, given, given.dryRun ? 'read' : 'revoke');
@@ -140,9 +140,7 @@ export const authPushCommand = defineFolderCommand({
     acceptsUntested: acceptUntestedSetting,
     yes: yesSetting,
   },
-  examples: [
-    { comment: 'After routers have rotated their keys, or a leaf node was disconnected', line: 'quorate auth push' },
-  ],
+  examples: { 'After routers have rotated their keys, or a leaf node was disconnected': 'quorate auth push' },
   async run({ out }, given) {
     const { keys, access } = await openFolder(out, given, 'revoke');
     const {
@@ -153,36 +151,34 @@ export const authPushCommand = defineFolderCommand({
     } = await out.during('Pushing', keys.push(access, Date.now()));
     refuseWithoutEffect(access, applied, 'the accounts are not in effect');
     const isUnread = replaced instanceof QuorateError;
-    if (out.json)
-      out.printJson({
+    out.result(
+      {
         ...appliedJson(applied),
         replacedKeys: isUnread ? null : replaced,
         unconfirmedRouters: unconfirmed,
         cutOffLeaves: cutOff,
-      });
-    else
-      out.print(
-        [
-          ...appliedLines(out, access, applied, {
-            done: 'the NATS servers are up to date',
-            pending: 'not every NATS server is known to be up to date',
-          }),
-          ...(isUnread
-            ? [
-                `  ${pending(out, `keys that routers have replaced may still work, because the controllers did not list them: ${replaced.message}`)}`,
-              ]
-            : []),
-          ...(isUnread || replaced === 0 ? [] : [`  revoked: ${plural(replaced, 'key')} that routers have replaced`]),
-          ...cutOff.map(
-            (leaf) =>
-              `  ${pending(out, `leaf node ${leaf} runs without a valid link, so its routers are cut off: run \`quorate auth leaf ${shellOperands(leaf, flagsOf(access).dirAndNats)}\`, copy the files, and restart its server`)}`,
-          ),
-          ...unconfirmed.map(
-            (router) =>
-              `  ${pending(out, `the old key of ${router} stays valid, because its rotation has not finished: run \`quorate router rotate\` there again`)}`,
-          ),
-        ].join('\n'),
-      );
+      },
+      () => [
+        ...appliedLines(out, access, applied, {
+          done: 'the NATS servers are up to date',
+          pending: 'not every NATS server is known to be up to date',
+        }),
+        ...(isUnread
+          ? [
+              `  ${pending(out, `keys that routers have replaced may still work, because the controllers did not list them: ${replaced.message}`)}`,
+            ]
+          : []),
+        ...(isUnread || replaced === 0 ? [] : [`  revoked: ${plural(replaced, 'key')} that routers have replaced`]),
+        ...cutOff.map(
+          (leaf) =>
+            `  ${pending(out, `leaf node ${leaf} runs without a valid link, so its routers are cut off: run \`quorate auth leaf ${shellOperands(leaf, flagsOf(access).dirAndNats)}\`, copy the files, and restart its server`)}`,
+        ),
+        ...unconfirmed.map(
+          (router) =>
+            `  ${pending(out, `the old key of ${router} stays valid, because its rotation has not finished: run \`quorate router rotate\` there again`)}`,
+        ),
+      ],
+    );
     return isUnread || cutOff.length > 0 ? 1 : exitCodeOf(access, applied);
   },
 });

@@ -46,13 +46,11 @@ export const authRotateCommand = defineFolderCommand({
     acceptsUntested: acceptUntestedSetting,
     ...keyWorkflowSettings,
   },
-  examples: [
-    { comment: 'Replace the key immediately', line: 'quorate auth rotate operator alice' },
-    {
-      comment: 'If the file has to be copied: do so between the two commands',
-      line: 'quorate auth rotate controller ctrl1 --keep-old && quorate auth rotate controller ctrl1 --drop-old',
-    },
-  ],
+  examples: {
+    'Replace the key immediately': 'quorate auth rotate operator alice',
+    'If the file has to be copied: do so between the two commands':
+      'quorate auth rotate controller ctrl1 --keep-old && quorate auth rotate controller ctrl1 --drop-old',
+  },
   async run(context, given) {
     const { role, name, keepOld, dropOld } = given;
     if (keepOld && dropOld) throw usageError('--keep-old and --drop-old contradict each other', 'Give one of them.');

@@ -14,12 +14,10 @@ import { connectionOptions } from '../session.js';
 export const checkGroup = defineGroup({
   path: ['check'],
   summary: 'Test the services that Quorate depends on',
-  examples: [
-    {
-      comment: 'Do the NATS servers provide what is needed?',
-      line: 'quorate check nats --as alice --nats tls://10.0.0.1:4222 --tls-ca ca.pem --nkey-seed-file alice.seed',
-    },
-  ],
+  examples: {
+    'Do the NATS servers provide what is needed?':
+      'quorate check nats --as alice --nats tls://10.0.0.1:4222 --tls-ca ca.pem --nkey-seed-file alice.seed',
+  },
 });
 
 /**
@@ -96,17 +94,13 @@ export const checkNatsCommand = defineCommand({
     }),
     verbose: verboseSetting(),
   },
-  examples: [
-    { comment: 'On the host of a controller or router, as root', line: 'quorate check nats' },
-    {
-      comment: 'Test all three servers as controller ctrl1',
-      line: 'quorate check nats --nats tls://10.0.0.1:4222,tls://10.0.0.2:4222,tls://10.0.0.3:4222 --role controller --id ctrl1 --tls-ca ca.pem --nkey-seed-file ctrl1.seed',
-    },
-    {
-      comment: 'In a nightly script: list the problems and warnings',
-      line: 'quorate check nats --json | jq \'.findings[] | select(.outcome != "ok")\'',
-    },
-  ],
+  examples: {
+    'On the host of a controller or router, as root': 'quorate check nats',
+    'Test all three servers as controller ctrl1':
+      'quorate check nats --nats tls://10.0.0.1:4222,tls://10.0.0.2:4222,tls://10.0.0.3:4222 --role controller --id ctrl1 --tls-ca ca.pem --nkey-seed-file ctrl1.seed',
+    'In a nightly script: list the problems and warnings':
+      'quorate check nats --json | jq \'.findings[] | select(.outcome != "ok")\'',
+  },
   async run({ out, target }, given) {
     const [{ gatherNats }, { judgeNats }] = await Promise.all([
       import('../../../admin/nats-check/gather.js'),

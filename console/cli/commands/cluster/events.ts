@@ -94,19 +94,14 @@ export const eventsCommand = defineCommand({
     }),
     ...clientSettings,
   },
-  examples: [
-    { comment: 'Everything', line: 'quorate events' },
-    { comment: 'Elections and changes of membership', line: 'quorate events --namespace cluster' },
-    { comment: 'Wait for the next router to come online', line: 'quorate events --type router-online --count 1' },
-    {
-      comment: 'What happened in the last two hours, except to routers and the model',
-      line: 'quorate events --since 2h --kind alert,election,member,operation --no-follow',
-    },
-    {
-      comment: 'The changes of the model since index 1200, as JSON lines',
-      line: 'quorate events --since 1200 --no-follow --json',
-    },
-  ],
+  examples: {
+    Everything: 'quorate events',
+    'Elections and changes of membership': 'quorate events --namespace cluster',
+    'Wait for the next router to come online': 'quorate events --type router-online --count 1',
+    'What happened in the last two hours, except to routers and the model':
+      'quorate events --since 2h --kind alert,election,member,operation --no-follow',
+    'The changes of the model since index 1200, as JSON lines': 'quorate events --since 1200 --no-follow --json',
+  },
   async run(context, given) {
     const { since, until } = given;
     if (given.once && since === undefined && until === undefined)

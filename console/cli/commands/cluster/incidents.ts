@@ -37,10 +37,10 @@ export const incidentsCommand = defineSessionCommand({
     watch: watchSetting,
     ...clientSettings,
   },
-  examples: [
-    { comment: 'Why did writes stop an hour ago?', line: 'quorate incidents --since 2h' },
-    { comment: 'Everything that happened then', line: 'quorate events --since 2h --until 1h' },
-  ],
+  examples: {
+    'Why did writes stop an hour ago?': 'quorate incidents --since 2h',
+    'Everything that happened then': 'quorate events --since 2h --until 1h',
+  },
   async run(context, given, { client }) {
     const { out } = context;
     const since = given.since ?? Date.now() - sinceDefaultMs;

@@ -47,10 +47,10 @@ export const snapshotSaveCommand = defineCommand({
     yes: yesSetting,
     ...clientSettings,
   },
-  examples: [
-    { comment: 'A backup on this machine', line: 'quorate snapshot save backup.snapshot' },
-    { comment: 'From a survivor, when the quorum is lost', line: 'quorate snapshot save rescue.snapshot --node ctrl2' },
-  ],
+  examples: {
+    'A backup on this machine': 'quorate snapshot save backup.snapshot',
+    'From a survivor, when the quorum is lost': 'quorate snapshot save rescue.snapshot --node ctrl2',
+  },
   async run(context, given) {
     const { out } = context;
     const path = resolve(given.file);

@@ -29,10 +29,10 @@ export const wholeFileMaxMs = 300_000;
 export const snapshotGroup = defineGroup({
   path: ['snapshot'],
   summary: 'Back up the model to one file, and examine such files (alias: backup)',
-  examples: [
-    { comment: 'A snapshot, on this machine', line: 'quorate snapshot save backup.snapshot' },
-    { comment: 'A snapshot, on the leader', line: 'quorate snapshot create' },
-  ],
+  examples: {
+    'A snapshot, on this machine': 'quorate snapshot save backup.snapshot',
+    'A snapshot, on the leader': 'quorate snapshot create',
+  },
 });
 
 export const snapshotCreateCommand = defineSessionCommand({
@@ -54,13 +54,10 @@ export const snapshotCreateCommand = defineSessionCommand({
     ...clientSettings,
     yes: yesSetting,
   },
-  examples: [
-    { comment: 'On the leader', line: 'quorate snapshot create' },
-    {
-      comment: 'On a follower, to spare the leader',
-      line: 'quorate snapshot create --node ctrl2 --name before-upgrade.db',
-    },
-  ],
+  examples: {
+    'On the leader': 'quorate snapshot create',
+    'On a follower, to spare the leader': 'quorate snapshot create --node ctrl2 --name before-upgrade.db',
+  },
   async run(context, given, { client }) {
     const { out } = context;
     const node = given.node ?? (await readCluster(client, given.cluster)).rows.find((row) => row.leads)?.id;
@@ -92,13 +89,10 @@ export const snapshotListCommand = defineSessionCommand({
     watch: watchSetting,
     ...clientSettings,
   },
-  examples: [
-    { comment: 'What backups are there?', line: 'quorate snapshot list' },
-    {
-      comment: 'The newest one, in a script',
-      line: 'quorate snapshot list --json | jq -r \'.snapshots[0] | .node + " " + .path\'',
-    },
-  ],
+  examples: {
+    'What backups are there?': 'quorate snapshot list',
+    'The newest one, in a script': 'quorate snapshot list --json | jq -r \'.snapshots[0] | .node + " " + .path\'',
+  },
   async run(context, given, { client }) {
     const { out } = context;
     let problems: readonly string[] = [];
@@ -152,10 +146,10 @@ export const snapshotVerifyCommand = defineCommand({
     node: nodeSetting('The controller that has the file', 'none: a local file'),
     ...clientSettings,
   },
-  examples: [
-    { comment: 'Is this backup good?', line: 'quorate snapshot verify /backup/quorate.snapshot' },
-    { comment: 'One on a controller', line: 'quorate snapshot verify before-upgrade.db --node ctrl2' },
-  ],
+  examples: {
+    'Is this backup good?': 'quorate snapshot verify /backup/quorate.snapshot',
+    'One on a controller': 'quorate snapshot verify before-upgrade.db --node ctrl2',
+  },
   async run(context, given) {
     const { out } = context;
     const tell = (found: Verified): void => {
@@ -205,7 +199,7 @@ export const snapshotInspectCommand = defineCommand({
     }),
   },
   settings: {},
-  examples: [{ comment: 'Is this backup good?', line: 'quorate snapshot inspect /backup/quorate.db' }],
+  examples: { 'Is this backup good?': 'quorate snapshot inspect /backup/quorate.db' },
   async run({ out }, given) {
     const path = resolve(given.file);
     const { inspectSnapshot } = await import('../../../../node/storage/snapshots/inspect.js');

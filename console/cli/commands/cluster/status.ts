@@ -32,14 +32,12 @@ export const statusCommand = defineSessionCommand({
     watch: watchSetting,
     verbose: verboseSetting('Also list the feature gates that are enabled'),
   },
-  examples: [
-    {
-      comment: 'The status of the cluster "demo"',
-      line: 'quorate status --nats tls://10.0.0.1:4222 --tls-ca ca.pem --nkey-seed-file alice.seed --as alice --cluster demo',
-    },
-    { comment: 'Refresh every second', line: 'quorate status --watch' },
-    { comment: 'In a script: is it healthy?', line: 'quorate status --json | jq -e \'.health.level == "ok"\'' },
-  ],
+  examples: {
+    'The status of the cluster "demo"':
+      'quorate status --nats tls://10.0.0.1:4222 --tls-ca ca.pem --nkey-seed-file alice.seed --as alice --cluster demo',
+    'Refresh every second': 'quorate status --watch',
+    'In a script: is it healthy?': 'quorate status --json | jq -e \'.health.level == "ok"\'',
+  },
   async run(context, given, { client, connection }) {
     const { out, signal } = context;
     if (given.watch) {
@@ -54,8 +52,7 @@ export const statusCommand = defineSessionCommand({
     }
     const view = await out.during('Asking the controllers', readCluster(client, given.cluster));
     const { json, lines } = shown(context, view, await askLeader(client, view), given.verbose);
-    if (out.json) out.printJson(json);
-    else out.print(lines.join('\n'));
+    out.result(json, () => lines);
     return view.health.level === 'bad' ? 1 : 0;
   },
 });

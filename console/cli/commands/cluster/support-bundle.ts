@@ -65,13 +65,11 @@ export const supportBundleCommand = defineCommand({
     yes: yesSetting,
     ...clientSettings,
   },
-  examples: [
-    { comment: 'Everything available over NATS', line: 'quorate support-bundle' },
-    {
-      comment: 'With the log of the controller on this machine',
-      line: 'journalctl -u quorate-controller > ctrl1.log; quorate support-bundle --log ctrl1.log --listen 60s',
-    },
-  ],
+  examples: {
+    'Everything available over NATS': 'quorate support-bundle',
+    'With the log of the controller on this machine':
+      'journalctl -u quorate-controller > ctrl1.log; quorate support-bundle --log ctrl1.log --listen 60s',
+  },
   async run(context, given) {
     const { out } = context;
     const bundle = new Bundle();

@@ -33,10 +33,10 @@ export const verifyCommand = defineSessionCommand({
       schema: durationMs(1, 3_600_000).default(120_000),
     }),
   },
-  examples: [
-    { comment: 'Do they agree?', line: 'quorate verify' },
-    { comment: 'In a script: list the members in the minority', line: "quorate verify --json | jq -r '.differing[]'" },
-  ],
+  examples: {
+    'Do they agree?': 'quorate verify',
+    'In a script: list the members in the minority': "quorate verify --json | jq -r '.differing[]'",
+  },
   async run(context, given, { client }) {
     const { out, signal } = context;
     const view = await out.during('Asking the controllers', readCluster(client, given.cluster));

@@ -37,11 +37,11 @@ export const bootstrapCommand = defineCommand({
     ...understoodSettings,
     ...clientSettings,
   },
-  examples: [
-    { comment: 'Why do the controllers wait?', line: 'quorate bootstrap --dry-run' },
-    { comment: 'Start the cluster, after a typed confirmation', line: 'quorate bootstrap' },
-    { comment: 'All members are lost: go back to a backup', line: 'quorate bootstrap --recover-from night.snapshot' },
-  ],
+  examples: {
+    'Why do the controllers wait?': 'quorate bootstrap --dry-run',
+    'Start the cluster, after a typed confirmation': 'quorate bootstrap',
+    'All members are lost: go back to a backup': 'quorate bootstrap --recover-from night.snapshot',
+  },
   async run(context, given) {
     const { out, signal } = context;
     const { recoverFrom: file } = given;
@@ -64,14 +64,16 @@ export const bootstrapCommand = defineCommand({
       refuseUnnamed(given, 'begin an empty cluster', word);
       out.note(`${preview}\n`);
       const purpose = `begin an empty cluster${inTarget(context)}`;
-      await confirm(out, { action: 'bootstrap', word, purpose, yes: given.yes, inScript: namedInScript(word), signal });
+      await confirm(context, { action: 'bootstrap', word, purpose, yes: given.yes, inScript: namedInScript(word) });
       const compare = async () =>
         signsOf(waitingAmong(await client.collectStatus(collectMs))).filter((sign) => !signs.includes(sign));
       if (await isOutdated(out, given.yes, compare)) return attempt({ client, connection });
       await Promise.all(controllers.map((node) => client.request('cluster.bootstrap', {}, { node, signal })));
       const clusterId = await out.during('Waiting for a leader', clusterIdOfLeader(client, signal));
-      if (out.json) return out.printJson({ controllers, signs, clusterId });
-      out.print(`${out.style('good', '✔')} the cluster ${word} has begun (cluster id ${clusterId})`);
+      out.result(
+        { controllers, signs, clusterId },
+        () => `${out.style('good', '✔')} the cluster ${word} has begun (cluster id ${clusterId})`,
+      );
     };
     return withSession(context, given, attempt);
   },

@@ -38,13 +38,11 @@ export const doctorCommand = defineCommand({
   description:
     'Reads both databases page by page, every log entry with its checksum, every entity, and every snapshot in the directory. Reports whether the log and the model are consistent, how much space is left, and how the controller would start. Changes nothing. Also works on a backup that `quorate reset` has made. Exit code 1 if something is wrong. It cannot detect data that was changed but is still well-formed: for that, `quorate verify` compares the members.\nOn a host of `quorate deploy`, root needs no options. While the controller of that host runs, the command checks its services, its certificates, its disk and its health instead of its files.',
   settings: doctorSettings,
-  examples: [
-    { comment: 'Why does it not start?', line: 'quorate doctor --data-dir /var/lib/quorate' },
-    {
-      comment: 'In a script: what is wrong',
-      line: 'quorate doctor --data-dir /var/lib/quorate --json | jq \'.findings[] | select(.outcome == "fail")\'',
-    },
-  ],
+  examples: {
+    'Why does it not start?': 'quorate doctor --data-dir /var/lib/quorate',
+    'In a script: what is wrong':
+      'quorate doctor --data-dir /var/lib/quorate --json | jq \'.findings[] | select(.outcome == "fail")\'',
+  },
   run: (context, given) => examineStopped(context, given, []),
 });
 

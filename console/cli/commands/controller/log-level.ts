@@ -38,10 +38,10 @@ export const logLevelCommand = defineCommand({
     ...clientSettings,
     yes: yesSetting,
   },
-  examples: [
-    { comment: 'Everything, for ten minutes', line: 'quorate log-level ctrl2 debug --for 10m' },
-    { comment: 'Which level is set?', line: 'quorate log-level ctrl2' },
-  ],
+  examples: {
+    'Everything, for ten minutes': 'quorate log-level ctrl2 debug --for 10m',
+    'Which level is set?': 'quorate log-level ctrl2',
+  },
   async run(context, given) {
     const { node, level, forMs } = given;
     if (level === undefined && forMs !== undefined)

@@ -221,25 +221,16 @@ export const nodeCommand = defineCommand({
     'Runs until SIGTERM or Ctrl-C, and logs to stderr. Start all controllers of a new cluster with the same --bootstrap-expect N, in any order: once N are running they form the cluster, and one that starts later, or replaces another, joins automatically. Without it, a controller starts blank and is joined with `quorate members join ID`; exactly one controller must then create the cluster with --bootstrap. To restart a controller, use the same command: the bootstrap options have no effect on an existing cluster. With --standalone it serves routers alone, until `quorate migrate` makes it the first member of a cluster.',
   runsUntilStopped: true,
   settings: nodeSettings,
-  examples: [
-    {
-      comment: 'One of three controllers of a new cluster; the others have their own id and the same command',
-      line: 'quorate node --id ctrl1 --data-dir /var/lib/quorate --cluster demo --bootstrap-expect 3',
-    },
-    {
-      comment: 'A standalone controller',
-      line: 'quorate node --id ctrl1 --data-dir /var/lib/quorate --cluster demo --standalone',
-    },
-    {
-      comment: 'A blank controller, to be joined',
-      line: 'quorate node --id ctrl2 --data-dir /var/lib/quorate --cluster demo --nats tls://10.0.0.1:4222 --tls-ca ca.pem --nkey-seed-file ctrl2.seed',
-    },
-    {
-      comment: 'The first controller of a new cluster, with the model of a backup; the others join',
-      line: 'quorate node --id ctrl1 --data-dir /var/lib/quorate --cluster demo --restore-from /backup/good.snapshot',
-    },
-    { comment: 'From a config file with a `node:` section', line: 'quorate node --config /etc/quorate/quorate.yaml' },
-  ],
+  examples: {
+    'One of three controllers of a new cluster; the others have their own id and the same command':
+      'quorate node --id ctrl1 --data-dir /var/lib/quorate --cluster demo --bootstrap-expect 3',
+    'A standalone controller': 'quorate node --id ctrl1 --data-dir /var/lib/quorate --cluster demo --standalone',
+    'A blank controller, to be joined':
+      'quorate node --id ctrl2 --data-dir /var/lib/quorate --cluster demo --nats tls://10.0.0.1:4222 --tls-ca ca.pem --nkey-seed-file ctrl2.seed',
+    'The first controller of a new cluster, with the model of a backup; the others join':
+      'quorate node --id ctrl1 --data-dir /var/lib/quorate --cluster demo --restore-from /backup/good.snapshot',
+    'From a config file with a `node:` section': 'quorate node --config /etc/quorate/quorate.yaml',
+  },
   async run(context, given) {
     refuseUnusable(given);
     await checkSigningKey(given.routerSigningKeyFile, given.credsFile);

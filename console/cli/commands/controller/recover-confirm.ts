@@ -15,5 +15,5 @@ export interface Given {
 export async function confirmNode({ out, signal }: CommandContext, given: Given, word: string): Promise<void> {
   refuseUnnamed(given, 'recover a cluster', word);
   const purpose = `continue with ${word} alone and remove all other members`;
-  await confirm(out, { action: 'recover', word, purpose, yes: given.yes, inScript: namedInScript(word), signal });
+  await confirm({ out, signal }, { action: 'recover', word, purpose, yes: given.yes, inScript: namedInScript(word) });
 }

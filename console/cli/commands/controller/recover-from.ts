@@ -26,7 +26,7 @@ export async function recoverFrom(
   { client, connection }: Session,
   file: string,
 ): Promise<void> {
-  const { out, signal } = context;
+  const { out } = context;
   const word = given.cluster;
   if (!given.dryRun) refuseUnnamed(given, 'replace a cluster', word);
   await refuseReadOnly(connection, given);
@@ -55,7 +55,7 @@ export async function recoverFrom(
       : out.print(`${preview}\nNothing was changed (--dry-run).`);
   out.note(`${preview}\n`);
   const purpose = `restore ${staged.name}${inTarget(context)}, whose old controllers will never serve again`;
-  await confirm(out, { action: 'restore', word, purpose, yes: given.yes, inScript: namedInScript(word), signal });
+  await confirm(context, { action: 'restore', word, purpose, yes: given.yes, inScript: namedInScript(word) });
   await out.during(`Restoring on ${node}`, begin(client, parameters, newRequestId()));
   const { clusterId } = await client.request('status.get', {}, { node });
   if (out.json) return out.printJson({ ...report, clusterId });

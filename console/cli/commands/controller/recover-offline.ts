@@ -83,11 +83,11 @@ export async function recoverOffline(
   const result = { position, lastIndex: recovered.lastIndex, uncommittedKept, removed: configuration.removed, backup };
   const isDeployed = isOfService(directory);
   const start = isDeployed ? `start it with \`${startService}\`` : 'start it';
-  if (out.json) out.printJson({ ...told, recovered: true, ...result });
-  else
-    out.print(
+  out.result(
+    { ...told, recovered: true, ...result },
+    () =>
       `${out.style('good', '✔')} ${directory} begins at ${formatPosition(position)}, with ${node} as the only voter: ${start}\n${afterwards({ out, target: null }, node, result, isDeployed)}`,
-    );
+  );
   return 0;
 }
 

@@ -90,15 +90,12 @@ export const recoverCommand = defineCommand({
     }),
     ...clientSettings,
   },
-  examples: [
-    { comment: 'What do the survivors hold, and which is the one to use?', line: 'quorate recover --dry-run' },
-    { comment: 'Continue with the recommended one, after a typed confirmation', line: 'quorate recover' },
-    { comment: 'In a script', line: 'quorate recover ctrl3 --yes --i-understand ctrl3' },
-    {
-      comment: 'On the directory of a stopped controller',
-      line: 'quorate recover --data-dir /var/lib/quorate',
-    },
-  ],
+  examples: {
+    'What do the survivors hold, and which is the one to use?': 'quorate recover --dry-run',
+    'Continue with the recommended one, after a typed confirmation': 'quorate recover',
+    'In a script': 'quorate recover ctrl3 --yes --i-understand ctrl3',
+    'On the directory of a stopped controller': 'quorate recover --data-dir /var/lib/quorate',
+  },
   run: (context, given) =>
     given.dataDirectory === undefined
       ? withSession(context, given, async ({ client, connection }) => {
@@ -164,11 +161,11 @@ async function online(context: CommandContext, given: Given, client: ApiClient):
   );
   await out.during(`Waiting until ${chosen.node} leads`, untilItLeads(client, chosen.node, requestId));
   const isDeployed = statuses.some(({ host }) => host?.platform === 'systemd');
-  if (out.json) out.printJson({ ...told, recovered: true, ...result });
-  else
-    out.print(
+  out.result(
+    { ...told, recovered: true, ...result },
+    () =>
       `${out.style('good', '✔')} ${chosen.node} leads alone, at ${formatPosition(result.position)}\n${afterwards(context, chosen.node, result, isDeployed)}`,
-    );
+  );
   return 0;
 }
 

@@ -36,11 +36,11 @@ export const resetCommand = defineCommand({
     yes: setting({ ...yesSetting, describe: 'Do not ask for confirmation; needs --i-understand' }),
     understood: understoodSetting('NODE', 'Id of the controller whose directory it is, instead of typing it'),
   },
-  examples: [
-    { comment: 'What is in it?', line: 'quorate reset --data-dir /var/lib/quorate --dry-run' },
-    { comment: 'Make it blank, after a typed confirmation', line: 'quorate reset --data-dir /var/lib/quorate' },
-    { comment: 'In a script', line: 'quorate reset --data-dir /var/lib/quorate --yes --i-understand ctrl1' },
-  ],
+  examples: {
+    'What is in it?': 'quorate reset --data-dir /var/lib/quorate --dry-run',
+    'Make it blank, after a typed confirmation': 'quorate reset --data-dir /var/lib/quorate',
+    'In a script': 'quorate reset --data-dir /var/lib/quorate --yes --i-understand ctrl1',
+  },
   async run(context, given) {
     const { out } = context;
     const directory = resolve(given.dataDirectory);
@@ -93,12 +93,12 @@ interface Given {
 }
 
 async function confirmReset(context: CommandContext, given: Given, directory: string, held: Contents): Promise<void> {
-  const { out, signal } = context;
+  const { out } = context;
   const word = confirmationOf(directory, held);
   refuseUnnamed(given, 'reset a directory', word);
   if (!given.yes) out.note(`${contentLines(out, directory, held).join('\n')}\n`);
   const purpose = given.noBackup ? 'delete all of this' : 'make the directory blank';
-  await confirm(out, { action: 'reset', word, purpose, yes: given.yes, inScript: namedInScript(word), signal });
+  await confirm(context, { action: 'reset', word, purpose, yes: given.yes, inScript: namedInScript(word) });
 }
 
 function confirmationOf(directory: string, { node }: Contents): string {

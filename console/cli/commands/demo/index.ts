@@ -61,18 +61,13 @@ export const demoCommand = defineCommand({
     'Starts a nats-server on a free loopback port, controllers and routers, each as a process with its own directory, and a small model that changes now and then. The routers are the example router, and each forwards a port on a loopback address. All of these processes stop when the demo exits, even if it is killed. By default, the blank controller `spare` waits to be joined, and there is a snapshot to restore. In the console, `:kill ID`, `:start ID` and `:reset ID` act on the processes.',
   runsUntilStopped: true,
   settings,
-  examples: [
-    { comment: 'Three controllers, five routers, and the console', line: 'quorate demo' },
-    {
-      comment: 'A standalone controller, to be migrated to a cluster (:migrate ctrl1)',
-      line: 'quorate demo --standalone',
-    },
-    { comment: 'Without a terminal', line: 'quorate demo --headless' },
-    {
-      comment: 'Leave it running, look at it, stop it',
-      line: 'quorate demo --keep && quorate status --config ~/.local/state/quorate/demo/quorate.yaml && quorate demo --stop',
-    },
-  ],
+  examples: {
+    'Three controllers, five routers, and the console': 'quorate demo',
+    'A standalone controller, to be migrated to a cluster (:migrate ctrl1)': 'quorate demo --standalone',
+    'Without a terminal': 'quorate demo --headless',
+    'Leave it running, look at it, stop it':
+      'quorate demo --keep && quorate status --config ~/.local/state/quorate/demo/quorate.yaml && quorate demo --stop',
+  },
   async run(context, given) {
     if (given.stop) return stopKept(context, given);
     if (given.keep && given.headless)
@@ -107,7 +102,9 @@ export const demoCommand = defineCommand({
 async function stopKept({ out, env }: CommandContext, given: Given): Promise<ExitCode> {
   const directory = DemoDirectory.find(given.dataDirectory, env);
   const stopped = await stopDemo(out, directory);
-  if (out.json) out.printJson({ stopped, dataDirectory: directory.path });
-  else out.print(`The demo in ${directory.path} is stopped (${plural(stopped, 'process', 'processes')}).`);
+  out.result(
+    { stopped, dataDirectory: directory.path },
+    () => `The demo in ${directory.path} is stopped (${plural(stopped, 'process', 'processes')}).`,
+  );
   return 0;
 }

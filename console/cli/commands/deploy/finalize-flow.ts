@@ -61,7 +61,7 @@ export async function confirmAndFinalize(
   given: Given & Finality,
   run: RollingRun,
 ): Promise<void> {
-  const { out, signal } = context;
+  const { out } = context;
   const ids = idsOf(run.hosts);
   const members = await readMembers(run.session, ids);
   const problem = probationProblem(ids, members, members);
@@ -73,23 +73,15 @@ export async function confirmAndFinalize(
   ];
   requireChecks(out, findings, given.verbose);
   if (!given.dryRun) {
-    await confirm(out, {
-      action: 'finalize',
-      word: given.cluster,
-      purpose: finalPurpose(context),
-      yes: given.yes,
-      signal,
-    });
+    await confirm(context, { action: 'finalize', word: given.cluster, purpose: finalPurpose(context), yes: given.yes });
     const compare = async () => worseFindings(findings, await findingsOf(run, [], await readMembers(run.session, ids)));
     if (await isOutdated(out, given.yes, compare)) return confirmAndFinalize(context, given, run);
     await finalize(context, given, run);
   }
   const version = members.statuses.get(members.leader ?? '')?.version ?? null;
-  if (out.json) out.printJson({ version, dryRun: given.dryRun, findings });
-  else
-    out.print(
-      given.dryRun ? 'Nothing was changed (--dry-run).' : done(out, `Version ${version} is final${inTarget(context)}`),
-    );
+  out.result({ version, dryRun: given.dryRun, findings }, () =>
+    given.dryRun ? 'Nothing was changed (--dry-run).' : done(out, `Version ${version} is final${inTarget(context)}`),
+  );
 }
 
 async function finalize(context: CommandContext, given: Given & Finality, run: RollingRun): Promise<void> {

@@ -52,8 +52,7 @@ async function examineRunning(
     examineSpace({ directory }),
     ...(await healthFindings(context, String(config.get('node.id')))),
   ];
-  if (out.json) out.printJson({ directory, running: true, findings });
-  else out.print(findingLines(out, findings).join('\n'));
+  out.result({ directory, running: true, findings }, () => findingLines(out, findings));
   out.note(
     `\nThe files in ${directory} were not read, because they are in use. To examine them, stop the controller first.`,
   );

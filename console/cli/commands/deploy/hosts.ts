@@ -105,10 +105,10 @@ export const deployAddCommand = defineFolderCommand({
     }),
     ...shared,
   },
-  examples: [
-    { comment: 'A fourth host', line: 'quorate deploy add 10.0.0.4 --ssh root' },
-    { comment: 'In place of a host that is lost', line: 'quorate deploy add 10.0.0.4 --replaces ctrl3' },
-  ],
+  examples: {
+    'A fourth host': 'quorate deploy add 10.0.0.4 --ssh root',
+    'In place of a host that is lost': 'quorate deploy add 10.0.0.4 --replaces ctrl3',
+  },
   async run(context, given) {
     const { out } = context;
     const store = openStore(given.directory);
@@ -324,11 +324,11 @@ export const deployRemoveCommand = defineFolderCommand({
     }),
   },
   settings: shared,
-  examples: [
-    { comment: 'Preview the effect', line: 'quorate deploy remove ctrl4 --dry-run' },
-    { comment: 'In a script', line: 'quorate deploy remove ctrl4 --yes --i-understand ctrl4' },
-    { comment: 'The hosts that a recovery has left behind', line: 'quorate deploy remove ctrl2 ctrl3' },
-  ],
+  examples: {
+    'Preview the effect': 'quorate deploy remove ctrl4 --dry-run',
+    'In a script': 'quorate deploy remove ctrl4 --yes --i-understand ctrl4',
+    'The hosts that a recovery has left behind': 'quorate deploy remove ctrl2 ctrl3',
+  },
   async run(context, given) {
     const { out } = context;
     const store = openStore(given.directory);
@@ -370,7 +370,7 @@ export const deployRemoveCommand = defineFolderCommand({
 
 /** Has the operator confirm the removal of a host, and removes its controller if that is a member. */
 async function leaveCluster(context: CommandContext, given: Given, { id, address }: PlannedHost): Promise<ExitCode> {
-  const { out, signal } = context;
+  const { out } = context;
   const remove = () => runWorkflow(context, given, { workflow: 'remove', node: id });
   const isMember = async () => (await memberIds(context, given)).includes(id);
   if (await isMember()) {
@@ -383,7 +383,7 @@ async function leaveCluster(context: CommandContext, given: Given, { id, address
     if (!out.json) out.print(`Nothing was changed (--dry-run). It would ${purpose}.`);
     return 0;
   }
-  await confirm(out, { action: 'remove', word: id, purpose, yes: given.yes, signal });
+  await confirm(context, { action: 'remove', word: id, purpose, yes: given.yes });
   const compare = async () => ((await isMember()) ? [`${id} has become a member`] : []);
   return (await isOutdated(out, given.yes, compare)) ? remove() : 0;
 }

@@ -69,10 +69,10 @@ export const deployInstallCommand = (allCommands: () => readonly Command[]): Com
       acceptsDowntime: acceptDowntimeSetting,
       ...installSettings,
     },
-    examples: [
-      { comment: 'What would it do?', line: 'quorate deploy install ctrl1.bundle --dry-run' },
-      { comment: 'Install or update this host', line: 'quorate deploy install ctrl1.bundle' },
-    ],
+    examples: {
+      'What would it do?': 'quorate deploy install ctrl1.bundle --dry-run',
+      'Install or update this host': 'quorate deploy install ctrl1.bundle',
+    },
     async run(context, given) {
       const { out, env, signal } = context;
       const { bundleBytesMax, decodeBundle } = await import('../../../deploy/bundle.js');
@@ -183,8 +183,8 @@ export class Report {
     if (!this.#dryRun) flushDisks();
     const seen = this.#dryRun ? [] : [await verify()];
     const findings = [...this.#findings, ...seen];
-    if (out.json) out.printJson({ id: this.#id, dryRun: this.#dryRun, findings, changes: [...this.#changes.values()] });
-    else if (this.#dryRun) out.print('Nothing was changed (--dry-run).');
-    else out.print(findingLines(out, seen).join('\n').trimStart());
+    out.result({ id: this.#id, dryRun: this.#dryRun, findings, changes: [...this.#changes.values()] }, () =>
+      this.#dryRun ? 'Nothing was changed (--dry-run).' : findingLines(out, seen).join('\n').trimStart(),
+    );
   }
 }

@@ -37,7 +37,7 @@ export async function relocate(
   out.warn(`the new plan revokes the keys of ${lost}. A host that does not answer may still be running.`);
   if (given.dryRun) return plan;
   const purpose = 'give up these hosts, and plan new ones';
-  await confirm(out, { action: 'replace', word: cluster, purpose, yes: given.yes, signal });
+  await confirm({ out, signal }, { action: 'replace', word: cluster, purpose, yes: given.yes });
   if (!given.yes) await refuseIfAlive();
   const { adoptSuccessor } = await import('../../../deploy/write-bundles.js');
   const kept = shortPath(await adoptSuccessor(store, plan, Date.now()));

@@ -47,10 +47,10 @@ export const deployGroup = defineGroup({
   path: ['deploy'],
   summary: 'Set up a secure cluster: one command to plan it, and one on each host',
   description: 'docs/guides/deployment.md describes each step.',
-  examples: [
-    { comment: 'On your machine', line: 'quorate deploy plan --cluster production --hosts 10.0.0.1,10.0.0.2,10.0.0.3' },
-    { comment: 'On each host, as root', line: 'quorate deploy install ctrl1.bundle' },
-  ],
+  examples: {
+    'On your machine': 'quorate deploy plan --cluster production --hosts 10.0.0.1,10.0.0.2,10.0.0.3',
+    'On each host, as root': 'quorate deploy install ctrl1.bundle',
+  },
 });
 
 const defaultNatsImage = `docker.io/library/nats:${natsServerVersionShipped}`;
@@ -136,14 +136,11 @@ export const deployPlanCommand = defineFolderCommand({
   description:
     'Creates the folder of `quorate auth` with a certificate authority and all keys, writes one bundle for each host, and adds a context for the operator admin. A first plan contacts no host. With --kubernetes it writes one file of manifests instead. Run it again, without options, to make new bundles or manifests with renewed certificates; the keys stay. If the cluster answers, the bundles are those of its current hosts.\nIf all hosts are lost, give --hosts with new addresses. After a confirmation, it revokes the keys of the old hosts, keeps a copy of the old plan, and writes bundles with the same authority, whose controllers wait for `quorate bootstrap --recover-from FILE`.',
   settings,
-  examples: [
-    { comment: 'Three hosts', line: 'quorate deploy plan --cluster production --hosts 10.0.0.1,10.0.0.2,10.0.0.3' },
-    {
-      comment: 'In Kubernetes',
-      line: 'quorate deploy plan --cluster production --kubernetes --image registry.example.com/quorate:0.7.0',
-    },
-    { comment: 'New bundles, before the certificates expire', line: 'quorate deploy plan' },
-  ],
+  examples: {
+    'Three hosts': 'quorate deploy plan --cluster production --hosts 10.0.0.1,10.0.0.2,10.0.0.3',
+    'In Kubernetes': 'quorate deploy plan --cluster production --kubernetes --image registry.example.com/quorate:0.7.0',
+    'New bundles, before the certificates expire': 'quorate deploy plan',
+  },
   async run(context, given) {
     const { out } = context;
     const store = openStore(given.directory);

@@ -105,7 +105,7 @@ async function checkAndRollBack(
   reached: Reached,
   leftOut: readonly string[],
 ): Promise<void> {
-  const { out, signal } = context;
+  const { out } = context;
   const due = reached.facts.filter(goesBack);
   const ids = idsOf(due);
   const restarts = async () => {
@@ -128,7 +128,7 @@ async function checkAndRollBack(
   else {
     out.note(preview);
     const purpose = `take ${plural(due.length, 'host')} back${inTarget(context)}`;
-    await confirm(out, { action: 'roll back', word: given.cluster, purpose, yes: given.yes, signal });
+    await confirm(context, { action: 'roll back', word: given.cluster, purpose, yes: given.yes });
     if (await isOutdated(out, given.yes, async () => worseFindings(findings, await restarts())))
       return checkAndRollBack(context, given, run, reached, leftOut);
     const after = await rollBack(
@@ -148,14 +148,12 @@ async function checkAndRollBack(
         remedy: restartAdvice(run.hosts.filter(({ id }) => !areServing([id], after))),
       });
   }
-  if (out.json)
-    out.printJson({ dryRun: given.dryRun, findings, hosts: due.map(({ id, version }) => ({ id, version })) });
-  else if (given.dryRun) out.print(`${preview}\nNothing was changed (--dry-run).`);
-  else
-    out.print(
-      done(
-        out,
-        `Version ${inOrder([...new Set(due.map(({ version }) => version))])} runs again on ${inOrder(ids)}${inTarget(context)}`,
-      ),
-    );
+  out.result({ dryRun: given.dryRun, findings, hosts: due.map(({ id, version }) => ({ id, version })) }, () =>
+    given.dryRun
+      ? `${preview}\nNothing was changed (--dry-run).`
+      : done(
+          out,
+          `Version ${inOrder([...new Set(due.map(({ version }) => version))])} runs again on ${inOrder(ids)}${inTarget(context)}`,
+        ),
+  );
 }

@@ -105,7 +105,7 @@ async function checkAndChange(
   planChecked: Finding,
 ): Promise<void> {
   const { session, target, hosts } = run;
-  const { out, signal } = context;
+  const { out } = context;
   const members = await readMembers(session, idsOf(hosts));
   const due = inRollingOrder(
     hosts.filter((host) => isDue(run, host, members)),
@@ -138,12 +138,11 @@ async function checkAndChange(
     out.note(preview);
     const finalizes = target !== null && given.noFinalize !== true && hosts.some(({ facts }) => facts.isPending);
     if (due.length > 0 || finalizes)
-      await confirm(out, {
+      await confirm(context, {
         action,
         word: given.cluster,
         purpose: due.length > 0 ? purpose : finalPurpose(context),
         yes: given.yes,
-        signal,
       });
     const compare = async () =>
       worseFindings(checked, await findingsOf(run, due, await readMembers(session, idsOf(hosts))));
@@ -154,8 +153,9 @@ async function checkAndChange(
   }
   const finality = target === null || given.dryRun ? {} : { final: await concludeUpgrade(context, given, run) };
   const outcome = target === null ? 'New bundles are installed' : `Version ${target.version} runs`;
-  if (out.json)
-    out.printJson({ version: target?.version ?? null, dryRun: given.dryRun, findings, hosts: order, ...finality });
-  else if (given.dryRun) out.print(`${preview}\nNothing was changed (--dry-run).`);
-  else out.print(done(out, `${outcome} on ${inOrder(idsOf(hosts))}${inTarget(context)}`));
+  out.result({ version: target?.version ?? null, dryRun: given.dryRun, findings, hosts: order, ...finality }, () =>
+    given.dryRun
+      ? `${preview}\nNothing was changed (--dry-run).`
+      : done(out, `${outcome} on ${inOrder(idsOf(hosts))}${inTarget(context)}`),
+  );
 }

@@ -57,10 +57,10 @@ export const deployUpgradeCommand = defineFolderCommand({
       describe: 'Keep the way back open, and new features disabled, until you run `quorate deploy finalize`',
     }),
   },
-  examples: [
-    { comment: 'Run the checks', line: 'quorate deploy upgrade quorate-0.7.0.tgz --ssh root --dry-run' },
-    { comment: 'Upgrade all hosts', line: 'quorate deploy upgrade quorate-0.7.0.tgz --ssh root' },
-  ],
+  examples: {
+    'Run the checks': 'quorate deploy upgrade quorate-0.7.0.tgz --ssh root --dry-run',
+    'Upgrade all hosts': 'quorate deploy upgrade quorate-0.7.0.tgz --ssh root',
+  },
   async run(context, given) {
     const { readPackageFile } = await import('../../../deploy/package-file.js');
     await (await import('./rolling-flow.js')).changeHosts(context, given, readPackageFile(given.file));
@@ -76,7 +76,7 @@ export const deployFinalizeCommand = defineFolderCommand({
     'Verifies that all members run the same version, stay healthy and commit writes. It then enables the new features, deletes the previous packages, and does what `quorate auth push` does. It restarts nothing, and cannot be undone. If it is interrupted, run it again.',
   changes: always,
   settings: { ...allHostsSettings, dryRun: dryRunSetting(), probationMs: probationSetting },
-  examples: [{ comment: 'After an upgrade with --no-finalize', line: 'quorate deploy finalize --ssh root' }],
+  examples: { 'After an upgrade with --no-finalize': 'quorate deploy finalize --ssh root' },
   async run(context, given) {
     await (await import('./rolling-flow.js')).finalizeHosts(context, { ...given, only: undefined });
   },
@@ -96,7 +96,7 @@ export const deployRollbackCommand = defineFolderCommand({
       describe: 'Restart hosts even if a working cluster then loses its quorum, or if that is unknown',
     },
   },
-  examples: [{ comment: 'After an upgrade has failed', line: 'quorate deploy rollback --ssh root' }],
+  examples: { 'After an upgrade has failed': 'quorate deploy rollback --ssh root' },
   async run(context, given) {
     await (await import('./rollback-flow.js')).rollBackHosts(context, given);
   },
@@ -108,10 +108,10 @@ export const deployRenewCommand = defineFolderCommand({
   description: `Each bundle has a new certificate and the current list of hosts. The certificate authority is renewed too, if it would expire before these certificates. ${procedure}`,
   changes: always,
   settings,
-  examples: [
-    { comment: 'Run the checks', line: 'quorate deploy renew --ssh root --dry-run' },
-    { comment: 'Before the certificates expire', line: 'quorate deploy renew --ssh root' },
-  ],
+  examples: {
+    'Run the checks': 'quorate deploy renew --ssh root --dry-run',
+    'Before the certificates expire': 'quorate deploy renew --ssh root',
+  },
   async run(context, given) {
     await (await import('./rolling-flow.js')).changeHosts(context, given, null);
   },

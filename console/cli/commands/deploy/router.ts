@@ -32,14 +32,11 @@ export const deployRouterCommand = defineCommand({
     }),
     ...installSettings,
   },
-  examples: [
-    { comment: 'On the router, as root', line: 'quorate deploy router --token TOKEN' },
-    {
-      comment: 'An agent that configures another program',
-      line: 'quorate deploy router --token TOKEN --agent agent.yaml',
-    },
-    { comment: 'After an upgrade of the package', line: 'quorate deploy router' },
-  ],
+  examples: {
+    'On the router, as root': 'quorate deploy router --token TOKEN',
+    'An agent that configures another program': 'quorate deploy router --token TOKEN --agent agent.yaml',
+    'After an upgrade of the package': 'quorate deploy router',
+  },
   async run({ out, signal }, given) {
     const installed =
       (given.token ?? given.tokenFrom) === undefined ? configuredRouter(hostConfigPaths.router).id : undefined;

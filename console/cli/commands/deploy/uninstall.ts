@@ -30,12 +30,12 @@ export const deployUninstallCommand = defineCommand({
     understood: understoodSetting('ID', 'The id of the controller; needed with --yes and --delete-data'),
     verbose: verboseSetting(),
   },
-  examples: [
-    { comment: 'Remove the services', line: 'quorate deploy uninstall' },
-    { comment: 'What would be deleted with the data?', line: 'quorate deploy uninstall --delete-data --dry-run' },
-  ],
+  examples: {
+    'Remove the services': 'quorate deploy uninstall',
+    'What would be deleted with the data?': 'quorate deploy uninstall --delete-data --dry-run',
+  },
   async run(context, given) {
-    const { out, signal } = context;
+    const { out } = context;
     const { deletesData, yes } = given;
     const host = await installer();
     const id = host.readRecord()?.id;
@@ -63,13 +63,12 @@ export const deployUninstallCommand = defineCommand({
         return worseFindings(shown, quorum);
       };
       do
-        await confirm(out, {
+        await confirm(context, {
           action: 'uninstall',
           word: id,
           purpose,
           yes,
           inScript: deletesData ? namedInScript(id) : '--yes',
-          signal,
         });
       while (await isOutdated(out, yes, compare));
     }

@@ -25,20 +25,13 @@ export const completionCommand = defineCommand({
     }),
   },
   settings: {},
-  examples: [
-    {
-      comment: 'bash, where the package bash-completion is installed: from the next shell on',
-      line: 'mkdir -p ~/.local/share/bash-completion/completions && quorate completion bash > ~/.local/share/bash-completion/completions/quorate',
-    },
-    {
-      comment: 'zsh, with `fpath+=~/.zfunc` before `compinit` in ~/.zshrc',
-      line: 'mkdir -p ~/.zfunc && quorate completion zsh > ~/.zfunc/_quorate',
-    },
-    {
-      comment: 'fish',
-      line: 'mkdir -p ~/.config/fish/completions && quorate completion fish > ~/.config/fish/completions/quorate.fish',
-    },
-  ],
+  examples: {
+    'bash, where the package bash-completion is installed: from the next shell on':
+      'mkdir -p ~/.local/share/bash-completion/completions && quorate completion bash > ~/.local/share/bash-completion/completions/quorate',
+    'zsh, with `fpath+=~/.zfunc` before `compinit` in ~/.zshrc':
+      'mkdir -p ~/.zfunc && quorate completion zsh > ~/.zfunc/_quorate',
+    fish: 'mkdir -p ~/.config/fish/completions && quorate completion fish > ~/.config/fish/completions/quorate.fish',
+  },
   async run({ out }, { shell }) {
     out.print(scripts[shell]);
   },

@@ -108,7 +108,7 @@ function settingRows(command: Command, group: SettingGroup, width: number): read
 }
 
 function exampleLines(command: Command): readonly string[] {
-  return command.examples.flatMap(({ comment, line }) => [
+  return Object.entries(command.examples).flatMap(([comment, line]) => [
     `${' '.repeat(indent)}# ${comment}`,
     `${' '.repeat(indent)}${line}`,
   ]);

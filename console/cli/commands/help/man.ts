@@ -10,13 +10,10 @@ export function manCommand(all: () => { readonly root: Command; readonly command
     path: ['man'],
     summary: 'Print the manual page, in the format that `man` reads',
     settings: {},
-    examples: [
-      { comment: 'Read it', line: 'quorate man | man -l -' },
-      {
-        comment: 'Install it, as root',
-        line: 'mkdir -p /usr/local/share/man/man1 && quorate man > /usr/local/share/man/man1/quorate.1',
-      },
-    ],
+    examples: {
+      'Read it': 'quorate man | man -l -',
+      'Install it, as root': 'mkdir -p /usr/local/share/man/man1 && quorate man > /usr/local/share/man/man1/quorate.1',
+    },
     async run({ out }) {
       const { root, commands } = all();
       out.print(renderMan(root, commands).trimEnd());
@@ -85,7 +82,7 @@ function commandLines(command: Command, commands: readonly Command[]): readonly 
       escaped(each.describe),
     ]),
     ...options.flatMap(settingLines),
-    ...command.examples.flatMap(({ comment, line }) => [
+    ...Object.entries(command.examples).flatMap(([comment, line]) => [
       '.PP',
       escaped(/[.?!]$/.test(comment) ? comment : `${comment}:`),
       '.EX',

@@ -7,7 +7,7 @@ export const versionCommand = defineCommand({
   path: ['version'],
   summary: 'Show the version of this program',
   settings: {},
-  examples: [{ comment: 'For a bug report', line: 'quorate version' }],
+  examples: { 'For a bug report': 'quorate version' },
   async run({ out }) {
     const found = {
       version: softwareVersion,
@@ -15,10 +15,10 @@ export const versionCommand = defineCommand({
       node: process.versions.node,
       platform: `${process.platform}-${process.arch}`,
     };
-    if (out.json) out.printJson(found);
-    else
-      out.print(
+    out.result(
+      found,
+      () =>
         `quorate ${found.version}  ${out.style('dim', `protocol ${found.protocol.min} to ${found.protocol.max}, Node ${found.node}, ${found.platform}`)}`,
-      );
+    );
   },
 });

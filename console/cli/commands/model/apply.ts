@@ -98,23 +98,18 @@ export const applyCommand = defineCommand({
     ...waitSettings,
     ...clientSettings,
   },
-  examples: [
-    { comment: 'Apply a folder, and wait until every router has applied it', line: 'quorate apply -f fleet/ --wait' },
-    {
-      comment: 'Also delete what was removed from the folder',
-      line: 'quorate apply -f fleet/ --applyset fleet --prune',
-    },
-    {
-      comment: 'One router first, then a quarter, then all; undo the change if a stage fails',
-      line: 'quorate apply -f fleet/ --stages 1,25%,100% --bake 1m',
-    },
-    { comment: 'Undo the change if a router rejects it', line: 'quorate apply -f web-proxy.yaml --undo-on-reject' },
-  ],
+  examples: {
+    'Apply a folder, and wait until every router has applied it': 'quorate apply -f fleet/ --wait',
+    'Also delete what was removed from the folder': 'quorate apply -f fleet/ --applyset fleet --prune',
+    'One router first, then a quarter, then all; undo the change if a stage fails':
+      'quorate apply -f fleet/ --stages 1,25%,100% --bake 1m',
+    'Undo the change if a router rejects it': 'quorate apply -f web-proxy.yaml --undo-on-reject',
+  },
   async run(context, given) {
     const manifests = await readAll(given);
     const input = { manifests: manifests.entities, set: given.set, prune: given.prune };
     const apply = async ({ client, connection }: Session, hasAborted = false): Promise<void> => {
-      const { out, signal } = context;
+      const { out } = context;
       const held = await readWhole(context, client);
       const state = await readRolloutState(client, given, held.status);
       const { leader, unfinished } = state;
@@ -135,7 +130,7 @@ export const applyCommand = defineCommand({
         if (given.dryRun) return showOnly(context, view, ` ${abortNotice(inTheWay)} Nothing was changed (--dry-run).`);
         const yes = given.yes || steps.every(({ type }) => type !== 'deleted');
         if (!yes) showOnly(context, view, ` ${abortNotice(inTheWay)}`);
-        await confirm(out, { action: 'apply', word: given.cluster, purpose: 'abort the rollout', yes, signal });
+        await confirm(context, { action: 'apply', word: given.cluster, purpose: 'abort the rollout', yes });
         await abortForOverride(context, state, inTheWay);
         return apply({ client, connection }, true);
       }
@@ -162,7 +157,7 @@ export const applyCommand = defineCommand({
         out.print([...view.lines(out, asks ? undefined : shownMax), ...stageLines(writePlan)].join('\n'));
       if (asks) await refuseReadOnly(connection, given);
       const purpose = `apply this, and delete ${plural(deletions, 'entity')}${inTarget(context)}`;
-      await confirm(out, { action: 'apply', word: given.cluster, purpose, yes: !asks, signal });
+      await confirm(context, { action: 'apply', word: given.cluster, purpose, yes: !asks });
       if (staged !== undefined)
         return printCompleted(context, await runStages(context, client, staged), {
           ...view.json(),
@@ -196,10 +191,10 @@ export const diffCommand = defineCommand({
   description:
     'Changes nothing. As with `kubectl diff`, the exit code is 0 if nothing differs, 1 if something differs, and 2 if the comparison failed.',
   settings: { ...inputSettings, ...clientSettings },
-  examples: [
-    { comment: 'What would change?', line: 'quorate diff -f fleet/' },
-    { comment: 'Include the entities that would be deleted', line: 'quorate diff -f fleet/ --applyset fleet --prune' },
-  ],
+  examples: {
+    'What would change?': 'quorate diff -f fleet/',
+    'Include the entities that would be deleted': 'quorate diff -f fleet/ --applyset fleet --prune',
+  },
   async run(context, given) {
     try {
       const manifests = await readAll(given);

@@ -46,11 +46,11 @@ export const exportCommand = defineCommand({
     yes: yesSetting,
     ...clientSettings,
   },
-  examples: [
-    { comment: 'Into a file', line: 'quorate export --file model.yaml' },
-    { comment: 'For a spreadsheet', line: 'quorate export --file model.csv' },
-    { comment: 'How many of each kind', line: "quorate export | jq '.counts'" },
-  ],
+  examples: {
+    'Into a file': 'quorate export --file model.yaml',
+    'For a spreadsheet': 'quorate export --file model.csv',
+    'How many of each kind': "quorate export | jq '.counts'",
+  },
   async run(context, given) {
     const { out, signal } = context;
     const syntax: ExportSyntax = given.format ?? syntaxOf(given.file ?? '');

@@ -78,16 +78,13 @@ export const importCommand = defineCommand({
     ...waitSettings,
     ...clientSettings,
   },
-  examples: [
-    { comment: 'What would be imported from an OpenZiti controller', line: 'quorate import ziti.json --dry-run' },
-    {
-      comment: 'From one cluster to another',
-      line: 'quorate export -f model.json && quorate import model.json --cluster two',
-    },
-    { comment: 'Routers from a spreadsheet', line: 'quorate import routers.csv --kind router --dry-run' },
-    { comment: 'From the saved models of two routers', line: 'quorate import a/model.json b/model.json --dry-run' },
-    { comment: 'In a script: what was left out', line: "quorate import ziti.yaml --yes --json | jq '.leftOut[]'" },
-  ],
+  examples: {
+    'What would be imported from an OpenZiti controller': 'quorate import ziti.json --dry-run',
+    'From one cluster to another': 'quorate export -f model.json && quorate import model.json --cluster two',
+    'Routers from a spreadsheet': 'quorate import routers.csv --kind router --dry-run',
+    'From the saved models of two routers': 'quorate import a/model.json b/model.json --dry-run',
+    'In a script: what was left out': "quorate import ziti.yaml --yes --json | jq '.leftOut[]'",
+  },
   async run(context, given) {
     const [first = '', ...others] = given.files;
     const where = others.length === 0 ? nameOfGiven(first) : 'the merged files';
@@ -209,22 +206,19 @@ async function confirmImport(
   given: { readonly cluster: string; readonly yes: boolean; readonly understood: string | undefined },
   { count, widensAccess }: { readonly count: number; readonly widensAccess: boolean },
 ): Promise<void> {
-  const { out, signal } = context;
   const what = `import ${plural(count, 'entity')}${inTarget(context)}`;
-  if (!widensAccess)
-    return confirm(out, { action: 'import', word: given.cluster, purpose: what, yes: given.yes, signal });
+  if (!widensAccess) return confirm(context, { action: 'import', word: given.cluster, purpose: what, yes: given.yes });
   refuseUnnamed(
     given,
     'import policies that lose their posture checks, and may grant more access than before',
     withoutPostureChecks,
   );
-  return confirm(out, {
+  return confirm(context, {
     action: 'import',
     word: withoutPostureChecks,
     purpose: `${what}, although its policies may grant more access than before`,
     yes: given.yes,
     inScript: namedInScript(withoutPostureChecks),
-    signal,
   });
 }
 

@@ -43,14 +43,11 @@ export const modelHistoryCommand = defineCommand({
     watch: watchSetting,
     ...clientSettings,
   },
-  examples: [
-    { comment: 'The last changes', line: 'quorate model history' },
-    { comment: 'Who changed this router?', line: 'quorate model history router edge-1' },
-    {
-      comment: 'What alice did',
-      line: 'quorate model history --limit 1000 --json | jq \'.changes[] | select(.by == "alice")\'',
-    },
-  ],
+  examples: {
+    'The last changes': 'quorate model history',
+    'Who changed this router?': 'quorate model history router edge-1',
+    'What alice did': 'quorate model history --limit 1000 --json | jq \'.changes[] | select(.by == "alice")\'',
+  },
   async run(context, { kind, ref, limit, ...given }) {
     if (kind !== undefined && ref === undefined)
       throw usageError('NAME is missing: which entity?', `Name it: \`quorate model history ${kind} NAME\`.`);
@@ -104,10 +101,10 @@ export const modelDiffCommand = defineCommand({
     }),
   },
   settings: clientSettings,
-  examples: [
-    { comment: 'What was changed last?', line: 'quorate model diff router edge-1' },
-    { comment: 'What did this change do?', line: 'quorate model diff router edge-1 r42@3' },
-  ],
+  examples: {
+    'What was changed last?': 'quorate model diff router edge-1',
+    'What did this change do?': 'quorate model diff router edge-1 r42@3',
+  },
   async run(context, { kind, ref, change, ...given }) {
     return withSession(context, given, async ({ client }) => {
       const { out } = context;

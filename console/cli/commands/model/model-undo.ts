@@ -61,11 +61,11 @@ export const modelUndoCommand = defineCommand({
     ...waitSettings,
     ...clientSettings,
   },
-  examples: [
-    { comment: 'Find the change', line: 'quorate model history' },
-    { comment: 'Preview the undo', line: 'quorate model undo r42@3 --dry-run' },
-    { comment: 'Undo it, after a typed confirmation', line: 'quorate model undo r42@3' },
-  ],
+  examples: {
+    'Find the change': 'quorate model history',
+    'Preview the undo': 'quorate model undo r42@3 --dry-run',
+    'Undo it, after a typed confirmation': 'quorate model undo r42@3',
+  },
   async run(context, { change, only, overwrite, dryRun, yes, ...given }) {
     const { requestId = newRequestId() } = given;
     const undo = async ({ client, connection }: Session, hasAborted = false): Promise<0 | 1> => {
@@ -89,8 +89,7 @@ export const modelUndoCommand = defineCommand({
       const lines = [...planLines(context, plan), ...stageLines(writePlan)];
       if (inTheWay && plan.mayRun) lines.push(abortNotice(inTheWay));
       if (dryRun) {
-        if (out.json) out.printJson({ ...plan, ...planJson(writePlan) });
-        else out.print([...lines, 'Nothing was changed (--dry-run).'].join('\n'));
+        out.result({ ...plan, ...planJson(writePlan) }, () => [...lines, 'Nothing was changed (--dry-run).']);
         return plan.mayRun ? 0 : 1;
       }
       out.note(lines.join('\n'));
@@ -99,13 +98,7 @@ export const modelUndoCommand = defineCommand({
       await prepareWait(client, given);
       if (plan.steps.length > 0 && !yes) await refuseReadOnly(connection, given);
       if (plan.steps.length > 0 && !hasAborted)
-        await confirm(out, {
-          action: 'undo',
-          word: given.cluster,
-          purpose: `undo it${inTarget(context)}`,
-          yes,
-          signal,
-        });
+        await confirm(context, { action: 'undo', word: given.cluster, purpose: `undo it${inTarget(context)}`, yes });
       const compare = async () => undoDifferences(asked, await ask(through));
       if (await isOutdated(out, yes || hasAborted, compare)) return undo({ client, connection });
       if (inTheWay) return abortForOverride(context, state, inTheWay).then(() => undo({ client, connection }, true));

@@ -98,14 +98,12 @@ export const modelCreateCommand = defineCommand({
     ...clientSettings,
     yes: yesSetting,
   },
-  examples: [
-    {
-      comment: 'From flags',
-      line: "quorate model create service --name web --tag site=berlin --set terminatorStrategy=weighted --set 'roleAttributes=[public]'",
-    },
-    { comment: 'From a file, which may hold several documents', line: 'quorate model create -f services.yaml' },
-    { comment: 'From standard input', line: 'echo \'{"kind":"identity","name":"alice"}\' | quorate model create -f -' },
-  ],
+  examples: {
+    'From flags':
+      "quorate model create service --name web --tag site=berlin --set terminatorStrategy=weighted --set 'roleAttributes=[public]'",
+    'From a file, which may hold several documents': 'quorate model create -f services.yaml',
+    'From standard input': 'echo \'{"kind":"identity","name":"alice"}\' | quorate model create -f -',
+  },
   async run(context, given) {
     const documents = await documentsOf(context, given, { id: given.id });
     const drafts = documents.map((each) => {
@@ -158,11 +156,11 @@ export const modelUpdateCommand = defineCommand({
     ...clientSettings,
     yes: yesSetting,
   },
-  examples: [
-    { comment: 'One field', line: 'quorate model update service web --set terminatorStrategy=random' },
-    { comment: 'Rename it, and remove a tag', line: 'quorate model update service web --name shop --tag site-' },
-    { comment: 'From a file', line: 'quorate model update -f web.yaml' },
-  ],
+  examples: {
+    'One field': 'quorate model update service web --set terminatorStrategy=random',
+    'Rename it, and remove a tag': 'quorate model update service web --name shop --tag site-',
+    'From a file': 'quorate model update -f web.yaml',
+  },
   async run(context, given) {
     const documents = await documentsOf(context, given, {});
     let updates = documents.map((each): Update => {
@@ -248,7 +246,7 @@ export const modelEditCommand = defineSessionCommand({
   changes: always,
   args: { kind: kindArgument, ref: refArgument },
   settings: { requestId: requestIdSetting, ...stageSettings, ...waitSettings, ...clientSettings, yes: yesSetting },
-  examples: [{ comment: 'With nano', line: 'EDITOR=nano quorate model edit service web' }],
+  examples: { 'With nano': 'EDITOR=nano quorate model edit service web' },
   async run(context, given, { client }) {
     // Refuse wrong flags before the editor opens.
     stagingOfEdits(given, [given], (await readRolloutState(client, given)).policy);
@@ -297,13 +295,10 @@ export const modelDeleteCommand = defineCommand({
     ...waitSettings,
     ...clientSettings,
   },
-  examples: [
-    { comment: 'Asks for the name to be typed', line: 'quorate model delete service web' },
-    {
-      comment: 'In a script, only if nobody has changed it',
-      line: 'quorate model delete service web --yes --if-version 3',
-    },
-  ],
+  examples: {
+    'Asks for the name to be typed': 'quorate model delete service web',
+    'In a script, only if nobody has changed it': 'quorate model delete service web --yes --if-version 3',
+  },
   async run(context, given) {
     const attempt = async ({ client, connection }: Session): Promise<void> => {
       const { kind, ref, requestId } = given;
@@ -318,12 +313,11 @@ export const modelDeleteCommand = defineCommand({
       const inTheWay = isExpected ? await rolloutBlockingDeletion(context, state, given, entity) : null;
       if (inTheWay !== null) context.out.note(abortNotice(inTheWay));
       if (!given.yes) await refuseReadOnly(connection, given);
-      await confirm(context.out, {
+      await confirm(context, {
         action: 'delete',
         word: entity.name,
         purpose: `delete this ${given.kind}${inTarget(context)}`,
         yes: given.yes,
-        signal: context.signal,
       });
       const compare = async () => {
         const now = (await entityToChange(client, kind, entity.id, { requestId })).entity;

@@ -63,10 +63,10 @@ const staleSetting = switchSetting({
 export const modelGroup = defineGroup({
   path: ['model'],
   summary: 'Read and change the model: routers, services, identities, policies, configs',
-  examples: [
-    { comment: 'Count the entities of each kind', line: 'quorate model list' },
-    { comment: 'Add a service', line: 'quorate model create service --name web --set terminatorStrategy=weighted' },
-  ],
+  examples: {
+    'Count the entities of each kind': 'quorate model list',
+    'Add a service': 'quorate model create service --name web --set terminatorStrategy=weighted',
+  },
 });
 
 export const modelListCommand = defineCommand({
@@ -107,15 +107,13 @@ export const modelListCommand = defineCommand({
     watch: watchSetting,
     ...clientSettings,
   },
-  examples: [
-    { comment: 'How many of each kind', line: 'quorate model list' },
-    { comment: 'The services', line: 'quorate model list service' },
-    { comment: 'The routers of one site, with their racks', line: 'quorate model list router -l site=berlin -L rack' },
-    {
-      comment: 'The terminator strategy of each service',
-      line: "quorate model list service --json | jq '.entities[] | {name, strategy: .spec.terminatorStrategy}'",
-    },
-  ],
+  examples: {
+    'How many of each kind': 'quorate model list',
+    'The services': 'quorate model list service',
+    'The routers of one site, with their racks': 'quorate model list router -l site=berlin -L rack',
+    'The terminator strategy of each service':
+      "quorate model list service --json | jq '.entities[] | {name, strategy: .spec.terminatorStrategy}'",
+  },
   async run(context, given) {
     const selects = given.selector.length === 0 ? () => true : parseSelector(given.selector.join(','));
     const labels = tagColumnsOf(given);
@@ -207,15 +205,14 @@ export const modelGetCommand = defineSessionCommand({
   summary: 'Show one entity, as YAML',
   args: { kind: kindArgument, ref: refArgument },
   settings: { stale: staleSetting, ...clientSettings },
-  examples: [
-    { comment: 'By name or by id', line: 'quorate model get service web' },
-    { comment: 'Into a file, to be edited and used for an update', line: 'quorate model get service web > web.yaml' },
-  ],
+  examples: {
+    'By name or by id': 'quorate model get service web',
+    'Into a file, to be edited and used for an update': 'quorate model get service web > web.yaml',
+  },
   async run(context, given, { client }) {
     const { out } = context;
     const found = await out.during('Asking the leader', getEntity(client, given.kind, given.ref, given.stale));
-    if (out.json) out.printJson(found);
-    else out.print(entityYaml(found.entity).trimEnd());
+    out.result(found, () => entityYaml(found.entity).trimEnd());
   },
 });
 

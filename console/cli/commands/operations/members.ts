@@ -24,15 +24,12 @@ export const membersCommand = defineSessionCommand({
   description:
     'Lists the committed configuration, as the leader reports it, and the blank controllers that can join. If there is no leader, it says so, and lists what the controllers report about themselves.',
   settings: { ...clientSettings, watch: watchSetting },
-  examples: [
-    { comment: 'Who is in the cluster, and who leads', line: 'quorate members' },
-    { comment: 'Join a blank controller as a voter', line: 'quorate members join ctrl4' },
-    { comment: 'Preview the removal of a member', line: 'quorate members remove ctrl2 --dry-run' },
-    {
-      comment: 'The ids of the voters',
-      line: 'quorate members --json | jq -r \'.members[] | select(.role == "voter").id\'',
-    },
-  ],
+  examples: {
+    'Who is in the cluster, and who leads': 'quorate members',
+    'Join a blank controller as a voter': 'quorate members join ctrl4',
+    'Preview the removal of a member': 'quorate members remove ctrl2 --dry-run',
+    'The ids of the voters': 'quorate members --json | jq -r \'.members[] | select(.role == "voter").id\'',
+  },
   async run(context, given, session) {
     const { out, signal } = context;
     if (given.watch) {
@@ -47,8 +44,7 @@ export const membersCommand = defineSessionCommand({
     );
     if (known instanceof Error && view.rows.length === 0) throw known;
     const { json, lines } = show(out, view, known);
-    if (out.json) out.printJson(json);
-    else out.print(lines.join('\n'));
+    out.result(json, () => lines);
     return known instanceof Error ? 1 : 0;
   },
 });
@@ -127,11 +123,11 @@ export const joinCommand = defineCommand({
     }),
     ...clientSettings,
   },
-  examples: [
-    { comment: 'Join ctrl4 as a voter', line: 'quorate members join ctrl4' },
-    { comment: 'Only the checks', line: 'quorate members join ctrl4 --dry-run' },
-    { comment: 'In a script', line: 'quorate members join ctrl4 --yes --json' },
-  ],
+  examples: {
+    'Join ctrl4 as a voter': 'quorate members join ctrl4',
+    'Only the checks': 'quorate members join ctrl4 --dry-run',
+    'In a script': 'quorate members join ctrl4 --yes --json',
+  },
   run: (context, given) => runOperation(context, given, { workflow: 'join', node: given.node, role: given.role }),
 });
 
@@ -143,11 +139,11 @@ export const removeCommand = defineCommand({
   changes: always,
   args: { node: idOf('member') },
   settings: { ...operationSettings, ...understoodSettings, ...clientSettings },
-  examples: [
-    { comment: 'Preview the effect', line: 'quorate members remove ctrl2 --dry-run' },
-    { comment: 'Remove it, after a typed confirmation', line: 'quorate members remove ctrl2' },
-    { comment: 'In a script', line: 'quorate members remove ctrl2 --yes --i-understand ctrl2' },
-  ],
+  examples: {
+    'Preview the effect': 'quorate members remove ctrl2 --dry-run',
+    'Remove it, after a typed confirmation': 'quorate members remove ctrl2',
+    'In a script': 'quorate members remove ctrl2 --yes --i-understand ctrl2',
+  },
   run: (context, given) => runOperation(context, given, { workflow: 'remove', node: given.node }),
 });
 
@@ -162,11 +158,11 @@ export const replaceCommand = defineCommand({
     with: idOf('blank', 'NEW', 'Id of the blank controller that replaces it'),
   },
   settings: { ...operationSettings, ...understoodSettings, ...clientSettings },
-  examples: [
-    { comment: 'Preview the effect', line: 'quorate members replace ctrl2 ctrl4 --dry-run' },
-    { comment: 'Replace it, after a typed confirmation', line: 'quorate members replace ctrl2 ctrl4' },
-    { comment: 'In a script', line: 'quorate members replace ctrl2 ctrl4 --yes --i-understand ctrl2' },
-  ],
+  examples: {
+    'Preview the effect': 'quorate members replace ctrl2 ctrl4 --dry-run',
+    'Replace it, after a typed confirmation': 'quorate members replace ctrl2 ctrl4',
+    'In a script': 'quorate members replace ctrl2 ctrl4 --yes --i-understand ctrl2',
+  },
   run: (context, given) =>
     runOperation(context, given, { workflow: 'replace', node: given.node, with: given.with, role: 'voter' }),
 });
@@ -177,7 +173,7 @@ export const promoteCommand = defineCommand({
   changes: always,
   args: { node: idOf('learner') },
   settings: { ...operationSettings, ...clientSettings },
-  examples: [{ comment: 'Promote a learner that has caught up', line: 'quorate members promote ctrl4' }],
+  examples: { 'Promote a learner that has caught up': 'quorate members promote ctrl4' },
   run: (context, given) => runOperation(context, given, { workflow: 'promote', node: given.node }),
 });
 
@@ -188,7 +184,7 @@ export const demoteCommand = defineCommand({
   changes: always,
   args: { node: idOf('voter') },
   settings: { ...operationSettings, ...clientSettings },
-  examples: [{ comment: 'Preview the effect', line: 'quorate members demote ctrl4 --dry-run' }],
+  examples: { 'Preview the effect': 'quorate members demote ctrl4 --dry-run' },
   run: (context, given) => runOperation(context, given, { workflow: 'demote', node: given.node }),
 });
 
@@ -205,9 +201,9 @@ export const transferCommand = defineCommand({
     }),
   },
   settings: { ...operationSettings, ...clientSettings },
-  examples: [
-    { comment: 'To ctrl2', line: 'quorate members transfer ctrl2' },
-    { comment: 'Transfer to any other voter, in a script', line: 'quorate members transfer --yes' },
-  ],
+  examples: {
+    'To ctrl2': 'quorate members transfer ctrl2',
+    'Transfer to any other voter, in a script': 'quorate members transfer --yes',
+  },
   run: (context, given) => runOperation(context, given, { workflow: 'transfer', to: given.to ?? null }),
 });

@@ -30,16 +30,13 @@ export const migrateCommand = defineCommand({
     ...understoodSettings,
     ...clientSettings,
   },
-  examples: [
-    { comment: 'Only the checks: which routers would be left behind?', line: 'quorate migrate --dry-run' },
-    { comment: 'Migrate, after a typed confirmation', line: 'quorate migrate' },
-    {
-      comment: 'Leave two routers behind that were not upgraded',
-      line: 'quorate migrate --leave-behind edge-1,edge-2',
-    },
-    { comment: 'In a script', line: 'quorate migrate --yes --i-understand ctrl1' },
-    { comment: 'Back to a standalone controller', line: 'quorate migrate --rollback --node ctrl1' },
-  ],
+  examples: {
+    'Only the checks: which routers would be left behind?': 'quorate migrate --dry-run',
+    'Migrate, after a typed confirmation': 'quorate migrate',
+    'Leave two routers behind that were not upgraded': 'quorate migrate --leave-behind edge-1,edge-2',
+    'In a script': 'quorate migrate --yes --i-understand ctrl1',
+    'Back to a standalone controller': 'quorate migrate --rollback --node ctrl1',
+  },
   run: (context, given) =>
     runOperation(context, given, {
       workflow: given.rollback ? 'rollback' : 'migrate',

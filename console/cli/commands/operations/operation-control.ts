@@ -20,20 +20,17 @@ export const operationCancelCommand = defineSessionCommand({
   changes: always,
   args: { id: operationArgument('running-operation') },
   settings: { ...operationSettings, ...clientSettings },
-  examples: [
-    { comment: 'Stop one', line: 'quorate operations cancel op-1f3a' },
-    {
-      comment: 'Cancel the running operation',
-      line: 'quorate operations cancel $(quorate operations --json | jq -r \'.operations[] | select(.state == "running").id\')',
-    },
-  ],
+  examples: {
+    'Stop one': 'quorate operations cancel op-1f3a',
+    'Cancel the running operation':
+      'quorate operations cancel $(quorate operations --json | jq -r \'.operations[] | select(.state == "running").id\')',
+  },
   async run(context, given, session) {
     const { out, signal } = context;
     const wanted = await out.during('Asking the leader', getOperation(session.client, given.id));
     const { id } = wanted;
     if (given.dryRun) {
-      if (out.json) out.printJson(wanted);
-      else out.print([...cancelLines(context, wanted), 'Nothing was changed (--dry-run).'].join('\n'));
+      out.result(wanted, () => [...cancelLines(context, wanted), 'Nothing was changed (--dry-run).']);
       return 0;
     }
     await refuseReadOnly(session.connection, given);
@@ -41,13 +38,12 @@ export const operationCancelCommand = defineSessionCommand({
     if (!given.yes && out.canAsk && !isFinished(wanted)) {
       out.note(cancelLines(context, wanted).join('\n'));
       const purpose = `cancel it${inTarget(context)}`;
-      await confirm(out, {
+      await confirm(context, {
         action: 'cancel',
         word: wanted.parameters.workflow,
         released: 'cancel',
         purpose,
         yes: false,
-        signal,
       });
     }
     const cancelled = session.client.request('operation.cancel', { id }, { signal });
@@ -75,18 +71,17 @@ export const operationResumeCommand = defineSessionCommand({
   changes: always,
   args: { id: operationArgument('failed-operation') },
   settings: { ...operationSettings, ...understoodSettings, ...clientSettings },
-  examples: [
-    { comment: 'How would it continue?', line: 'quorate operations resume op-1f3a --dry-run' },
-    { comment: 'Resume it, after a typed confirmation', line: 'quorate operations resume op-1f3a' },
-  ],
+  examples: {
+    'How would it continue?': 'quorate operations resume op-1f3a --dry-run',
+    'Resume it, after a typed confirmation': 'quorate operations resume op-1f3a',
+  },
   async run(context, given, session) {
     const { out, signal } = context;
     const { id } = await out.during('Asking the leader', getOperation(session.client, given.id));
     const plan = await out.during('Running the checks', session.client.request('operation.plan-resume', { id }));
     const mayRun = plan.mayRun ? resumptionSentences[plan.how] : 'It cannot continue; nothing was changed.';
     if (given.dryRun) {
-      if (out.json) out.printJson(plan);
-      else out.print([...planLines(out, plan, inTarget(context), given), mayRun].join('\n'));
+      out.result(plan, () => [...planLines(out, plan, inTarget(context), given), mayRun]);
       return plan.mayRun ? 0 : 1;
     }
     await refuseReadOnly(session.connection, given);

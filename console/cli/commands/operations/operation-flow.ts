@@ -85,16 +85,12 @@ export async function runOperation(
     const asked = session.client.request('operation.plan', parameters, { timeoutMs, signal });
     const plan = await out.during('Running the checks', asked);
     if (given.dryRun) {
-      if (out.json) out.printJson(plan);
-      else
-        out.print(
-          [
-            ...planLines(out, plan, inTarget(context), given),
-            plan.mayRun
-              ? `Nothing was changed (--dry-run).\n  To skip the question: ${inScriptOf(parameters, plan.confirmation)}`
-              : 'It cannot start; nothing was changed.',
-          ].join('\n'),
-        );
+      out.result(plan, () => [
+        ...planLines(out, plan, inTarget(context), given),
+        plan.mayRun
+          ? `Nothing was changed (--dry-run).\n  To skip the question: ${inScriptOf(parameters, plan.confirmation)}`
+          : 'It cannot start; nothing was changed.',
+      ]);
       return plan.mayRun ? 0 : 1;
     }
     const started = await confirmPlan(context, given, plan, async (shown, confirmed) => {
@@ -115,20 +111,19 @@ export async function confirmPlan(
   start: (shown: ShownPlan, confirmed: ConfirmedPlan | undefined) => Promise<OperationView>,
   coversWrites = false,
 ): Promise<OperationView> {
-  const { out, signal } = context;
+  const { out } = context;
   const { parameters, confirmation: word, how } = plan;
   out.note(planLines(out, plan, inTarget(context), given).join('\n'));
   if (!plan.mayRun) throw refusal(plan);
   if (how !== undefined) out.note(resumptionSentences[how]);
   refuseUnconfirmed(given, parameters, word);
   if (!given.yes && out.canAsk) for (const text of laterWritesTexts(plan, coversWrites)) out.warn(text);
-  await confirm(out, {
+  await confirm(context, {
     action: parameters.workflow,
     word,
     purpose: `${how === undefined ? '' : 'continue: '}${operationTitle(plan)}${inTarget(context)}`,
     yes: given.yes,
     inScript: inScriptOf(parameters, word),
-    signal,
   });
   try {
     return await out.during('Starting', start(plan, given.yes ? undefined : confirmedOf(plan, coversWrites)));
@@ -152,8 +147,7 @@ async function isBegun(client: Session['client'], id: string): Promise<boolean> 
 
 export function detached(context: CommandContext, operation: OperationView): ExitCode {
   const { out } = context;
-  if (out.json) out.printJson(operation);
-  else out.print(operation.id);
+  out.result(operation, () => operation.id);
   out.note(`The operation is running. To follow it: ${followUp(context, 'operations watch', operation.id)}`);
   return 0;
 }

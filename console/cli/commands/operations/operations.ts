@@ -30,14 +30,11 @@ export const operationsCommand = defineSessionCommand({
     watch: watchSetting,
     ...clientSettings,
   },
-  examples: [
-    { comment: 'What was done lately, and by whom', line: 'quorate operations' },
-    { comment: 'Refresh every second', line: 'quorate operations --watch' },
-    {
-      comment: 'The running operation',
-      line: 'quorate operations --json | jq \'.operations[] | select(.state == "running")\'',
-    },
-  ],
+  examples: {
+    'What was done lately, and by whom': 'quorate operations',
+    'Refresh every second': 'quorate operations --watch',
+    'The running operation': 'quorate operations --json | jq \'.operations[] | select(.state == "running")\'',
+  },
   async run(context, given, { client }) {
     const list = () => client.request('operation.list', { limit: given.limit });
     await printList(context, given, async () => listed(context.out, (await list()).operations));
@@ -61,12 +58,11 @@ export const operationShowCommand = defineSessionCommand({
   summary: 'Show one operation: its checks, steps and outcome',
   args: { id: operationArgument('operation') },
   settings: { verbose: verboseSetting(), ...clientSettings },
-  examples: [{ comment: 'Why did it fail?', line: 'quorate operations show op-1f3a' }],
+  examples: { 'Why did it fail?': 'quorate operations show op-1f3a' },
   async run(context, given, { client }) {
     const { out } = context;
     const operation = await out.during('Asking the leader', getOperation(client, given.id));
-    if (out.json) out.printJson(operation);
-    else out.print(operationLines(out, operation, given.verbose).join('\n'));
+    out.result(operation, () => operationLines(out, operation, given.verbose));
   },
 });
 
@@ -76,7 +72,7 @@ export const operationWatchCommand = defineSessionCommand({
   description: 'Exit code 0 if it succeeded, 1 if it did not. Ctrl-C stops watching, not the operation.',
   args: { id: operationArgument('running-operation') },
   settings: clientSettings,
-  examples: [{ comment: 'Wait for one that was started with --detach', line: 'quorate operations watch op-1f3a' }],
+  examples: { 'Wait for one that was started with --detach': 'quorate operations watch op-1f3a' },
   async run(context, given, session) {
     const operation = await context.out.during('Asking the leader', getOperation(session.client, given.id));
     context.out.note(context.out.style('bold', titleOf(operation)));

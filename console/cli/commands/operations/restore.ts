@@ -39,19 +39,15 @@ export const restoreCommand = defineCommand({
     ...clientSettings,
     ...restoreFromSettings,
   },
-  examples: [
-    { comment: 'What would be lost?', line: 'quorate restore /backup/before-upgrade.snapshot --dry-run' },
-    { comment: 'Which entities?', line: 'quorate restore /backup/before-upgrade.snapshot --dry-run --list' },
-    { comment: 'Restore it, after a typed confirmation', line: 'quorate restore /backup/before-upgrade.snapshot' },
-    {
-      comment: 'A file that a controller wrote, in a script',
-      line: 'quorate restore before-upgrade.snapshot --node ctrl2 --yes --i-understand production',
-    },
-    {
-      comment: 'The cluster is gone: start a new one from a file, in a blank directory',
-      line: 'quorate restore --from /backup/good.snapshot --id ctrl1 --data-dir /var/lib/quorate',
-    },
-  ],
+  examples: {
+    'What would be lost?': 'quorate restore /backup/before-upgrade.snapshot --dry-run',
+    'Which entities?': 'quorate restore /backup/before-upgrade.snapshot --dry-run --list',
+    'Restore it, after a typed confirmation': 'quorate restore /backup/before-upgrade.snapshot',
+    'A file that a controller wrote, in a script':
+      'quorate restore before-upgrade.snapshot --node ctrl2 --yes --i-understand production',
+    'The cluster is gone: start a new one from a file, in a blank directory':
+      'quorate restore --from /backup/good.snapshot --id ctrl1 --data-dir /var/lib/quorate',
+  },
   async run(context, given) {
     const { file, from, node } = given;
     if (from !== undefined) {

@@ -28,10 +28,10 @@ export const upgradeCommand = defineCommand({
     }),
   },
   settings: { ...operationSettings, ...understoodSettings, ...clientSettings },
-  examples: [
-    { comment: 'Preview the upgrade of ctrl2', line: 'quorate upgrade ctrl2 --dry-run' },
-    { comment: 'Bring all members to the version of this program, the leader last', line: 'quorate upgrade' },
-  ],
+  examples: {
+    'Preview the upgrade of ctrl2': 'quorate upgrade ctrl2 --dry-run',
+    'Bring all members to the version of this program, the leader last': 'quorate upgrade',
+  },
   async run(context, given) {
     const { out, signal } = context;
     if (given.node !== undefined)

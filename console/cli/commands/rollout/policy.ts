@@ -56,14 +56,12 @@ export const rolloutPolicyCommand = defineCommand({
     }),
   },
   settings: { ...policySettings, requestId: requestIdSetting, ...clientSettings, yes: yesSetting },
-  examples: [
-    {
-      comment: 'One router first, then a quarter, then all',
-      line: 'quorate rollout policy set --stages 1,25%,100% --bake 1m --tolerate 2%',
-    },
-    { comment: 'The policy, and who has changed it', line: 'quorate rollout policy show' },
-    { comment: 'Remove the limit', line: 'quorate rollout policy clear' },
-  ],
+  examples: {
+    'One router first, then a quarter, then all':
+      'quorate rollout policy set --stages 1,25%,100% --bake 1m --tolerate 2%',
+    'The policy, and who has changed it': 'quorate rollout policy show',
+    'Remove the limit': 'quorate rollout policy clear',
+  },
   async run(context, { action = 'show', ...given }) {
     const { out } = context;
     const policy = action === 'set' ? policyOf(given) : null;

@@ -40,7 +40,7 @@ const group = defineGroup({
   path: ['rollout'],
   summary: 'Show, continue, complete or undo a staged rollout',
   description: 'A rollout is started with --stages, by `quorate apply` or by an edit of a config.',
-  examples: [{ comment: 'Start a rollout', line: 'quorate apply -f fleet/ --stages 1,25%,100% --bake 1m' }],
+  examples: { 'Start a rollout': 'quorate apply -f fleet/ --stages 1,25%,100% --bake 1m' },
 });
 
 const statusCommand = defineSessionCommand({
@@ -50,13 +50,12 @@ const statusCommand = defineSessionCommand({
     watch: { ...watchSetting, describe: 'Follow the rollout until it ends or pauses; exit with 1 if it was undone' },
     ...clientSettings,
   },
-  examples: [{ comment: 'Wait for the outcome of a detached rollout', line: 'quorate rollout status --watch' }],
+  examples: { 'Wait for the outcome of a detached rollout': 'quorate rollout status --watch' },
   async run(context, given, { client }) {
     const { out } = context;
     if (given.watch) return watchRollout(context, client);
     const view = await out.during('Asking the leader', client.request('rollout.get', { details: true }));
-    if (out.json) out.printJson(view);
-    else out.print(statusLines(context, view).join('\n'));
+    out.result(view, () => statusLines(context, view));
   },
 });
 
@@ -67,7 +66,7 @@ const resumeCommand = defineSessionCommand({
     'The plan is in the model, so the files are not needed. The bake time of the current stage starts again, unless that stage has passed.',
   changes: always,
   settings: { waitTimeoutMs: waitSettings.waitTimeoutMs, ...driveSettings, ...clientSettings, yes: yesSetting },
-  examples: [{ comment: 'Continue, stage by stage', line: 'quorate rollout resume' }],
+  examples: { 'Continue, stage by stage': 'quorate rollout resume' },
   async run(context, given, { client }) {
     printCompleted(
       context,
@@ -90,9 +89,8 @@ const promoteCommand = defineSessionCommand({
       'Complete it although a router rejects the change, was lost or is unhealthy, or although the rollout policy forbids it',
     ),
   },
-  examples: [{ comment: 'Give the change to all routers now', line: 'quorate rollout promote' }],
+  examples: { 'Give the change to all routers now': 'quorate rollout promote' },
   async run(context, given, { client, connection }) {
-    const { out, signal } = context;
     const { rollout: found, progress } = await unfinished(client);
     const { id, title, stage, stages } = found;
     refuseWrongName(given.understood, given.cluster);
@@ -105,7 +103,7 @@ const promoteCommand = defineSessionCommand({
     const rest = stages.slice(stage).reduce((sum, count) => sum + count, 0);
     if (!given.yes) await refuseReadOnly(connection, given);
     const purpose = `give ${clean(title)} to ${plural(rest, 'more router')} at once${inTarget(context)}`;
-    await confirm(out, { action: 'promote', word: given.cluster, purpose, yes: given.yes, signal });
+    await confirm(context, { action: 'promote', word: given.cluster, purpose, yes: given.yes });
     const waiting = { wait: true, undoOnReject: false, waitTimeoutMs: given.waitTimeoutMs };
     // A router that restarted while the rollout stood still was not lost to the remaining changes.
     const lostAfter = await prepareWait(client, waiting);
@@ -125,7 +123,7 @@ const abortCommand = defineSessionCommand({
   summary: 'Stop a rollout, and undo all that it has written',
   changes: always,
   settings: { ...clientSettings, yes: yesSetting },
-  examples: [{ comment: 'Return the routers of the stages to the previous state', line: 'quorate rollout abort' }],
+  examples: { 'Return the routers of the stages to the previous state': 'quorate rollout abort' },
   async run(context, _given, { client }) {
     const { out } = context;
     const { rollout: found, details } = await unfinished(client);
@@ -136,11 +134,11 @@ const abortCommand = defineSessionCommand({
       });
     const restored = await followUndo(context, client, rollout, details.stages);
     const mark = restored.isConfirmed && rollout.kept === undefined ? out.style('good', '✔') : ' ';
-    if (out.json) out.printJson({ rollout, routers: restored.routers });
-    else
-      out.print(
+    out.result(
+      { rollout, routers: restored.routers },
+      () =>
         `${mark} The rollout of ${clean(rollout.title)} was ${undoneText(rollout)}${inTarget(context)}; ${sparedText(rollout)}.\n  ${restored.text}`,
-      );
+    );
     return rollout.kept === undefined && !restored.routers?.counts.rejected ? 0 : 1;
   },
 });

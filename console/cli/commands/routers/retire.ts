@@ -53,15 +53,12 @@ export const routersRetireCommand = defineFolderCommand({
     verbose: verboseSetting(),
     ...clientSettings,
   },
-  examples: [
-    { comment: 'Asks for the id to be typed', line: 'quorate routers retire edge-7' },
-    {
-      comment: 'In a script, with keys that are managed elsewhere',
-      line: 'quorate routers retire edge-7 --keep-key --yes',
-    },
-  ],
+  examples: {
+    'Asks for the id to be typed': 'quorate routers retire edge-7',
+    'In a script, with keys that are managed elsewhere': 'quorate routers retire edge-7 --keep-key --yes',
+  },
   async run(context, given) {
-    const { out, signal } = context;
+    const { out } = context;
     const { id } = given;
     const { acceptsUntested, tlsFirst } = given;
     const access = given.keepKey
@@ -79,8 +76,7 @@ export const routersRetireCommand = defineFolderCommand({
         '',
       ];
       if (given.dryRun) {
-        if (out.json) out.printJson({ findings, mayRun: failed === undefined });
-        else out.print([...lines, 'Nothing was changed (--dry-run).'].join('\n'));
+        out.result({ findings, mayRun: failed === undefined }, () => [...lines, 'Nothing was changed (--dry-run).']);
         return failed === undefined ? 0 : 1;
       }
       out.note(lines.join('\n'));
@@ -89,12 +85,11 @@ export const routersRetireCommand = defineFolderCommand({
           remedy: failed.remedy,
           details: { findings },
         });
-      await confirm(out, {
+      await confirm(context, {
         action: 'retire',
         word: id,
         purpose: `retire this router${inTarget(context)}`,
         yes: given.yes,
-        signal,
       });
       const compare = async () => worseFindings(findings, await findingsOf(client, access, id));
       if (await isOutdated(out, given.yes, compare)) return attempt({ client, connection });
@@ -201,9 +196,11 @@ async function retire(
     again: (options = '') =>
       `quorate routers retire ${shellOperands(id, `${access === null ? '' : flagsOf(access).dirAndNats}${options}`)}`,
   };
-  if (out.json) out.printJson({ router: id, retired: isRetired, revocation: applied && appliedJson(applied) });
-  else if (access === null || applied === null) out.print(done(out, `${outcome.done}; its key was not revoked`));
-  else out.print(appliedLines(out, access, applied, outcome).join('\n'));
+  out.result({ router: id, retired: isRetired, revocation: applied && appliedJson(applied) }, () =>
+    access === null || applied === null
+      ? done(out, `${outcome.done}; its key was not revoked`)
+      : appliedLines(out, access, applied, outcome),
+  );
   for (const sentence of applied?.unchecked ?? []) out.warn(sentence);
   return isRetired ? 0 : 1;
 }

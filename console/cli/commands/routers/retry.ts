@@ -55,10 +55,10 @@ export const routersRetryCommand = defineCommand({
     }),
   },
   settings: { waitTimeoutMs: waitSettings.waitTimeoutMs, ...clientSettings, yes: yesSetting },
-  examples: [
-    { comment: 'One router first', line: 'quorate routers retry edge-7' },
-    { comment: 'All that reject a change or have drifted', line: 'quorate routers retry' },
-  ],
+  examples: {
+    'One router first': 'quorate routers retry edge-7',
+    'All that reject a change or have drifted': 'quorate routers retry',
+  },
   async run(context, given) {
     const { out, signal } = context;
     const timeoutMs = given.waitTimeoutMs ?? waitDefaultMs;
@@ -82,14 +82,13 @@ export const routersRetryCommand = defineCommand({
       for (const { router, reason } of unhealthy) out.warn(clean(`${router} is still unhealthy: ${reason}`));
       const edits = editsOf(before);
       const repaired = edits.length > 0 ? '; the drift is gone' : '';
-      if (out.json) out.printJson({ applied, ...(edits.length > 0 && { edits }) });
-      else if (applied.length > 0) out.print(done(out, `applied by ${namesText(applied, applied.length)}${repaired}`));
-      else
-        out.print(
-          given.id === undefined
+      out.result({ applied, ...(edits.length > 0 && { edits }) }, () =>
+        applied.length > 0
+          ? done(out, `applied by ${namesText(applied, applied.length)}${repaired}`)
+          : given.id === undefined
             ? 'No online router rejects a change or reports drift.'
             : `${given.id} rejects nothing and reports no drift.`,
-        );
+      );
     });
   },
 });

@@ -47,13 +47,11 @@ export async function dryRun(
       const about = { name, folder, recordFolder, routerId: router.id, env, signal, log: () => undefined };
       previews.push(await previewRule(rule, effectiveData(model, router.id, rule.types), about));
     }
-    if (out.json) out.printJson({ position: model.position, rules: previews });
-    else
-      out.print(
-        [...previews.flatMap(linesOf), `Nothing was changed; the model is at ${formatPosition(model.position)}.`]
-          .map(clean)
-          .join('\n'),
-      );
+    out.result({ position: model.position, rules: previews }, () =>
+      [...previews.flatMap(linesOf), `Nothing was changed; the model is at ${formatPosition(model.position)}.`].map(
+        clean,
+      ),
+    );
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

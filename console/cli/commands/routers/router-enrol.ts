@@ -17,19 +17,17 @@ export const routerEnrolCommand = defineCommand({
     dataDirectory: routerDirectorySetting,
     yes: yesSetting,
   },
-  examples: [
-    {
-      comment: 'Once, on the router; then start it',
-      line: 'quorate router enrol --token TOKEN --data-dir /var/lib/quorate-edge-7 && quorate router --config /var/lib/quorate-edge-7/quorate.yaml',
-    },
-  ],
+  examples: {
+    'Once, on the router; then start it':
+      'quorate router enrol --token TOKEN --data-dir /var/lib/quorate-edge-7 && quorate router --config /var/lib/quorate-edge-7/quorate.yaml',
+  },
   async run({ out }, given) {
     const token = await givenToken(given);
     const done = await out.during('Submitting the key', enrol(token, resolve(given.dataDirectory), Date.now()));
-    if (out.json) out.printJson(done);
-    else
-      out.print(
+    out.result(
+      done,
+      () =>
         `${out.style('good', '✔')} router ${done.router} may connect\n  quorate router --config ${shellWord(done.configFile)}`,
-      );
+    );
   },
 });

@@ -29,7 +29,7 @@ export const routerRotateCommand = defineCommand({
     }),
     yes: yesSetting,
   },
-  examples: [{ comment: 'On the router', line: 'quorate router rotate --config /var/lib/quorate-edge-7/quorate.yaml' }],
+  examples: { 'On the router': 'quorate router rotate --config /var/lib/quorate-edge-7/quorate.yaml' },
   async run({ out }, given) {
     const { cluster, credsFile } = given;
     if (credsFile === undefined)
@@ -45,11 +45,11 @@ export const routerRotateCommand = defineCommand({
     try {
       const exchange = { cluster, router, connection, seed: parseCreds(creds)?.seed ?? '', own };
       const publicKey = await out.during('Submitting the key', obtainCreds(exchange));
-      if (out.json) out.printJson({ router, publicKey, credsFile });
-      else
-        out.print(
+      out.result(
+        { router, publicKey, credsFile },
+        () =>
           `${out.style('good', '✔')} router ${router} has a new key, in ${credsFile}\n  the old key works until you run, on the operator's machine: quorate auth push`,
-        );
+      );
     } finally {
       await connection.close();
     }

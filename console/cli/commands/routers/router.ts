@@ -85,16 +85,11 @@ export const routerCommand = defineCommand({
     nats: routerNatsSetting,
     ...logSettings,
   },
-  examples: [
-    {
-      comment: 'A router of the cluster "demo"',
-      line: 'quorate router --id edge-1 --data-dir /var/lib/quorate-edge-1 --cluster demo --nats tls://10.0.0.1:4222 --tls-ca ca.pem --nkey-seed-file edge-1.seed',
-    },
-    {
-      comment: 'The same from a config file with a `router:` section',
-      line: 'quorate router --config /etc/quorate/edge-1.yaml',
-    },
-  ],
+  examples: {
+    'A router of the cluster "demo"':
+      'quorate router --id edge-1 --data-dir /var/lib/quorate-edge-1 --cluster demo --nats tls://10.0.0.1:4222 --tls-ca ca.pem --nkey-seed-file edge-1.seed',
+    'The same from a config file with a `router:` section': 'quorate router --config /etc/quorate/edge-1.yaml',
+  },
   async run(context, given) {
     const { servers, ...credentials } = connectionOptions(given);
     const options: RouterOptions = {

@@ -60,12 +60,12 @@ export const routersCommand = defineCommand({
     watch: watchSetting,
     ...clientSettings,
   },
-  examples: [
-    { comment: 'All of them', line: 'quorate routers' },
-    { comment: 'Those at one site, with their racks', line: 'quorate routers -l site=berlin -L rack' },
-    { comment: 'Those that need attention, refreshed every second', line: 'quorate routers --offline --watch' },
-    { comment: 'How many are in sync', line: "quorate routers --json | jq '[.routers[] | select(.inSync)] | length'" },
-  ],
+  examples: {
+    'All of them': 'quorate routers',
+    'Those at one site, with their racks': 'quorate routers -l site=berlin -L rack',
+    'Those that need attention, refreshed every second': 'quorate routers --offline --watch',
+    'How many are in sync': "quorate routers --json | jq '[.routers[] | select(.inSync)] | length'",
+  },
   async run(context, given) {
     const selectors = given.selector.map(parseSelector);
     const needsEntities = selectors.length + given.tagColumns.length > 0;
