@@ -24,6 +24,7 @@ import { eventSchema, type QuorateEvent } from './schemas/events.js';
 import { type OperationView, operationViewSchema } from './schemas/operations.js';
 import { type NodeStatus, nodeStatusSchema } from './schemas/status.js';
 import { subjectsOf, subjectToken } from './subjects.js';
+import { tryOr } from './util/try-or.js';
 
 export interface ApiClientOptions {
   readonly connection: NatsConnection;
@@ -407,9 +408,5 @@ function targetOf(verb: ApiVerb): string {
 export function parseJson(message: Msg): unknown;
 export function parseJson(message: ForeignMessage): unknown;
 export function parseJson(message: ForeignMessage): unknown {
-  try {
-    return message.json();
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => message.json(), undefined);
 }

@@ -409,3 +409,10 @@ export function validate<Schema extends z.ZodType>(
     details: { path, issues: issues.length },
   });
 }
+
+/** Returns a handler for `catch` that turns errors with these codes into undefined, and throws all others. */
+export function ignoring(...codes: readonly ErrorCode[]): (error: unknown) => undefined {
+  return (error) => {
+    if (!codes.some((code) => code === toQuorateError(error).code)) throw error;
+  };
+}

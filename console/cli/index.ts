@@ -4,9 +4,9 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { toQuorateError } from '../../messaging/errors.js';
+import { tryOr } from '../../messaging/util/try-or.js';
 import { softwareVersion } from '../../messaging/version.js';
 import { type Command, defineGroup, type ExitCode, usageError } from './commands/command.js';
-
 import { type Completion, completeWords, type Question } from './commands/help/completion.js';
 import { renderHelp } from './commands/help/help.js';
 import { findCommand, type ParsedLine, parseLine } from './commands/parse.js';
@@ -96,12 +96,10 @@ async function loadAlone(name: string | undefined): Promise<Command | undefined>
 async function readAlone(args: readonly string[]): Promise<ParsedLine | null> {
   const command = await loadAlone(args[0]);
   if (command === undefined) return null;
-  try {
+  return tryOr(() => {
     const line = parseLine(args, emptyRoot, [command]);
     return line.wantsHelp || line.wantsVersion ? null : line;
-  } catch {
-    return null;
-  }
+  }, null);
 }
 
 async function runCommand(line: ParsedLine, out: Output, args: readonly string[]): Promise<ExitCode> {

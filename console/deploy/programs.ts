@@ -3,15 +3,14 @@ import { accessSync, closeSync, constants, openSync, readlinkSync, readSync, rea
 import { delimiter, dirname, join, resolve } from 'node:path';
 import { fail } from '../../messaging/operations/finding.js';
 import type { Finding } from '../../messaging/schemas/operations.js';
+import { tryOr } from '../../messaging/util/try-or.js';
 import { systemFolders } from './system.js';
 
 function isProgram(file: string): boolean {
-  try {
+  return tryOr(() => {
     accessSync(file, constants.X_OK);
     return statSync(file).isFile();
-  } catch {
-    return false;
-  }
+  }, false);
 }
 
 function programsNamed(name: string, env: NodeJS.ProcessEnv): readonly string[] {
@@ -40,12 +39,10 @@ export function findNatsProgram(env: NodeJS.ProcessEnv): string | null {
 
 /** Whether the file from which a process was started has been replaced, or its link points to another one. */
 export function runsReplacedProgram(pid: number, file: string): boolean {
-  try {
+  return tryOr(() => {
     const running = readlinkSync(`/proc/${pid}/exe`);
     return running.endsWith(' (deleted)') || (running !== realpathSync(file) && !isScript(file));
-  } catch {
-    return false;
-  }
+  }, false);
 }
 
 function isScript(file: string): boolean {

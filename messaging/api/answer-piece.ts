@@ -3,6 +3,7 @@ import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
 import * as z from 'zod';
 import { identifierSchema } from '../identifiers.js';
 import { parseOrUndefined } from '../util/atomic-file.js';
+import { tryOr } from '../util/try-or.js';
 
 const headSchema = z.object({
   /** Id of the whole answer. */
@@ -39,9 +40,5 @@ const answerBytesMax = 16 * 1024 * 1024;
 
 /** Null if the data is damaged, or larger than any answer. */
 export function decompress(data: Uint8Array): Uint8Array | null {
-  try {
-    return brotliDecompressSync(data, { maxOutputLength: answerBytesMax });
-  } catch {
-    return null;
-  }
+  return tryOr(() => brotliDecompressSync(data, { maxOutputLength: answerBytesMax }), null);
 }

@@ -7,6 +7,7 @@
 import { QuorateError } from '../errors.js';
 import { isJsonMap } from '../kinds/document.js';
 import type { Entity } from '../schemas/model.js';
+import { tryOr } from '../util/try-or.js';
 
 /** The parts of an entity that selectors read. */
 export type Labels = Pick<Entity, 'tags' | 'spec'>;
@@ -32,11 +33,7 @@ export function parseSelector(text: string): Selector {
  */
 export function selectorIn(text: string): Selector | null {
   if (!/[=#]|in\s*\(/.test(text)) return null;
-  try {
-    return parseSelector(text);
-  } catch {
-    return null;
-  }
+  return tryOr(() => parseSelector(text), null);
 }
 
 /** The text of a tag, or of a field such as `spec.cost`, for a column; empty if the entity has none. */

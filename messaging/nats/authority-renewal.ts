@@ -6,6 +6,7 @@
 import { X509Certificate } from 'node:crypto';
 import { dayMs } from '../health/limits.js';
 import { readTextFile } from '../util/text-file.js';
+import { tryOr } from '../util/try-or.js';
 import { authorityNamePrefix, certificatePattern, certificatesOf, expiryOf } from './certificates.js';
 import type { ConnectionOptions } from './options.js';
 
@@ -91,10 +92,8 @@ export async function learnRenewals(
 
 /** The authorities of Quorate in a file. Empty if the file is unusable, which connecting reports. */
 function ownAuthorities(file: string | undefined): readonly X509Certificate[] {
-  try {
+  return tryOr(() => {
     const all = file === undefined ? [] : certificatesOf(readTextFile(file));
     return all.filter(({ ca, subject }) => ca && subject.startsWith(`CN=${authorityNamePrefix}`));
-  } catch {
-    return [];
-  }
+  }, []);
 }

@@ -9,6 +9,7 @@ import { readFileSync, statSync } from 'node:fs';
 import { QuorateError } from '../errors.js';
 import { shellWord } from '../util/shell-word.js';
 import { readTextFile } from '../util/text-file.js';
+import { tryOr } from '../util/try-or.js';
 import { withRenewals } from './authority-renewal.js';
 import { certificatePattern } from './certificates.js';
 import { formatCreds, parseCreds } from './creds.js';
@@ -129,11 +130,7 @@ function readPem(path: string): string {
 }
 
 function isBinaryCertificate(path: string): boolean {
-  try {
-    return new X509Certificate(readFileSync(path)).subject !== '';
-  } catch {
-    return false;
-  }
+  return tryOr(() => new X509Certificate(readFileSync(path)).subject !== '', false);
 }
 
 function certificatesIn(text: string, path: string): readonly X509Certificate[] {

@@ -3,6 +3,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import * as z from 'zod';
 import { replaceFileSync } from '../util/atomic-file.js';
+import { tryOr } from '../util/try-or.js';
 import { publicKeyOf } from './nkeys.js';
 
 export interface Creds {
@@ -36,11 +37,7 @@ export type UserClaims = z.infer<typeof userClaimsSchema>;
 /** The claims of a JWT, or of the JWT in the text of a creds file; null if there are none. */
 export function userClaimsOf(text: string): UserClaims | null {
   const payload = /eyJ[\w-]+\.([\w-]+)\.[\w-]+/.exec(text)?.[1] ?? '';
-  try {
-    return userClaimsSchema.parse(JSON.parse(Buffer.from(payload, 'base64url').toString('utf8')));
-  } catch {
-    return null;
-  }
+  return tryOr(() => userClaimsSchema.parse(JSON.parse(Buffer.from(payload, 'base64url').toString('utf8'))), null);
 }
 
 export const speakerTag = (speaker: string): string => `quorate:${speaker}`;

@@ -2,6 +2,7 @@
 
 import * as z from 'zod';
 import { readTextFile } from '../util/text-file.js';
+import { tryOr } from '../util/try-or.js';
 import { certificatesOf } from './certificates.js';
 import type { TlsFiles } from './credential-files.js';
 
@@ -21,11 +22,7 @@ export interface Expiry {
  */
 export function expiriesOf(files: { readonly credsFile?: string; readonly tls?: TlsFiles }): readonly Expiry[] {
   const read = (file: string | undefined, parse: (text: string, file: string) => Expiry[]): Expiry[] => {
-    try {
-      return file === undefined ? [] : parse(readTextFile(file), file);
-    } catch {
-      return [];
-    }
+    return tryOr(() => (file === undefined ? [] : parse(readTextFile(file), file)), []);
   };
   return [
     ...read(files.credsFile, jwtExpiry),

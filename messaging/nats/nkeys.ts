@@ -6,6 +6,7 @@
  */
 import { createHash, createHmac, createPrivateKey, createPublicKey, type KeyObject, sign, verify } from 'node:crypto';
 import { nkeys } from 'nats';
+import { tryOr } from '../util/try-or.js';
 
 export interface KeyPair {
   /** Begins with U. */
@@ -50,11 +51,7 @@ export function signJwt(seed: string, claims: object): string {
 
 /** Returns the public key for a seed, or null if the text is not a seed. */
 export function publicKeyOf(seed: string): string | null {
-  try {
-    return derivePublicKey(seed.trim());
-  } catch {
-    return null;
-  }
+  return tryOr(() => derivePublicKey(seed.trim()), null);
 }
 
 /** Returns the signature in base64url. */
@@ -91,11 +88,7 @@ export function signerOf(seed: string): ReturnType<typeof nkeys.fromSeed> {
 
 export function isPublicUserKey(text: string): boolean {
   if (!/^U[A-Z2-7]{55}$/.test(text)) return false;
-  try {
-    return nkeys.fromPublic(text).getPublicKey() === text;
-  } catch {
-    return false;
-  }
+  return tryOr(() => nkeys.fromPublic(text).getPublicKey() === text, false);
 }
 
 /** The PKCS #8 header that precedes the 32 bytes of an Ed25519 private key (RFC 8410, section 7). */

@@ -15,6 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
+import { tryOr } from './try-or.js';
 
 export interface ReplaceOptions {
   /** Permissions of the new file. Default: 0600. */
@@ -143,11 +144,7 @@ export function isNotFound(error: unknown): boolean {
 
 /** Undefined if the text is not JSON. */
 export function parseOrUndefined(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => JSON.parse(text), undefined);
 }
 
 /** Runs synchronous `work` on an open file, and closes the file, also after an error. */

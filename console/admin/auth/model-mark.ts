@@ -2,8 +2,9 @@
  * Records in the model that a router was revoked or enrolled again. Controllers reject a revoked router and show the
  * reason, even if a NATS server has not loaded the revocation yet.
  */
+
 import type { ApiClient } from '../../../messaging/api-client.js';
-import { toQuorateError } from '../../../messaging/errors.js';
+import { ignoring } from '../../../messaging/errors.js';
 import { revokedTag, tokenTag } from '../../../messaging/registers/revocation.js';
 import type { Entity } from '../../../messaging/schemas/model.js';
 import { shellOperands } from '../../../messaging/util/shell-word.js';
@@ -47,10 +48,7 @@ export async function routerEntity(
   router: string,
   by: 'id' | 'name' = 'id',
 ): Promise<Entity | null> {
-  try {
-    return (await client.request('model.get', { kind: 'router', [by]: router })).entity;
-  } catch (error) {
-    if (toQuorateError(error).code === 'not-found') return null;
-    throw error;
-  }
+  return (
+    (await client.request('model.get', { kind: 'router', [by]: router }).catch(ignoring('not-found')))?.entity ?? null
+  );
 }

@@ -12,6 +12,7 @@ import { protocolVersion } from '../../../messaging/protocol.js';
 import { type EnrolmentReply, enrolmentRequestSchema } from '../../../messaging/schemas/enrolment.js';
 import { isOwnInbox, subjectPatternsOf, subjectsOf, subjectToken } from '../../../messaging/subjects.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { accessTo, connectAs, registrar } from './access.js';
 import { enrolled, registrarName } from './deployment.js';
 import { markEnrolled, notEnabled } from './model-mark.js';
@@ -106,12 +107,7 @@ function atMostEvery(everyMs: number, say: (sentence: string) => void): (sentenc
 }
 
 function requestIn(message: Msg): { readonly publicKey: string } {
-  let body: unknown;
-  try {
-    body = message.json();
-  } catch {
-    body = undefined;
-  }
+  const body = tryOr(() => message.json<unknown>(), undefined);
   const request = validate(enrolmentRequestSchema, body, 'invalid-request', 'the enrolment');
   if (!isPublicUserKey(request.publicKey))
     throw new QuorateError('invalid-request', 'the key is not a public user NKey');

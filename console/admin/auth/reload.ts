@@ -11,6 +11,7 @@ import { tryLogin } from '../../../messaging/nats/login-trial.js';
 import { createKeyPair, publicKeyOf } from '../../../messaging/nats/nkeys.js';
 import { pollLast } from '../../../messaging/util/poll.js';
 import { readTextFile } from '../../../messaging/util/text-file.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { commandLineOf } from '../../local/command-line.js';
 import { type Access, commonOptions } from './access.js';
 import { type Deployment, withoutExpired } from './deployment.js';
@@ -152,12 +153,10 @@ export async function reload(
  * program.
  */
 function pidOf(path: string): number | null {
-  try {
+  return tryOr(() => {
     const pid = Number(readFileSync(path, 'utf8').trim());
     return Number.isSafeInteger(pid) && pid > 1 && commandLineOf(pid).includes('nats-server') ? pid : null;
-  } catch {
-    return null;
-  }
+  }, null);
 }
 
 function runCommand(command: string, store: AuthStore): Promise<Reload> {

@@ -5,6 +5,7 @@
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import { identifierSchema } from '../../../messaging/identifiers.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 
 const tokenSchema = z.object({
   cluster: identifierSchema,
@@ -42,9 +43,5 @@ export function decodeToken(text: string): EnrolmentToken {
 }
 
 function parse(text: string): unknown {
-  try {
-    return JSON.parse(Buffer.from(text, 'base64url').toString('utf8'));
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => JSON.parse(Buffer.from(text, 'base64url').toString('utf8')), undefined);
 }

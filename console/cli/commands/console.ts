@@ -1,11 +1,11 @@
 /** `quorate console`: the interactive console. */
 
-import type { StageSize } from '../../../messaging/rollout/stage-sizes.js';
 import { softwareVersion } from '../../../messaging/version.js';
 import type { Clusters, Origin } from '../../tui/state/clusters.js';
 import type { ProcessControl } from '../../tui/state/processes.js';
 import { clientSettings, fileSetting, setting, switchSetting } from '../config/common.js';
-import { choice, type SettingTable } from '../config/setting.js';
+import type { SettingValues } from '../config/setting.js';
+import { choice, type SettingTable, settingNames } from '../config/setting.js';
 import { type CommandContext, defineCommand, usageError } from './command.js';
 import { stageDefaults } from './rollout/stages.js';
 import { type ClientSettings, type Session, withSession } from './session.js';
@@ -15,15 +15,11 @@ export const themes = ['dark', 'light', 'colour-blind', 'none'] as const;
 
 export const consoleSettings = {
   readOnly: switchSetting({
-    flag: 'read-only',
-    env: 'QUORATE_READ_ONLY',
-    key: 'console.readOnly',
+    ...settingNames('read-only', 'console.readOnly'),
     describe: 'Allow no changes from the console',
   }),
   theme: setting({
-    flag: 'theme',
-    env: 'QUORATE_THEME',
-    key: 'console.theme',
+    ...settingNames('theme', 'console.theme'),
     placeholder: 'THEME',
     choices: themes,
     describe: 'dark, light, colour-blind or none',
@@ -31,15 +27,11 @@ export const consoleSettings = {
     schema: choice(themes).optional(),
   }),
   noMouse: switchSetting({
-    flag: 'no-mouse',
-    env: 'QUORATE_NO_MOUSE',
-    key: 'console.noMouse',
+    ...settingNames('no-mouse', 'console.noMouse'),
     describe: 'Leave the mouse to the terminal: clicks and the wheel do nothing in the console',
   }),
   keys: fileSetting({
-    flag: 'keys',
-    env: 'QUORATE_KEYS',
-    key: 'console.keys',
+    ...settingNames('keys', 'console.keys'),
     describe: 'YAML file that remaps keys (docs/reference/console.md)',
     defaultText: '~/.config/quorate/keys.yaml',
   }),
@@ -89,14 +81,7 @@ export interface ConsoleCluster extends Session {
   readonly processControl?: ProcessControl;
 }
 
-export interface ConsoleLook {
-  readonly noMouse: boolean;
-  readonly readOnly: boolean;
-  readonly theme: (typeof themes)[number] | undefined;
-  readonly keys: string | undefined;
-  readonly defaultStages?: readonly StageSize[] | null | undefined;
-  readonly defaultBakeMs?: number | undefined;
-}
+export type ConsoleLook = SettingValues<typeof consoleSettings> & Partial<SettingValues<typeof stageDefaults>>;
 
 /** Resolves when the operator leaves the console: with the cluster to switch to, or with null to quit. */
 export async function showConsole(

@@ -1,20 +1,23 @@
 /** Settings shared by several commands: output and connection. */
+
 import { userInfo } from 'node:os';
 import * as z from 'zod';
 import { identifierSchema, nodeIdSchema, requestIdSchema, toIdentifier } from '../../../messaging/identifiers.js';
 import { parseAddress, sortOutAddresses } from '../../../messaging/nats/address.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { contextNameSchema } from './contexts.js';
 import {
   anyText,
   type Completes,
   choice,
-  durationMs,
   list,
   onOff,
   path,
   type Setting,
   type SettingTable,
+  settingNames,
   text,
+  timeValue,
 } from './setting.js';
 
 type Definition<T> = Omit<Setting<T>, 'group'> & Partial<Pick<Setting<T>, 'group'>>;
@@ -106,9 +109,7 @@ export const connectionSettings = {
     schema: list(natsUrl()).default([defaultServer]),
   }),
   cluster: setting({
-    flag: 'cluster',
-    env: 'QUORATE_CLUSTER',
-    key: 'cluster',
+    ...settingNames('cluster', 'cluster'),
     placeholder: 'NAME',
     group: 'Connection',
     describe: 'Name of the cluster of controllers',
@@ -116,25 +117,19 @@ export const connectionSettings = {
     schema: text(identifierSchema).default(defaultCluster),
   }),
   user: setting({
-    flag: 'user',
-    env: 'QUORATE_USER',
-    key: 'user',
+    ...settingNames('user', 'user'),
     placeholder: 'NAME',
     group: 'Connection',
     describe: 'NATS user',
     schema: anyText.optional(),
   }),
   passwordFile: fileSetting({
-    flag: 'password-file',
-    env: 'QUORATE_PASSWORD_FILE',
-    key: 'passwordFile',
+    ...settingNames('password-file', 'passwordFile'),
     group: 'Connection',
     describe: 'File that holds the password of --user; or give the password as QUORATE_PASSWORD',
   }),
   tokenFile: fileSetting({
-    flag: 'token-file',
-    env: 'QUORATE_TOKEN_FILE',
-    key: 'tokenFile',
+    ...settingNames('token-file', 'tokenFile'),
     group: 'Connection',
     describe: 'File that holds a NATS token; or give the token as QUORATE_TOKEN',
   }),
@@ -155,16 +150,12 @@ export const connectionSettings = {
     schema: anyText.optional(),
   }),
   nkeySeedFile: fileSetting({
-    flag: 'nkey-seed-file',
-    env: 'QUORATE_NKEY_SEED_FILE',
-    key: 'nkeySeedFile',
+    ...settingNames('nkey-seed-file', 'nkeySeedFile'),
     group: 'Connection',
     describe: 'File that holds an NKey seed',
   }),
   credsFile: fileSetting({
-    flag: 'creds-file',
-    env: 'QUORATE_CREDS_FILE',
-    key: 'credsFile',
+    ...settingNames('creds-file', 'credsFile'),
     group: 'Connection',
     describe:
       'Credentials file with a JWT and a seed, as made by `quorate auth` or nsc; NATS_CREDS is the last fallback',
@@ -173,16 +164,12 @@ export const connectionSettings = {
   tlsCert: tlsSetting('cert', 'Client certificate to present to the NATS server'),
   tlsKey: tlsSetting('key', 'Private key of --tls-cert'),
   tlsFirst: switchSetting({
-    flag: 'tls-first',
-    env: 'QUORATE_TLS_FIRST',
-    key: 'tls.first',
+    ...settingNames('tls-first', 'tls.first'),
     group: 'Connection',
     describe: 'Perform the TLS handshake before the server sends its INFO, for NATS servers with `handshake_first`',
   }),
   insecure: switchSetting({
-    flag: 'insecure',
-    env: 'QUORATE_INSECURE',
-    key: 'insecure',
+    ...settingNames('insecure', 'insecure'),
     group: 'Connection',
     describe: 'Allow NATS servers on other machines without authentication or TLS; a warning is shown everywhere',
   }),
@@ -203,9 +190,7 @@ export const clientSettings = {
     schema: text(contextNameSchema).optional(),
   }),
   as: setting({
-    flag: 'as',
-    env: 'QUORATE_AS',
-    key: 'as',
+    ...settingNames('as', 'as'),
     placeholder: 'NAME',
     group: 'Connection',
     describe:
@@ -216,16 +201,10 @@ export const clientSettings = {
       .transform((given) => given ?? loginName('unknown')),
   }),
   timeoutMs: setting({
-    flag: 'timeout',
-    env: 'QUORATE_TIMEOUT',
-    key: 'timeout',
-    placeholder: 'TIME',
+    ...settingNames('timeout', 'timeout'),
     group: 'Connection',
     describe: 'How long to wait without a sign of progress, such as 500ms, 5s or 2m',
-    defaultText: '10s',
-    schema: durationMs(1, 3_600_000)
-      .optional()
-      .transform((ms) => ms ?? 10_000),
+    ...timeValue({ min: 1, max: 3_600_000, byDefault: 10_000 }),
   }),
 } as const satisfies SettingTable;
 
@@ -285,9 +264,7 @@ export const controllerIdFlag = {
 
 /** Flag for a data directory, with a controller's key in the config file. */
 export const dataDirectoryFlag = {
-  flag: 'data-dir',
-  env: 'QUORATE_DATA_DIR',
-  key: 'node.dataDir',
+  ...settingNames('data-dir', 'node.dataDir'),
   placeholder: 'DIR',
   completes: 'directory',
 } as const;
@@ -334,9 +311,7 @@ export const logFormatSetting = (key: string): Setting<'json' | 'text' | undefin
 
 export const logSettings = {
   logLevel: setting({
-    flag: 'log-level',
-    env: 'QUORATE_LOG_LEVEL',
-    key: 'logLevel',
+    ...settingNames('log-level', 'logLevel'),
     placeholder: 'LEVEL',
     group: 'Output',
     choices: ['debug', 'info', 'warn', 'error'],
@@ -347,16 +322,7 @@ export const logSettings = {
 } as const satisfies SettingTable;
 
 function tlsSetting(part: 'ca' | 'cert' | 'key', describe: string): Setting<string | undefined> {
-  return {
-    flag: `tls-${part}`,
-    env: `QUORATE_TLS_${part.toUpperCase()}`,
-    key: `tls.${part}File`,
-    placeholder: 'FILE',
-    group: 'Connection',
-    completes: 'file',
-    describe,
-    schema: path.optional(),
-  };
+  return fileSetting({ ...settingNames(`tls-${part}`, `tls.${part}File`), group: 'Connection', describe });
 }
 
 function natsUrl(): typeof anyText {
@@ -384,9 +350,5 @@ export const routerNatsSetting = setting({
 const natsSchemes: ReadonlySet<string> = new Set(['nats', 'tls', 'ws', 'wss']);
 
 export function loginName(fallback: string): string {
-  try {
-    return toIdentifier(userInfo().username);
-  } catch {
-    return fallback;
-  }
+  return tryOr(() => toIdentifier(userInfo().username), fallback);
 }

@@ -109,6 +109,11 @@ export function durationMs(minMs: number, maxMs: number): z.ZodType<number> {
   });
 }
 
+/** The names of a setting with a flag, a key in the config file, and a variable: `QUORATE_LOG_LEVEL` for `log-level`. */
+export function settingNames(flag: string, key: string) {
+  return { flag, env: `QUORATE_${flag.toUpperCase().replaceAll('-', '_')}`, key };
+}
+
 type Range = Readonly<Record<'min' | 'max' | 'byDefault', number>>;
 
 /** The fields of a setting whose value is a whole number with a default. */
@@ -123,11 +128,11 @@ export function timeValue({ min, max, byDefault }: Range) {
 }
 
 /** A time in the past, in milliseconds since 1970: `2h` means two hours ago, `2026-12-20T09:30` is local time. */
-export function pastTime(now: () => number = Date.now): z.ZodType<number> {
+export function pastTime(): z.ZodType<number> {
   return z.unknown().transform((raw, context) => {
     const text = String(raw).trim();
     const agoMs = parseDuration(text);
-    if (agoMs !== null) return now() - agoMs;
+    if (agoMs !== null) return Date.now() - agoMs;
     // Append a time to a bare date, because JavaScript parses a date without a time as UTC, and a date with a time as
     // local time.
     const at = /^\d{4}-\d\d-\d\d/.test(text)

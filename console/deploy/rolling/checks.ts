@@ -5,6 +5,7 @@ import { fail, ok, warn } from '../../../messaging/operations/finding.js';
 import type { Finding } from '../../../messaging/schemas/operations.js';
 import type { NodeStatus } from '../../../messaging/schemas/status.js';
 import { shellOperands, shellOption } from '../../../messaging/util/shell-word.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { inOrder } from '../../../messaging/util/words.js';
 import type { HostsPlan } from '../../admin/auth/plan-file.js';
 import { isNewer } from '../../presentation/versions.js';
@@ -91,11 +92,7 @@ export function lastServerFindings(
 
 function lastExpiryOf(certificates: string): number {
   const expiryOf = (pem: string): number => {
-    try {
-      return Date.parse(new X509Certificate(pem).validTo);
-    } catch {
-      return 0;
-    }
+    return tryOr(() => Date.parse(new X509Certificate(pem).validTo), 0);
   };
   return Math.max(...certificates.split(/(?=-----BEGIN )/).map(expiryOf));
 }

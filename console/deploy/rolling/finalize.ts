@@ -1,5 +1,5 @@
 /** The last step of an upgrade, after which feature gates rise and there is no way back. It can be repeated. */
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { ignoring, QuorateError } from '../../../messaging/errors.js';
 import { featureGateNames, understandsGate } from '../../../messaging/feature-gates.js';
 import { newRequestId } from '../../../messaging/identifiers.js';
 import { pollLast, pollUntil } from '../../../messaging/util/poll.js';
@@ -23,9 +23,9 @@ export function probationProblem(ids: readonly string[], first: Members, now: Me
 
 /** Only the state machine finds that an entity is missing, so this refusal proves a commit, and changes nothing. */
 async function commitProbe({ client, signal }: ClusterSession): Promise<void> {
-  await client.request('model.delete', { kind: 'service', id: newRequestId() }, { signal }).catch((error: unknown) => {
-    if (toQuorateError(error).code !== 'not-found') throw error;
-  });
+  await client
+    .request('model.delete', { kind: 'service', id: newRequestId() }, { signal })
+    .catch(ignoring('not-found'));
 }
 
 /** Watches the cluster for `durationMs`, and writes to it. @throws QuorateError */

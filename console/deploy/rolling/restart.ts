@@ -1,7 +1,7 @@
 /** Restarts one member inside an `upgrade` operation, and waits for evidence that the cluster has recovered. */
 
 import type { ApiClient } from '../../../messaging/api-client.js';
-import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
+import { ignoring, QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { configurationOf } from '../../../messaging/health/members.js';
 import { natsServersOf } from '../../../messaging/health/nats-servers.js';
 import { isDrivenByDeploy } from '../../../messaging/health/operator-wait.js';
@@ -122,9 +122,7 @@ function awaitOperation(session: ClusterSession, id: string, isReached = isFinis
 }
 
 export async function cancelOperation(session: ClusterSession, id: string): Promise<void> {
-  await session.client.request('operation.cancel', { id }).catch((error: unknown) => {
-    if (toQuorateError(error).code !== 'not-cancellable') throw error;
-  });
+  await session.client.request('operation.cancel', { id }).catch(ignoring('not-cancellable'));
   await awaitOperation(session, id);
 }
 

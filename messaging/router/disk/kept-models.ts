@@ -10,6 +10,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type KeptModel, keptReportedMax } from '../../history/mark.js';
 import { entitiesSha256 } from '../../model/entity-hash.js';
+import { tryOr } from '../../util/try-or.js';
 import { routerLimits as limits } from '../limits.js';
 import { type ModelCopy, type Owner, writeModelFile, writeModelFileSync } from './model-file.js';
 
@@ -73,11 +74,7 @@ export class KeptModels {
   }
 
   #names(): readonly string[] {
-    try {
-      return readdirSync(this.#owner.directory);
-    } catch {
-      return [];
-    }
+    return tryOr(() => readdirSync(this.#owner.directory), []);
   }
 
   #pathOf(file: string): string {

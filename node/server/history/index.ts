@@ -13,6 +13,7 @@ import type { Msg, Subscription } from '../../../messaging/nats/connection.js';
 import type { ApiParsedParams } from '../../../messaging/schemas/api.js';
 import { eventSchema, type QuorateEvent } from '../../../messaging/schemas/events.js';
 import type { HistoryPage } from '../../../messaging/schemas/history.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { type HistoryRow, HistoryStore, historyFileName } from '../../storage/index.js';
 import type { HistoryLimits } from '../config.js';
 import type { Context } from '../context/index.js';
@@ -213,11 +214,7 @@ export class History {
 }
 
 function parseEvent(text: string): QuorateEvent | undefined {
-  try {
-    return eventSchema.safeParse(JSON.parse(text)).data;
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => eventSchema.safeParse(JSON.parse(text)).data, undefined);
 }
 
 /** Converts an event to a row. `now` is used if the event's timestamp cannot be parsed. */

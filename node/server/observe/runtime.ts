@@ -2,6 +2,7 @@
 import { readdirSync, statfsSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { slottedDelay } from '../../../messaging/util/time-slots.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import type { Clock } from '../../member/clock.js';
 import { Histogram } from '../../member/histogram.js';
 import type { RuntimeFacts } from './facts.js';
@@ -45,19 +46,13 @@ export class RuntimeWatch {
 }
 
 function openFiles(): number | null {
-  try {
-    return readdirSync('/proc/self/fd').length;
-  } catch {
-    return null;
-  }
+  return tryOr(() => readdirSync('/proc/self/fd').length, null);
 }
 
 /** Returns the free bytes on the file system of `directory`, or null if they cannot be determined. */
 export function freeBytesOf(directory: string): number | null {
-  try {
+  return tryOr(() => {
     const { bavail, bsize } = statfsSync(directory);
     return bavail * bsize;
-  } catch {
-    return null;
-  }
+  }, null);
 }

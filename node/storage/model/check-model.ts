@@ -3,6 +3,7 @@
  * model.
  */
 import { entitySchema } from '../../../messaging/schemas/model.js';
+import { tryOr } from '../../../messaging/util/try-or.js';
 import { countsInWords } from '../../../messaging/util/words.js';
 import { openReadOnly, tableNames, withDatabase } from '../database.js';
 
@@ -40,10 +41,8 @@ export function readModel(path: string): { readonly sentence: string; readonly w
 }
 
 function isEntity(body: string, kind: string, id: string, name: string): boolean {
-  try {
+  return tryOr(() => {
     const entity = entitySchema.parse(JSON.parse(body));
     return entity.kind === kind && entity.id === id && entity.name === name;
-  } catch {
-    return false;
-  }
+  }, false);
 }

@@ -9,15 +9,11 @@ import { runRegistrar } from '../../../admin/auth/registrar.js';
 import { isCopiedByHand, reloadCommandRemedy } from '../../../admin/auth/reload.js';
 import { encodeToken } from '../../../admin/auth/token.js';
 import { parentSetting, setting, yesSetting } from '../../config/common.js';
-import { choice, durationMs, formatDuration } from '../../config/setting.js';
+import { choice, timeValue } from '../../config/setting.js';
 import { argument, usageError } from '../command.js';
 import { stopSignal } from '../signals.js';
 import { accessOf, folderSetting, nameArgument, openFolder, openStore, reachSetting, reachSettings } from './common.js';
 import { defineFolderCommand } from './folder-command.js';
-
-const validMinMs = 1_000;
-const validMaxMs = 7 * 24 * 3_600_000;
-const validDefaultMs = 3_600_000;
 
 export const authEnrolCommand = defineFolderCommand({
   path: ['auth', 'enrol'],
@@ -39,10 +35,8 @@ export const authEnrolCommand = defineFolderCommand({
     ...reachSettings,
     valid: setting({
       flag: 'valid',
-      placeholder: 'TIME',
       describe: 'How long the token is valid',
-      defaultText: formatDuration(validDefaultMs),
-      schema: durationMs(validMinMs, validMaxMs).default(validDefaultMs),
+      ...timeValue({ min: 1_000, max: 7 * 24 * 3_600_000, byDefault: 3_600_000 }),
     }),
     scope: setting({
       flag: 'scope',

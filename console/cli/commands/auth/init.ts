@@ -20,8 +20,13 @@ import { connectionFlags, done, folderSetting, openStore } from './common.js';
 import { defineFolderCommand } from './folder-command.js';
 
 const hostList = list(text(hostSchema));
-const reloadCommandText =
-  'Shell command to run after each change, which copies the files of nats/ to the hosts and reloads the servers';
+const reloadCommandSetting = setting({
+  flag: 'reload-command',
+  placeholder: 'COMMAND',
+  describe:
+    'Shell command to run after each change, which copies the files of nats/ to the hosts and reloads the servers',
+  schema: anyText.optional(),
+});
 const defaultHost = '127.0.0.1';
 const defaultPort = 4222;
 
@@ -92,13 +97,7 @@ export const authInitCommand = defineFolderCommand({
       defaultText: 'where it is created',
       schema: path.optional(),
     }),
-    reloadCommand: setting({
-      flag: 'reload-command',
-      placeholder: 'COMMAND',
-      describe: reloadCommandText,
-      defaultText: 'SIGHUP to the nats-server of this machine',
-      schema: anyText.optional(),
-    }),
+    reloadCommand: { ...reloadCommandSetting, defaultText: 'SIGHUP to the nats-server of this machine' },
     yes: yesSetting,
   },
   examples: {
@@ -193,12 +192,7 @@ export const authSetCommand = defineFolderCommand({
     'The command runs in the folder nats/, whose path is also in QUORATE_NATS_FOLDER. It is used from the next change on, also by a running `quorate auth serve`; test it with `quorate auth push`.',
   settings: {
     directory: folderSetting,
-    reloadCommand: setting({
-      flag: 'reload-command',
-      placeholder: 'COMMAND',
-      describe: reloadCommandText,
-      schema: anyText.optional(),
-    }),
+    reloadCommand: reloadCommandSetting,
     signal: switchSetting({
       flag: 'reload-by-signal',
       describe: 'Remove the command: send SIGHUP to the nats-server of this machine',

@@ -21,7 +21,7 @@ import { softwareVersion } from '../../../../messaging/version.js';
 import { readCluster } from '../../../admin/cluster-view.js';
 import { clockStamp, formatBytes, plural } from '../../../presentation/format.js';
 import { clientSettings, fileSetting, setting, yesSetting } from '../../config/common.js';
-import { durationMs, path, repeated } from '../../config/setting.js';
+import { path, repeated, timeValue } from '../../config/setting.js';
 import { type ArchivedFile, tarOf } from '../../output/tar.js';
 import { type CommandContext, defineCommand } from '../command.js';
 import { type ClientSettings, type Session, withSession } from '../session.js';
@@ -47,12 +47,8 @@ export const supportBundleCommand = defineCommand({
     }),
     listenMs: setting({
       flag: 'listen',
-      placeholder: 'TIME',
       describe: 'How long to listen to events and metrics',
-      defaultText: '10s',
-      schema: durationMs(0, 600_000)
-        .optional()
-        .transform((ms) => ms ?? 10_000),
+      ...timeValue({ min: 0, max: 600_000, byDefault: 10_000 }),
     }),
     logs: setting({
       flag: 'log',

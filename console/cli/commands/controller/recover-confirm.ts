@@ -1,14 +1,13 @@
 /** Confirms `quorate recover`: the operator types or passes the id of the controller that continues. */
+
 import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
 import type { CommandContext } from '../command.js';
+import type { ConfirmFlags } from '../operations/confirm-flags.js';
 
-export interface Given {
+export interface Given extends ConfirmFlags {
   readonly node: string | undefined;
   readonly leaveBehind: readonly string[] | undefined;
   readonly fromRemoved: boolean;
-  readonly dryRun: boolean;
-  readonly yes: boolean;
-  readonly understood: string | undefined;
   readonly requestId: string | undefined;
 }
 

@@ -1,4 +1,5 @@
 /** `quorate bootstrap --recover-from FILE`: begins the successor of a lost cluster on a running blank controller. */
+
 import { resolve } from 'node:path';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { newRequestId } from '../../../../messaging/identifiers.js';
@@ -10,15 +11,11 @@ import { successorAmong } from '../../../presentation/recovery.js';
 import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
 import { findingLines } from '../../output/operation-lines.js';
 import { type CommandContext, followUp, inTarget } from '../command.js';
+import type { ConfirmFlags } from '../operations/confirm-flags.js';
 import { bringFile, takeFrom } from '../operations/stage-file.js';
 import type { ClientSettings, Session } from '../session.js';
 
-interface Given extends ClientSettings {
-  readonly node: string | undefined;
-  readonly dryRun: boolean;
-  readonly yes: boolean;
-  readonly understood: string | undefined;
-}
+type Given = ClientSettings & ConfirmFlags & { readonly node: string | undefined };
 
 export async function recoverFrom(
   context: CommandContext,

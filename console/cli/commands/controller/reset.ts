@@ -16,6 +16,7 @@ import {
 import { confirm, namedInScript, refuseUnnamed } from '../../output/confirm.js';
 import type { Output } from '../../output/output.js';
 import { type CommandContext, defineCommand } from '../command.js';
+import type { ConfirmFlags } from '../operations/confirm-flags.js';
 
 /** Loaded on demand, so that `--help` does not wait for SQLite. */
 const loadStorage = () => import('../../../../node/storage/index.js');
@@ -86,11 +87,7 @@ export function inUse(directory: string): QuorateError {
   });
 }
 
-interface Given {
-  readonly yes: boolean;
-  readonly understood: string | undefined;
-  readonly noBackup: boolean;
-}
+type Given = ConfirmFlags & { readonly noBackup: boolean };
 
 async function confirmReset(context: CommandContext, given: Given, directory: string, held: Contents): Promise<void> {
   const { out } = context;

@@ -2,6 +2,7 @@
  * `quorate restore --from FILE`: begins a new cluster with the model from a file, in a blank data directory of a stopped
  * controller.
  */
+
 import { resolve } from 'node:path';
 import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema, nodeIdSchema } from '../../../../messaging/identifiers.js';
@@ -20,6 +21,7 @@ import {
   switchSetting,
 } from '../../config/common.js';
 import { isOfService, startService } from '../../config/host.js';
+import type { SettingValues } from '../../config/setting.js';
 import { path, text } from '../../config/setting.js';
 import { type CommandContext, usageError } from '../command.js';
 import { type ClientSettings, originOf, type Session, withSession } from '../session.js';
@@ -64,15 +66,8 @@ export const restoreFromSettings = {
   }),
 } as const;
 
-export interface RestoreFromSettings extends Omit<ClientSettings, 'cluster'> {
-  readonly cluster: string | undefined;
-  readonly dataDirectory: string | undefined;
-  readonly id: string | undefined;
-  readonly dryRun: boolean;
-  readonly bootstrap: boolean;
-  readonly standalone: boolean;
-  readonly restoreFrom: string | undefined;
-}
+export type RestoreFromSettings = Omit<ClientSettings, 'cluster'> &
+  SettingValues<typeof restoreFromSettings> & { readonly dryRun: boolean };
 
 export async function restoreFrom(context: CommandContext, given: RestoreFromSettings, from: string): Promise<0> {
   const { out } = context;

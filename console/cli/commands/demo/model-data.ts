@@ -1,6 +1,7 @@
 /** A small model for the demo, with regular changes so that the screens show activity. */
+
 import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError } from '../../../../messaging/errors.js';
+import { ignoring } from '../../../../messaging/errors.js';
 import type { EntityDraft } from '../../../../messaging/schemas/model.js';
 import { createWhenReady } from '../../../../messaging/testing/create-entities.js';
 import { type DemoRouter, proxyConfigId } from './fleet.js';
@@ -58,13 +59,8 @@ export async function createModel(
 ): Promise<void> {
   for (const draft of drafts) {
     if (signal.aborted) return;
-    await createWhenReady(client, draft, signal).catch(ignoreExisting);
+    await createWhenReady(client, draft, signal).catch(ignoring('already-exists', 'name-taken'));
   }
-}
-
-function ignoreExisting(error: unknown): void {
-  if (error instanceof QuorateError && (error.code === 'already-exists' || error.code === 'name-taken')) return;
-  throw error;
 }
 
 const everyMs = 2_000;

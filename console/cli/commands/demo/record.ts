@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path';
 import * as z from 'zod';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { shellWord } from '../../../../messaging/util/shell-word.js';
+import { tryOr } from '../../../../messaging/util/try-or.js';
 import { commandLineOf } from '../../../local/command-line.js';
 import { userFolder } from '../../../local/user-folders.js';
 import { toYaml } from '../../../model-files/formats/serialize.js';
@@ -155,12 +156,7 @@ function keptDirectory(env: NodeJS.ProcessEnv): string {
 
 function readRecord(path: string): RecordData | undefined {
   const file = join(path, recordName);
-  if (!existsSync(file)) return undefined;
-  try {
-    return recordSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
-  } catch {
-    return undefined;
-  }
+  return tryOr(() => recordSchema.parse(JSON.parse(readFileSync(file, 'utf8'))), undefined);
 }
 
 function runningIn(path: string, { pids }: RecordData): readonly number[] {

@@ -5,7 +5,8 @@ import { shellWord } from '../../../../messaging/util/shell-word.js';
 import { loginName } from '../../config/common.js';
 import type { Output } from '../../output/output.js';
 import type { CommandContext } from '../command.js';
-import { showConsole, type themes } from '../console.js';
+import type { ConsoleLook } from '../console.js';
+import { showConsole } from '../console.js';
 import { aborted } from '../signals.js';
 import { controlOf } from './control.js';
 import { fleetFolder, planFleet } from './fleet.js';
@@ -26,17 +27,13 @@ import {
 
 export const defaultControllers = 3;
 
-export interface DemoOptions {
+export interface DemoOptions extends ConsoleLook {
   readonly directory: DemoDirectory;
   readonly natsProgram: string;
   readonly controllers: number;
   readonly routers: number;
   readonly standalone: boolean;
   readonly mode: 'console' | 'headless' | 'keep';
-  readonly readOnly: boolean;
-  readonly theme: (typeof themes)[number] | undefined;
-  readonly noMouse: boolean;
-  readonly keys: string | undefined;
   /** Arguments of `quorate` that stop a kept demo. */
   readonly stopArguments: string;
 }

@@ -1,4 +1,5 @@
 /** Settings and helpers of the `quorate deploy` commands: their checks, the context, and the commands to print. */
+
 import { existsSync } from 'node:fs';
 import { basename, relative } from 'node:path';
 import * as z from 'zod';
@@ -14,7 +15,7 @@ import { readHostsPlan } from '../../../admin/auth/plan-file.js';
 import type { AuthStore } from '../../../admin/auth/store.js';
 import { setting, switchSetting } from '../../config/common.js';
 import { type Context, contextsPath, readContexts, storeContext } from '../../config/contexts.js';
-import { durationMs, text } from '../../config/setting.js';
+import { text, timeValue } from '../../config/setting.js';
 import { checkLines } from '../../output/operation-lines.js';
 import type { Output } from '../../output/output.js';
 import { type CommandContext, inTarget, usageError } from '../command.js';
@@ -24,10 +25,8 @@ export const sshUserSchema = text(z.string().regex(/^\w[\w.-]*$/, 'is not the na
 
 export const hostTimeoutSetting = setting({
   flag: 'host-timeout',
-  placeholder: 'TIME',
   describe: 'With --ssh: how long each step on a host may take',
-  defaultText: '5m',
-  schema: durationMs(1_000, 3_600_000).default(300_000),
+  ...timeValue({ min: 1_000, max: 3_600_000, byDefault: 300_000 }),
 });
 
 export const acceptDowntimeSetting = switchSetting({

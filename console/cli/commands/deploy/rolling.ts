@@ -1,6 +1,7 @@
 /** `quorate deploy upgrade`, `finalize`, `rollback` and `renew`: change all hosts through ssh, one at a time. */
+
 import { clientSettings, dryRunSetting, nodeSetting, setting, switchSetting, yesSetting } from '../../config/common.js';
-import { durationMs, path } from '../../config/setting.js';
+import { path, timeValue } from '../../config/setting.js';
 import { folderSetting } from '../auth/common.js';
 import { defineFolderCommand } from '../auth/folder-command.js';
 import { always, argument } from '../command.js';
@@ -26,10 +27,8 @@ const settings = {
 
 const probationSetting = setting({
   flag: 'probation',
-  placeholder: 'TIME',
   describe: 'How long the new version must stay healthy and commit writes before the upgrade becomes final',
-  defaultText: '30s',
-  schema: durationMs(1_000, 86_400_000).default(30_000),
+  ...timeValue({ min: 1_000, max: 86_400_000, byDefault: 30_000 }),
 });
 
 const procedure =

@@ -86,7 +86,6 @@ export const modelCreateCommand = defineCommand({
     ...inputSettings,
     id: setting({
       flag: 'id',
-      env: undefined,
       placeholder: 'ID',
       describe: 'Id of the entity',
       defaultText: 'one is made',

@@ -72,14 +72,7 @@ export const modelGroup = defineGroup({
 export const modelListCommand = defineCommand({
   path: ['model', 'list'],
   summary: 'List the entities of a kind; without a kind, count them',
-  args: {
-    kind: argument({
-      placeholder: 'KIND',
-      choices: kinds,
-      describe: 'Kind of entity: router, service, identity, policy, config or configType',
-      schema: typedKind.optional(),
-    }),
-  },
+  args: { kind: argument({ ...kindArgument, required: false, schema: typedKind.optional() }) },
   settings: {
     filter: setting({
       flag: 'filter',

@@ -2,8 +2,9 @@
  * Checks all documents of a file before the first is written, so that a mistake in one does not leave the others half applied.
  * Another operator may still change the model between the check and the writes.
  */
+
 import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
+import { ignoring, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { usesConfigs } from '../../../../messaging/kinds/config.js';
 import { defaultId } from '../../../../messaging/kinds/labels.js';
 import { entityKey } from '../../../../messaging/model/entity-key.js';
@@ -173,13 +174,10 @@ async function fetchInto(
   const worker = async (): Promise<void> => {
     for (const lookup of waiting) {
       signal.throwIfAborted();
-      try {
-        trial.put((await client.request('model.get', lookup)).entity);
-      } catch (error) {
-        // A string that is not a valid id is rejected as an invalid request, which also means that there is no such
-        // entity.
-        if (!['not-found', 'invalid-request'].includes(toQuorateError(error).code)) throw error;
-      }
+      // A string that is not a valid id is rejected as an invalid request, which also means that there is no such
+      // entity.
+      const found = await client.request('model.get', lookup).catch(ignoring('not-found', 'invalid-request'));
+      if (found !== undefined) trial.put(found.entity);
     }
   };
   await Promise.all(Array.from({ length: lookupsAtOnce }, worker));

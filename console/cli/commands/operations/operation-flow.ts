@@ -4,7 +4,7 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
+import { ignoring, isRetryable, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { identifierSchema } from '../../../../messaging/identifiers.js';
 import { confirmedOf, planChangeOf, type ShownPlan } from '../../../../messaging/operations/confirmed-plan.js';
 import type {
@@ -136,13 +136,7 @@ export async function confirmPlan(
 }
 
 async function isBegun(client: Session['client'], id: string): Promise<boolean> {
-  try {
-    await client.request('operation.get', { id });
-    return true;
-  } catch (error) {
-    if (toQuorateError(error).code === 'not-found') return false;
-    throw error;
-  }
+  return (await client.request('operation.get', { id }).catch(ignoring('not-found'))) !== undefined;
 }
 
 export function detached(context: CommandContext, operation: OperationView): ExitCode {

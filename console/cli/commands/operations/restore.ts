@@ -8,6 +8,7 @@ import { clientSettings, defaultCluster, nodeSetting, switchSetting, understoodS
 import { anyText } from '../../config/setting.js';
 import { always, argument, defineCommand, usageError } from '../command.js';
 import { restoreFrom, restoreFromSettings } from '../controller/restore-from.js';
+import type { ConfirmFlags } from './confirm-flags.js';
 import { operationSettings, runOperation } from './operation-flow.js';
 import { bringFile, takeFrom } from './stage-file.js';
 
@@ -80,12 +81,7 @@ function refuseTwoSources(from: string, file: string | undefined, node: string |
 }
 
 /** Refuses an unconfirmed restore before the file is sent. */
-function refuseUnconfirmed(given: {
-  readonly yes: boolean;
-  readonly dryRun: boolean;
-  readonly understood: string | undefined;
-  readonly cluster: string;
-}): void {
+function refuseUnconfirmed(given: ConfirmFlags & { readonly cluster: string }): void {
   const inScript = `--yes ${shellOption('i-understand', given.cluster)}`;
   if (given.understood !== undefined && given.understood !== given.cluster) {
     throw new QuorateError(

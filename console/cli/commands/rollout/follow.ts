@@ -20,10 +20,10 @@ import { type DriveEvent, type DriveSettings, driveRollout, stageTimeoutDefaultM
 import { followWrite } from '../../../rollout/follow-write.js';
 import { withRetryFlag } from '../../../rollout/refusal-text.js';
 import { requireStages } from '../../../rollout/start.js';
+import { StatusLine } from '../../output/progress.js';
 import { type CommandContext, followUp } from '../command.js';
 import { takeBack } from '../model/take-back.js';
 import { ifInterrupted } from '../routers/wait.js';
-import { ProgressLine } from '../routers/wait-progress.js';
 
 type Context = Pick<CommandContext, 'out' | 'signal' | 'target'>;
 
@@ -55,7 +55,7 @@ export async function followRollout(
   const { out, signal } = context;
   if (detach || untilStage !== undefined)
     requireStages(await client.request('status.get', {}, { node: 'leader' }), { detach, untilStage });
-  const line = new ProgressLine(out);
+  const line = new StatusLine(out);
   const print = (text: string): void => {
     line.end();
     if (!out.json) out.print(text);

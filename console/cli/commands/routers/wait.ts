@@ -1,7 +1,8 @@
 /** `--wait` and `--undo-on-reject`: after a write, follows the change through the routers. */
+
 import { createHash } from 'node:crypto';
 import type { ApiClient } from '../../../../messaging/api-client.js';
-import { QuorateError, toQuorateError } from '../../../../messaging/errors.js';
+import { ignoring, QuorateError, toQuorateError } from '../../../../messaging/errors.js';
 import { newRequestId, revertIdPrefix } from '../../../../messaging/identifiers.js';
 import { formatPosition, type Position } from '../../../../messaging/position.js';
 import { isMerelyUnverified, judgeReports } from '../../../../messaging/rollout/report-verdict.js';
@@ -13,9 +14,9 @@ import { type FollowOptions, followWrite, type WriteOutcome } from '../../../rol
 import { Baseline, keepsWrittenValues } from '../../../rollout/older-leader.js';
 import { setting, switchSetting } from '../../config/common.js';
 import { durationMs, formatDuration, type SettingTable, type SettingValues } from '../../config/setting.js';
+import { StatusLine } from '../../output/progress.js';
 import { type CommandContext, followUp } from '../command.js';
 import { takeBack } from '../model/take-back.js';
-import { ProgressLine } from './wait-progress.js';
 
 export const waitDefaultMs = 60_000;
 /** Outlasts the time that the controllers need to notice the loss of a router on a slow link. */
@@ -78,9 +79,7 @@ export async function prepareWait(client: ApiClient, given: WaitSettings): Promi
   // Fail if an earlier run with this request id was undone. The retry would get the first run's answer and find no
   // rejection, because the undo has cleared it.
   const change = undoIdOf(given.requestId);
-  const undo = await client.request('model.plan-undo', { change, only: true }).catch((error: unknown) => {
-    if (toQuorateError(error).code !== 'not-found') throw error;
-  });
+  const undo = await client.request('model.plan-undo', { change, only: true }).catch(ignoring('not-found'));
   if (undo !== undefined)
     throw new QuorateError(
       'change-rejected',
@@ -259,8 +258,9 @@ async function follow(
   options: Omit<FollowOptions, 'signal' | 'onProgress'>,
   stopping: readonly string[] = [],
 ): Promise<WriteOutcome> {
-  const line = new ProgressLine(out);
-  const outcome = await followWrite(client, { ...options, signal, onProgress: (summary) => line.show(summary) })
+  const line = new StatusLine(out);
+  const onProgress = (summary: ReportSummary): void => line.showText(`Waiting for routers: ${outcomeText(summary)}`);
+  const outcome = await followWrite(client, { ...options, signal, onProgress })
     .then(async (each) => ({ ...each, summary: await withStopped(client, each.summary, stopping) }))
     .catch((error: unknown) => {
       throw signal.aborted || options.position === null ? error : reportsUnreadableError(error, options.position);

@@ -7,6 +7,7 @@
 import { readFileSync } from 'node:fs';
 import * as z from 'zod';
 import { replaceFileSync } from '../../../../messaging/util/atomic-file.js';
+import { tryOr } from '../../../../messaging/util/try-or.js';
 
 export const knownRouterSchema = z.object({
   id: z.string(),
@@ -31,12 +32,10 @@ export const knownRoutersFile = 'known-routers.json';
 export function knownRouters(path: string, clusterId: () => string | null): KnownRouters {
   return {
     read() {
-      try {
+      return tryOr(() => {
         const known = knownRoutersSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
         return known.clusterId === clusterId() ? known.routers : [];
-      } catch {
-        return [];
-      }
+      }, []);
     },
     write(routers) {
       try {
