@@ -48,7 +48,6 @@ export async function routerEntity(
   router: string,
   by: 'id' | 'name' = 'id',
 ): Promise<Entity | null> {
-  return (
-    (await client.request('model.get', { kind: 'router', [by]: router }).catch(ignoring('not-found')))?.entity ?? null
-  );
+  const found = await client.request('model.get', { kind: 'router', [by]: router }).catch(ignoring('not-found'));
+  return found?.entity ?? null;
 }

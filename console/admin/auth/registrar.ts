@@ -4,7 +4,7 @@
  * is written to that folder.
  */
 
-import { createApiClient } from '../../../messaging/api-client.js';
+import { createApiClient, parseJson } from '../../../messaging/api-client.js';
 import { QuorateError, toQuorateError, validate } from '../../../messaging/errors.js';
 import type { Msg } from '../../../messaging/nats/connection.js';
 import { isPublicUserKey } from '../../../messaging/nats/nkeys.js';
@@ -12,7 +12,6 @@ import { protocolVersion } from '../../../messaging/protocol.js';
 import { type EnrolmentReply, enrolmentRequestSchema } from '../../../messaging/schemas/enrolment.js';
 import { isOwnInbox, subjectPatternsOf, subjectsOf, subjectToken } from '../../../messaging/subjects.js';
 import { SerialQueue } from '../../../messaging/util/serial-queue.js';
-import { tryOr } from '../../../messaging/util/try-or.js';
 import { accessTo, connectAs, registrar } from './access.js';
 import { enrolled, registrarName } from './deployment.js';
 import { markEnrolled, notEnabled } from './model-mark.js';
@@ -107,8 +106,7 @@ function atMostEvery(everyMs: number, say: (sentence: string) => void): (sentenc
 }
 
 function requestIn(message: Msg): { readonly publicKey: string } {
-  const body = tryOr(() => message.json<unknown>(), undefined);
-  const request = validate(enrolmentRequestSchema, body, 'invalid-request', 'the enrolment');
+  const request = validate(enrolmentRequestSchema, parseJson(message), 'invalid-request', 'the enrolment');
   if (!isPublicUserKey(request.publicKey))
     throw new QuorateError('invalid-request', 'the key is not a public user NKey');
   return request;

@@ -2,10 +2,11 @@
  * A one-time token contains everything that a router needs to reach NATS, and a key that is valid only for enrolment.
  * Until the token is used, anyone who has it can enrol as that router, so it must be handled like a password.
  */
+
 import * as z from 'zod';
 import { QuorateError } from '../../../messaging/errors.js';
 import { identifierSchema } from '../../../messaging/identifiers.js';
-import { tryOr } from '../../../messaging/util/try-or.js';
+import { parseOrUndefined } from '../../../messaging/util/atomic-file.js';
 
 const tokenSchema = z.object({
   cluster: identifierSchema,
@@ -35,13 +36,10 @@ export function encodeToken(token: EnrolmentToken): string {
 export function decodeToken(text: string): EnrolmentToken {
   const given = text.trim();
   const prefix = Object.values(prefixes).find((each) => given.startsWith(each));
-  const parsed = prefix === undefined ? undefined : tokenSchema.safeParse(parse(given.slice(prefix.length)));
-  if (parsed?.success === true) return parsed.data;
+  const json = prefix === undefined ? '' : Buffer.from(given.slice(prefix.length), 'base64url').toString('utf8');
+  const parsed = tokenSchema.safeParse(parseOrUndefined(json));
+  if (parsed.success) return parsed.data;
   throw new QuorateError('invalid-request', 'the enrolment token is not valid or not complete', {
     remedy: 'Give the complete token that `quorate auth enrol router NAME` printed.',
   });
-}
-
-function parse(text: string): unknown {
-  return tryOr(() => JSON.parse(Buffer.from(text, 'base64url').toString('utf8')), undefined);
 }

@@ -31,7 +31,7 @@ const nameArgument = argument({
 
 const knownName = argument({ ...nameArgument, completes: 'context' });
 
-export const contextGroup = defineGroup({
+const group = defineGroup({
   path: ['context'],
   summary: 'Store the connection options of several clusters by name',
   description:
@@ -80,7 +80,7 @@ const markSettings = {
   }),
 } as const satisfies SettingTable;
 
-export const contextAddCommand = defineCommand({
+const addCommand = defineCommand({
   path: ['context', 'add'],
   summary: 'Add a context from the given connection options',
   description: 'The first context that you add becomes the context in use.',
@@ -149,7 +149,7 @@ function markFrom({ label, color }: ContextMark): ContextMark {
   return Object.fromEntries(Object.entries({ label, color }).filter(([, value]) => value !== undefined));
 }
 
-export const contextMarkCommand = defineCommand({
+const markCommand = defineCommand({
   path: ['context', 'mark'],
   summary: 'Set how the console shows a context: its label and colour',
   description: 'Without --label and --color, the context is shown like any other again.',
@@ -169,7 +169,7 @@ export const contextMarkCommand = defineCommand({
   },
 });
 
-export const contextUseCommand = defineCommand({
+const useCommand = defineCommand({
   path: ['context', 'use'],
   summary: 'Use a context from now on',
   args: { name: knownName },
@@ -195,7 +195,7 @@ function warnOfConfigFile({ out, env }: Pick<CommandContext, 'out' | 'env'>, nam
     );
 }
 
-export const contextRemoveCommand = defineCommand({
+const removeCommand = defineCommand({
   path: ['context', 'remove'],
   summary: 'Remove a context, but not the files that it refers to',
   args: { name: knownName },
@@ -222,7 +222,7 @@ function known({ env }: CommandContext, name: string) {
   });
 }
 
-export const contextListCommand = defineCommand({
+const listCommand = defineCommand({
   path: ['context', 'list'],
   summary: 'List the contexts, with the one in use marked',
   settings: { watch: watchSetting },
@@ -272,3 +272,5 @@ function credentialsOf(context: Context): string {
   ];
   return text(files.find((each) => each !== undefined));
 }
+
+export const contextCommands = [group, addCommand, useCommand, markCommand, listCommand, removeCommand];

@@ -24,14 +24,7 @@ import { supportBundleCommand } from './cluster/support-bundle.js';
 import { verifyCommand } from './cluster/verify.js';
 import { argument, type Command, defineGroup } from './command.js';
 import { consoleCommand } from './console.js';
-import {
-  contextAddCommand,
-  contextGroup,
-  contextListCommand,
-  contextMarkCommand,
-  contextRemoveCommand,
-  contextUseCommand,
-} from './context.js';
+import { contextCommands } from './context.js';
 import { bootstrapCommand } from './controller/bootstrap.js';
 import { doctorCommand } from './controller/doctor.js';
 import { logLevelCommand } from './controller/log-level.js';
@@ -43,12 +36,7 @@ import { withHostDefault } from './deploy/host-doctor.js';
 import { deployAddCommand, deployRemoveCommand } from './deploy/hosts.js';
 import { deployInstallCommand } from './deploy/install.js';
 import { deployGroup, deployPlanCommand } from './deploy/plan.js';
-import {
-  deployFinalizeCommand,
-  deployRenewCommand,
-  deployRollbackCommand,
-  deployUpgradeCommand,
-} from './deploy/rolling.js';
+import { rollingCommands } from './deploy/rolling.js';
 import { deployRouterCommand } from './deploy/router.js';
 import { deployUninstallCommand } from './deploy/uninstall.js';
 import { completionCommand } from './help/completion.js';
@@ -61,23 +49,10 @@ import { modelGetCommand, modelGroup, modelListCommand } from './model/model.js'
 import { modelDiffCommand, modelHistoryCommand } from './model/model-history.js';
 import { modelUndoCommand } from './model/model-undo.js';
 import { modelCreateCommand, modelDeleteCommand, modelEditCommand, modelUpdateCommand } from './model/model-write.js';
-import {
-  demoteCommand,
-  joinCommand,
-  membersCommand,
-  promoteCommand,
-  removeCommand,
-  replaceCommand,
-  transferCommand,
-} from './operations/members.js';
+import { memberCommands } from './operations/members.js';
 import { migrateCommand } from './operations/migrate.js';
 import { operationCancelCommand, operationResumeCommand } from './operations/operation-control.js';
-import {
-  operationShowCommand,
-  operationsCommand,
-  operationsListCommand,
-  operationWatchCommand,
-} from './operations/operations.js';
+import { operationCommands } from './operations/operations.js';
 import { restoreCommand } from './operations/restore.js';
 import { upgradeCommand } from './operations/upgrade.js';
 import { rolloutPolicyCommand } from './rollout/policy.js';
@@ -116,18 +91,9 @@ export const commands: readonly Command[] = [
   demoCommand,
   consoleCommand,
   statusCommand,
-  membersCommand,
-  joinCommand,
-  removeCommand,
-  replaceCommand,
-  promoteCommand,
-  demoteCommand,
-  transferCommand,
+  ...memberCommands,
   migrateCommand,
-  operationsCommand,
-  operationsListCommand,
-  operationShowCommand,
-  operationWatchCommand,
+  ...operationCommands,
   operationCancelCommand,
   operationResumeCommand,
   routersCommand,
@@ -166,18 +132,10 @@ export const commands: readonly Command[] = [
   deployInstallCommand(() => commands),
   deployAddCommand,
   deployRemoveCommand,
-  deployUpgradeCommand,
-  deployFinalizeCommand,
-  deployRollbackCommand,
-  deployRenewCommand,
+  ...rollingCommands,
   deployUninstallCommand,
   deployRouterCommand,
-  contextGroup,
-  contextAddCommand,
-  contextUseCommand,
-  contextMarkCommand,
-  contextListCommand,
-  contextRemoveCommand,
+  ...contextCommands,
   nodeCommand,
   bootstrapCommand,
   logLevelCommand,

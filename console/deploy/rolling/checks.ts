@@ -91,9 +91,7 @@ export function lastServerFindings(
 }
 
 function lastExpiryOf(certificates: string): number {
-  const expiryOf = (pem: string): number => {
-    return tryOr(() => Date.parse(new X509Certificate(pem).validTo), 0);
-  };
+  const expiryOf = (pem: string): number => tryOr(() => Date.parse(new X509Certificate(pem).validTo), 0);
   return Math.max(...certificates.split(/(?=-----BEGIN )/).map(expiryOf));
 }
 

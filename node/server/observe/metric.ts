@@ -8,10 +8,8 @@ export interface Sample {
 }
 
 interface Described {
-  readonly name: string;
   /** Description for HELP and the docs: one sentence, without a full stop. */
   readonly help: string;
-  readonly group: MetricGroup;
 }
 
 interface ValueMetric extends Described {
@@ -26,20 +24,10 @@ interface HistogramMetric extends Described {
   readonly read: (facts: Facts) => Histogram | null;
 }
 
-export type Metric = ValueMetric | HistogramMetric;
+/** Metrics by their names. */
+export type MetricTable = Readonly<Record<string, ValueMetric | HistogramMetric>>;
 
-export const metricGroups = [
-  'Controller',
-  'Raft',
-  'Replication',
-  'Latency',
-  'Messages',
-  'Queues',
-  'Routers and events',
-  'Storage and backups',
-  'Process',
-] as const;
-export type MetricGroup = (typeof metricGroups)[number];
+export type Metric = MetricTable[string] & { readonly name: string; readonly group: string };
 
 // ----------------------------------------------------------------------------------- helpers for the tables of metrics
 

@@ -5,20 +5,23 @@
  */
 
 import { processMetrics, storageMetrics } from './machine-metrics.js';
-import type { Metric } from './metric.js';
+import type { Metric, MetricTable } from './metric.js';
 import { natsMetrics } from './nats-metrics.js';
 import { controllerMetrics, latencyMetrics, raftMetrics, replicationMetrics } from './raft-metrics.js';
 import { messageMetrics, queueMetrics, routerMetrics } from './traffic-metrics.js';
 
-export const metrics: readonly Metric[] = [
-  ...controllerMetrics,
-  ...raftMetrics,
-  ...replicationMetrics,
-  ...latencyMetrics,
-  ...natsMetrics,
-  ...messageMetrics,
-  ...queueMetrics,
-  ...routerMetrics,
-  ...storageMetrics,
-  ...processMetrics,
-];
+const tables: Readonly<Record<string, MetricTable>> = {
+  Controller: controllerMetrics,
+  Raft: raftMetrics,
+  Replication: replicationMetrics,
+  Latency: latencyMetrics,
+  Messages: { ...natsMetrics, ...messageMetrics },
+  Queues: queueMetrics,
+  'Routers and events': routerMetrics,
+  'Storage and backups': storageMetrics,
+  Process: processMetrics,
+};
+
+export const metrics: readonly Metric[] = Object.entries(tables).flatMap(([group, table]) =>
+  Object.entries(table).map(([name, metric]) => ({ ...metric, name, group })),
+);

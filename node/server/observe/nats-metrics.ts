@@ -1,6 +1,6 @@
 /** Metrics of the NATS servers and their certificates, as this controller finds them. */
 import type { NatsServerStatus } from '../../../messaging/schemas/hosts.js';
-import { type Metric, of, one } from './metric.js';
+import { type MetricTable, of, one } from './metric.js';
 
 const ofServers = (read: (server: NatsServerStatus) => number | undefined) =>
   of(({ status }) =>
@@ -12,29 +12,23 @@ const ofServers = (read: (server: NatsServerStatus) => number | undefined) =>
 
 const seconds = (ms: number | undefined): number | undefined => (ms === undefined ? undefined : ms / 1_000);
 
-export const natsMetrics: readonly Metric[] = [
-  {
-    name: 'quorate_nats_server_up',
+export const natsMetrics: MetricTable = {
+  quorate_nats_server_up: {
     type: 'gauge',
-    group: 'Messages',
     labels: ['server'],
     help: 'Whether each NATS server answers, has a route to the others, and presents a valid certificate if it uses TLS',
     read: ofServers(({ state }) => one(state === 'up')),
   },
-  {
-    name: 'quorate_nats_certificate_expiry_timestamp_seconds',
+  quorate_nats_certificate_expiry_timestamp_seconds: {
     type: 'gauge',
-    group: 'Messages',
     labels: ['server'],
     help: 'Time at which the certificate of each NATS server expires',
     read: ofServers(({ certificateExpiresAt }) => seconds(certificateExpiresAt)),
   },
-  {
-    name: 'quorate_nats_authority_expiry_timestamp_seconds',
+  quorate_nats_authority_expiry_timestamp_seconds: {
     type: 'gauge',
-    group: 'Messages',
     labels: ['server'],
     help: 'Time at which the certificate authority of each NATS server expires, in the copy of the server or of this controller',
     read: ofServers(({ authorityExpiresAt }) => seconds(authorityExpiresAt)),
   },
-];
+};

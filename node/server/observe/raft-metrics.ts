@@ -1,49 +1,39 @@
 /** Metrics of the controller itself, Raft, replication and latencies. */
 import { readiness } from './health.js';
-import { counted, eachOf, type Metric, of, ofFollowers, ofRaft, one, type Sample } from './metric.js';
+import { counted, eachOf, type MetricTable, of, ofFollowers, ofRaft, one, type Sample } from './metric.js';
 
 const states = ['starting', 'blank', 'standalone', 'member', 'removed', 'damaged', 'stopping'];
 const roles = ['leader', 'follower', 'candidate', 'pre-candidate', 'learner'];
 
-export const controllerMetrics: readonly Metric[] = [
-  {
-    name: 'quorate_info',
+export const controllerMetrics: MetricTable = {
+  quorate_info: {
     type: 'gauge',
-    group: 'Controller',
     labels: ['version', 'protocol_min', 'protocol_max'],
     help: 'Always 1; the labels give the software version and the range of protocol versions',
     read: ({ version, protocol }) => [
       { labels: { version, protocol_min: String(protocol.min), protocol_max: String(protocol.max) }, value: 1 },
     ],
   },
-  {
-    name: 'quorate_state',
+  quorate_state: {
     type: 'gauge',
-    group: 'Controller',
     labels: ['state'],
     help: '1 for the current state of the controller, and 0 for the other states',
     read: of(({ status }) => eachOf('state', states, (state) => state === status.state)),
   },
-  {
-    name: 'quorate_ready',
+  quorate_ready: {
     type: 'gauge',
-    group: 'Controller',
     help: 'Whether the controller is ready, as reported by /readyz',
     read: (facts) => one(readiness(facts).every(({ failure }) => failure === null)),
   },
-  {
-    name: 'quorate_ready_condition',
+  quorate_ready_condition: {
     type: 'gauge',
-    group: 'Controller',
     labels: ['condition'],
     help: 'Whether this condition of /readyz is met',
     read: (facts) =>
       readiness(facts).map(({ name, failure }) => ({ labels: { condition: name }, value: one(failure === null) })),
   },
-  {
-    name: 'quorate_alarms',
+  quorate_alarms: {
     type: 'gauge',
-    group: 'Controller',
     labels: ['code', 'severity'],
     help: 'Number of active alarms, as `quorate status` shows them',
     read: of(({ status }) => {
@@ -55,31 +45,23 @@ export const controllerMetrics: readonly Metric[] = [
       return [...counts.values()];
     }),
   },
-  {
-    name: 'quorate_upgrade_pending',
+  quorate_upgrade_pending: {
     type: 'gauge',
-    group: 'Controller',
     help: 'Whether the upgrade of this host is not final, which keeps new features disabled',
     read: of(({ status }) => one(status.upgradePending === true)),
   },
-  {
-    name: 'quorate_operation_running',
+  quorate_operation_running: {
     type: 'gauge',
-    group: 'Controller',
     help: 'Whether the controller is the leader and is running an operation',
     read: of(({ status }) => one(status.operation !== null)),
   },
-  {
-    name: 'quorate_timeline_epoch',
+  quorate_timeline_epoch: {
     type: 'gauge',
-    group: 'Controller',
     help: 'Epoch of the current timeline; it increases with each restore, recovery or migration',
     read: of(({ status }) => status.position?.timeline.epoch ?? null),
   },
-  {
-    name: 'quorate_model_index',
+  quorate_model_index: {
     type: 'gauge',
-    group: 'Controller',
     labels: ['index_type'],
     help: 'Index of the model; comparable only within one timeline and index type',
     read: of(({ status }) =>
@@ -88,115 +70,85 @@ export const controllerMetrics: readonly Metric[] = [
         : [{ labels: { index_type: status.position.indexType }, value: status.position.index }],
     ),
   },
-];
+};
 
-export const raftMetrics: readonly Metric[] = [
-  {
-    name: 'quorate_raft_term',
+export const raftMetrics: MetricTable = {
+  quorate_raft_term: {
     type: 'gauge',
-    group: 'Raft',
     help: 'Current term',
     read: ofRaft(({ term }) => term),
   },
-  {
-    name: 'quorate_raft_role',
+  quorate_raft_role: {
     type: 'gauge',
-    group: 'Raft',
     labels: ['role'],
     help: '1 for the current Raft role, and 0 for the other roles',
     read: ofRaft((raft) => eachOf('role', roles, (role) => role === raft.role)),
   },
-  {
-    name: 'quorate_raft_is_leader',
+  quorate_raft_is_leader: {
     type: 'gauge',
-    group: 'Raft',
     help: 'Whether the controller is the leader',
     read: ofRaft(({ role }) => one(role === 'leader')),
   },
-  {
-    name: 'quorate_raft_has_leader',
+  quorate_raft_has_leader: {
     type: 'gauge',
-    group: 'Raft',
     help: 'Whether the controller knows of a leader; if this is 0 on all members, the cluster accepts no writes',
     read: ofRaft(({ leader }) => one(leader !== null)),
   },
-  {
-    name: 'quorate_raft_commit_index',
+  quorate_raft_commit_index: {
     type: 'gauge',
-    group: 'Raft',
     help: 'Highest index that the controller knows to be committed',
     read: ofRaft(({ commit }) => commit),
   },
-  {
-    name: 'quorate_raft_applied_index',
+  quorate_raft_applied_index: {
     type: 'gauge',
-    group: 'Raft',
     help: 'Highest index that has been applied to the model',
     read: ofRaft(({ applied }) => applied),
   },
-  {
-    name: 'quorate_raft_last_index',
+  quorate_raft_last_index: {
     type: 'gauge',
-    group: 'Raft',
     help: 'Highest index of the log',
     read: ofRaft(({ lastIndex }) => lastIndex),
   },
-  {
-    name: 'quorate_raft_first_index',
+  quorate_raft_first_index: {
     type: 'gauge',
-    group: 'Raft',
     help: 'Lowest index of the log; earlier entries were compacted',
     read: ofRaft(({ firstIndex }) => firstIndex),
   },
-  {
-    name: 'quorate_raft_elections_total',
+  quorate_raft_elections_total: {
     type: 'counter',
-    group: 'Raft',
     help: 'Number of elections that the controller has started',
     read: counted('elections'),
   },
-  {
-    name: 'quorate_raft_leader_changes_total',
+  quorate_raft_leader_changes_total: {
     type: 'counter',
-    group: 'Raft',
     help: 'Number of leader changes that the controller has seen',
     read: counted('leaderChanges'),
   },
-  {
-    name: 'quorate_raft_proposals_total',
+  quorate_raft_proposals_total: {
     type: 'counter',
-    group: 'Raft',
     help: 'Number of commands that were proposed on this controller',
     read: counted('proposals'),
   },
-  {
-    name: 'quorate_raft_committed_total',
+  quorate_raft_committed_total: {
     type: 'counter',
-    group: 'Raft',
     help: 'Number of entries that were committed and applied',
     read: counted('committed'),
   },
-  {
-    name: 'quorate_raft_reads_total',
+  quorate_raft_reads_total: {
     type: 'counter',
-    group: 'Raft',
     help: 'Number of linearizable reads',
     read: counted('reads'),
   },
-];
+};
 
-export const replicationMetrics: readonly Metric[] = [
-  {
-    name: 'quorate_raft_voters',
+export const replicationMetrics: MetricTable = {
+  quorate_raft_voters: {
     type: 'gauge',
-    group: 'Replication',
     help: 'Number of voters in the applied configuration',
     read: ofRaft(({ configuration }) => configuration.voters.length),
   },
-  {
-    name: 'quorate_raft_voters_active',
+  quorate_raft_voters_active: {
     type: 'gauge',
-    group: 'Replication',
     help: 'Leader only: number of reachable voters, including the leader',
     read: ofRaft(({ role, configuration, progress }) =>
       role === 'leader'
@@ -204,101 +156,75 @@ export const replicationMetrics: readonly Metric[] = [
         : null,
     ),
   },
-  {
-    name: 'quorate_raft_voters_able',
+  quorate_raft_voters_able: {
     type: 'gauge',
-    group: 'Replication',
     help: 'Leader only: number of voters that are reachable, have free disk space and acknowledge entries',
     read: of(({ status, health }) => (status.raft?.role === 'leader' ? health.ableVoters.length : null)),
   },
-  {
-    name: 'quorate_failures_survived',
+  quorate_failures_survived: {
     type: 'gauge',
-    group: 'Replication',
     help: 'Leader only: number of further failures of voters or NATS servers that the cluster survives',
     read: of(({ status, health }) => (status.raft?.role === 'leader' ? health.failuresSurvived : null)),
   },
-  {
-    name: 'quorate_raft_commit_stalled_seconds',
+  quorate_raft_commit_stalled_seconds: {
     type: 'gauge',
-    group: 'Replication',
     help: 'Leader only: time for which entries have waited without any commit',
     read: ofRaft(({ stalledMs }) => (stalledMs === undefined ? null : stalledMs / 1_000)),
   },
-  {
-    name: 'quorate_raft_learners',
+  quorate_raft_learners: {
     type: 'gauge',
-    group: 'Replication',
     help: 'Number of learners in the applied configuration',
     read: ofRaft(({ configuration }) => configuration.learners.length),
   },
-  {
-    name: 'quorate_raft_follower_lag_entries',
+  quorate_raft_follower_lag_entries: {
     type: 'gauge',
-    group: 'Replication',
     labels: ['follower'],
     help: 'Leader only: number of entries by which the follower is behind',
     read: ofFollowers(({ lag }) => lag),
   },
-  {
-    name: 'quorate_raft_follower_active',
+  quorate_raft_follower_active: {
     type: 'gauge',
-    group: 'Replication',
     labels: ['follower'],
     help: 'Leader only: whether the follower is reachable',
     read: ofFollowers(({ active }) => one(active)),
   },
-  {
-    name: 'quorate_raft_follower_last_contact_seconds',
+  quorate_raft_follower_last_contact_seconds: {
     type: 'gauge',
-    group: 'Replication',
     labels: ['follower'],
     help: 'Leader only: time since the last message from the follower',
     read: ofFollowers(({ lastContactMs }) => (lastContactMs === null ? null : lastContactMs / 1_000)),
   },
-  {
-    name: 'quorate_snapshots_written_total',
+  quorate_snapshots_written_total: {
     type: 'counter',
-    group: 'Replication',
     help: 'Number of snapshots written',
     read: of(({ snapshots }) => snapshots.written),
   },
-  {
-    name: 'quorate_snapshots_installed_total',
+  quorate_snapshots_installed_total: {
     type: 'counter',
-    group: 'Replication',
     help: 'Number of snapshots that were received from other members and installed',
     read: counted('snapshotsInstalled'),
   },
-  {
-    name: 'quorate_snapshot_sent_bytes_total',
+  quorate_snapshot_sent_bytes_total: {
     type: 'counter',
-    group: 'Replication',
     help: 'Bytes of snapshots sent to followers',
     read: of(({ snapshots }) => snapshots.sentBytes),
   },
-];
+};
 
-export const latencyMetrics: readonly Metric[] = [
-  {
-    name: 'quorate_commit_duration_seconds',
+export const latencyMetrics: MetricTable = {
+  quorate_commit_duration_seconds: {
     type: 'histogram',
-    group: 'Latency',
     help: 'Time from the proposal of a command until it was applied',
     read: of(({ commit }) => commit),
   },
-  {
-    name: 'quorate_log_sync_duration_seconds',
+  quorate_log_sync_duration_seconds: {
     type: 'histogram',
-    group: 'Latency',
     help: 'Duration of a write to the log, including its sync (fsync)',
     read: of(({ sync }) => sync),
   },
-  {
-    name: 'quorate_event_loop_delay_seconds',
+  quorate_event_loop_delay_seconds: {
     type: 'histogram',
-    group: 'Latency',
     help: 'Time for which the event loop was blocked, measured as the delay of a timer that is due every 250 ms',
     read: ({ runtime }) => runtime.loopDelay,
   },
-];
+};

@@ -1,53 +1,41 @@
 /** Metrics of messages, queues, routers and events. */
 import type { ControllerFacts } from './facts.js';
-import { byLabel, counted, type Metric, mapped, of, one, type Sample } from './metric.js';
+import { byLabel, counted, type MetricTable, mapped, of, one, type Sample } from './metric.js';
 
-export const messageMetrics: readonly Metric[] = [
-  {
-    name: 'quorate_nats_connected',
+export const messageMetrics: MetricTable = {
+  quorate_nats_connected: {
     type: 'gauge',
-    group: 'Messages',
     labels: ['connection'],
     help: 'Whether each connection to NATS is up: control (votes, heartbeats), bulk (entries, snapshots) or service (all other traffic)',
     read: ({ nats }) => byLabel('connection', mapped(nats.connections, one)),
   },
-  {
-    name: 'quorate_nats_reconnects_total',
+  quorate_nats_reconnects_total: {
     type: 'counter',
-    group: 'Messages',
     help: 'Number of times that a connection to NATS was re-established',
     read: ({ nats }) => nats.reconnects,
   },
-  {
-    name: 'quorate_raft_messages_sent_total',
+  quorate_raft_messages_sent_total: {
     type: 'counter',
-    group: 'Messages',
     help: 'Number of Raft messages sent',
     read: counted('raftSent'),
   },
-  {
-    name: 'quorate_raft_messages_received_total',
+  quorate_raft_messages_received_total: {
     type: 'counter',
-    group: 'Messages',
     help: 'Number of valid Raft messages received',
     read: counted('raftReceived'),
   },
-  {
-    name: 'quorate_api_requests_total',
+  quorate_api_requests_total: {
     type: 'counter',
-    group: 'Messages',
     help: 'Number of API requests from operators and clients',
     read: counted('requests'),
   },
-  {
-    name: 'quorate_rejected_messages_total',
+  quorate_rejected_messages_total: {
     type: 'counter',
-    group: 'Messages',
     labels: ['source', 'reason'],
     help: 'Number of messages dropped or refused, by source (raft, api, router, status) and reason',
     read: of(rejected),
   },
-];
+};
 
 /**
  * Counts rejected messages. All refused API requests are included, even valid ones; the error code in `reason`
@@ -75,11 +63,9 @@ function rejected({ transport, api, routers, statusesUndecodable }: ControllerFa
   );
 }
 
-export const queueMetrics: readonly Metric[] = [
-  {
-    name: 'quorate_queue_depth',
+export const queueMetrics: MetricTable = {
+  quorate_queue_depth: {
     type: 'gauge',
-    group: 'Queues',
     labels: ['queue'],
     help: 'Number of waiting proposals, API requests or router syncs',
     read: of((controller) =>
@@ -89,10 +75,8 @@ export const queueMetrics: readonly Metric[] = [
       ),
     ),
   },
-  {
-    name: 'quorate_queue_limit',
+  quorate_queue_limit: {
     type: 'gauge',
-    group: 'Queues',
     labels: ['queue'],
     help: 'Capacity of the queue; when it is full, requests are refused as overloaded',
     read: of((controller) =>
@@ -102,29 +86,23 @@ export const queueMetrics: readonly Metric[] = [
       ),
     ),
   },
-  {
-    name: 'quorate_raft_pending_reads',
+  quorate_raft_pending_reads: {
     type: 'gauge',
-    group: 'Queues',
     help: 'Number of linearizable reads that are waiting for confirmation',
     read: of(({ queues }) => queues?.reads ?? null),
   },
-  {
-    name: 'quorate_raft_uncommitted_bytes',
+  quorate_raft_uncommitted_bytes: {
     type: 'gauge',
-    group: 'Queues',
     help: 'Leader only: bytes of entries that are not committed yet',
     read: of(({ raft }) => (raft === null || raft.role !== 'leader' ? null : raft.uncommittedBytes)),
   },
-  {
-    name: 'quorate_nats_pending_bytes',
+  quorate_nats_pending_bytes: {
     type: 'gauge',
-    group: 'Queues',
     labels: ['connection'],
     help: 'Bytes that the NATS server has not received yet; above 16 MiB, Raft messages are dropped',
     read: of(({ transport }) => byLabel('connection', transport.backlogBytes)),
   },
-];
+};
 
 function queuesOf({ queues, api, routers }: ControllerFacts) {
   return {
@@ -134,85 +112,63 @@ function queuesOf({ queues, api, routers }: ControllerFacts) {
   };
 }
 
-export const routerMetrics: readonly Metric[] = [
-  {
-    name: 'quorate_routers',
+export const routerMetrics: MetricTable = {
+  quorate_routers: {
     type: 'gauge',
-    group: 'Routers and events',
     labels: ['state'],
     help: 'Number of known routers by state: in-sync, behind, refused or away; the leader also counts a router as behind if its model is unverified or differs',
     read: of(({ routers }) => (routers === undefined ? null : byLabel('state', { ...routers.states }))),
   },
-  {
-    name: 'quorate_router_reports',
+  quorate_router_reports: {
     type: 'gauge',
-    group: 'Routers and events',
     labels: ['state'],
     help: 'Leader only: number of online routers by the state that their program reports: applied, pending, rejected, or received if it does not report',
     read: of(({ routers }) => (routers?.reports === undefined ? null : byLabel('state', routers.reports))),
   },
-  {
-    name: 'quorate_routers_stuck',
+  quorate_routers_stuck: {
     type: 'gauge',
-    group: 'Routers and events',
     help: 'Leader only: number of online routers whose program has neither applied nor rejected a change for more than a minute',
     read: of(({ routers, status }) => (routers?.reports === undefined ? null : (status.routers.stuck?.count ?? 0))),
   },
-  {
-    name: 'quorate_router_health',
+  quorate_router_health: {
     type: 'gauge',
-    group: 'Routers and events',
     labels: ['state'],
     help: 'Leader only: number of online routers with a health check, by its result: healthy or unhealthy',
     read: of(({ routers }) => (routers?.health === undefined ? null : byLabel('state', routers.health))),
   },
-  {
-    name: 'quorate_router_rejections_total',
+  quorate_router_rejections_total: {
     type: 'counter',
-    group: 'Routers and events',
     help: 'Number of new rejections that routers reported while this controller was the leader',
     read: of(({ routers }) => routers?.rejections ?? null),
   },
-  {
-    name: 'quorate_router_hellos_total',
+  quorate_router_hellos_total: {
     type: 'counter',
-    group: 'Routers and events',
     help: 'Number of hellos accepted from routers',
     read: of(({ routers }) => routers?.counters.hellos ?? null),
   },
-  {
-    name: 'quorate_router_heartbeats_total',
+  quorate_router_heartbeats_total: {
     type: 'counter',
-    group: 'Routers and events',
     help: 'Number of heartbeats received from routers',
     read: of(({ routers }) => routers?.counters.heartbeats ?? null),
   },
-  {
-    name: 'quorate_router_model_pages_total',
+  quorate_router_model_pages_total: {
     type: 'counter',
-    group: 'Routers and events',
     help: 'Number of model pages sent to routers',
     read: of(({ routers }) => routers?.counters.pages ?? null),
   },
-  {
-    name: 'quorate_router_change_answers_total',
+  quorate_router_change_answers_total: {
     type: 'counter',
-    group: 'Routers and events',
     help: 'Number of answers sent to routers that requested missed changes',
     read: of(({ routers }) => routers?.counters.changesAnswers ?? null),
   },
-  {
-    name: 'quorate_events_published_total',
+  quorate_events_published_total: {
     type: 'counter',
-    group: 'Routers and events',
     help: 'Number of events published',
     read: counted('events'),
   },
-  {
-    name: 'quorate_events_published_index',
+  quorate_events_published_index: {
     type: 'gauge',
-    group: 'Routers and events',
     help: 'Highest index of a model change that is known to be published',
     read: of(({ status }) => status.publishedIndex),
   },
-];
+};

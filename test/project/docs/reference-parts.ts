@@ -10,7 +10,6 @@ import { errorTable } from '../../../messaging/errors.js';
 import { routerLogCodes } from '../../../messaging/router/log-codes.js';
 import { logCodes } from '../../../node/server/log/codes.js';
 import { conditionMeanings } from '../../../node/server/observe/health.js';
-import { metricGroups } from '../../../node/server/observe/metric.js';
 import { metrics } from '../../../node/server/observe/metrics.js';
 import { workflows } from '../../../node/workflows/all.js';
 import type { Workflow } from '../../../node/workflows/definition.js';
@@ -76,7 +75,7 @@ export const referenceParts = {
         rule.for ?? 'at once',
       ]),
     ),
-  metrics: () => metricGroups.map(metricSection).join('\n\n'),
+  metrics: () => [...new Set(metrics.map(({ group }) => group))].map(metricSection).join('\n\n'),
 };
 
 function settingRows(): readonly (readonly string[])[] {

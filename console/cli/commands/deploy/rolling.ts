@@ -34,7 +34,7 @@ const probationSetting = setting({
 const procedure =
   'It checks the cluster and all hosts first, and asks once. It then restarts one host at a time, the leader last, and verifies the health of the cluster after each. It stops at the first host that does not return, and says how to go back. If it is interrupted, run it again: it skips the hosts that are done.';
 
-export const deployUpgradeCommand = defineFolderCommand({
+const upgradeCommand = defineFolderCommand({
   path: ['deploy', 'upgrade'],
   summary: 'Upgrade all hosts to a package, one at a time, through ssh',
   description: `Installs the package with npm on each host, together with a new bundle. ${procedure}\nIt ends with \`quorate deploy finalize\`. Until then, \`quorate deploy rollback\` takes all hosts back. For controllers that \`quorate deploy\` has not installed, use \`quorate upgrade\`.`,
@@ -68,7 +68,7 @@ export const deployUpgradeCommand = defineFolderCommand({
 
 const { only: _only, ...allHostsSettings } = settings;
 
-export const deployFinalizeCommand = defineFolderCommand({
+const finalizeCommand = defineFolderCommand({
   path: ['deploy', 'finalize'],
   summary: 'Make an upgrade final, which enables its features',
   description:
@@ -81,7 +81,7 @@ export const deployFinalizeCommand = defineFolderCommand({
   },
 });
 
-export const deployRollbackCommand = defineFolderCommand({
+const rollbackCommand = defineFolderCommand({
   path: ['deploy', 'rollback'],
   summary: 'Take all hosts back from an upgrade that is not final',
   description:
@@ -101,7 +101,7 @@ export const deployRollbackCommand = defineFolderCommand({
   },
 });
 
-export const deployRenewCommand = defineFolderCommand({
+const renewCommand = defineFolderCommand({
   path: ['deploy', 'renew'],
   summary: 'Install new bundles on all hosts, one at a time, through ssh',
   description: `Each bundle has a new certificate and the current list of hosts. The certificate authority is renewed too, if it would expire before these certificates. ${procedure}`,
@@ -115,3 +115,5 @@ export const deployRenewCommand = defineFolderCommand({
     await (await import('./rolling-flow.js')).changeHosts(context, given, null);
   },
 });
+
+export const rollingCommands = [upgradeCommand, finalizeCommand, rollbackCommand, renewCommand];

@@ -18,7 +18,7 @@ import { operationSettings, runOperation } from './operation-flow.js';
 
 type Committed = ApiResult<'members.list'>;
 
-export const membersCommand = defineSessionCommand({
+const membersCommand = defineSessionCommand({
   path: ['members'],
   summary: 'List the members of the cluster; join, remove, replace, promote, demote, transfer',
   description:
@@ -104,7 +104,7 @@ function show(out: Output, view: ClusterView, known: Committed | Error): { json:
 const idOf = (completes: Asked, placeholder = 'ID', describe = 'Id of the controller') =>
   argument({ placeholder, required: true, completes, describe, schema: nodeIdSchema });
 
-export const joinCommand = defineCommand({
+const joinCommand = defineCommand({
   path: ['members', 'join'],
   summary: 'Make a blank controller a member',
   description:
@@ -131,7 +131,7 @@ export const joinCommand = defineCommand({
   run: (context, given) => runOperation(context, given, { workflow: 'join', node: given.node, role: given.role }),
 });
 
-export const removeCommand = defineCommand({
+const removeCommand = defineCommand({
   path: ['members', 'remove'],
   summary: 'Remove a member',
   description:
@@ -147,7 +147,7 @@ export const removeCommand = defineCommand({
   run: (context, given) => runOperation(context, given, { workflow: 'remove', node: given.node }),
 });
 
-export const replaceCommand = defineCommand({
+const replaceCommand = defineCommand({
   path: ['members', 'replace'],
   summary: 'Replace a member with a blank controller',
   description:
@@ -167,7 +167,7 @@ export const replaceCommand = defineCommand({
     runOperation(context, given, { workflow: 'replace', node: given.node, with: given.with, role: 'voter' }),
 });
 
-export const promoteCommand = defineCommand({
+const promoteCommand = defineCommand({
   path: ['members', 'promote'],
   summary: 'Make a learner a voter',
   changes: always,
@@ -177,7 +177,7 @@ export const promoteCommand = defineCommand({
   run: (context, given) => runOperation(context, given, { workflow: 'promote', node: given.node }),
 });
 
-export const demoteCommand = defineCommand({
+const demoteCommand = defineCommand({
   path: ['members', 'demote'],
   summary: 'Make a voter a learner',
   description: 'A learner still receives everything, but has no vote. A leader hands leadership over first.',
@@ -188,7 +188,7 @@ export const demoteCommand = defineCommand({
   run: (context, given) => runOperation(context, given, { workflow: 'demote', node: given.node }),
 });
 
-export const transferCommand = defineCommand({
+const transferCommand = defineCommand({
   path: ['members', 'transfer'],
   summary: 'Transfer leadership to another voter',
   changes: always,
@@ -207,3 +207,13 @@ export const transferCommand = defineCommand({
   },
   run: (context, given) => runOperation(context, given, { workflow: 'transfer', to: given.to ?? null }),
 });
+
+export const memberCommands = [
+  membersCommand,
+  joinCommand,
+  removeCommand,
+  replaceCommand,
+  promoteCommand,
+  demoteCommand,
+  transferCommand,
+];

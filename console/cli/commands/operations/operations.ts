@@ -18,7 +18,7 @@ import { defineSessionCommand } from '../session.js';
 import { followOperation, operationArgument } from './operation-flow.js';
 import { verboseSetting } from './verbose.js';
 
-export const operationsCommand = defineSessionCommand({
+const operationsCommand = defineSessionCommand({
   path: ['operations'],
   summary: 'List operations, newest first; show, watch, cancel or resume one',
   settings: {
@@ -42,7 +42,7 @@ export const operationsCommand = defineSessionCommand({
 });
 
 /** `quorate operations list`, an alias of `quorate operations`. */
-export const operationsListCommand: Command = {
+const operationsListCommand: Command = {
   ...operationsCommand,
   path: ['operations', 'list'],
   summary: 'List operations, newest first',
@@ -53,7 +53,7 @@ function listed(out: Output, operations: readonly OperationView[]): { json: unkn
   return { json: { operations }, lines };
 }
 
-export const operationShowCommand = defineSessionCommand({
+const operationShowCommand = defineSessionCommand({
   path: ['operations', 'show'],
   summary: 'Show one operation: its checks, steps and outcome',
   args: { id: operationArgument('operation') },
@@ -66,7 +66,7 @@ export const operationShowCommand = defineSessionCommand({
   },
 });
 
-export const operationWatchCommand = defineSessionCommand({
+const operationWatchCommand = defineSessionCommand({
   path: ['operations', 'watch'],
   summary: 'Follow one operation to its end',
   description: 'Exit code 0 if it succeeded, 1 if it did not. Ctrl-C stops watching, not the operation.',
@@ -109,3 +109,10 @@ function columns(out: Output): readonly Column<OperationView>[] {
     ...printedColumns(out, shared, { now, connection: { up: true, since: now, lastHeardAt: now } }),
   ];
 }
+
+export const operationCommands = [
+  operationsCommand,
+  operationsListCommand,
+  operationShowCommand,
+  operationWatchCommand,
+];
