@@ -14,6 +14,7 @@ import {
   onOff,
   path,
   type Setting,
+  type SettingGroup,
   type SettingTable,
   settingNames,
   text,
@@ -32,6 +33,11 @@ export function switchSetting(definition: Omit<Definition<boolean>, 'placeholder
   return setting({ ...definition, schema: onOff });
 }
 
+/** Lists all settings of a table under another heading of the help. */
+function inGroup<const Table extends SettingTable>(group: SettingGroup, table: Table): Table {
+  return { ...table, ...Object.fromEntries(Object.entries(table).map(([name, each]) => [name, { ...each, group }])) };
+}
+
 type PathDefinition = Omit<Definition<string>, 'placeholder' | 'completes' | 'schema'>;
 
 /** Declares the optional path of a local file. */
@@ -47,18 +53,16 @@ export function directorySetting(definition: PathDefinition): Setting<string | u
 /** Any non-empty value of NO_COLOR counts, as its convention demands. */
 const anythingGiven = z.unknown().transform((raw) => raw !== undefined && raw !== false);
 
-export const outputSettings = {
+export const outputSettings = inGroup('Output', {
   json: switchSetting({
     flag: 'json',
     env: 'QUORATE_JSON',
-    group: 'Output',
     describe: 'Print JSON, for scripts',
   }),
   format: setting({
     flag: 'output',
     alias: 'o',
     placeholder: 'FORMAT',
-    group: 'Output',
     choices: ['json', 'yaml', 'wide', 'name'],
     describe: 'json, yaml, wide (a table with every column, nothing cut) or name (only the names)',
     defaultText: 'a table; into a pipe, with tabs between its values',
@@ -67,17 +71,15 @@ export const outputSettings = {
   quiet: switchSetting({
     flag: 'quiet',
     alias: 'q',
-    group: 'Output',
     describe: 'Print results and errors only, no progress and no notes',
   }),
   noColor: setting({
     flag: 'no-color',
     env: 'NO_COLOR',
-    group: 'Output',
     describe: 'Use no colours, even on a terminal',
     schema: anythingGiven,
   }),
-} as const satisfies SettingTable;
+});
 
 export const configSetting = fileSetting({
   flag: 'config',
@@ -94,14 +96,13 @@ export const defaultServer = 'nats://127.0.0.1:4222';
 /** Settings for every process that connects to NATS, including controllers and routers. */
 const noAddress = 'is not an address of a NATS server, such as nats://host:4222';
 
-export const connectionSettings = {
+export const connectionSettings = inGroup('Connection', {
   nats: setting({
     flag: 'nats',
     alias: 's',
     env: 'QUORATE_NATS',
     key: 'nats',
     placeholder: 'URL,...',
-    group: 'Connection',
     repeatable: true,
     describe:
       'Addresses of the servers of one NATS cluster (nats:// or tls://; except for a controller, also ws:// or wss://); a controller tries them in this order, other clients in random order. If none are given, NATS_URL is used, then the selected context of the nats CLI, then the default',
@@ -111,7 +112,6 @@ export const connectionSettings = {
   cluster: setting({
     ...settingNames('cluster', 'cluster'),
     placeholder: 'NAME',
-    group: 'Connection',
     describe: 'Name of the cluster of controllers',
     defaultText: defaultCluster,
     schema: text(identifierSchema).default(defaultCluster),
@@ -119,23 +119,19 @@ export const connectionSettings = {
   user: setting({
     ...settingNames('user', 'user'),
     placeholder: 'NAME',
-    group: 'Connection',
     describe: 'NATS user',
     schema: anyText.optional(),
   }),
   passwordFile: fileSetting({
     ...settingNames('password-file', 'passwordFile'),
-    group: 'Connection',
     describe: 'File that holds the password of --user; or give the password as QUORATE_PASSWORD',
   }),
   tokenFile: fileSetting({
     ...settingNames('token-file', 'tokenFile'),
-    group: 'Connection',
     describe: 'File that holds a NATS token; or give the token as QUORATE_TOKEN',
   }),
   password: setting({
     env: 'QUORATE_PASSWORD',
-    group: 'Connection',
     hidden: true,
     secret: true,
     describe: 'Password of --user',
@@ -143,7 +139,6 @@ export const connectionSettings = {
   }),
   token: setting({
     env: 'QUORATE_TOKEN',
-    group: 'Connection',
     hidden: true,
     secret: true,
     describe: 'NATS token',
@@ -151,12 +146,10 @@ export const connectionSettings = {
   }),
   nkeySeedFile: fileSetting({
     ...settingNames('nkey-seed-file', 'nkeySeedFile'),
-    group: 'Connection',
     describe: 'File that holds an NKey seed',
   }),
   credsFile: fileSetting({
     ...settingNames('creds-file', 'credsFile'),
-    group: 'Connection',
     describe:
       'Credentials file with a JWT and a seed, as made by `quorate auth` or nsc; NATS_CREDS is the last fallback',
   }),
@@ -165,15 +158,13 @@ export const connectionSettings = {
   tlsKey: tlsSetting('key', 'Private key of --tls-cert'),
   tlsFirst: switchSetting({
     ...settingNames('tls-first', 'tls.first'),
-    group: 'Connection',
     describe: 'Perform the TLS handshake before the server sends its INFO, for NATS servers with `handshake_first`',
   }),
   insecure: switchSetting({
     ...settingNames('insecure', 'insecure'),
-    group: 'Connection',
     describe: 'Allow NATS servers on other machines without authentication or TLS; a warning is shown everywhere',
   }),
-} as const satisfies SettingTable;
+});
 
 /** Settings for commands that send requests to controllers. */
 export const clientSettings = {
@@ -322,7 +313,7 @@ export const logSettings = {
 } as const satisfies SettingTable;
 
 function tlsSetting(part: 'ca' | 'cert' | 'key', describe: string): Setting<string | undefined> {
-  return fileSetting({ ...settingNames(`tls-${part}`, `tls.${part}File`), group: 'Connection', describe });
+  return fileSetting({ ...settingNames(`tls-${part}`, `tls.${part}File`), describe });
 }
 
 function natsUrl(): typeof anyText {

@@ -2,10 +2,10 @@
  * Every warning and error that a controller may log, with its meaning and remedy. The log accepts only these codes, and
  * docs/reference/logs.md is generated from this table.
  */
-import type { LogLevel } from '../../../messaging/util/log-line.js';
 
 interface LogCode {
-  readonly level: Extract<LogLevel, 'warn' | 'error'>;
+  /** Absent for a warning. */
+  readonly level?: 'error';
   /** What the code means, in one sentence. */
   readonly meaning: string;
   /** What the operator should do, in one sentence. */
@@ -17,39 +17,32 @@ interface LogCode {
 export const logCodes = {
   // starting
   'setting-ignored': {
-    level: 'warn',
     meaning: 'A setting has no effect, because the data directory is already initialised.',
     remedy: 'Remove the setting; nothing else is wrong.',
   },
   'older-protocol': {
-    level: 'warn',
     meaning: 'The controller was set to use an older protocol version, which is only for tests.',
     remedy: 'Unset QUORATE_PROTOCOL_MAX.',
   },
   'nats-waiting': {
-    level: 'warn',
     meaning: 'The controller cannot connect to a NATS server, and keeps trying. The log line states the reason.',
     remedy: 'Check --nats, the server and the network; `quorate check nats` tests everything that is needed.',
   },
   'bootstrap-waiting': {
-    level: 'warn',
     meaning: "No cluster can be started yet, because a client subscribes to the leader's subject and does not answer.",
     remedy:
       'Stop any wildcard subscriber, and start the controller again if it has given up. If a controller of this cluster hangs, restart that one, and join this one to it.',
   },
   insecure: {
-    level: 'warn',
     meaning:
       'The controller was started with --insecure, and connects to a remote NATS server without authentication or without TLS.',
     remedy: 'Create keys and a configuration with `quorate auth init`, and start the controller without --insecure.',
   },
   'http-no-port': {
-    level: 'warn',
     meaning: 'Health and metrics are not served, because none of the default ports is free.',
     remedy: 'Give an address with `--http HOST:PORT`, or use `--http off`.',
   },
   'http-open': {
-    level: 'warn',
     meaning: 'Health and metrics are served without authentication on an address that other machines can reach.',
     remedy: 'Restrict access with a firewall or a proxy, or serve them on loopback.',
   },
@@ -59,12 +52,10 @@ export const logCodes = {
     remedy: 'Fix the reported cause, then start the controller again.',
   },
   'log-dropped': {
-    level: 'warn',
     meaning: 'Lines of this log were dropped, because its reader had stopped or its disk was full.',
     remedy: 'Check the program or the file that receives the log; `quorate events` still shows what happened.',
   },
   'history-not-written': {
-    level: 'warn',
     meaning:
       'The controller cannot write or read its history of events. It keeps new events in memory until it can write them. Nothing else is affected.',
     remedy: 'Fix the reported cause. Often the disk is full, or `history.db` belongs to another user.',
@@ -72,31 +63,26 @@ export const logCodes = {
   },
   // NATS
   'nats-lost': {
-    level: 'warn',
     meaning: 'A connection to NATS was lost; the controller keeps reconnecting.',
     remedy: 'If this continues, check the NATS server and the network.',
     repeats: true,
   },
   'nats-error': {
-    level: 'warn',
     meaning: 'The NATS server reports an error on a connection, such as a subject that the credentials do not allow.',
     remedy: 'Find the missing subjects with `quorate check nats --role controller`, and grant them to the user.',
     repeats: true,
   },
   'nats-subscriptions': {
-    level: 'warn',
     meaning: 'NATS refused a subscription because of a limit, so some requests or messages do not arrive.',
     remedy: 'Raise the subscription limit of the account, the user or the server; `quorate check nats` tests it.',
     repeats: true,
   },
   'credentials-expire': {
-    level: 'warn',
     meaning: 'A JWT or certificate for NATS has less than a fifth of its validity left, and less than 14 days.',
     remedy:
       'Replace the file with a renewed one. The controller reads it for the next connection, so no restart is needed.',
   },
   'sender-mismatch': {
-    level: 'warn',
     meaning:
       'The sender in a message differs from the sender in its subject, which means that a client is using the id of another client. The message was ignored.',
     remedy: 'Find out which client uses that id. To prevent this, use keys and permissions: `quorate auth init`.',
@@ -112,20 +98,17 @@ export const logCodes = {
     repeats: true,
   },
   'answer-not-sent': {
-    level: 'warn',
     meaning: 'An answer could not be sent: the connection was closing, or the answer was larger than NATS accepts.',
     remedy: 'If it repeats, raise `max_payload` of the NATS servers, or send smaller requests.',
     repeats: true,
   },
   'event-not-sent': {
-    level: 'warn',
     meaning:
       'An event was not published, because it is larger than NATS accepts. Routers fetch the missing change when they receive the next event.',
     remedy: 'Set `max_payload` of the NATS servers to at least 524288.',
     repeats: true,
   },
   'nats-max-payload': {
-    level: 'warn',
     meaning:
       'The maximum message size of the NATS server is smaller than controllers need, so large messages are not sent.',
     remedy: 'Set `max_payload` of the NATS servers to at least 524288 (the default is 1 MiB), and reload them.',
@@ -145,27 +128,23 @@ export const logCodes = {
   },
   // membership and history
   removed: {
-    level: 'warn',
     meaning: 'This controller was removed from its cluster, and no longer serves requests.',
     remedy:
       'Once `quorate status` shows a leader, stop the controller. To reuse its machine, make its directory blank with `quorate reset --data-dir DIR`, and join it again.',
   },
   'standing-aside': {
-    level: 'warn',
     meaning:
       'Another cluster with this name has replaced this one, has more voters, or is older. This cluster therefore answers no requests and serves no routers.',
     remedy:
       'Run `quorate status`, which says what each cluster holds and which one to stop. The cluster that has priority may be the empty one.',
   },
   'left-behind': {
-    level: 'warn',
     meaning:
       'The cluster was recovered on another controller after a loss of quorum. Entries that exist only in the log of this controller are lost.',
     remedy:
       'Save its model with `quorate snapshot save FILE --node ID`. Then stop the controller, make its directory blank with `quorate reset --data-dir DIR`, and join it again.',
   },
   'recovery-begun': {
-    level: 'warn',
     meaning: 'An operator has started a recovery, so this controller continues as the only voter, on a new timeline.',
     remedy:
       'Join new controllers. Before you reuse a former member, make it blank with `quorate reset --data-dir DIR`.',
@@ -176,38 +155,32 @@ export const logCodes = {
     remedy: 'If the controller has stopped, start it again. Check with `quorate recover --dry-run`, and try again.',
   },
   'snapshot-abandoned': {
-    level: 'warn',
     meaning: 'The transfer of a snapshot from the leader failed; the leader offers it again.',
     remedy: 'If this repeats, fix the reported cause, such as a full disk or a network that loses messages.',
     repeats: true,
   },
   'restore-file-refused': {
-    level: 'warn',
     meaning: 'The file for a restore is incomplete or damaged.',
     remedy: 'Use another snapshot; `quorate snapshot inspect FILE` shows the contents of a file.',
   },
   'history-lost': {
-    level: 'warn',
     meaning:
       'Routers had changes that this cluster does not have, because it was started from older copies or from a backup. Each of them keeps its model in a file, and reloads.',
     remedy:
       'Make the changes that you need again, from the file that the alarm names. Then end the alarm with `quorate routers adopt`.',
   },
   'router-differs': {
-    level: 'warn',
     meaning:
       'The entities of a router differ from those that the cluster had at the same position. The router was told to keep its model in a file, and to reload.',
     remedy:
       "Look at the file that the alarm names, and end the alarm with `quorate routers adopt`. If it happens again, check whether the router's program changes the entities that it is given.",
   },
   'late-join-refused': {
-    level: 'warn',
     meaning:
       'A blank controller that was started with --bootstrap-expect has not joined yet, because a check has failed. The leader tries again.',
     remedy: 'Run the checks with `quorate members join ID --dry-run`.',
   },
   'operation-trouble': {
-    level: 'warn',
     meaning:
       'A step of an operation failed and is being retried, or the record of the operation could not be saved yet.',
     remedy:
@@ -215,7 +188,6 @@ export const logCodes = {
     repeats: true,
   },
   'models-not-compared': {
-    level: 'warn',
     meaning: 'The scheduled comparison of the models failed.',
     remedy: 'Do nothing if a member was unreachable. Otherwise, compare the models with `quorate verify`.',
   },
@@ -232,7 +204,6 @@ export const logCodes = {
     remedy: 'Free space on that disk; the controller then resumes automatically.',
   },
   'no-free-space': {
-    level: 'warn',
     meaning: 'The disk of the data directory is full, but no write has failed yet.',
     remedy: 'Free space on that disk.',
   },
@@ -243,14 +214,12 @@ export const logCodes = {
     remedy: 'Save the model with `quorate snapshot create --node ID` before you stop it: docs/guides/operations.md.',
   },
   'cannot-open-files': {
-    level: 'warn',
     meaning:
       'There is no free inode or file descriptor. Writes continue, but snapshots, backups and new connections fail.',
     remedy: 'Fix the reported cause.',
     repeats: true,
   },
   'disk-slow': {
-    level: 'warn',
     meaning:
       'Three syncs in a row took 100 ms or more, or one took a second. If this controller is the leader, it transfers leadership to a member with a faster disk.',
     remedy: 'Check the load and the I/O limits of the disk, or move the data directory to a faster one.',
@@ -262,7 +231,6 @@ export const logCodes = {
       'The controller reconnects and transfers leadership automatically. If this continues, check the disks of the members and their connections to NATS.',
   },
   'log-damaged': {
-    level: 'warn',
     meaning:
       'Damaged entries at the end of the log were dropped, and are being requested again. The member does not vote until it has received them.',
     remedy: 'Do nothing if it happens once. If it repeats, check the disk.',
@@ -274,13 +242,11 @@ export const logCodes = {
     remedy: 'Run `quorate verify`, check your latest writes, and then run `quorate verify --acknowledge`.',
   },
   'past-lost': {
-    level: 'warn',
     meaning:
       'The data directory of a member is empty, or was moved or restored from a copy: it may lack entries that the member had acknowledged. The member does not vote until it has received them again.',
     remedy: 'Do nothing while a majority of the other voters is healthy. Otherwise, start them.',
   },
   'member-not-recalled': {
-    level: 'warn',
     meaning:
       'A member has lost its data, and the request that prepares it to receive the log again failed. The leader repeats the request every 3 s.',
     remedy:
@@ -293,7 +259,6 @@ export const logCodes = {
     remedy: 'Check the disk, and replace the member: docs/guides/operations.md.',
   },
   'damage-not-marked': {
-    level: 'warn',
     meaning: 'The damaged directory could not be marked as damaged. The next start finds the damage again.',
     remedy: 'Check the disk, and replace the member: docs/guides/operations.md.',
   },
@@ -304,19 +269,16 @@ export const logCodes = {
     repeats: true,
   },
   'model-not-saved': {
-    level: 'warn',
     meaning:
       'The models of the members differ, and this member could not save a snapshot of its model in its data directory.',
     remedy: 'Free some space, and save the model yourself: `quorate snapshot create --node ID`.',
   },
   alarm: {
-    level: 'warn',
     meaning:
       'The controller has raised an alarm, whose code is in the field `alarm`. `quorate status` shows the alarm until it is cleared.',
     remedy: 'Follow the remedy of the alarm.',
   },
   'backups-unreadable': {
-    level: 'warn',
     meaning:
       'The backup directory cannot be read, so the time of the last backup is unknown. The next backup is written soon.',
     remedy: 'Make the directory readable by the user that runs the controller.',
@@ -324,7 +286,7 @@ export const logCodes = {
 } as const satisfies Record<string, LogCode>;
 
 export type WarningCode = {
-  readonly [C in keyof typeof logCodes]: (typeof logCodes)[C]['level'] extends 'warn' ? C : never;
+  readonly [C in keyof typeof logCodes]: (typeof logCodes)[C] extends { level: 'error' } ? never : C;
 }[keyof typeof logCodes];
 export type FailureCode = Exclude<keyof typeof logCodes, WarningCode>;
 

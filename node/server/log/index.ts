@@ -77,7 +77,7 @@ export class Log {
 
   /** Logs a warning or an error, at the level that the table in `codes.ts` assigns to `code`. */
   coded(code: WarningCode | FailureCode, message: string, fields: LogFields = {}): void {
-    const { level, remedy, repeats = false } = logCode(code);
+    const { level = 'warn', remedy, repeats = false } = logCode(code);
     const all = { code, ...fields, remedy: fields['remedy'] ?? remedy };
     if (repeats) this.#limited(level, message, all);
     else this.#write(level, message, all);
