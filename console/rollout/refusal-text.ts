@@ -37,7 +37,7 @@ export function conflictError({ title, startedBy }: StagedRollout, step?: Step):
       : `the ${step.kind} ${step.entity.name} is part of ${what}`;
   return new QuorateError('rollout-running', message, {
     remedy:
-      'Nothing was changed. See `quorate rollout status`. Wait for that rollout, or end it with `quorate rollout resume`, `promote` or `abort`. In an emergency, `--i-understand CLUSTER` aborts it and makes this change.',
+      'Nothing was changed. See `quorate rollout status`. Wait for that rollout, or end it with `quorate rollout resume`, `promote` or `abort`. If it has failed and stands still, or this leader has seen no driver for a minute, `apply` with files for all its entities replaces it. In an emergency, `--i-understand CLUSTER` aborts it and makes this change.',
   });
 }
 

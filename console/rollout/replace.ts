@@ -50,5 +50,5 @@ function withStagedDataEnded(steps: readonly Step[], config: Entity): readonly S
 
 export function replacementNotice({ rollout }: UnfinishedRollout): string {
   const cause = rollout.halted === undefined ? 'has had no driver for a minute' : 'stands still';
-  return `this replaces the rollout of ${rollout.title} by ${rollout.startedBy}, which ${cause}; the routers that have its change go first, and keep their data until then`;
+  return `this replaces the rollout of ${rollout.title} by ${rollout.startedBy}, which ${cause}; its routers go first, and keep its data until they get that of the files`;
 }

@@ -66,7 +66,7 @@ export function admitRollout(policy: CurrentPolicy, rollout: ProposedRollout, fl
     hidden ??
     laxSetting(policy, rollout) ??
     unwatched(rollout.plan, stages) ??
-    oversized(policy, rollout.plan, stages.map(onlineOf), fleet, held) ??
+    oversized(policy, rollout.plan, stages.map(onlineOf), { ...fleet, model: models.flat() }, held) ??
     untried(stages, Math.max(limit, held)) ??
     together(stages, policy.spread, holders);
   if (fault !== undefined) {

@@ -142,9 +142,10 @@ export const stagedRolloutSchema = z.object({
   position: positionSchema.nullable(),
   /** The routers that were offline when their stage began. They are not waited for. */
   offline: z.array(z.string()),
-  /** The routers that were unhealthy, and those that were rejecting a change, when the rollout started. */
+  /** The routers that were unhealthy when the rollout started, without those that recovered before their stage. */
   unhealthy: z.array(z.string()).optional(),
-  rejecting: z.array(z.string()).optional(),
+  /** Each router that was rejecting a change when the rollout started, followed by hashes of its reasons. */
+  rejecting: z.array(z.array(z.string())).optional(),
   /** The routers that were unhealthy when their stage began. If they are healthy now, the change may be their fix. */
   unhealthyAtStage: z.array(z.string()).optional(),
   /** Until the rollout ends: up to 1,000 routers outside its plan that were healthy when it started. */

@@ -1,13 +1,19 @@
 /** Classifies a router that was given a change, by what the rollout has recorded of it and by its reports. Pure. */
+
+import { createHash } from 'node:crypto';
 import type { Applied, LostRouter, Rejection } from '../../../messaging/schemas/rollout.js';
 import type { StagedRollout } from '../../../messaging/schemas/stages.js';
 import type { Progress } from '../routers/index.js';
 import type { RouterVerdict } from './command-changes.js';
 
-/** A router is *troubled* if it was unhealthy or rejecting when the rollout started, and otherwise *ready*. */
+/**
+ * A router is *troubled* if it was unhealthy or rejecting when the rollout started, and otherwise *ready*. It can recover
+ * from that, but a later fault is never an excuse.
+ */
 export interface Condition {
   readonly wasUnhealthy: boolean;
-  readonly wasRejecting: boolean;
+  /** The {@link causeOf} each of its rejections. */
+  readonly rejectedFor: readonly string[];
   readonly offlineAtStage: boolean;
   readonly unhealthyAtStage: boolean;
 }
@@ -19,8 +25,8 @@ export interface RouterReport extends Pick<Progress, 'presence' | 'applied'> {
   readonly isSettled?: boolean;
   /** How a session of the router has ended during the stage, if one has. */
   readonly ended?: LostRouter['cause'] | undefined;
-  /** Whether the router has recovered during the stage, and has become unhealthy again. */
-  readonly hasRelapsed?: boolean;
+  /** Whether the router has been healthy at some time during the stage. */
+  readonly hasRecovered?: boolean;
   /** Whether a router with a fault still has time to apply the change and to recover. */
   readonly hasTime: boolean;
 }
@@ -32,18 +38,17 @@ export type RouterState =
 
 export function stateOf(condition: Condition, report: RouterReport): RouterState {
   const { presence, applied, verdict, ended, hasTime } = report;
-  const isSick = condition.wasUnhealthy && (applied?.health?.healthy !== true || report.hasRelapsed);
+  const isSick = condition.wasUnhealthy && report.hasRecovered !== true;
   if (presence === 'offline' && condition.offlineAtStage && (isSick || ended === undefined)) return { type: 'offline' };
-  // A router that does not serve cannot get worse by a rejection or a restart. Its silence may hide either outcome.
-  if (isSick && presence === 'offline') return { type: 'unknown', cause: 'offline' };
-  if (isSick) return verdict.state === 'pending' && hasTime ? { type: 'pending' } : { type: 'as before', by: 'health' };
-  if (ended !== undefined || presence === 'offline') return { type: 'unknown', cause: ended ?? 'offline' };
-  if (verdict.state === 'pending') return { type: 'pending' };
+  // A router that does not serve may be restarting for that cause.
+  if (presence === 'offline' || (ended !== undefined && !isSick)) return { type: 'unknown', cause: ended ?? 'offline' };
   const rejection = verdict.state === 'rejected' ? verdict.rejection : undefined;
-  if (rejection !== undefined && !(condition.wasRejecting && hasEarlierCause(rejection, applied))) {
+  if (rejection !== undefined && !hasEarlierCause(rejection, condition, applied, isSick)) {
     const mayPass = !report.isSettled || (rejection.unverified === true && hasTime);
     return mayPass ? { type: 'pending' } : { type: 'harmed', by: 'rejection' };
   }
+  if (verdict.state === 'pending' && (hasTime || !isSick)) return { type: 'pending' };
+  if (isSick) return { type: 'as before', by: 'health' };
   if (applied?.health?.healthy === false) {
     const mayRecover = hasTime && (condition.unhealthyAtStage || rejection !== undefined);
     return mayRecover ? { type: 'pending' } : { type: 'harmed', by: 'health' };
@@ -51,17 +56,28 @@ export function stateOf(condition: Condition, report: RouterReport): RouterState
   return rejection === undefined ? { type: 'good' } : { type: 'as before', by: 'rejection' };
 }
 
-/**
- * Whether a router that was already rejecting rejects the change for that cause. Configs that a program takes together
- * are rejected together, with one reason. A rejection beside others with different reasons is a new one.
- */
-function hasEarlierCause(rejection: Rejection, applied: Applied | undefined): boolean {
-  const others = applied?.rejected.filter(({ kind, id }) => kind !== rejection.kind || id !== rejection.id) ?? [];
+/** Whether the fault that a router had before explains why it rejects the change. */
+function hasEarlierCause(
+  rejection: Rejection,
+  { rejectedFor }: Condition,
+  applied: Applied | undefined,
+  isSick: boolean,
+): boolean {
+  const { id, reason, reverted, unverified } = rejection;
+  // The failing health check keeps it from accepting anything. An agent cannot reload a program that is down.
+  if (isSick && (unverified || reverted || (applied?.ignoresOtherTypes && reason.startsWith('reload ')))) return true;
+  if (rejectedFor.includes(causeOf(rejection))) return true;
+  // Configs that a program takes together are refused together, and the message may then read differently.
   return (
-    rejection.sinceVersion !== undefined ||
-    others.length === 0 ||
-    others.some(({ reason }) => reason === rejection.reason)
+    rejectedFor.length > 0 &&
+    !reverted &&
+    applied?.rejected.some((each) => each.id !== id && each.reason === reason) === true
   );
+}
+
+/** A short hash of the reason, without the times, process ids and line numbers that differ between attempts. */
+function causeOf({ reason }: Rejection): string {
+  return createHash('sha256').update(reason.replaceAll(/\d+/g, '')).digest('hex').slice(0, 6);
 }
 
 /** A change can harm routers that do not get it. The record has room for this many of them. */
@@ -69,15 +85,14 @@ const elsewhereMax = 1_000;
 
 /** A router that the record does not name, such as a new one, is ready. */
 export function conditionsIn(rollout: StagedRollout): (router: string) => Condition {
-  const [unhealthy, rejecting, offline] = [rollout.unhealthy, rollout.rejecting, rollout.offline].map(
-    (ids) => new Set(ids),
-  );
+  const [unhealthy, offline] = [new Set(rollout.unhealthy), new Set(rollout.offline)];
+  const rejecting = new Map(rollout.rejecting?.map(([router, ...causes]) => [router, causes]));
   // Releases before 0.7.0 kept both kinds of unhealthy routers in one list.
   const unhealthyAtStage = new Set(rollout.unhealthyAtStage ?? rollout.unhealthy);
   return (router) => ({
-    wasUnhealthy: unhealthy?.has(router) === true,
-    wasRejecting: rejecting?.has(router) === true,
-    offlineAtStage: offline?.has(router) === true,
+    wasUnhealthy: unhealthy.has(router),
+    rejectedFor: rejecting.get(router) ?? [],
+    offlineAtStage: offline.has(router),
     unhealthyAtStage: unhealthyAtStage.has(router),
   });
 }
@@ -99,13 +114,18 @@ export function conditionsWith(
   const offline = [...rollout.offline, ...joining.filter((id) => !online.has(id))];
   // Without drivers, the leader asks for no positive evidence, so every router has to be judged.
   if (rollout.drivers === undefined) return { offline };
-  const those = (isSo: (applied: Applied) => boolean) =>
-    reports.flatMap(({ id, applied }) => (applied && isSo(applied) && !exposed.includes(id) ? id : []));
-  const [unhealthy, joined] = [those(({ health }) => health?.healthy === false), new Set(joining)];
+  const unhealthy = reports.flatMap(({ id, applied }) =>
+    applied?.health?.healthy === false && !exposed.includes(id) ? id : [],
+  );
+  const joined = new Set(joining);
   const earlier = (rollout.unhealthyAtStage ?? rollout.unhealthy ?? []).filter((id) => !joined.has(id));
   const atStage = { offline, unhealthyAtStage: [...earlier, ...unhealthy.filter((id) => joined.has(id))] };
-  if (rollout.stage > 0) return atStage;
-  const rejecting = those(({ rejectedCount }) => rejectedCount > 0);
+  const sick = new Set(unhealthy);
+  if (rollout.stage > 0)
+    return { ...atStage, unhealthy: rollout.unhealthy?.filter((id) => sick.has(id) || !joined.has(id)) };
+  const rejecting = reports.flatMap(({ id, applied }) =>
+    applied?.rejectedCount && !exposed.includes(id) ? [[id, ...new Set(applied.rejected.map(causeOf))]] : [],
+  );
   const healthy = others.flatMap(({ id, presence, applied }) =>
     presence === 'online' && applied?.health?.healthy ? id : [],
   );

@@ -166,7 +166,7 @@ function openSubjects(facts: StageFacts, untestedOf: (router: Router) => readonl
 /** Ready routers go first. */
 function nextCanaries(users: readonly LaterRouter[], { stage, given, roundSize }: StageFacts): readonly string[] {
   const able = users.filter(({ presence }) => presence === 'able');
-  const ready = able.filter(({ condition }) => !condition.wasUnhealthy && !condition.wasRejecting);
+  const ready = able.filter(({ condition }) => !condition.wasUnhealthy && condition.rejectedFor.length === 0);
   const tried = given.filter((each) => each.stage === stage && isAsBefore(each));
   const chosen = ready.length > 0 || tried.length >= troubledRoundsMax * roundSize ? ready : able;
   // Routers of different stages may be each other's redundancy, so they do not go together.

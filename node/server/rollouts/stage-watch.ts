@@ -27,8 +27,8 @@ export class StageWatch {
   excused: readonly ExcusedRouter[] | undefined;
   /** The sessions of routers that had ended before this watch began. */
   readonly #endedBefore: WeakSet<object>;
-  /** The routers that were unhealthy before the change, and have been healthy since. True once they have relapsed. */
-  readonly #recovered = new Map<string, boolean>();
+  /** The routers that were unhealthy before the change, and have been healthy since. */
+  readonly #recovered = new Set<string>();
   readonly #rejectingSinceMs = new Map<string, number>();
   #progressedAtMs: number;
   #pending = 0;
@@ -60,12 +60,10 @@ export class StageWatch {
     verdict: RouterVerdict,
     wasUnhealthy: boolean,
     nowMs: number,
-  ): Pick<RouterReport, 'isSettled' | 'ended' | 'hasRelapsed'> {
-    const isHealthy = applied?.health?.healthy;
-    if (this.#recovered.has(id) && isHealthy === false) this.#recovered.set(id, true);
-    if (wasUnhealthy && isHealthy === true && !this.#recovered.has(id)) {
+  ): Pick<RouterReport, 'isSettled' | 'ended' | 'hasRecovered'> {
+    if (wasUnhealthy && applied?.health?.healthy === true && !this.#recovered.has(id)) {
       // From now on the router is judged like any other, and needs its own bake time.
-      this.#recovered.set(id, false);
+      this.#recovered.add(id);
       for (const session of ended) this.#endedBefore.add(session);
       this.#bakingSinceMs = undefined;
     }
@@ -76,7 +74,7 @@ export class StageWatch {
       isSettled:
         verdict.state === 'rejected' && isSettled({ ...verdict.rejection, final: verdict.final }, nowMs - sinceMs),
       ended: ended.find((session) => !this.#endedBefore.has(session))?.cause,
-      hasRelapsed: this.#recovered.get(id) === true,
+      hasRecovered: this.#recovered.has(id),
     };
   }
 

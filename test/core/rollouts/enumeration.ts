@@ -147,7 +147,7 @@ function endsOf(fleet: readonly Kind[], plan: { stages: string[][]; exposed: rea
           verdict: run.hasReported[each.at] ? verdict : { state: 'pending' },
           isSettled: true,
           ended: undefined,
-          hasRelapsed: false,
+          hasRecovered: each.status !== 'sick',
           hasTime: run.time === 'early' && each.stage === stage,
         });
         const [tests, renders] = fleet[each.at]?.effect === 'same' ? [[], subjects] : [subjects, []];

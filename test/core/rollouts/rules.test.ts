@@ -4,29 +4,50 @@ import { skipRefusal } from '../../../messaging/rollout/report-verdict.js';
 import { unintendedStop } from '../../../messaging/rollout/router-effects.js';
 import type { Rejection } from '../../../messaging/schemas/rollout.js';
 import { hasStalled } from '../../../node/server/rollouts/next-step.js';
-import { conditionsIn, stateOf } from '../../../node/server/rollouts/router-state.js';
+import { conditionsIn, conditionsWith, type RouterState, stateOf } from '../../../node/server/rollouts/router-state.js';
 import { firstStage, written } from '../../support/reports.js';
 
-test('a router that was already rejecting is harmed only by a rejection with another cause', (t) => {
-  const rejection = (id: string, reason: string, more = {}): Rejection => ({
+test('a troubled router is harmed only by a rejection that its earlier fault does not explain', (t) => {
+  const of = (id: string, reason: string, more = {}): Rejection => ({
     kind: 'config',
     id,
     version: 2,
     reason,
     ...more,
   });
-  for (const [own, others, expected] of [
-    [rejection('web', 'bad site'), [rejection('site', 'bad site')], 'as before'],
-    [rejection('web', 'bad port'), [rejection('site', 'bad site')], 'harmed'],
-    [rejection('web', 'bad port', { sinceVersion: 1 }), [rejection('site', 'bad site')], 'as before'],
-    [rejection('web', 'bad port'), [], 'as before'],
-  ] as const) {
-    const state = stateOf(conditionsIn({ ...firstStage, rejecting: ['a'] })('a'), {
-      ...{ presence: 'online', isSettled: true, ended: undefined, hasRelapsed: false, hasTime: true },
-      applied: { position: written, rejected: [own, ...others], rejectedCount: 1 + others.length },
-      verdict: { state: 'rejected', rejection: own, final: true },
-    });
-    t.is(state.type, expected);
+  const reportOf = (rejected: Rejection[], healthy: boolean) => ({
+    id: 'a',
+    presence: 'online' as const,
+    applied: {
+      position: written,
+      rejected,
+      rejectedCount: rejected.length,
+      health: { healthy },
+      ignoresOtherTypes: true,
+    },
+  });
+  const site = of('site', 'line 7: bad site');
+  const table: [
+    before: Rejection[],
+    isHealthy: boolean,
+    now: [Rejection, ...Rejection[]],
+    expected: RouterState['type'],
+  ][] = [
+    [[site], true, [of('web', 'line 9: bad site')], 'as before'],
+    [[site], true, [of('web', 'in /tmp/x: bad'), of('site', 'in /tmp/x: bad')], 'as before'],
+    [[site], true, [of('web', 'bad port'), site], 'harmed'],
+    [[site], true, [of('web', 'down', { reverted: true }), of('site', 'down')], 'harmed'],
+    [[], true, [of('web', 'bad'), of('site', 'bad')], 'harmed'],
+    [[], false, [of('web', 'reload failed (exit code 1)')], 'as before'],
+    [[], true, [of('web', 'reload failed (exit code 1)')], 'harmed'],
+    [[], false, [of('web', 'check failed (exit code 1)')], 'harmed'],
+  ];
+  for (const [before, isHealthy, now, expected] of table) {
+    const begun = { ...firstStage, stage: 0, drivers: ['ann'] };
+    const recorded = conditionsWith(begun, { planned: ['a'], joining: ['a'] }, [reportOf(before, isHealthy)], []);
+    const verdict = { state: 'rejected', rejection: now[0], final: true } as const;
+    const report = { ...reportOf(now, isHealthy), verdict, isSettled: true, hasTime: true };
+    t.is(stateOf(conditionsIn({ ...begun, ...recorded })('a'), report).type, expected, now[0].reason);
   }
 });
 

@@ -93,12 +93,25 @@ const table: readonly [title: string, Given, now: Fleet, outcome: string][] = [
 
   ['a router that stays unhealthy fails nothing', { rollout: last, start: { sick: 'e' } }, {}, 'pass'],
   [
-    'even if it rejects the change and restarts',
+    'even if it cannot verify the change, and restarts',
     { rollout: last, start: { sick: 'e' } },
-    { rejects: 'e', restarted: 'e' },
+    { unverified: 'e', restarted: 'e' },
     'pass',
   ],
-  ['or never reports', { rollout: last, start: { sick: 'e' } }, { pending: 'e' }, 'late pass'],
+  ['but it does if it refuses the data', { rollout: last, start: { sick: 'e' } }, { rejects: 'e' }, 'undo'],
+  ['or if it had recovered before its stage', { rollout: last, start: { sick: 'e' }, atStage: {} }, {}, 'undo'],
+  [
+    'a router that was rejecting fails a change for a new reason',
+    { rollout: last, start: { rejects: 'e' } },
+    { rejects: '', reverts: 'e' },
+    'undo',
+  ],
+  [
+    'an unhealthy router that never reports fails nothing',
+    { rollout: last, start: { sick: 'e' } },
+    { pending: 'e' },
+    'late pass',
+  ],
   ['a router that keeps rejecting fails nothing', { rollout: last, start: { rejects: 'e' } }, {}, 'pass'],
   ['even if all site configs change', { rollout: last, sites: 'ae', start: { rejects: 'e' } }, {}, 'pass'],
   ['but it does if only its own does', { rollout: last, sites: 'e', start: { rejects: 'e' } }, {}, 'undo'],
@@ -235,20 +248,18 @@ test('a rejection holds its stage, and fails it once it has lasted', (t) => {
   );
 });
 
-test('a router that recovers bakes from then on, and is no evidence once it has relapsed', (t) => {
+test('a router that recovers bakes from then on, and is judged like any other', (t) => {
   const at = stageOf({ stages: 'a', start: { sick: 'a' } });
   t.is(at(0, { restarted: 'a' }).state, 'waiting');
   t.like(at(500, { sick: '', restarted: 'a' }), { state: 'baking', bakeLeftMs: 1_000 });
-  t.is(at(600).state, 'waiting');
-  t.is(at(700, { sick: '' }).state, 'waiting');
-  t.is(at(600 + timeoutMs, { sick: '' }).step.type, 'undo');
+  t.is(at(timeoutMs / 2, { restarted: 'a' }).step.type, 'undo');
 });
 
 test('the progress names the routers that are no evidence', (t) => {
   const textOf = (given: Given, now: Fleet = {}) => outcomeText(stageOf(given)(0, now).routers);
   t.is(
     textOf({ rollout: last, start: { sick: 'c', rejects: 'd', offline: 'e' } }),
-    '2 applied, 1 unhealthy as before (c: down), 1 rejecting as before (d: bad), 1 offline (e)',
+    '2 applied, 1 unhealthy as before (c: down), 1 rejecting as before (d: bad at 0), 1 offline (e)',
   );
   t.is(textOf({ start: { offline: 'bcde' } }, { same: 'a' }), '1 applied, not tried by b, c, d and 1 more (offline)');
 });

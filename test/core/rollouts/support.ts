@@ -15,7 +15,18 @@ export const timeoutMs = 10_000;
 /** The routers that are in each state. `same`: its files stay the same. `retrying`: it does not say if it gives up. */
 export type Fleet = Partial<
   Record<
-    'sick' | 'offline' | 'unheard' | 'pending' | 'restarted' | 'rejects' | 'retrying' | 'same' | 'unhandled' | 'mute',
+    | 'sick'
+    | 'unverified'
+    | 'reverts'
+    | 'offline'
+    | 'unheard'
+    | 'pending'
+    | 'restarted'
+    | 'rejects'
+    | 'retrying'
+    | 'same'
+    | 'unhandled'
+    | 'mute',
     string
   >
 >;
@@ -32,10 +43,15 @@ const restart = { cause: 'restarted' } as Progress['ended'][number];
 function reportsOf(ids: readonly string[], fleet: Fleet, sites: string, nowMs = 0): Progress[] {
   return ids.flatMap((id) => {
     const is = (state: keyof Fleet): boolean => fleet[state]?.includes(id) === true;
-    const rejected: Rejection[] =
-      is('rejects') || is('retrying')
-        ? [{ kind: 'config', id: 'web', version: 2, reason: 'bad', final: is('rejects') }]
-        : [];
+    const [state] = (['rejects', 'retrying', 'reverts', 'unverified'] as const).filter(is);
+    const reason = state === 'reverts' ? 'down' : `bad at ${nowMs}`;
+    const outcome = {
+      reason,
+      final: state === 'rejects',
+      reverted: state === 'reverts',
+      unverified: state === 'unverified',
+    };
+    const rejected: Rejection[] = state === undefined ? [] : [{ kind: 'config', id: 'web', version: 2, ...outcome }];
     const applied: Applied = {
       ...{ position: is('pending') ? null : written, rejected, rejectedCount: rejected.length },
       configTypes: is('unhandled') ? [] : ['web', 'site'],

@@ -53,7 +53,11 @@ export const ownTests: readonly OwnTests[] = [
     release: '0.6.0',
     chosen: chosenSince5,
     others: othersSince5,
-    excluded: { ...unaimed, '--version prints the version': olderProtocol },
+    excluded: {
+      ...unaimed,
+      '--version prints the version': olderProtocol,
+      'a retry says where an edit is kept': 'A retry stopped a script at a prompt.',
+    },
   },
   {
     release: '0.5.0',

@@ -133,3 +133,8 @@ test('without a policy, only online routers limit how many a rollout stops', (t)
   t.throws(() => stagesOf([web, ...disabled], { policy: null }), { code: 'check-failed' });
   t.throws(() => stagesOf([web, ...disabled], { offline: 'def' }), { code: 'check-failed' });
 });
+
+test('a router that the change creates counts towards a percentage, for the planner and the policy alike', (t) => {
+  const halves = { sizes: parseStages('1,50%') ?? [], policy: { ...policy, stages: '1,50%' } };
+  t.is(stagesOf([web, router('g', ['web'])], halves), 'a bcd efg');
+});

@@ -153,7 +153,7 @@ export const applyCommand = defineCommand({
       if (given.dryRun) return showOnly(context, view, ' Nothing was changed (--dry-run).', writePlan);
       const deletions = steps.filter(({ type }) => type === 'deleted').length;
       const asks = deletions > 0 && !given.yes;
-      if (!out.json && steps.length > 0)
+      if (!out.json && (steps.length > 0 || staged))
         out.print([...view.lines(out, asks ? undefined : shownMax), ...stageLines(writePlan)].join('\n'));
       if (asks) await refuseReadOnly(connection, given);
       const purpose = `apply this, and delete ${plural(deletions, 'entity')}${inTarget(context)}`;
@@ -282,7 +282,8 @@ function showOnly(
 ): void {
   const { out } = context;
   if (out.json) out.printJson({ ...view.json(), ...planJson(writePlan) });
-  else if (view.plan.steps.length > 0) out.print([...view.lines(out), ...stageLines(writePlan)].join('\n'));
+  else if (view.plan.steps.length > 0 || writePlan.staged)
+    out.print([...view.lines(out), ...stageLines(writePlan)].join('\n'));
   out.note(`${view.counts(planned)}${inTarget(context)}.${ending}`);
 }
 
