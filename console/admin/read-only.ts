@@ -42,10 +42,14 @@ export async function isReadOnly(connection: NatsConnection, { cluster, as }: Op
   return (await isDenied('log.level')) && (await isDenied('operation.start')) && !(await isDenied('status.get'));
 }
 
-/** @throws QuorateError `nats-refused` */
-export async function refuseReadOnly(connection: NatsConnection, operator: Operator): Promise<void> {
-  if (!(await isReadOnly(connection, operator))) return;
-  throw new QuorateError('nats-refused', `${operator.as} has read-only access; nothing was changed`, {
-    remedy: 'Use the credentials of an administrator. Where a command has --dry-run, that works with read-only access.',
+/** The settings of a command. `dryRunWrites`: even its dry run sends a file to the cluster, which needs write access. */
+type Command = Operator & { readonly dryRun?: boolean; readonly dryRunWrites?: boolean };
+
+/** @throws QuorateError `nats-refused`, unless this is a dry run for which reading is enough */
+export async function refuseReadOnly(connection: NatsConnection, command: Command): Promise<void> {
+  const hasDryRun = command.dryRun !== undefined && command.dryRunWrites !== true;
+  if ((hasDryRun && command.dryRun) || !(await isReadOnly(connection, command))) return;
+  throw new QuorateError('nats-refused', `${command.as} has read-only access; nothing was changed`, {
+    remedy: `Use the credentials of an administrator.${hasDryRun ? ' With --dry-run, read-only access is enough.' : ''}`,
   });
 }

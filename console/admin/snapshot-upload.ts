@@ -8,6 +8,7 @@ import type { ApiClient } from '../../messaging/api-client.js';
 import { QuorateError } from '../../messaging/errors.js';
 import { uploadChunkBytesMax } from '../../messaging/schemas/api.js';
 import type { WorkflowParameters } from '../../messaging/schemas/operations.js';
+import { harmless } from '../presentation/text.js';
 
 export type RestoreParameters = Extract<WorkflowParameters, { readonly workflow: 'restore' }>;
 
@@ -29,7 +30,7 @@ export async function readLocal(file: string, otherwise: string): Promise<Restor
   } catch (cause) {
     throw new QuorateError('snapshot-invalid', `${path} cannot be read`, { remedy: 'Check its permissions.', cause });
   }
-  return { workflow: 'restore', sha256: hash.digest('hex'), sizeBytes: found.size, name: basename(path) };
+  return { workflow: 'restore', sha256: hash.digest('hex'), sizeBytes: found.size, name: harmless(basename(path)) };
 }
 
 /**
@@ -39,7 +40,7 @@ export async function readLocal(file: string, otherwise: string): Promise<Restor
  */
 export async function upload(
   client: ApiClient,
-  { sha256, sizeBytes }: RestoreParameters,
+  { sha256, sizeBytes, dryRun }: RestoreParameters & { readonly dryRun?: boolean },
   path: string,
   signal: AbortSignal,
   onProgress?: (sentBytes: number) => void,
@@ -47,7 +48,7 @@ export async function upload(
 ): Promise<void> {
   const file = await open(path, 'r');
   try {
-    let answer = await client.request('restore.stage', { sha256, sizeBytes }, { node });
+    let answer = await client.request('restore.stage', { sha256, sizeBytes, dryRun }, { node });
     while (answer.state === 'missing' || answer.state === 'receiving') {
       signal.throwIfAborted();
       const offset = answer.receivedBytes;
@@ -55,7 +56,7 @@ export async function upload(
       const { buffer, bytesRead } = await file.read({ buffer: Buffer.alloc(uploadChunkBytesMax), position: offset });
       if (bytesRead === 0) throw new QuorateError('snapshot-invalid', `${path} changed while it was read`);
       const chunk = { offset, data: buffer.subarray(0, bytesRead).toString('base64') };
-      answer = await client.request('restore.stage', { sha256, sizeBytes, chunk }, { signal, node });
+      answer = await client.request('restore.stage', { sha256, sizeBytes, chunk, dryRun }, { signal, node });
       // If this chunk made no progress, another client is uploading the same file, so wait for that client.
       if (answer.receivedBytes === offset) await sleep(askAgainMs);
     }

@@ -3,8 +3,9 @@
  * Pure.
  */
 import { QuorateError } from '../../messaging/errors.js';
-import type { ApiResult, SnapshotView } from '../../messaging/schemas/api.js';
-import { byText, formatBytes } from './format.js';
+import { type ApiResult, backupNameSchema, type SnapshotView } from '../../messaging/schemas/api.js';
+import { byText, formatBytes, listed, plural } from './format.js';
+import { clean } from './text.js';
 
 export interface ListedSnapshot extends SnapshotView {
   /** The controller that holds the file. */
@@ -28,8 +29,24 @@ export function mergedSnapshots(
     .sort((one, other) => (other.createdAt ?? 0) - (one.createdAt ?? 0) || byText(snapshotId(one), snapshotId(other)));
 }
 
+/** Each controller prunes only the scheduled backups that it has written itself. */
+export function unprunedNote(snapshots: readonly SnapshotView[], members: readonly string[]): string | undefined {
+  const writers = snapshots.flatMap(({ origin, createdBy }) =>
+    origin === 'scheduled' && createdBy !== null && !members.includes(createdBy) ? createdBy : [],
+  );
+  if (writers.length === 0) return undefined;
+  const names = clean(listed([...new Set(writers)]));
+  return `No member prunes the ${plural(writers.length, 'scheduled backup')} of ${names}. Delete those that you no longer need.`;
+}
+
 export function snapshotId({ node, name }: Pick<ListedSnapshot, 'node' | 'name'>): string {
   return `${node}/${name}`;
+}
+
+/** Names a snapshot for `restore.take`. An older controller ignores `listedName`, and reports the other as missing. */
+export function takeParams(name: string): { readonly name: string; readonly listedName?: string } {
+  const fits = backupNameSchema.safeParse(name).success || name.includes('/');
+  return fits ? { name } : { name: 'with-such-a-name-before-0.7.0', listedName: name };
 }
 
 export type Staging =

@@ -3,6 +3,7 @@
  */
 import type { ParametersView } from '../../messaging/index.js';
 import { ofName } from './of-name.js';
+import { harmless } from './text.js';
 
 /** Verbs for the workflows whose name alone does not describe the action. */
 const verbs: Readonly<Record<string, string>> = {
@@ -40,7 +41,7 @@ const unnamed: ReadonlySet<string> = new Set(['workflow', 'sha256', 'sizeBytes',
  * parameters.
  */
 export function operationTitle(operation: { readonly parameters: ParametersView; readonly title?: string }): string {
-  return operation.title ?? phraseOf(operation.parameters);
+  return harmless(operation.title ?? phraseOf(operation.parameters));
 }
 
 function phraseOf(parameters: ParametersView): string {

@@ -102,9 +102,12 @@ const written = z.object({
 const none = z.object({});
 
 /** Name of a file in a controller's backup folder. */
-const backupNameSchema = z
+export const backupNameSchema = z
   .string()
   .regex(/^[A-Za-z0-9_][A-Za-z0-9_.-]{0,127}$/, 'must be a file name of A-Z a-z 0-9 _ . -');
+
+/** If true, the file is only checked. It then gives way to other files first, and takes the place of none that waits. */
+const forDryRunSchema = z.boolean().optional();
 
 /** Largest piece of a file in one request. As base64 it stays well below NATS's default `max_payload` of 1 MiB. */
 export const uploadChunkBytesMax = 384 * 1024;
@@ -567,6 +570,7 @@ export const apiVerbs = {
           data: z.base64().max(Math.ceil(uploadChunkBytesMax / 3) * 4),
         })
         .optional(),
+      dryRun: forDryRunSchema,
     }),
     result: z.object({
       node: nodeIdSchema,
@@ -584,7 +588,12 @@ export const apiVerbs = {
       'Stages a file from the backup folder of a controller for a restore. The leader then fetches the file from that controller.',
     to: 'node',
     changes: true,
-    params: z.object({ name: backupNameSchema }),
+    params: z.object({
+      name: backupNameSchema,
+      /** Takes the place of `name`, for a snapshot whose name does not fit there. Ignored before protocol version 12. */
+      listedName: z.string().min(1).max(255).optional(),
+      dryRun: forDryRunSchema,
+    }),
     result: z.object({ sha256: sha256Schema, sizeBytes: z.int(), state: stagedStateSchema }),
   },
   'operation.plan': {

@@ -114,7 +114,7 @@ export class RestoreSwitch {
         await sleep(this.#hooks.clock, askAgainMs, abort.signal);
         continue;
       }
-      if (storage.stagedRestore()?.sha256 === command.sha256) {
+      if (storage.stagedRestore(command.sha256) !== null) {
         await storage.restoreModel({ sha256: command.sha256, meta });
         return { type: 'restored', index: entry.index, entry, command };
       }
@@ -153,7 +153,7 @@ export class RestoreSwitch {
       }
       await storage.adoptSnapshot(snapshots.take(index));
       // Discard the staged file only if it belongs to this restore. A file for a later restore is still needed.
-      if (storage.stagedRestore()?.sha256 === sha256) storage.discardRestore();
+      storage.discardRestore(sha256);
       return index;
     }
     return undefined;

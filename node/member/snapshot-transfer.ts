@@ -9,7 +9,7 @@ import { QuorateError, validate } from '../../messaging/errors.js';
 import { relateTimelines } from '../../messaging/position.js';
 import { boundedCache } from '../../messaging/util/caches.js';
 import type { Index, NodeId } from '../raft/index.js';
-import type { ChunkSource, SnapshotFile, StagedSnapshot, Staging, Storage } from '../storage/index.js';
+import type { SnapshotFile, StagedSnapshot, Staging, Storage } from '../storage/index.js';
 import type { Clock } from './clock.js';
 import type { Transport } from './transport/index.js';
 
@@ -92,18 +92,12 @@ export class SnapshotServer {
 
   chunk(from: NodeId, body: Uint8Array): Uint8Array {
     const { sha256, offset, bytes } = validate(chunkSchema, decode(body), 'invalid-request', 'snapshot.chunk');
-    const file = this.#described.get(sha256) ?? this.#restoreOf(sha256);
-    if (file === undefined)
-      throw new QuorateError('snapshot-required', 'this snapshot is no longer kept: ask for another');
+    const file = this.#described.get(sha256) ?? this.#storage.stagedRestore(sha256);
+    if (!file) throw new QuorateError('snapshot-required', 'this snapshot is no longer kept: ask for another');
     this.#progress.set(from, { sentBytes: Math.min(file.sizeBytes, offset + bytes), totalBytes: file.sizeBytes });
     const chunk = this.#storage.readSnapshotChunk(file, offset, bytes);
     this.sentBytes += chunk.length;
     return chunk;
-  }
-
-  #restoreOf(sha256: string): ChunkSource | undefined {
-    const staged = this.#storage.stagedRestore();
-    return staged?.sha256 === sha256 ? staged : undefined;
   }
 
   /** The progress of the follower's current or last snapshot transfer. */

@@ -19,7 +19,7 @@
  *     backups/     snapshots requested by operators, and files that a reset has moved away
  *     reset.json   a reset that was committed and is not finished
  */
-import { mkdirSync, openSync, readSync } from 'node:fs';
+import { mkdirSync, openSync, readSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { QuorateError } from '../../messaging/errors.js';
@@ -61,6 +61,7 @@ import {
   resultOf,
 } from './model-swap/recovered-model.js';
 import type { RestoredModel } from './model-swap/restored-model.js';
+import { namesIn } from './snapshots/catalogue.js';
 import { type ShelfOptions, SnapshotShelf } from './snapshots/snapshot-shelf.js';
 import { incomingName, openStaging, stagedIn } from './snapshots/staging.js';
 import { type JobRunner, StorageWorker } from './snapshots/worker.js';
@@ -102,7 +103,7 @@ export {
   recoverSteps,
 } from './model-swap/recovered-model.js';
 export { BackupFolder } from './snapshots/backup-folder.js';
-export { type CataloguedSnapshot, listSnapshots } from './snapshots/catalogue.js';
+export { type CataloguedSnapshot, findSnapshot, listSnapshots } from './snapshots/catalogue.js';
 export type * from './types.js';
 
 export interface StorageOptions extends ShelfOptions {
@@ -328,7 +329,7 @@ export class DirectoryStorage implements ControllerStorage {
     const meta = await writeRecoveredModel(this.#stagingFolder, backup, raft, {
       ...request,
       record: record && (({ position }) => record({ position, backup, uncommittedKept })),
-      stagedRestore: this.stagedRestore(),
+      stagedRestore: (sha256) => this.stagedRestore(sha256),
     });
     const { point, batch } = logAfterRecovery(meta);
     const { clusterName, nodeId } = request;
@@ -391,20 +392,31 @@ export class DirectoryStorage implements ControllerStorage {
 
   // ----------------------------------------------------------------------------------------------------------- restore
 
-  beginRestore(meta: StagingMeta): Staging {
-    return openStaging(this.#restoreFolder, meta, (path, name) => this.inspectSnapshot(path, name));
+  beginRestore(meta: StagingMeta, kept: readonly string[] = []): Staging {
+    const folder = this.#restoreFolderOf(meta.sha256);
+    const wanted = new Set([folder, ...kept.map((sha256) => this.#restoreFolderOf(sha256))]);
+    for (const path of namesIn(this.#restoreFolder).map((name) => join(this.#restoreFolder, name)))
+      if (!wanted.has(path) && !wanted.has(this.#restoreFolder)) rmSync(path, { force: true, recursive: true });
+    return openStaging(folder, meta, (path, name) => this.inspectSnapshot(path, name));
   }
 
-  stagedRestore(): ChunkSource | null {
-    return stagedIn(this.#restoreFolder);
+  stagedRestore(sha256: string): ChunkSource | null {
+    const staged = stagedIn(this.#restoreFolderOf(sha256));
+    return staged?.sha256 === sha256 ? staged : null;
   }
 
-  discardRestore(): void {
-    emptyFolder(this.#restoreFolder);
+  discardRestore(sha256?: string): void {
+    emptyFolder(sha256 === undefined ? this.#restoreFolder : this.#restoreFolderOf(sha256));
   }
 
-  compareRestore(): Promise<RestoreComparison> {
-    const staged = this.stagedRestore();
+  /** Releases before 0.7.0 staged their only file in the restore folder itself. */
+  #restoreFolderOf(sha256: string): string {
+    const isEarlier = stagedIn(this.#restoreFolder)?.sha256 === sha256;
+    return isEarlier ? this.#restoreFolder : join(this.#restoreFolder, `file-${encodeURIComponent(sha256)}`);
+  }
+
+  compareRestore(sha256: string): Promise<RestoreComparison> {
+    const staged = this.stagedRestore(sha256);
     if (staged === null) return Promise.reject(new QuorateError('not-found', 'No file is staged for a restore.'));
     this.#model.commit();
     const modelPath = join(this.#directory, modelFileName);
@@ -412,16 +424,15 @@ export class DirectoryStorage implements ControllerStorage {
   }
 
   async restoreModel({ sha256, meta }: RestoreRequest): Promise<void> {
-    const staged = this.stagedRestore();
-    if (staged?.sha256 !== sha256)
-      throw new QuorateError('snapshot-invalid', `The file ${sha256} is not staged for a restore.`);
+    const staged = this.stagedRestore(sha256);
+    if (staged === null) throw new QuorateError('snapshot-invalid', `The file ${sha256} is not staged for a restore.`);
     const target = join(this.#stagingFolder, restoredName);
     const records = this.#model.recordRows();
     const model = { source: staged.path, sha256, target, meta, records, replaces: this.#replacedModel() };
     try {
       await this.#worker.run({ job: 'make-restored-model', ...model }, { isEssential: true });
     } catch (error) {
-      if (error instanceof QuorateError && error.code === 'snapshot-invalid') this.discardRestore();
+      if (error instanceof QuorateError && error.code === 'snapshot-invalid') this.discardRestore(sha256);
       throw error;
     }
     await this.#exchangeModel(restoredName, meta.position.index, meta.term);

@@ -371,14 +371,15 @@ export interface Storage {
   initialise(state: InitialState): Promise<void>;
   /**
    * Starts or resumes receiving a snapshot for a restore. `Staging.finish` verifies it. The file has its own folder, so
-   * it can coexist with the snapshot of `beginStaging`. It is kept until it is restored or discarded.
+   * it can coexist with the snapshot of `beginStaging`. Other files for a restore are deleted, unless they are `kept`.
    */
-  beginRestore(meta: StagingMeta): Staging;
-  /** The complete file that is staged for a restore, or null. Survives a restart. */
-  stagedRestore(): ChunkSource | null;
-  discardRestore(): void;
+  beginRestore(meta: StagingMeta, kept?: readonly string[]): Staging;
+  /** The file with this checksum, if it is staged and complete. Survives a restart. */
+  stagedRestore(sha256: string): ChunkSource | null;
+  /** Without a checksum, discards all files. */
+  discardRestore(sha256?: string): void;
   /** Lists the changes that restoring the staged file would make. Reads both models whole, in a thread. */
-  compareRestore(): Promise<RestoreComparison>;
+  compareRestore(sha256: string): Promise<RestoreComparison>;
   /**
    * Verifies the staged file once more, and replaces the entities of the model with those of the file. The members, the
    * operations and the log are kept. The caller must not apply entries in the meantime. Resolves when the result is

@@ -83,7 +83,7 @@ async function storageFigures(entities: number): Promise<readonly [StorageFigure
   copyFileSync(made.path, path);
   const file = { ...made, path };
   const [, verifyS] = await timed(() => stageRestore(storage, made, storage));
-  const [, compareS] = await timed(() => storage.compareRestore());
+  const [, compareS] = await timed(() => storage.compareRestore(file.sha256));
   commitEntry(storage);
   const request = { sha256: made.sha256, meta: metaAfter(storage) };
   const [, restoreS] = await timed(() => storage.restoreModel(request));

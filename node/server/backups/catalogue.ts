@@ -2,9 +2,9 @@
  * The snapshots that a controller keeps: in `backups/` of its data directory, and in the folder of its schedule. Listing,
  * verifying, saving and restoring all find them here. If both folders have a name, it means the file in `backups/`.
  */
-import { basename, dirname, resolve } from 'node:path';
+import { basename, relative, resolve, sep } from 'node:path';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
-import { type CataloguedSnapshot, listSnapshots, type SnapshotFile } from '../../storage/index.js';
+import { type CataloguedSnapshot, findSnapshot, listSnapshots, type SnapshotFile } from '../../storage/index.js';
 import type { Context } from '../context/index.js';
 
 export class BackupCatalogue {
@@ -31,24 +31,45 @@ export class BackupCatalogue {
 
   /** Reads the whole file. @throws QuorateError `not-found`, `snapshot-invalid`, or the failure of the folder */
   async verify(name: string): Promise<SnapshotFile> {
-    const { storage, nodeId } = this.#context;
-    const local = (await this.#local()).find((each) => each.name === name);
-    if (local !== undefined) return storage.inspectSnapshot(local.path);
-    if (this.#folder !== undefined && (await this.#folder.run('list')).some((each) => each.name === name))
-      return this.#folder.run('verify', name);
+    const { storage, nodeId, backupDirectory } = this.#context;
+    const local = this.#isShared ? null : findSnapshot(backupDirectory, name);
+    if (local?.type === 'file') return storage.inspectSnapshot(local.path);
+    // A link in `backups/` may lead to a file of the schedule.
+    const wanted = local === null ? name : this.#inFolder(local.path);
+    const found = (wanted !== undefined && (await this.#folder?.run('find', wanted))) || local;
+    const inFolder = found?.type === 'file' ? this.#inFolder(found.path) : undefined;
+    if (this.#folder !== undefined && inFolder !== undefined) return this.#folder.run('verify', inFolder);
+    if (found?.type === 'outside')
+      throw new QuorateError(
+        'not-found',
+        `${name} is a link that leads to no file in the backup folders of ${nodeId}`,
+        {
+          remedy: `Copy the file itself into ${backupDirectory}, or name it on its own machine, without --node.`,
+        },
+      );
     throw new QuorateError('not-found', `${nodeId} has no snapshot ${name}`, {
       remedy: 'List the snapshots: `quorate snapshot list`.',
     });
   }
 
   async read(file: SnapshotFile, offset: number, bytesMax: number): Promise<Uint8Array> {
-    return dirname(file.path) === this.#folder?.directory
-      ? Buffer.from(await this.#folder.run('read', basename(file.path), offset, bytesMax), 'base64')
+    const name = this.#inFolder(file.path);
+    return this.#folder !== undefined && name !== undefined
+      ? Buffer.from(await this.#folder.run('read', name, offset, bytesMax), 'base64')
       : this.#context.storage.readSnapshotChunk(file, offset, bytesMax);
   }
 
+  /** The path relative to the schedule's folder, if it lies in there. */
+  #inFolder(path: string): string | undefined {
+    const directory = this.#folder?.directory;
+    return directory !== undefined && path.startsWith(directory + sep) ? relative(directory, path) : undefined;
+  }
+
+  get #isShared(): boolean {
+    return resolve(this.#context.backupDirectory) === this.#folder?.directory;
+  }
+
   async #local(): Promise<readonly CataloguedSnapshot[]> {
-    const { backupDirectory } = this.#context;
-    return resolve(backupDirectory) === this.#folder?.directory ? [] : listSnapshots(backupDirectory);
+    return this.#isShared ? [] : listSnapshots(this.#context.backupDirectory);
   }
 }

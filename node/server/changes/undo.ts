@@ -175,11 +175,12 @@ export async function runUndo(
 }
 
 function refusedWith({ code, message }: { readonly code: string; readonly message: string }): QuorateError {
-  // An undo has no field that the operator could correct.
-  const remedy =
-    code === 'invalid-entity'
-      ? 'Choose another change from `quorate model history`, or write the values again.'
-      : undefined;
+  // An undo has no field that the operator could correct, and cannot choose another name.
+  const remedy = {
+    'invalid-entity': 'Choose another change from `quorate model history`, or write the values again.',
+    'name-taken': 'Rename or delete the entity that has this name now, and run the undo again.',
+    'already-exists': 'Delete the entity that has this id now, and run the undo again.',
+  }[code];
   return new QuorateError(isErrorCode(code) ? code : 'internal', message, { remedy });
 }
 

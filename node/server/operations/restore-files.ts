@@ -1,8 +1,7 @@
 /**
- * Manages the snapshot file for a restore on one controller. The file arrives in chunks from an operator, from this
- * controller's backup folder or from another member. There is only one file at a time. A new file replaces the previous
- * one, unless an operation is restoring the previous one. A file in the state `ready` has been fully read and verified
- * by this process.
+ * Manages the snapshot files for a restore on one controller. A file arrives in chunks from an operator, from this
+ * controller's backup folder or from another member. A few files are kept, so that a restore can wait for its
+ * confirmation while others are checked. A file in the state `ready` has been fully read and verified by this process.
  */
 import { statfsSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -37,7 +36,14 @@ interface Held {
    * uploads it.
    */
   comesByItself: boolean;
+  /** Whether only dry runs have asked for the file. */
+  isDryRun: boolean;
+  differences?: { readonly counted: Promise<DatedComparison>; readonly index: number | undefined; isDone: boolean };
 }
+
+type Wanted = StagingMeta & { readonly dryRun?: boolean | undefined };
+
+const filesMax = 3;
 
 const askTimeoutMs = 2_000;
 
@@ -46,15 +52,8 @@ export class RestoreFiles {
   readonly backups: OperationBackups;
   readonly #context: Context;
   readonly #catalogue: BackupCatalogue;
-  #held: Held | undefined;
-  #differences:
-    | {
-        readonly held: Held;
-        readonly counted: Promise<DatedComparison>;
-        readonly index: number | undefined;
-        isDone: boolean;
-      }
-    | undefined;
+  /** By checksum. The file that was last asked for comes last. */
+  readonly #held = new Map<string, Held>();
 
   constructor(context: Context, catalogue: BackupCatalogue) {
     this.#catalogue = catalogue;
@@ -87,7 +86,7 @@ export class RestoreFiles {
    * Starts fetching a missing file from another member that has it. Resolves to true if that has to wait, because the
    * member is still copying or verifying the file.
    */
-  async fetchFromOthers(meta: StagingMeta, others: readonly NodeId[]): Promise<boolean> {
+  async fetchFromOthers(meta: Wanted, others: readonly NodeId[]): Promise<boolean> {
     if (this.#find(meta) !== undefined) return false;
     const { transport } = this.#context;
     const body = encode({ sha256: meta.sha256, sizeBytes: meta.sizeBytes, fetchFrom: null });
@@ -100,14 +99,14 @@ export class RestoreFiles {
       return other;
     };
     const holder = await Promise.any(others.map(holds)).catch(() => null);
-    if (holder !== null) this.ask({ ...meta, fetchFrom: holder });
+    if (holder !== null) this.ask({ ...meta, fetchFrom: holder }, meta.dryRun);
     return holder === null && isComing;
   }
 
   /** Verifies a file of the catalogue, and starts copying it for a restore. */
-  async take({ name }: ApiParsedParams<'restore.take'>): Promise<ApiResult<'restore.take'>> {
-    const file = await this.#catalogue.verify(name);
-    const held = this.#begin(file);
+  async take({ name, listedName = name, dryRun }: ApiParsedParams<'restore.take'>): Promise<ApiResult<'restore.take'>> {
+    const file = await this.#catalogue.verify(listedName);
+    const held = this.#begin({ ...file, dryRun });
     if (held.state === 'receiving' && !held.comesByItself) this.#bring(held, () => this.#copy(held, file));
     return { sha256: file.sha256, sizeBytes: file.sizeBytes, state: held.state };
   }
@@ -116,67 +115,76 @@ export class RestoreFiles {
    * Returns the state of the file to another member or to the workflow. If `fetchFrom` is set, also starts fetching a
    * missing file from that member.
    */
-  ask({ fetchFrom, ...meta }: RestoreAsk): RestoreAnswer {
+  ask({ fetchFrom, ...meta }: RestoreAsk, dryRun = false): RestoreAnswer {
     const { storage, dataDirectory } = this.#context;
-    let held = this.#find(meta);
+    // The checks ask for the state, also in a dry run. That does not make the file one that waits for a restore.
+    let held = this.#find({ ...meta, dryRun: true });
     let refusal: string | undefined;
     if (fetchFrom !== null && (held === undefined || held.state !== 'ready')) {
       try {
-        const begun = this.#begin(meta);
+        const begun = this.#begin({ ...meta, dryRun });
         held = begun;
         if (begun.state === 'receiving' && !begun.comesByItself) this.#bring(begun, () => this.#pull(begun, fetchFrom));
       } catch (error) {
         refusal = toQuorateError(error).message;
       }
     }
+    // A running restore gets the room of the other files.
+    const others = [...this.#held.values()].filter((each) => each !== held);
+    const isRunning = this.#restoring()?.sha256 === meta.sha256;
+    if (isRunning) for (const other of others) this.discard(other.meta.sha256);
+    const spareBytes = isRunning ? 0 : others.reduce((sum, { staging }) => sum + staging.receivedBytes, 0);
     const { bavail, bsize } = statfsSync(dataDirectory);
     return {
       state: refusal === undefined ? (held?.state ?? 'missing') : 'failed',
       receivedBytes: held?.staging.receivedBytes ?? 0,
       isCopying: held?.comesByItself === true,
       problem: refusal ?? held?.problem?.message ?? null,
-      diskFreeBytes: bavail * bsize,
+      diskFreeBytes: bavail * bsize + spareBytes,
       modelBytes: storage.model.sizeBytes(),
     };
   }
 
   discard(sha256: string): void {
-    if (this.#held?.meta.sha256 === sha256) this.#held = undefined;
-    if (this.#context.storage.stagedRestore()?.sha256 === sha256) this.#context.storage.discardRestore();
+    this.#held.get(sha256)?.staging.discard();
+    this.#held.delete(sha256);
+    this.#context.storage.discardRestore(sha256);
   }
 
   /** The cluster that wrote the file that is ready here, and the clusters that it had replaced. */
   clusterIdsOf(sha256: string): readonly string[] {
-    return this.#held?.meta.sha256 === sha256 ? (this.#held.clusterIds ?? []) : [];
+    return this.#held.get(sha256)?.clusterIds ?? [];
   }
 
   /** The manifest of the file that is ready here. */
   manifestOf(sha256: string): SnapshotManifest | undefined {
-    return this.#held?.meta.sha256 === sha256 ? this.#held.manifest : undefined;
+    return this.#held.get(sha256)?.manifest;
   }
 
   /** The changes that restoring the file would make. They are counted again whenever the model has changed. */
   async differences(sha256: string): Promise<DatedComparison> {
-    const held = this.#held;
-    if (held?.meta.sha256 !== sha256) throw new QuorateError('not-found', 'this controller does not have the file');
+    const held = this.#held.get(sha256);
+    if (held === undefined) throw new QuorateError('not-found', 'this controller does not have the file');
     const { storage } = this.#context;
     const index = storage.model.meta()?.position.index;
-    const kept = this.#differences;
+    const kept = held.differences;
     // Reuse a count that is in progress. For a large model, counting takes longer than a client waits before it
     // retries.
-    if (kept?.held === held && (!kept.isDone || kept.index === index)) return kept.counted;
+    if (kept !== undefined && (!kept.isDone || kept.index === index)) return kept.counted;
     const lastWrite = () => `${storage.model.meta()?.position.timeline.id}/${storage.model.meta()?.lastChangeIndex}`;
     const before = lastWrite();
     // A comparison may miss the writes made while it runs, so it is identified by both its start and its end.
-    const counted = storage.compareRestore().then((found) => ({ ...found, comparedAt: `${before} ${lastWrite()}` }));
-    const counting = { held, counted, index, isDone: false };
-    this.#differences = counting;
+    const counted = storage
+      .compareRestore(sha256)
+      .then((found) => ({ ...found, comparedAt: `${before} ${lastWrite()}` }));
+    const counting = { counted, index, isDone: false };
+    held.differences = counting;
     counted.then(
       () => {
         counting.isDone = true;
       },
       () => {
-        if (this.#differences === counting) this.#differences = undefined;
+        if (held.differences === counting) held.differences = undefined;
       },
     );
     return counted;
@@ -187,26 +195,32 @@ export class RestoreFiles {
   /**
    * Returns the state of the file on this controller. A file that an earlier process left on disk is verified again.
    */
-  #find(meta: StagingMeta): Held | undefined {
-    const held = this.#heldOf(meta);
+  #find(wanted: Wanted): Held | undefined {
+    const held = this.#heldOf(wanted);
     if (held !== undefined) return held;
-    return this.#context.storage.stagedRestore()?.sha256 === meta.sha256 ? this.#begin(meta) : undefined;
+    return this.#context.storage.stagedRestore(wanted.sha256) === null ? undefined : this.#begin(wanted);
   }
 
-  #heldOf({ sha256 }: StagingMeta): Held | undefined {
-    const held = this.#held;
-    if (held?.meta.sha256 !== sha256) return undefined;
-    // The storage deletes the file after the restore, or if it was corrupted on disk.
-    const isGone = held.state === 'ready' && this.#context.storage.stagedRestore() === null;
-    return isGone ? undefined : held;
+  #heldOf({ sha256, dryRun }: Wanted): Held | undefined {
+    const held = this.#held.get(sha256);
+    this.#held.delete(sha256);
+    // The storage deletes the file after a restore, or if it was corrupted on disk.
+    if (held === undefined || (held.state === 'ready' && this.#context.storage.stagedRestore(sha256) === null))
+      return undefined;
+    held.isDryRun &&= dryRun === true;
+    this.#held.set(sha256, held);
+    return held;
   }
 
-  #begin({ sha256, sizeBytes }: StagingMeta): Held {
-    const known = this.#heldOf({ sha256, sizeBytes });
+  #begin(wanted: Wanted): Held {
+    const known = this.#heldOf(wanted);
     if (known !== undefined && known.state !== 'failed') return known;
-    this.#refuseWhileInUse(sha256);
-    const meta = { sha256, sizeBytes };
-    const staging = this.#context.storage.beginRestore(meta);
+    const [{ sha256, sizeBytes }, running] = [wanted, this.#restoring()];
+    if (running !== undefined && running.sha256 !== sha256)
+      throw new QuorateError('operation-running', `the operation ${running.id} is restoring another file`);
+    this.#held.delete(sha256);
+    const [meta, isDryRun] = [{ sha256, sizeBytes }, wanted.dryRun === true];
+    const staging = this.#stagingFor(meta, isDryRun);
     const held: Held = {
       meta,
       staging,
@@ -214,19 +228,40 @@ export class RestoreFiles {
       manifest: undefined,
       problem: undefined,
       comesByItself: false,
+      isDryRun,
     };
-    this.#held = held;
+    this.#held.set(sha256, held);
     this.#verifyWhenWhole(held);
     return held;
   }
 
-  #refuseWhileInUse(sha256: string): void {
+  /** Makes room by the files of dry runs first, and then by the oldest. A dry run displaces only those of dry runs. */
+  #stagingFor(meta: StagingMeta, isDryRun: boolean): Staging {
+    const all = [...this.#held.values()];
+    const spare = all.find((each) => each.isDryRun) ?? (isDryRun ? undefined : all[0]);
+    if (spare === undefined || all.length < filesMax) {
+      try {
+        return this.#context.storage.beginRestore(meta, [...this.#held.keys()]);
+      } catch (error) {
+        if (spare === undefined || toQuorateError(error).code !== 'storage-full') throw error;
+      }
+    }
+    this.discard(spare.meta.sha256);
+    return this.#stagingFor(meta, isDryRun);
+  }
+
+  #restoring(): { readonly id: string; readonly sha256: string } | undefined {
     const running = this.#context.storage.model
       .records('operation')
       .map(({ value }) => value.operation)
       .find(isUnderWay);
-    if (running?.parameters.workflow === 'restore' && running.parameters.sha256 !== sha256)
-      throw new QuorateError('operation-running', `the operation ${running.id} is restoring another file`);
+    return running?.parameters.workflow === 'restore'
+      ? { id: running.id, sha256: running.parameters.sha256 }
+      : undefined;
+  }
+
+  #isHeld(held: Held): boolean {
+    return this.#held.get(held.meta.sha256) === held;
   }
 
   #write(held: Held, offset: number, bytes: Uint8Array): void {
@@ -251,10 +286,10 @@ export class RestoreFiles {
   }
 
   async #copy(held: Held, file: SnapshotFile): Promise<void> {
-    while (this.#held === held && held.staging.receivedBytes < file.sizeBytes) {
+    while (this.#isHeld(held) && held.staging.receivedBytes < file.sizeBytes) {
       const offset = held.staging.receivedBytes;
       const chunk = await this.#catalogue.read(file, offset, chunkBytesMax);
-      if (this.#held === held && !held.staging.writeChunk(offset, chunk))
+      if (this.#isHeld(held) && !held.staging.writeChunk(offset, chunk))
         throw new QuorateError('snapshot-invalid', `${file.path} changed while it was read`);
       await nextTurn();
     }
@@ -262,11 +297,11 @@ export class RestoreFiles {
 
   #pull(held: Held, from: string): Promise<void> {
     const { transport, clock } = this.#context;
-    return pullChunks({ transport, clock, pace: defaultPace }, from, held.staging, () => this.#held === held);
+    return pullChunks({ transport, clock, pace: defaultPace }, from, held.staging, () => this.#isHeld(held));
   }
 
   #verifyWhenWhole(held: Held): void {
-    if (this.#held !== held || held.state !== 'receiving') return;
+    if (!this.#isHeld(held) || held.state !== 'receiving') return;
     if (held.staging.receivedBytes < held.meta.sizeBytes) return;
     held.state = 'verifying';
     held.staging.finish().then(
@@ -291,6 +326,6 @@ export class RestoreFiles {
     this.#context.log.warn('restore-file-refused', 'the file for a restore was refused', {
       error: held.problem.message,
     });
-    if (this.#held === held) this.#context.storage.discardRestore();
+    if (this.#isHeld(held)) this.#context.storage.discardRestore(held.meta.sha256);
   }
 }

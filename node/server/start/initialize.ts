@@ -103,8 +103,8 @@ export async function successorState(
   by: Requester & { readonly id: string },
 ): Promise<InitialState> {
   const { config, storage, clock } = context;
-  const staged = storage.stagedRestore();
-  if (staged?.sha256 !== sha256)
+  const staged = storage.stagedRestore(sha256);
+  if (staged === null)
     throw new QuorateError('not-found', `${config.nodeId} no longer has ${name}`, { remedy: 'Restore it again.' });
   const file = await inspectForRestore(storage, staged.path);
   if (file.sha256 !== sha256) throw new QuorateError('snapshot-invalid', `another file has replaced ${name}`);

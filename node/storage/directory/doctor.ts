@@ -28,6 +28,7 @@ import { plural } from '../../../messaging/util/words.js';
 import { unknownLogEnd } from '../../raft/data-loss.js';
 import { readModel } from '../model/check-model.js';
 import { stagingFolderName } from '../model-swap/install.js';
+import { namesIn } from '../snapshots/catalogue.js';
 import { inspectSnapshot, isVerdictOnFile } from '../snapshots/inspect.js';
 import { incomingName } from '../snapshots/staging.js';
 import { sizeOf, trialWrite } from './files.js';
@@ -267,7 +268,9 @@ function examineStaging({ directory, raft }: DirectoryFacts): readonly Finding[]
 
 /** Reports the file that a restore, or its dry run, has left here. */
 function examineRestore(directory: string): readonly Finding[] {
-  const bytes = sizeOf(join(directory, restoreFolderName, incomingName));
+  const folder = join(directory, restoreFolderName);
+  const folders = ['', ...namesIn(folder).filter((name) => name.startsWith('file-'))];
+  const bytes = folders.reduce((sum, name) => sum + sizeOf(join(folder, name, incomingName)), 0);
   if (bytes === 0) return [];
   return [ok('restore', `A file is staged for a restore (${bytes} bytes): the next restore uses it, or deletes it.`)];
 }

@@ -38,7 +38,6 @@ export async function writeRecoveredModel(
   await copyFile(source, path);
   request.onStep?.('copy');
   const model = new SqliteModelStore(path);
-  const { stagedRestore: staged = null } = request;
   let meta: ModelMeta;
   try {
     meta = await recoverCopy(
@@ -46,7 +45,8 @@ export async function writeRecoveredModel(
         model: () => model,
         raft,
         restore(entry, command, before) {
-          if (staged === null || staged.sha256 !== command.sha256) return false;
+          const staged = request.stagedRestore?.(command.sha256);
+          if (!staged) return false;
           const target = join(folder, `restored-${recoveredName}`);
           const after = metaAfterRestore(before, entry, command);
           try {

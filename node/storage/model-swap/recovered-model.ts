@@ -28,7 +28,7 @@ export interface RecoverRequest {
   /** Builds the operation record that documents the recovery. See `recoverModel`. */
   readonly record?: (begun: Begun) => Operation;
   /** The file staged for a restore. If the log contains a restore that was not carried out yet, it is done now. */
-  readonly stagedRestore?: ChunkSource | null;
+  readonly stagedRestore?: (sha256: string) => ChunkSource | null;
   /** Called after each step, so that the caller can log it. */
   readonly onStep?: (step: RecoverStep) => void;
 }

@@ -1,12 +1,11 @@
 /** Lists the snapshots in a folder from their manifests, without reading the files whole. */
-import { existsSync, lstatSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, lstatSync, readdirSync, readlinkSync, realpathSync } from 'node:fs';
+import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { toQuorateError } from '../../../messaging/errors.js';
-import { openReadOnly, withDatabase } from '../database.js';
 import { sideFiles } from '../directory/files.js';
 import type { SnapshotManifest } from '../types.js';
-import { readManifest } from './inspect.js';
+import { readManifest, withSnapshot } from './inspect.js';
 
 export interface CataloguedSnapshot {
   readonly path: string;
@@ -23,11 +22,11 @@ export const cataloguedMax = 1_000;
 /** Lists snapshots, newest first, without hidden files, folders and side files of SQLite. A missing folder counts as empty. */
 export async function listSnapshots(folder: string, onEach?: () => void): Promise<readonly CataloguedSnapshot[]> {
   const found: CataloguedSnapshot[] = [];
-  for (const { name, sizeBytes } of filesIn(folder)) {
-    const path = join(folder, name);
+  for (const { name, path, sizeBytes } of filesIn(folder)) {
     const read = manifestOf(path);
-    // Skip a file that has been deleted since the folder was read, for example by the backup schedule.
-    if (read.manifest !== null || existsSync(path)) found.push({ path, name, sizeBytes, ...read });
+    // A file may have been deleted since the folder was read, for example by the backup schedule.
+    const isListed = read.manifest !== null || (existsSync(path) && !sideFiles.some((suffix) => name.endsWith(suffix)));
+    if (isListed) found.push({ path: join(folder, name), name, sizeBytes, ...read });
     onEach?.();
     // Yield to the event loop, because reading each manifest takes about a millisecond.
     await nextTurn();
@@ -35,16 +34,45 @@ export async function listSnapshots(folder: string, onEach?: () => void): Promis
   return found.sort((one, other) => (other.manifest?.createdAt ?? 0) - (one.manifest?.createdAt ?? 0));
 }
 
-function filesIn(folder: string): readonly { readonly name: string; readonly sizeBytes: number }[] {
+function filesIn(folder: string) {
   return namesIn(folder)
-    .filter((name) => !name.startsWith('.') && !sideFiles.some((suffix) => name.endsWith(suffix)))
     .flatMap((name) => {
-      // A symbolic link is no snapshot, because it could lead a client out of the folder.
-      const stat = lstatSync(join(folder, name), { throwIfNoEntry: false });
-      return stat?.isFile() === true ? [{ name, sizeBytes: stat.size, changedAt: stat.mtimeMs }] : [];
+      const found = findSnapshot(folder, name);
+      return found?.type === 'file' ? { name, ...found } : [];
     })
     .sort((one, other) => other.changedAt - one.changedAt)
     .slice(0, cataloguedMax);
+}
+
+export type FoundSnapshot =
+  | { readonly type: 'file'; readonly path: string; readonly sizeBytes: number; readonly changedAt: number }
+  /** A symbolic link that leads out of the folder. It is not followed. */
+  | { readonly type: 'outside'; readonly path: string };
+
+const linksMax = 8;
+
+/** Finds the file that a name stands for, however many files the folder has. Null if there is none. */
+export function findSnapshot(folder: string, name: string): FoundSnapshot | null {
+  if (name.startsWith('.') || /[/\0]/.test(name) || !existsSync(folder)) return null;
+  const root = realpathSync(folder);
+  try {
+    let path = join(root, name);
+    for (let links = 0; links <= linksMax; links += 1) {
+      // The path is examined before it is touched, because what lies outside may be a mount that hangs.
+      if (![root, resolve(folder)].some((each) => path.startsWith(each + sep))) return { type: 'outside', path };
+      const inner = relative(root, join(realpathSync(dirname(path)), basename(path)));
+      if (inner.startsWith(`..${sep}`)) return { type: 'outside', path };
+      const stat = lstatSync(path);
+      if (stat.isFile())
+        return { type: 'file', path: join(folder, inner), sizeBytes: stat.size, changedAt: stat.mtimeMs };
+      if (!stat.isSymbolicLink()) break;
+      path = resolve(root, dirname(inner), readlinkSync(path));
+    }
+  } catch (error) {
+    const missing = ['ENOENT', 'ENOTDIR', 'ELOOP', 'ENAMETOOLONG'];
+    if (!missing.includes((error as NodeJS.ErrnoException).code ?? '')) throw error;
+  }
+  return null;
 }
 
 /** Lists the names in a folder. A missing folder counts as empty. */
@@ -60,7 +88,7 @@ export function namesIn(folder: string): readonly string[] {
 /** Manifest of one file; null with a `problem` if it cannot be read. */
 export function manifestOf(path: string): Pick<CataloguedSnapshot, 'manifest' | 'problem'> {
   try {
-    return withDatabase(openReadOnly(path), (database) => ({ manifest: readManifest(database, path), problem: null }));
+    return withSnapshot(path, (database) => ({ manifest: readManifest(database, path), problem: null }));
   } catch (error) {
     return { manifest: null, problem: toQuorateError(error).message };
   }

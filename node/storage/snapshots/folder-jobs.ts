@@ -9,7 +9,7 @@ import { syncFolder, withDescriptor } from '../../../messaging/util/atomic-file.
 import { makeDirectory } from '../../../messaging/util/make-directory.js';
 import { isOfOtherSpelling } from '../../../messaging/util/own-path.js';
 import { sizeOf } from '../directory/files.js';
-import { listSnapshots, manifestOf, namesIn } from './catalogue.js';
+import { findSnapshot, listSnapshots, manifestOf, namesIn } from './catalogue.js';
 import { inspectSnapshot } from './inspect.js';
 
 /**
@@ -37,6 +37,8 @@ export const folderJobs = {
   },
 
   list: (folder: string) => listSnapshots(folder, progress),
+
+  find: findSnapshot,
 
   describe: (folder: string, names: readonly string[]) =>
     names.map((name) => {

@@ -8,10 +8,13 @@
  * compacted. Together with SQLite's integrity check and the manifest's own checksum, it protects all data in the file.
  */
 import { createHash } from 'node:crypto';
-import { statSync } from 'node:fs';
+import { copyFileSync, existsSync, mkdtempSync, openSync, readSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import * as z from 'zod';
 import { QuorateError, toQuorateError } from '../../../messaging/errors.js';
 import { indexTypeSchema, positionSchema, timelineSchema } from '../../../messaging/position.js';
+import { withDescriptor } from '../../../messaging/util/atomic-file.js';
 import type { ModelMeta } from '../../model/store.js';
 import {
   applicationIdOf,
@@ -22,7 +25,7 @@ import {
   toStorageError,
   withDatabase,
 } from '../database.js';
-import { sha256OfFile, sizeOf } from '../directory/files.js';
+import { sha256OfFile, sideFiles, sizeOf } from '../directory/files.js';
 import { hashContents } from '../model/content-hash.js';
 import { modelSchema } from '../schema.js';
 import { type SnapshotFile, type SnapshotManifest, snapshotOrigins } from '../types.js';
@@ -116,7 +119,7 @@ export function inspectSnapshot(path: string, name = path): SnapshotFile {
   try {
     // Hash the file before SQLite opens it.
     const sha256 = sha256OfFile(path);
-    return withDatabase(openReadOnly(path), (database) => {
+    return withSnapshot(path, (database) => {
       const manifest = verify(database, name);
       const predecessors = predecessorsOf(database);
       return { path, sizeBytes: sizeOf(path), sha256, manifest, ...(predecessors.length > 0 && { predecessors }) };
@@ -128,6 +131,28 @@ export function inspectSnapshot(path: string, name = path): SnapshotFile {
     if (['too-many-files', 'out-of-memory'].includes(failure.code)) throw failure;
     throw invalid(name, error instanceof Error ? error.message : String(error), error);
   }
+}
+
+/**
+ * Opens a snapshot for reading. It has no side files, so a neighbour with such a name, as `old-journal` beside `old`, is
+ * somebody's file. SQLite would apply that file, and therefore gets a copy of the snapshot elsewhere.
+ */
+export function withSnapshot<Result>(path: string, read: (database: Connection) => Result): Result {
+  if (!sideFiles.some((suffix) => isDatabase(path + suffix))) return withDatabase(openReadOnly(path), read);
+  const folder = mkdtempSync(join(tmpdir(), 'quorate-'));
+  try {
+    copyFileSync(path, join(folder, 'snapshot'));
+    return withDatabase(openReadOnly(join(folder, 'snapshot')), read);
+  } finally {
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+function isDatabase(path: string): boolean {
+  const header = Buffer.alloc(15);
+  if (!existsSync(path) || !statSync(path).isFile()) return false;
+  withDescriptor(openSync(path, 'r'), (file) => readSync(file, header));
+  return header.toString('latin1') === 'SQLite format 3';
 }
 
 /** Whether an inspection failed because of the file itself, and not because the inspection could not run. */

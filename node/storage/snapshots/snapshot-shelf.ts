@@ -6,7 +6,7 @@ import { comparable } from '../../../messaging/position.js';
 import { makeDirectory } from '../../../messaging/util/make-directory.js';
 import type { ModelMeta } from '../../model/store.js';
 import type { Index } from '../../raft/types.js';
-import { emptyFolder, removeDatabase, sideFiles } from '../directory/files.js';
+import { emptyFolder, removeDatabase } from '../directory/files.js';
 import { snapshotsFolderName, transferFolderName } from '../directory/names.js';
 import type { SnapshotFile, SnapshotOrigin } from '../types.js';
 import type { StorageWorker } from './worker.js';
@@ -68,10 +68,6 @@ export class SnapshotShelf {
     const createdAt = now();
     const name = `${clusterName}-${nodeId}-e${position.timeline.epoch}-${position.indexType}${position.index}-${fileTime(createdAt)}.snapshot`;
     const target = path === undefined ? join(directory, snapshotsFolderName, name) : resolve(path);
-    if (sideFiles.some((suffix) => target.endsWith(suffix)))
-      throw new QuorateError('invalid-request', `SQLite would take ${basename(target)} for a part of another file.`, {
-        remedy: 'Choose a name with another ending, such as .snapshot.',
-      });
     const described = { softwareVersion, clusterName, createdAt, createdBy: nodeId, origin };
     const author = sequence === undefined ? described : { ...described, sequence };
     const copyTo = this.#lostModel();

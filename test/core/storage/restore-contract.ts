@@ -89,7 +89,7 @@ export function restoreContract(test: SerialFn, name: string, makeSetting: (labe
     const { model } = storage;
     const { manifest } = await stageRestore(source, file, storage);
     t.deepEqual(manifest.countByKind, { service: 40 });
-    const [routers, services, ...others] = (await storage.compareRestore()).differences;
+    const [routers, services, ...others] = (await storage.compareRestore(file.sha256)).differences;
     const stray = { added: [], changed: [], removed: ['stray'] };
     t.deepEqual(routers, { kind: 'router', added: 0, changed: 0, removed: 1, names: stray });
     t.like(services, { kind: 'service', added: 35, changed: 0, removed: 0 });
@@ -110,7 +110,7 @@ export function restoreContract(test: SerialFn, name: string, makeSetting: (labe
       t.is(view.model.idOfName('service', 's17'), 's17');
       t.is(view.raft.firstIndex(), 2, 'the log is what it was');
       t.is(view.raft.lastIndex(), 8);
-      t.is(view.stagedRestore(), null);
+      t.is(view.stagedRestore(file.sha256), null);
     }
     setting.storage().model.transaction(() => setting.storage().model.insert(entity('router', 'after'), []));
     t.is(await setting.storage().compactLog(7), 8);
@@ -139,13 +139,13 @@ export function restoreContract(test: SerialFn, name: string, makeSetting: (labe
     const setting = makeSetting('target');
     await begin(setting.storage());
     await stageRestore(source, file, setting.storage());
-    t.like(setting.crash().stagedRestore(), { sha256: file.sha256, sizeBytes: file.sizeBytes });
+    t.like(setting.crash().stagedRestore(file.sha256), { sha256: file.sha256, sizeBytes: file.sizeBytes });
     const other = makeSetting('leader').storage();
     const snapshot = await otherModel(other, 20);
     await setting.storage().install({ staged: await transfer(other, snapshot, setting.storage()) });
-    t.like(setting.storage().stagedRestore(), { sha256: file.sha256 });
+    t.like(setting.storage().stagedRestore(file.sha256), { sha256: file.sha256 });
     setting.storage().discardRestore();
-    t.is(setting.crash().stagedRestore(), null);
+    t.is(setting.crash().stagedRestore(file.sha256), null);
   });
 
   test(title('a restore is refused if no file is staged or its hash differs'), async (t) => {

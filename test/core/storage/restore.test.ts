@@ -47,6 +47,10 @@ async function prepare(): Promise<Prepared> {
   // A killed process leaves its write-ahead logs behind, whereas an orderly close would checkpoint them.
   const directory = temporaryDirectory('member');
   cpSync(living, directory, { recursive: true, filter: (path) => !path.endsWith('-shm') });
+  // An upgrade may find the file where releases before 0.7.0 staged it.
+  const folder = join(directory, 'restore', `file-${file.sha256}`);
+  cpSync(folder, join(directory, 'restore'), { recursive: true });
+  rmSync(folder, { recursive: true });
   const oldHash = modelHash(storage.model);
   await storage.restoreModel({ sha256: file.sha256, meta });
   const newHash = modelHash(storage.model);
@@ -103,7 +107,7 @@ for (const [at, [name]] of steps.entries()) {
       t.is(storage.model.meta()?.position.index, isCommitted ? 7 : 6);
       t.is(storage.raft.firstIndex(), 2, 'the log is what it was');
       t.is(storage.raft.lastIndex(), 8);
-      t.is(storage.stagedRestore() === null, isCommitted);
+      t.is(storage.stagedRestore(prepared.work.sha256) === null, isCommitted);
       storage.close();
     }
     t.is(decideStart(inspectDirectory(prepared.directory), wish).outcome, 'start-member');
@@ -120,7 +124,7 @@ test('a file whose bytes have changed since it was verified is not restored, and
   const storage = openStorage({ ...about, directory });
   await t.throwsAsync(storage.restoreModel({ sha256: work.sha256, meta: work.meta }), { code: 'snapshot-invalid' });
   t.is(modelHash(storage.model), oldHash);
-  t.is(storage.stagedRestore(), null);
+  t.is(storage.stagedRestore(work.sha256), null);
   storage.close();
 });
 
@@ -141,7 +145,7 @@ for (const found of ['whole', 'not here', 'damaged'] as const) {
     const file = await otherModel(source, 40);
     const storage = await survivor(temporaryDirectory('survivor'));
     if (found !== 'not here') await stageRestore(source, file, storage);
-    const staged = storage.stagedRestore();
+    const staged = storage.stagedRestore(file.sha256);
     if (found === 'damaged' && staged !== null) {
       const bytes = readFileSync(staged.path);
       bytes[bytes.length >> 1] = (bytes[bytes.length >> 1] ?? 0) ^ 1;

@@ -817,18 +817,18 @@ export class SimulatedStorage implements Storage {
     return new SimulatedStaging('restore', disk.restore, disk, this.#registry, this.#surroundings);
   }
 
-  stagedRestore(): ChunkSource | null {
+  stagedRestore(sha256: string): ChunkSource | null {
     const staged = this.#disk.restore;
-    if (staged === undefined || staged.bytes.length !== staged.meta.sizeBytes) return null;
+    if (staged?.meta.sha256 !== sha256 || staged.bytes.length !== staged.meta.sizeBytes) return null;
     return { ...staged.meta, path: staged.meta.sha256 };
   }
 
-  discardRestore(): void {
-    this.#disk.restore = undefined;
+  discardRestore(sha256?: string): void {
+    if (sha256 === undefined || this.#disk.restore?.meta.sha256 === sha256) this.#disk.restore = undefined;
   }
 
-  async compareRestore(): Promise<RestoreComparison> {
-    const staged = this.stagedRestore();
+  async compareRestore(sha256: string): Promise<RestoreComparison> {
+    const staged = this.stagedRestore(sha256);
     const found = staged === null ? undefined : this.#registry.get(staged.sha256);
     if (found === undefined) throw new QuorateError('not-found', 'no file is staged for a restore');
     return { differences: differencesOf(this.model, found.image), routers: { changed: [], stopped: [] } };

@@ -48,9 +48,6 @@ test("a follower's scheduled backup is saved and restored, and the restore is un
   const renamed = 'copy (1) für heute.snapshot';
   renameSync(copy, join(dirname(path), renamed));
   t.is((await callQuorate(['snapshot', 'save', copy, '--name', renamed, '--node', node], { env })).code, 0);
-  await t.throwsAsync(api.request('snapshot.create', { name: `${name}-wal` }, { node }), {
-    message: /SQLite would take/,
-  });
 
   await restore(name, node);
   t.deepEqual(await servicesOf(cluster, node), ['kept0']);

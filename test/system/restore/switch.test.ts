@@ -193,7 +193,7 @@ test.serial(
     const directory = temporaryDirectory('spoilt');
     const spoilt = members.find((each) => each !== leader) ?? leader;
     for (const each of members) await stageOn(each, file);
-    const staged = spoilt.storage.stagedRestore();
+    const staged = spoilt.storage.stagedRestore(file.sha256);
     const bytes = readFileSync(staged?.path ?? '');
     bytes[bytes.length - 1] = (bytes[bytes.length - 1] ?? 0) ^ 1;
     writeFileSync(staged?.path ?? '', bytes);
@@ -206,7 +206,7 @@ test.serial(
     t.regex(failure instanceof QuorateError ? failure.remedy : '', /receives the restored model from another member/);
     t.is(spoilt.storage.model.meta()?.position.index, at - 1);
     await propose(leader, put(1, restoreOperation('restore-1', file.sha256, 'done')));
-    const place = (spoilt.storage.stagedRestore()?.path ?? staged?.path ?? '').replace(/\/restore\/incoming\.db$/, '');
+    const place = (spoilt.storage.stagedRestore(file.sha256)?.path ?? staged?.path ?? '').replace(/\/restore\/.*$/, '');
     await spoilt.stop();
     for (const name of ['raft.db', 'model.db']) copyFileSync(join(place, name), join(directory, name));
     const again = await startMember({ id: spoilt.id, url, voters: ids, directory });

@@ -164,7 +164,12 @@ for (const [mode, start] of Object.entries(modes))
         t.true(existsSync(path));
       }
       const refused = await run(rita, 'upgrade', 'n1');
-      t.regex(refused.stderr, /^error: rita has read-only access/u);
+      t.regex(refused.stderr, /^error: rita has read-only access.*With --dry-run/su);
+      for (const more of [['--dry-run'], []])
+        t.regex(
+          (await run(rita, 'restore', 'any', '--node', 'n1', ...more)).stderr,
+          /read-only access.*administrator\.$/msu,
+        );
       t.regex((await run(rita, 'upgrade', 'n1', '--dry-run')).stdout, /\d+ checks passed/u);
       t.notRegex((await run(rita, 'upgrade', 'n1', '--dry-run', '--verbose')).stdout, /checks passed/u);
       t.notRegex((await run(rita, 'status')).stdout, /Features in use/u);

@@ -7,6 +7,8 @@ import { readCluster } from '../../../admin/cluster-view.js';
 import { pickColumns } from '../../../presentation/columns/column.js';
 import { snapshotColumns } from '../../../presentation/columns/snapshots.js';
 import { countsInWords, formatBytes } from '../../../presentation/format.js';
+import { unprunedNote } from '../../../presentation/snapshots.js';
+import { clean } from '../../../presentation/text.js';
 import {
   clientSettings,
   nodeSetting,
@@ -97,19 +99,22 @@ export const snapshotListCommand = defineSessionCommand({
     const { out } = context;
     let problems: readonly string[] = [];
     const show = async (): Promise<Shown> => {
+      const { rows } = await readCluster(client, given.cluster);
       const asked =
-        given.node !== undefined
-          ? [given.node]
-          : (await readCluster(client, given.cluster)).rows.filter((row) => row.record !== null).map((row) => row.id);
+        given.node !== undefined ? [given.node] : rows.flatMap((row) => (row.record === null ? [] : row.id));
       if (asked.length === 0) throw new QuorateError('no-responders');
       const json = await listSnapshots(client, asked);
       problems = problemsOf(json);
       const lines =
         json.snapshots.length === 0 ? [] : tableLines(out, json.snapshots, printedColumns(out, listColumns, null));
+      const members = rows.flatMap((row) =>
+        row.membership === 'none' && row.record?.status.state !== 'standalone' ? [] : row.id,
+      );
+      const note = lines.length === 0 ? 'No snapshots were found.' : unprunedNote(json.snapshots, members);
       return {
         json,
         lines,
-        notes: [...(lines.length === 0 ? ['No snapshots were found.'] : []), ...(given.watch ? problems : [])],
+        notes: [...(note === undefined ? [] : [note]), ...(given.watch ? problems : [])],
       };
     };
     await printList(context, given, show, 'Asking the controllers');
@@ -121,7 +126,9 @@ export const snapshotListCommand = defineSessionCommand({
 
 function problemsOf({ snapshots, silent }: SnapshotList): readonly string[] {
   return [
-    ...snapshots.flatMap(({ name, node, problem }) => (problem === null ? [] : [`${name} on ${node}: ${problem}`])),
+    ...snapshots.flatMap(({ name, node, problem }) =>
+      problem === null ? [] : [clean(`${name} on ${node}: ${problem}`)],
+    ),
     ...silent.map(({ node, reason }) => `the snapshots on ${node} could not be listed: ${reason}`),
   ];
 }
@@ -156,7 +163,7 @@ export const snapshotVerifyCommand = defineCommand({
       if (out.json) return out.printJson(found);
       const where = found.node === null ? '' : ` on ${found.node}`;
       out.print(
-        `${out.style('good', '✔')} ${found.path}${where} is complete and undamaged  ${out.style('dim', `${formatBytes(found.sizeBytes)}, position ${formatPosition(found.position)}`)}`,
+        `${out.style('good', '✔')} ${clean(found.path)}${where} is complete and undamaged  ${out.style('dim', `${formatBytes(found.sizeBytes)}, position ${formatPosition(found.position)}`)}`,
       );
       out.print(`  ${out.style('dim', `sha256 ${found.sha256}`)}`);
     };
@@ -233,7 +240,9 @@ export const snapshotInspectCommand = defineCommand({
       ['entities', countsInWords(manifest.countByKind) || 'none'],
       ['contents', `sha256 ${manifest.contentSha256}`],
     ];
-    out.print(pairs.map(([title = '', value]) => `${out.style('dim', title.padEnd(10))} ${value}`).join('\n'));
+    out.print(
+      pairs.map(([title = '', value = '']) => `${out.style('dim', title.padEnd(10))} ${clean(value)}`).join('\n'),
+    );
   },
 });
 

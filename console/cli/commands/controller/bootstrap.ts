@@ -48,7 +48,7 @@ export const bootstrapCommand = defineCommand({
     if (file !== undefined) return withSession(context, given, (session) => recoverFrom(context, given, session, file));
     if (given.node !== undefined) throw usageError('--node is for --recover-from', 'Give --recover-from NAME too.');
     const attempt = async ({ client, connection }: Session): Promise<void> => {
-      if (!given.dryRun) await refuseReadOnly(connection, given);
+      await refuseReadOnly(connection, given);
       const waiting = waitingAmong(await out.during('Asking the controllers', client.collectStatus(collectMs)));
       const controllers = waiting.map(({ node }) => node);
       const signs = signsOf(waiting);

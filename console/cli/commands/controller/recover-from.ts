@@ -26,7 +26,7 @@ export async function recoverFrom(
   const { out } = context;
   const word = given.cluster;
   if (!given.dryRun) refuseUnnamed(given, 'replace a cluster', word);
-  await refuseReadOnly(connection, given);
+  await refuseReadOnly(connection, { ...given, dryRunWrites: true });
   const blanks = blankAmong(await out.during('Asking the controllers', client.collectStatus(collectMs)));
   const chosen = successorAmong(blanks, given.node);
   if (chosen === undefined)
@@ -38,7 +38,7 @@ export async function recoverFrom(
       },
     );
   const { node } = chosen;
-  const staging = { ...context, timeoutMs: given.timeoutMs, blank: node };
+  const staging = { ...context, timeoutMs: given.timeoutMs, blank: node, dryRun: given.dryRun };
   const staged = await (given.node === undefined
     ? bringFile(staging, client, await readLocal(file, 'give --node ID'), resolve(file))
     : takeFrom(staging, client, node, file));

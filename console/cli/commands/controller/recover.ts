@@ -99,7 +99,7 @@ export const recoverCommand = defineCommand({
   run: (context, given) =>
     given.dataDirectory === undefined
       ? withSession(context, given, async ({ client, connection }) => {
-          if (!given.dryRun) await refuseReadOnly(connection, given);
+          await refuseReadOnly(connection, given);
           return online(context, given, client);
         })
       : recoverOffline(context, given, resolve(given.dataDirectory)),

@@ -64,7 +64,7 @@ async function withHosts(
       const session = { client, cluster: given.cluster, hosts: plan.hosts, signal, timeoutMs };
       const current = await checkPlan(session, plan);
       hasAnswered = true;
-      if (!given.dryRun) await refuseReadOnly(connection, given);
+      await refuseReadOnly(connection, given);
       if (isFailed(current)) requireChecks(out, [current], given.verbose);
       // Every command locks the hosts in the same order, so one of two simultaneous commands gets all of them.
       for (const host of chosen) hosts.push(await lockHost(context, given, host));

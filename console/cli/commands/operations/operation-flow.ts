@@ -66,13 +66,13 @@ const askAgainMs = 1000;
 
 export async function runOperation(
   context: CommandContext,
-  given: OperationSettings,
+  given: OperationSettings & { readonly dryRunWrites?: boolean },
   /** The parameters of the workflow, or a function that finds them. */
   wanted: WorkflowParameters | ((client: Session['client']) => Promise<WorkflowParameters>),
 ): Promise<ExitCode> {
   const { out, signal } = context;
   return withSession(context, given, async (session) => {
-    if (!given.dryRun) await refuseReadOnly(session.connection, given);
+    await refuseReadOnly(session.connection, given);
     const parameters = typeof wanted === 'function' ? await wanted(session.client) : wanted;
     if (given.requestId !== undefined && (await isBegun(session.client, given.requestId))) {
       // This is a retry of an operation that has already begun. Skip the checks, because they would evaluate the

@@ -63,10 +63,9 @@ export const restoreCommand = defineCommand({
     const running = { ...given, cluster: given.cluster ?? defaultCluster };
     refuseUnconfirmed(running);
     const local = node === undefined ? await readLocal(file, 'give --node ID') : null;
-    return runOperation(context, running, (client) =>
-      local === null
-        ? takeFrom({ ...context, timeoutMs: given.timeoutMs }, client, node ?? '', file)
-        : bringFile({ ...context, timeoutMs: given.timeoutMs }, client, local, resolve(file)),
+    const staging = { ...context, timeoutMs: given.timeoutMs, dryRun: given.dryRun };
+    return runOperation(context, { ...running, dryRunWrites: true }, (client) =>
+      local === null ? takeFrom(staging, client, node ?? '', file) : bringFile(staging, client, local, resolve(file)),
     );
   },
 });

@@ -3,7 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApiClient } from '../../../../messaging/api-client.js';
 import { QuorateError } from '../../../../messaging/errors.js';
 import { askAgainMs, type RestoreParameters, upload } from '../../../admin/snapshot-upload.js';
-import { stagingOf } from '../../../presentation/snapshots.js';
+import { stagingOf, takeParams } from '../../../presentation/snapshots.js';
+import { harmless } from '../../../presentation/text.js';
 import type { CommandContext } from '../command.js';
 
 /** Time limit for a controller to read and hash one of its snapshots, on a busy machine. */
@@ -13,6 +14,7 @@ type StagingContext = Pick<CommandContext, 'out' | 'signal'> & {
   readonly timeoutMs: number;
   /** The blank controller that gets the file instead of the leader. */
   readonly blank?: string;
+  readonly dryRun: boolean;
 };
 
 export async function bringFile(
@@ -21,10 +23,10 @@ export async function bringFile(
   parameters: RestoreParameters,
   path: string,
 ): Promise<RestoreParameters> {
-  const { out, signal, blank } = context;
+  const { out, signal, blank, dryRun } = context;
   await out.during(
     `Sending ${parameters.name} to ${blank ?? 'the leader'}`,
-    upload(client, parameters, path, signal, undefined, blank),
+    upload(client, { ...parameters, dryRun }, path, signal, undefined, blank),
   );
   await untilReady(context, client, parameters);
   return parameters;
@@ -36,18 +38,23 @@ export async function takeFrom(
   node: string,
   name: string,
 ): Promise<RestoreParameters> {
-  const { out } = context;
+  const { out, dryRun } = context;
   const taken = await out.during(
-    `Reading ${name} on ${node}`,
-    client.request('restore.take', { name }, { node, timeoutMs: takeMaxMs }),
+    `Reading ${harmless(name)} on ${node}`,
+    client.request('restore.take', { ...takeParams(name), dryRun }, { node, timeoutMs: takeMaxMs }),
   );
-  const parameters: RestoreParameters = { workflow: 'restore', sha256: taken.sha256, sizeBytes: taken.sizeBytes, name };
+  const parameters: RestoreParameters = {
+    workflow: 'restore',
+    sha256: taken.sha256,
+    sizeBytes: taken.sizeBytes,
+    name: harmless(name),
+  };
   await untilReady(context, client, parameters);
   return parameters;
 }
 
 async function untilReady(
-  { out, signal, timeoutMs, blank }: StagingContext,
+  { out, signal, timeoutMs, blank, dryRun }: StagingContext,
   client: ApiClient,
   { sha256, sizeBytes, name }: RestoreParameters,
 ): Promise<void> {
@@ -55,7 +62,7 @@ async function untilReady(
     let [movedAt, last] = [performance.now(), ''];
     for (;;) {
       signal.throwIfAborted();
-      const answer = await client.request('restore.stage', { sha256, sizeBytes }, { signal, node: blank });
+      const answer = await client.request('restore.stage', { sha256, sizeBytes, dryRun }, { signal, node: blank });
       const staging = stagingOf(answer, { name, sizeBytes });
       if (staging.type === 'ready') return;
       if (staging.type === 'failed') throw staging.error;

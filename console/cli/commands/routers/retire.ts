@@ -65,7 +65,7 @@ export const routersRetireCommand = defineFolderCommand({
       ? null
       : { ...accessFor(given.directory, given.cluster, given.nats), acceptsUntested, tlsFirst };
     const attempt = async ({ client, connection }: Session): Promise<ExitCode> => {
-      if (!given.dryRun) await refuseReadOnly(connection, given);
+      await refuseReadOnly(connection, given);
       const findings = await out.during('Running the checks', findingsOf(client, access, id));
       const failed = findings.find(({ outcome }) => outcome === 'fail');
       const lines = [

@@ -1,7 +1,14 @@
 import { basename } from 'node:path';
 import { membersOf } from '../../../../messaging/health/members.js';
 import { formatBytes, listed } from '../../../presentation/format.js';
-import { type ListedSnapshot, mergedSnapshots, snapshotId, stagingOf } from '../../../presentation/snapshots.js';
+import {
+  type ListedSnapshot,
+  mergedSnapshots,
+  snapshotId,
+  stagingOf,
+  takeParams,
+} from '../../../presentation/snapshots.js';
+import { harmless } from '../../../presentation/text.js';
 import { restoreBarredBy, successorHost } from '../actions/offers.js';
 import { beginWorkflow } from '../actions/workflow.js';
 import { flash, flashed } from '../input/navigation.js';
@@ -134,7 +141,7 @@ export function prepareRestore(state: State, { node, name }: SnapshotPlace): Ste
   const request: Request = {
     verb: 'restore.take',
     node,
-    params: { name },
+    params: takeParams(name),
     number,
     requestId: `${state.nonce}-${number}`,
   };
@@ -191,7 +198,7 @@ export function takeStaged(state: State, answer: Extract<Answer, { verb: 'restor
       {
         ...(dialog.blank === undefined ? { workflow: 'restore' } : { workflow: 'new-cluster', node: dialog.blank }),
         ...dialog.file,
-        name: basename(dialog.name),
+        name: harmless(basename(dialog.name)),
       },
       { node: dialog.node, name: dialog.name },
     );
